@@ -23,7 +23,7 @@ export function createCatalog(context: NodeContext, { quorum, replicas, createTo
     clock,
     replicas,
     brokers: nodes.brokers,
-    findTopic: () => quorum.image().topics.byName.get(REMOTE_LOG_METADATA_TOPIC),
+    image: () => quorum.image(),
     createTopic: () => createTopic(createTopics),
   });
   return new TopicCatalog({ brokerId, topic, clock, logger, fileSystem, directory: directories.metadataPath });

@@ -27,6 +27,13 @@ export function wholeBatchBytes(bytes: Buffer, at: number, to: number = bytes.le
   return present < size ? PARTIAL : size;
 }
 
+/** The bytes before the first batch that is cut or broken. */
+export function wholeBatches(bytes: Buffer): Buffer {
+  let end = 0;
+  while (wholeBatchBytes(bytes, end) > 0) end += batch.batchBytes(bytes, end);
+  return bytes.subarray(0, end);
+}
+
 /** Verifies the checksum of a complete batch of format 2. */
 export function matchesChecksum(bytes: Buffer, at: number): boolean {
   return crc32c(bytes, at + batch.CRC_START, at + batch.batchBytes(bytes, at)) === batch.storedCrc(bytes, at);

@@ -1,5 +1,5 @@
 import { isFileRegion, type ReplyPart } from '../base/files/file-region.ts';
-import { wholeBatchBytes } from '../records/bounds.ts';
+import { wholeBatches } from '../records/bounds.ts';
 
 /** A read up to this size allocates nothing. */
 export const LOAD_BYTES = 2 ** 20;
@@ -11,14 +11,7 @@ let shared: Buffer | undefined;
  * until the next `await` or call. Warm the log first, because this blocks. Throws the system's error.
  */
 export function loadBatches(records: ReplyPart): Buffer {
-  const bytes = bytesOf(records);
-  let end = 0;
-  while (end < bytes.length) {
-    const size = wholeBatchBytes(bytes, end);
-    if (size <= 0) break;
-    end += size;
-  }
-  return bytes.subarray(0, end);
+  return wholeBatches(bytesOf(records));
 }
 
 function bytesOf(records: ReplyPart): Buffer {

@@ -27,6 +27,17 @@ export function isFileRegion(part: object): part is FileRegion {
   return 'file' in part;
 }
 
+/** Releases a region, also if it rejects with the system's error. The result is shorter if the file has been truncated. */
+export async function readPart(part: ReplyPart): Promise<Buffer> {
+  if (!isFileRegion(part)) return Buffer.from(part.buffer, part.byteOffset, part.length);
+  try {
+    const bytes = Buffer.allocUnsafe(part.length);
+    return bytes.subarray(0, await part.file.read(bytes, part.position));
+  } finally {
+    part.release();
+  }
+}
+
 /** The total length of a response in bytes. */
 export function partsLength(parts: readonly ReplyPart[]): number {
   let total = 0;

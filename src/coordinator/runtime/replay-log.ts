@@ -2,7 +2,7 @@
  * Replays a coordinator's partition from start to end without blocking the event loop. It stops when there is nothing
  * left to read instead of at the last known offset, because compaction may have removed the last records.
  */
-import type { FileRegion } from '../../base/files/file-region.ts';
+import { readPart } from '../../base/files/file-region.ts';
 import type { Offset, ProducerId } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { PARTIAL, wholeBatchBytes } from '../../records/bounds.ts';
@@ -39,7 +39,7 @@ export async function replayLog(log: Log, visitor: LogVisitor, options: ReplayOp
     const outcome = log.read(offset, { maxBytes: options.chunkBytes, minOneBatch: true, upTo: log.endOffset });
     if (!outcome.ok) throw new CorruptRecords(`cannot read the log at offset ${offset}: ${outcome.message}`);
     if (outcome.region === undefined) break;
-    const chunk = await readRegion(outcome.region);
+    const chunk = await readPart(outcome.region);
     for (let at = 0; at < chunk.length; ) {
       const size = wholeBatchBytes(chunk, at);
       // The last batch of a chunk may be incomplete. The next chunk then starts with it.
@@ -62,16 +62,6 @@ export async function replayLog(log: Log, visitor: LogVisitor, options: ReplayOp
     if (!options.shouldContinue()) return undefined;
   }
   return records;
-}
-
-export async function readRegion(region: FileRegion): Promise<Buffer> {
-  try {
-    const chunk = Buffer.allocUnsafe(region.length);
-    const bytes = await region.file.read(chunk, region.position);
-    return chunk.subarray(0, bytes);
-  } finally {
-    region.release();
-  }
 }
 
 /** Passes a record of the batch at `at` to `visitor`. */

@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { SluiceError } from '../../base/errors.ts';
+import { readPart } from '../../base/files/file-region.ts';
 import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
@@ -75,12 +76,5 @@ export async function readBatches(log: Log, offset: Offset, maxBytes = READ_BYTE
   if (!outcome.ok || outcome.region === undefined) {
     throw new SluiceError('CORRUPT_METADATA', `the metadata log cannot be read at offset ${offset}`);
   }
-  const { region } = outcome;
-  try {
-    const bytes = Buffer.allocUnsafe(region.length);
-    await region.file.read(bytes, region.position);
-    return bytes;
-  } finally {
-    region.release();
-  }
+  return readPart(outcome.region);
 }

@@ -1,34 +1,23 @@
-/** The dead letters of all share partitions of this broker: their settings, and the way to the target's leader. */
-import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { limitLines, suppressRepeats } from '../../base/logging/limited-logger.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
-import { Deadlines } from '../../base/scheduling/deadlines.ts';
-import type { BrokerId } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { plainGroupValue } from '../../config/group-config.ts';
 import { type CreateTopics, newTopic } from '../../controller/internal-topics.ts';
-import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../../metadata/image.ts';
+import { configsOf, RESOURCE_TYPE } from '../../metadata/image.ts';
 import { SHARE_VERSION_FEATURE } from '../../metadata/records.ts';
-import type { Nodes } from '../../network/nodes/node-client.ts';
-import { produce } from '../../protocol/apis/produce.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
-import { Acknowledgements, ALL_REPLICAS } from '../../replication/acknowledgements.ts';
-import type { ServedPartition, ServedPartitions } from '../../replication/served-partition.ts';
+import { Leaders, type LeadersDependencies } from '../../replication/leaders/leaders.ts';
+import type { ServedPartition } from '../../replication/served-partition.ts';
 import type { DeadLetters, DeadLetterWriter } from '../share/dead-letters.ts';
-import { type DeadLetterTarget, ENABLE_CONFIG, findTarget } from './dead-letter-target.ts';
+import { ENABLE_CONFIG, findTarget } from './dead-letter-target.ts';
 import { type DeadLetterSettings, RetryingWriter, type WriterDependencies } from './dead-letter-writer.ts';
 
-export interface DeadLetterDependencies {
-  readonly brokerId: BrokerId;
-  readonly clock: Clock;
+export interface DeadLetterDependencies extends LeadersDependencies {
   readonly random: Random;
   readonly logger: Logger;
   readonly config: () => BrokerConfig;
-  readonly image: () => MetadataImage;
-  readonly replicas: ServedPartitions;
-  readonly brokers: Pick<Nodes<BrokerId>, 'request'>;
   readonly createTopics: CreateTopics;
 }
 
@@ -38,21 +27,19 @@ const DEAD_LETTER_LEVEL = 2;
 const MAX_CONCURRENT_WRITES = 8;
 /** A write that times out is repeated, and may then be in the target twice. */
 const COMMIT_TIMEOUT_MS = 20_000;
-const RESPONSE_TIMEOUT_MS = COMMIT_TIMEOUT_MS + 5000;
 
 export class BrokerDeadLetters implements DeadLetters {
   readonly #dependencies: DeadLetterDependencies;
   readonly #forWriters: WriterDependencies;
-  readonly #deadlines: Deadlines;
   readonly #stopped = new AbortController();
   /** At most one for each share partition. */
   readonly #waitingForTurn: (() => void)[] = [];
   #writes = 0;
 
   constructor(dependencies: DeadLetterDependencies) {
-    const { brokerId, clock, random, logger, config, image } = dependencies;
+    const { clock, random, logger, config, image } = dependencies;
     this.#dependencies = dependencies;
-    this.#deadlines = new Deadlines(clock);
+    const leaders = new Leaders(dependencies, { lane: 'deadLetters', timeoutMs: COMMIT_TIMEOUT_MS });
     this.#forWriters = {
       clock,
       random,
@@ -62,8 +49,7 @@ export class BrokerDeadLetters implements DeadLetters {
       findTarget: (topic, sourcePartition) => findTarget(image(), config(), { topic, sourcePartition }),
       createTopic: (topic) => this.#createTopic(topic),
       inTurn: (work) => this.#inTurn(work),
-      produce: (target, batch) =>
-        target.leader === brokerId ? this.#append(target, batch) : this.#send(target, batch),
+      produce: (target, batch) => leaders.append(target, batch),
     };
   }
 
@@ -113,26 +99,5 @@ export class BrokerDeadLetters implements DeadLetters {
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return;
     const code = errorName(errorCode);
     throw new SluiceError(code, `the topic cannot be created: ${created?.errorMessage ?? code}`);
-  }
-
-  /** A broker may be unable to reach its own advertised address, for example in a container. */
-  async #append({ topicId, partition }: DeadLetterTarget, batch: Buffer): Promise<ErrorCode> {
-    const target = this.#dependencies.replicas.findById(topicId, partition);
-    if (typeof target === 'number') return target;
-    const appended = target.append(batch, { origin: 'client' }, ALL_REPLICAS);
-    if (!appended.ok) return appended.errorCode;
-    const result: { errorCode: ErrorCode } = { errorCode: ErrorCode.NONE };
-    const pending = new Acknowledgements(ALL_REPLICAS);
-    pending.add(target, appended, result);
-    await pending.settled(this.#deadlines, COMMIT_TIMEOUT_MS);
-    return result.errorCode;
-  }
-
-  async #send({ leader, topic, topicId, partition }: DeadLetterTarget, records: Buffer): Promise<ErrorCode> {
-    const topicData = [{ name: topic, topicId, partitionData: [{ index: partition, records }] }];
-    const request = { transactionalId: null, acks: ALL_REPLICAS, timeoutMs: COMMIT_TIMEOUT_MS, topicData };
-    const options = { lane: 'deadLetters', timeoutMs: RESPONSE_TIMEOUT_MS } as const;
-    const { responses } = await this.#dependencies.brokers.request(leader, produce, request, options);
-    return (responses[0]?.partitionResponses[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR) as ErrorCode;
   }
 }

@@ -1,10 +1,10 @@
 /** Reads the committed batches of `_schemas` from a replica on this broker, for a copy on any broker. */
 import type { Clock } from '../../base/clock.ts';
 import { systemErrorCode } from '../../base/errors.ts';
-import { readRegion } from '../../coordinator/runtime/replay-log.ts';
+import { readPart } from '../../base/files/file-region.ts';
 import type { SluiceReadSchemasRequest, SluiceReadSchemasResponse } from '../../protocol/apis/sluice-read-schemas.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import { wholeBatchBytes } from '../../records/bounds.ts';
+import { wholeBatches } from '../../records/bounds.ts';
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
 import type { Partition } from '../../replication/partition.ts';
 
@@ -43,7 +43,7 @@ export async function readCommitted(
     const outcome = partition.log.read(offset, { maxBytes: CHUNK_BYTES, minOneBatch: true, upTo: highWatermark });
     if (!outcome.ok) return failedRead(ErrorCode.KAFKA_STORAGE_ERROR);
     if (outcome.region === undefined) return atEnd;
-    const batches = wholeBatches(await readRegion(outcome.region));
+    const batches = wholeBatches(await readPart(outcome.region));
     return batches.length === 0 ? failedRead(ErrorCode.CORRUPT_MESSAGE) : { ...atEnd, batches };
   } catch (error) {
     if (systemErrorCode(error) === undefined) throw error;
@@ -61,16 +61,6 @@ function hasDiverged(partition: Partition, request: SluiceReadSchemasRequest): b
   if (lastBatchEpoch < 0) return false;
   const { epoch, endOffset } = partition.endOffsetForEpoch(lastBatchEpoch);
   return epoch >= 0 && (epoch < lastBatchEpoch || endOffset < lastBatchEndOffset);
-}
-
-function wholeBatches(chunk: Buffer): Buffer {
-  let end = 0;
-  while (end < chunk.length) {
-    const size = wholeBatchBytes(chunk, end);
-    if (size <= 0) break;
-    end += size;
-  }
-  return chunk.subarray(0, end);
 }
 
 /** Also ends when the leader changes. */

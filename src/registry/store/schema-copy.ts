@@ -5,7 +5,7 @@
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { limitLines, suppressRepeats } from '../../base/logging/limited-logger.ts';
 import type { Logger } from '../../base/logging/logger.ts';
-import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import type { StateLimit } from '../../base/state-limits.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
@@ -15,6 +15,7 @@ import * as batch from '../../records/batch.ts';
 import { wholeBatchBytes } from '../../records/bounds.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { readRecords } from '../../records/reader.ts';
+import { TopicFollower } from '../../replication/leaders/topic-follower.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { MAX_READ_WAIT_MS, readCommitted } from './read-committed.ts';
 import type { LeaderContext, SchemasLeader, Term } from './schemas-leader.ts';
@@ -30,7 +31,6 @@ interface Position {
   completeAtMs: number | undefined;
 }
 
-const BACKOFF = { firstMs: 50, maxMs: 2000 };
 /** Longer than the pauses of a copy that follows the leader. */
 const MIN_ABSENCE_MS = 2 * MAX_READ_WAIT_MS;
 
@@ -41,8 +41,7 @@ export class SchemaCopy {
   readonly #logger: Logger;
   /** A new object after each reset, by which a read in flight sees that its response is out of date. */
   #position = startOf(ZERO_UUID);
-  #round: Promise<void> | undefined;
-  #nextRound: Promise<void> | undefined;
+  readonly #follower: TopicFollower;
   #isFollowing = false;
   #isLoading = false;
 
@@ -51,6 +50,16 @@ export class SchemaCopy {
     this.#leader = leader;
     this.#logger = limitLines(context.logger.with({ topic: context.topic }), context.clock);
     this.#state = new StoredSchemas(this.#logger, memory);
+    const logger = suppressRepeats(this.#logger, context.clock);
+    this.#follower = new TopicFollower(context.clock, {
+      readToEnd: () => this.#readToEnd(),
+      untilNews: () => this.#untilNews(leader.term()),
+      termEnded: () => leader.term().ended,
+      onFailure: (error) => {
+        const { retriable = false, remedy } = error instanceof SluiceError ? error : {};
+        logger[retriable ? 'debug' : 'warn']('Cannot use the stored schemas', { reason: messageOf(error), remedy });
+      },
+    });
   }
 
   /** The first use starts to follow the topic. */
@@ -61,7 +70,7 @@ export class SchemaCopy {
 
   /** See `SchemaStore.loading`. */
   get loading(): Promise<void> | undefined {
-    return this.#isLoading ? this.#round?.catch(() => undefined) : undefined;
+    return this.#isLoading ? this.#follower.round?.catch(() => undefined) : undefined;
   }
 
   /** Like `catchUp`, but never rejects, and does nothing unless this broker follows the topic already. */
@@ -77,20 +86,7 @@ export class SchemaCopy {
   /** One attempt to read everything that is committed now. Rejects with a SluiceError. */
   catchUp(): Promise<void> {
     this.#startFollowing();
-    if (this.#round === undefined) {
-      this.#round = this.#readToEnd().finally(() => {
-        this.#round = undefined;
-        this.#isLoading = false;
-      });
-      return this.#round;
-    }
-    // The round in progress may have got its end before this call.
-    const next = (): Promise<void> => {
-      this.#nextRound = undefined;
-      return this.catchUp();
-    };
-    this.#nextRound ??= this.#round.then(next, next);
-    return this.#nextRound;
+    return this.#follower.catchUp();
   }
 
   /** Forgets the schemas of a topic that no longer exists. */
@@ -110,29 +106,11 @@ export class SchemaCopy {
   #startFollowing(): void {
     if (this.#isFollowing) return;
     this.#isFollowing = true;
-    void this.#follow();
-  }
-
-  async #follow(): Promise<void> {
-    const { clock, image, config } = this.#context;
-    const logger = suppressRepeats(this.#logger, clock);
-    let failures = 0;
-    while (!this.#leader.isClosed) {
-      const term = this.#leader.term();
-      try {
-        await this.catchUp();
-        checkSchemasTopic(image(), config());
-        await this.#untilNews(term);
-        failures = 0;
-      } catch (error) {
-        const { retriable = false, remedy } = error instanceof SluiceError ? error : {};
-        logger[retriable ? 'debug' : 'warn']('Cannot use the stored schemas', { reason: messageOf(error), remedy });
-        await sleep(clock, backoffMs(BACKOFF, ++failures), { signals: [term.ended], keepsProcessAlive: false });
-      }
-    }
+    void this.#follower.follow(this.#leader.closed);
   }
 
   async #untilNews(term: Term): Promise<void> {
+    checkSchemasTopic(this.#context.image(), this.#context.config());
     if (term.topicId === ZERO_UUID) {
       return sleep(this.#context.clock, MAX_READ_WAIT_MS, { signals: [term.ended], keepsProcessAlive: false });
     }
@@ -153,6 +131,8 @@ export class SchemaCopy {
     } catch (error) {
       await this.#readFromReplica(term);
       throw error;
+    } finally {
+      this.#isLoading = false;
     }
   }
 

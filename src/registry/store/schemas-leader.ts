@@ -49,7 +49,8 @@ const HANDOVER_MS = 1000;
 const NOT_SENT = ['BROKER_UNREACHABLE', 'BROKER_NOT_AVAILABLE'];
 
 export class SchemasLeader {
-  isClosed = false;
+  readonly #closing = new AbortController();
+  readonly closed: AbortSignal = this.#closing.signal;
   readonly #context: LeaderContext;
   readonly #local: LocalLeader;
   #term: Term | undefined;
@@ -58,6 +59,10 @@ export class SchemasLeader {
   constructor(context: LeaderContext, local: LocalLeader) {
     this.#context = context;
     this.#local = local;
+  }
+
+  get isClosed(): boolean {
+    return this.closed.aborted;
   }
 
   /** According to the current metadata. It ends the previous term if that is over. */
@@ -102,7 +107,7 @@ export class SchemasLeader {
   }
 
   close(): void {
-    this.isClosed = true;
+    this.#closing.abort();
     this.#endTerm?.abort();
   }
 

@@ -4,13 +4,13 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Logger } from '../../base/logging/logger.ts';
-import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import type { Offset } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum, wholeBatchBytes } from '../../records/bounds.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { readRecords } from '../../records/reader.ts';
+import { TopicFollower } from '../../replication/leaders/topic-follower.ts';
 import { CatalogFile, DamagedCatalog } from './catalog-file.ts';
 import { decodeEvent } from './metadata-records.ts';
 import { type MetadataTopic, unavailable } from './metadata-topic.ts';
@@ -30,7 +30,6 @@ export interface ShardContext {
 /** Gets the keys of the partitions that have changed, or undefined if all may have. */
 export type ShardListener = (keys: ReadonlySet<string> | undefined) => void;
 
-const BACKOFF = { firstMs: 25, maxMs: 2000 };
 /** Fewer failures are usual while brokers start or a leader changes. */
 const FAILURES_BEFORE_WARNING = 12;
 const CHECKPOINT_DELAY_MS = 10_000;
@@ -50,8 +49,7 @@ export class CatalogShard {
   #hasCopiedFile = false;
   #loadedTopicId: Uuid | undefined;
   #following: AbortController | undefined;
-  #round: Promise<void> | undefined;
-  #nextRound: Promise<void> | undefined;
+  readonly #follower: TopicFollower;
   #checkpointTimer: Timer | undefined;
   #checkpoints = Promise.resolve();
   #nextPruning: { readonly topicId: Uuid; readonly offset: Offset } | undefined;
@@ -62,6 +60,11 @@ export class CatalogShard {
     // A plain file, because Kafka does not start if a log directory has a folder that is no log. No log can have its name.
     this.#file = new CatalogFile(context.fileSystem, join(context.directory, `remote-segments-${index}.catalog`));
     this.#state = new ShardState(this.#file, context.cache);
+    this.#follower = new TopicFollower(context.clock, {
+      readToEnd: () => this.#readToEnd(),
+      untilNews: (signal) => context.topic.untilNews(index, this.#state.position, signal),
+      onFailure: (error, failures) => this.#onReadFailure(error, failures),
+    });
   }
 
   get isLoaded(): boolean {
@@ -85,21 +88,8 @@ export class CatalogShard {
     };
   }
 
-  /** One attempt to read everything that is committed now. */
   catchUp(): Promise<void> {
-    if (this.#round === undefined) {
-      this.#round = this.#readToEnd().finally(() => {
-        this.#round = undefined;
-      });
-      return this.#round;
-    }
-    // The round in progress may have got its end before this call.
-    const next = (): Promise<void> => {
-      this.#nextRound = undefined;
-      return this.catchUp();
-    };
-    this.#nextRound ??= this.#round.then(next, next);
-    return this.#nextRound;
+    return this.#follower.catchUp();
   }
 
   append(records: Buffer): Promise<void> {
@@ -137,26 +127,15 @@ export class CatalogShard {
   #restartFollowing(): void {
     this.#following?.abort();
     this.#following = this.#listeners.size > 0 && !this.#context.closed.aborted ? new AbortController() : undefined;
-    if (this.#following !== undefined) void this.#follow(this.#following.signal);
+    const signal = this.#following?.signal;
+    // Whoever adds the first partition does not wait for the file.
+    if (signal !== undefined) this.#context.clock.afterTurn(() => void this.#follower.follow(signal));
   }
 
-  async #follow(signal: AbortSignal): Promise<void> {
-    const { clock, logger, topic } = this.#context;
-    // Whoever adds the first partition does not wait for the file.
-    await new Promise<void>((resolve) => clock.afterTurn(resolve));
-    for (let failures = 0; !signal.aborted; ) {
-      try {
-        await this.catchUp();
-        failures = 0;
-        if (!signal.aborted) await topic.untilNews(this.#index, this.#state.position, signal);
-      } catch (error) {
-        if (++failures === FAILURES_BEFORE_WARNING || !(error instanceof SluiceError)) {
-          const remedy = error instanceof SluiceError ? error.remedy : undefined;
-          logger.warn('Cannot read the list of remote segments', { reason: messageOf(error), remedy });
-        }
-        await sleep(clock, backoffMs(BACKOFF, failures), { signals: [signal], keepsProcessAlive: false });
-      }
-    }
+  #onReadFailure(error: unknown, failures: number): void {
+    if (failures !== FAILURES_BEFORE_WARNING && error instanceof SluiceError) return;
+    const remedy = error instanceof SluiceError ? error.remedy : undefined;
+    this.#context.logger.warn('Cannot read the list of remote segments', { reason: messageOf(error), remedy });
   }
 
   async #readToEnd(): Promise<void> {

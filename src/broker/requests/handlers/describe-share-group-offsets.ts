@@ -11,11 +11,11 @@ import {
   describeShareGroupOffsets,
 } from '../../../protocol/apis/describe-share-group-offsets.ts';
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts';
+import { Leaders } from '../../../replication/leaders/leaders.ts';
 import type { Access } from '../../../security/access.ts';
 import { ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
-import { EndOffsets } from '../end-offsets.ts';
 import { whyNoShareGroups } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
 import { RepeatLimit } from '../repeat-limit.ts';
@@ -24,15 +24,18 @@ type GroupRequest = DescribeShareGroupOffsetsRequest['groups'][number];
 type GroupResponse = DescribeShareGroupOffsetsResponse['groups'][number];
 type PartitionResponse = GroupResponse['topics'][number]['partitions'][number];
 
+const END_OFFSETS = { lane: 'endOffsets', timeoutMs: 5000 } as const;
+
 interface Lookup {
   readonly services: BrokerServices;
   readonly access: Access;
-  readonly endOffsets: EndOffsets;
+  readonly leaders: Leaders;
 }
 
 export const handleDescribeShareGroupOffsets = (services: BrokerServices) =>
   handler(describeShareGroupOffsets, 'checked by the handler', async (request, { access }) => {
-    const lookup = { services, access, endOffsets: new EndOffsets(services) };
+    const dependencies = { ...services, image: () => services.quorum.image(), brokers: services.nodes.brokers };
+    const lookup = { services, access, leaders: new Leaders(dependencies, END_OFFSETS) };
     const repeats = new RepeatLimit();
     const groups = request.groups.filter(({ groupId }) => repeats.admits(groupId));
     return { groups: await Promise.all(groups.map((group) => describeGroup(lookup, group))) };
@@ -73,7 +76,7 @@ async function describeGroup(lookup: Lookup, { groupId, topics: requested }: Gro
 }
 
 async function describePartition(
-  { services, endOffsets }: Lookup,
+  { services, leaders }: Lookup,
   groupId: string,
   topic: TopicImage,
   partition: number,
@@ -85,8 +88,8 @@ async function describePartition(
   const { startOffset, leaderEpoch, deliveryCompleteCount } = summary;
   const described = { partitionIndex: partition, startOffset, leaderEpoch };
   if (startOffset === NO_START_OFFSET || deliveryCompleteCount === NO_DELIVERY_COMPLETE_COUNT) return described;
-  const end = await endOffsets.of(topic, partition);
-  if (end.errorCode !== ErrorCode.NONE) return withoutOffset(partition, end.errorCode);
+  const end = await leaders.offset({ topic: topic.name, partition }, 'latest').catch(() => ErrorCode.NETWORK_EXCEPTION);
+  if (typeof end === 'number') return withoutOffset(partition, end);
   return { ...described, lag: end.offset - startOffset - deliveryCompleteCount };
 }
 
