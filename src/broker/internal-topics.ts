@@ -1,18 +1,9 @@
 import { SluiceError } from '../base/errors.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
+import { SCHEMAS_TOPIC, SYSTEM_TOPICS } from '../config/system-topics.ts';
 import { type CreateTopics, type NewTopic, newTopic, withInternalSettings } from '../controller/internal-topics.ts';
-import { OFFSETS_TOPIC, SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from '../controller/topic-names.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
-
-/** Without `_schemas`, which is an ordinary topic for a controller that has no registry. */
-const REPLICATION_FACTOR_OPTIONS: ReadonlyMap<string, string> = new Map([
-  [OFFSETS_TOPIC, 'offsets.topic.replication.factor'],
-  [TRANSACTION_STATE_TOPIC, 'transaction.state.log.replication.factor'],
-  [SHARE_GROUP_STATE_TOPIC, 'share.coordinator.state.topic.replication.factor'],
-  [REMOTE_LOG_METADATA_TOPIC, 'rlmm.config.remote.log.metadata.topic.replication.factor'],
-]);
 
 /** Creates the topics in which coordinators store their state, when a client first looks for a coordinator. */
 export class InternalTopics {
@@ -56,7 +47,8 @@ export function withBrokerSettings(
   }: { readonly image: MetadataImage; readonly config: BrokerConfig; readonly isSluiceController: boolean },
 ): NewTopic {
   const named = withInternalSettings(topic, image, config);
-  const option = REPLICATION_FACTOR_OPTIONS.get(topic.name);
+  // A controller without a registry creates `_schemas` as an ordinary topic.
+  const option = topic.name === SCHEMAS_TOPIC ? undefined : SYSTEM_TOPICS.get(topic.name)?.replicationFactor;
   const isLeftToController = isSluiceController && option !== undefined && !config.hasOwnValue(option);
   return isLeftToController ? { ...named, replicationFactor: topic.replicationFactor } : named;
 }

@@ -1,6 +1,7 @@
 import { SluiceError } from '../base/errors.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { type CreateTopics, internalTopicSettings, type NewTopic, newTopic } from '../controller/internal-topics.ts';
+import { internalTopicSettings } from '../config/system-topics.ts';
+import { type CreateTopics, type NewTopic, newTopic } from '../controller/internal-topics.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 
 type ErrorCodes = ReadonlyMap<string, ErrorCode>;

@@ -4,7 +4,6 @@
  * or none.
  */
 
-import { ATTACHMENT_CONFIG } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { findBrokerOption, isBrokerOption, listenerValueProblem } from './broker-options.ts';
 import { brokerRuleViolations } from './broker-rules.ts';
@@ -17,7 +16,7 @@ import { explainUnknownOption } from './hints.ts';
 import { type Option, parseValue, splitList } from './option.ts';
 import { validateTopicChange, validateTopicConfigs } from './topic-config.ts';
 import { findTopicOption } from './topic-options.ts';
-import { topicPolicy } from './topic-policy.ts';
+import { reconfigurationProblem } from './topic-policy.ts';
 
 /** IncrementalAlterConfigs' configOperation. */
 export const ALTER_OPERATION = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
@@ -67,7 +66,7 @@ export function alterIncrementally(
     if (typeof outcome === 'object' && outcome !== null) return outcome;
     changes.push({ name: operation.name, value: outcome });
   }
-  return validateAlteration(target, current, changes);
+  return validateChanges(target, current, changes);
 }
 
 /** AlterConfigs, the older API: replaces all values. Configs that the request omits are removed. */
@@ -80,7 +79,7 @@ export function alterWholly(
   if (malformed !== undefined) return malformed;
   const kept = new Set(values.map(({ name }) => name));
   const removed = [...current.keys()].filter((name) => !kept.has(name)).map((name) => ({ name, value: null }));
-  return validateAlteration(target, current, [...values, ...removed]);
+  return validateChanges(target, current, [...values, ...removed]);
 }
 
 /** Checks the values of a new topic. If a name appears twice, the last value counts. */
@@ -88,11 +87,7 @@ export function checkNewTopicConfigs(broker: BrokerConfig, given: readonly Confi
   const values = [...new Map(given.map((change) => [change.name, change])).values()];
   const absent = values.filter(({ value }) => value === null).map(({ name }) => name);
   if (absent.length > 0) return refused('INVALID_CONFIG', `no value for: ${absent.join(', ')}`);
-  if (topicPolicy(name).isLocal && values.some((change) => change.name === ATTACHMENT_CONFIG)) {
-    const why = `not allowed for ${name}, to which brokers write. Attach it under another name`;
-    return refused('INVALID_CONFIG', `${ATTACHMENT_CONFIG}: ${why}`);
-  }
-  return validateChanges({ kind: 'topic', broker, name }, new Map(), values);
+  return validateChanges({ kind: 'topic', broker, name }, undefined, values);
 }
 
 function refused(error: AlterError, message: string): AlterResult & { ok: false } {
@@ -144,22 +139,10 @@ function listOption({ kind }: AlterTarget, name: string): Option | undefined {
   return kind === 'broker' ? findBrokerOption(name) : undefined;
 }
 
-function validateAlteration(
-  target: AlterTarget,
-  current: ReadonlyMap<string, string>,
-  changes: readonly ConfigChange[],
-): AlterResult {
-  const isFixed = ({ name, value }: ConfigChange) =>
-    name === ATTACHMENT_CONFIG && value !== (current.get(name) ?? null);
-  if (target.kind !== 'topic' || !changes.some(isFixed)) return validateChanges(target, current, changes);
-  const why = 'only sluice tier attach sets it, for a new topic, and it cannot change. To detach a topic, delete it';
-  return refused('INVALID_CONFIG', `${ATTACHMENT_CONFIG}: ${why}`);
-}
-
-/** Checks the resulting values, and leaves out changes without effect. */
+/** Checks the resulting values, and leaves out changes without effect. `current` is undefined for a new topic. */
 function validateChanges(
   target: AlterTarget,
-  current: ReadonlyMap<string, string>,
+  current: ReadonlyMap<string, string> | undefined,
   changes: readonly ConfigChange[],
 ): AlterResult {
   const next = new Map(current);
@@ -173,14 +156,16 @@ function validateChanges(
     const problem = clientMetricsProblem(next);
     if (problem !== undefined) return refused(problem.error, problem.message);
   } else if (target.kind !== 'broker') {
-    const validate = target.kind === 'topic' ? validateTopicConfigs : validateGroupConfigs;
     const problem =
-      validate(target.broker, next) ??
-      (target.kind === 'topic' ? validateTopicChange(current, next, target.name) : undefined);
+      target.kind === 'topic'
+        ? (reconfigurationProblem(target.name ?? '', current, next) ??
+          validateTopicConfigs(target.broker, next) ??
+          validateTopicChange(current ?? new Map(), next))
+        : validateGroupConfigs(target.broker, next);
     if (problem !== undefined) return refused('INVALID_CONFIG', problem);
   }
   if (target.kind !== 'broker') {
-    return { ok: true, changes: changes.filter(({ name, value }) => (current.get(name) ?? null) !== value) };
+    return { ok: true, changes: changes.filter(({ name, value }) => (current?.get(name) ?? null) !== value) };
   }
   const problem = brokerProblem(target, next, changes);
   // Broker values are written even if they do not change, because that makes the broker read files again.

@@ -15,7 +15,6 @@ import {
   topicOptions,
   topicSynonyms,
 } from './topic-options.ts';
-import { topicPolicy } from './topic-policy.ts';
 
 export interface TopicConfig {
   /** The effective value: from the topic, the broker, or the default. */
@@ -140,14 +139,10 @@ function tierLimitProblem(config: TopicConfig, unit: 'ms' | 'bytes'): string | u
 export function validateTopicChange(
   current: ReadonlyMap<string, string>,
   next: ReadonlyMap<string, string>,
-  topic = '',
 ): string | undefined {
   const isOn = (values: ReadonlyMap<string, string>, name: TopicOptionName) =>
     canonicalText(topicOptions[name], values.get(name) ?? 'false') === 'true';
   const isTurnedOff = (name: TopicOptionName) => isOn(current, name) && !isOn(next, name);
-  if (isOn(next, 'remote.storage.enable') && topicPolicy(topic).isLocal) {
-    return `remote.storage.enable=true: not allowed for ${topic}, which brokers read from their own disks`;
-  }
   if (isTurnedOff('remote.storage.enable') && !isOn(next, 'remote.log.delete.on.disable')) {
     return 'remote.storage.enable: turning it off deletes the records in tiered storage. Confirm that with remote.log.delete.on.disable=true, or keep them and set remote.log.copy.disable=true';
   }

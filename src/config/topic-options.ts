@@ -160,6 +160,10 @@ export const topicOptions = {
     { default: null, internal: true },
     'The backup from which the topic is being restored. sluice backup restore sets and removes it. Meanwhile producers wait, and retention deletes nothing.',
   ),
+  'sluice.system.topic.protection.enable': bool(
+    { default: true, internal: true },
+    'If false, a system topic such as __consumer_offsets can be deleted, trimmed and expired like any other.',
+  ),
   'sluice.value.schema.payload.validation': bool(
     { default: false },
     'Whether each value must name a registered schema and match it.',

@@ -1,38 +1,126 @@
-/** The topics in which the cluster keeps its own state, and what clients and configs must not do to them. */
+/** Who may write, trim, grow, reconfigure or delete a topic, and what holds back its retention. Rights are checked before. */
+import { ErrorCode } from '../base/error-codes.ts';
+import { ATTACHMENT_CONFIG, READ_ONLY_REASON } from './attachment.ts';
+import type { BrokerConfig } from './broker-config.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from './remote-log-topic.ts';
-import { SHARE_GROUP_STATE_TOPIC } from './share-state-topic.ts';
+import { internalTopicSettings, SCHEMAS_TOPIC, SYSTEM_TOPICS } from './system-topics.ts';
 
-export const OFFSETS_TOPIC = '__consumer_offsets';
-export const TRANSACTION_STATE_TOPIC = '__transaction_state';
-/** The topic of the schema registry. It is not internal, because other registries and restores write to it as clients. */
-export const SCHEMAS_TOPIC = '_schemas';
+export { SCHEMAS_TOPIC };
+export const RESTORE_ID_CONFIG = 'sluice.restore.id';
+const PROTECTION_CONFIG = 'sluice.system.topic.protection.enable';
+
+/** A topic's own configs. No default of the brokers changes a policy. */
+type Configs = ReadonlyMap<string, string>;
 
 export interface TopicPolicy {
-  /** Brokers load the topic from their own disks, so it is never tiered or attached. */
-  readonly isLocal: boolean;
-  /**
-   * What may remove records. With `configs`, retention, compaction and DeleteRecords work as usual. With `compaction`, only that
-   * does. With `owner`, only the part of the broker that writes the topic, because it alone knows which records are needed.
-   */
-  readonly removal: 'configs' | 'compaction' | 'owner';
-  /** If set, no partitions can be added: a hash decides which of them has this. */
-  readonly partitionedState?: string;
+  /** Only its coordinator writes to it. */
+  readonly isInternal?: boolean;
+  /** It describes this cluster, and would be wrong in any other: it is neither saved nor restored. */
+  readonly isOfOneCluster?: boolean;
+  /** What every writer gets, also one in the broker. Unless it is temporary, no transaction can include the topic. */
+  readonly writeRefusal?: { readonly errorCode: ErrorCode; readonly message: string; readonly isTemporary: boolean };
+  /** Whoever names this id may append batches at their own offsets. */
+  readonly restoreId?: string;
+  /** DeleteRecords is refused. The part of the broker that owns the topic may still trim it. */
+  readonly refusesTrimming?: boolean;
+  /** What removes records instead of retention, whatever the configs say. */
+  readonly cleanup?: 'compaction' | 'owner';
+  /** Why no partitions can be added. */
+  readonly fixedPartitions?: string;
+  /** Retention deletes only below the offsets that all of these have given to `Log.retainFrom`. */
+  readonly retentionHolds?: readonly string[];
 }
 
-const ORDINARY: TopicPolicy = { isLocal: false, removal: 'configs' };
+/** What a config adds to the policy of a topic that has it. */
+const POLICY_OF_CONFIG: Readonly<Record<string, (value: string) => TopicPolicy>> = {
+  'sluice.delayed.delivery.enable': (value) => (is(value, 'true') ? { retentionHolds: ['delays'] } : {}),
+  [RESTORE_ID_CONFIG]: (restoreId) => ({
+    // All producers and coordinators retry after this error.
+    writeRefusal: {
+      errorCode: ErrorCode.NOT_ENOUGH_REPLICAS,
+      message: 'the topic is being restored from a backup',
+      isTemporary: true,
+    },
+    restoreId,
+    refusesTrimming: true,
+    retentionHolds: ['restore'],
+  }),
+  [ATTACHMENT_CONFIG]: () => ({
+    writeRefusal: { errorCode: ErrorCode.POLICY_VIOLATION, message: READ_ONLY_REASON, isTemporary: false },
+    refusesTrimming: true,
+    fixedPartitions: READ_ONLY_REASON,
+  }),
+};
 
-const SYSTEM_TOPICS = new Map<string, TopicPolicy>([
-  [OFFSETS_TOPIC, { isLocal: true, removal: 'configs', partitionedState: 'the state of a group' }],
-  [TRANSACTION_STATE_TOPIC, { isLocal: true, removal: 'configs', partitionedState: 'the state of a transaction' }],
-  [SHARE_GROUP_STATE_TOPIC, { isLocal: true, removal: 'owner', partitionedState: 'the state of a group' }],
-  [SCHEMAS_TOPIC, { isLocal: true, removal: 'compaction' }],
-  [REMOTE_LOG_METADATA_TOPIC, { isLocal: true, removal: 'owner', partitionedState: 'the entry of a remote segment' }],
-]);
+/** Features that would stop the writer of a system topic, add other records to it, or take its records from the disks. */
+const FEATURE_SWITCH = /^(remote\.storage|sluice\.delayed\.delivery|errors\.dead.*)\.enable$|\.schema\..*validation$/;
 
-export function topicPolicy(name: string): TopicPolicy {
-  return SYSTEM_TOPICS.get(name) ?? ORDINARY;
+/** A replica has the result in `LogConfig.policy`. */
+export function topicPolicy(name: string, configs: Configs = new Map()): TopicPolicy {
+  let policy = systemPolicy(name, configs);
+  if (policy.isOfOneCluster) return policy;
+  for (const [config, policyOf] of Object.entries(POLICY_OF_CONFIG)) {
+    const value = configs.get(config)?.trim();
+    if (!value) continue;
+    const { retentionHolds = [], ...added } = policyOf(value);
+    policy = { ...policy, ...added, retentionHolds: retentionHolds.concat(policy.retentionHolds ?? []) };
+  }
+  return policy;
 }
 
-export function isSystemTopic(name: string): boolean {
-  return SYSTEM_TOPICS.has(name);
+function systemPolicy(name: string, configs: Configs): TopicPolicy {
+  const topic = SYSTEM_TOPICS.get(name);
+  if (topic === undefined) return {};
+  const policy = { isInternal: topic.isInternal, isOfOneCluster: name !== SCHEMAS_TOPIC };
+  // Without the list of remote segments, records of other topics are lost.
+  if (is(configs.get(PROTECTION_CONFIG), 'false') && name !== REMOTE_LOG_METADATA_TOPIC) return policy;
+  const cleanup = topic.configs['cleanup.policy'] === 'compact' ? 'compaction' : 'owner';
+  return { ...policy, refusesTrimming: true, cleanup };
+}
+
+export function growthProblem(name: string, configs: Configs, broker: BrokerConfig): string | undefined {
+  if (internalTopicSettings(name, broker, configs) === undefined) return topicPolicy(name, configs).fixedPartitions;
+  return `it decides where brokers look for ${SYSTEM_TOPICS.get(name)!.holds}`;
+}
+
+/** `current` is undefined for a new topic. */
+export function reconfigurationProblem(name: string, current: Configs | undefined, next: Configs): string | undefined {
+  const changes = (config: string): boolean => next.get(config) !== current?.get(config);
+  if (current !== undefined && changes(ATTACHMENT_CONFIG)) {
+    return `${ATTACHMENT_CONFIG}: only sluice tier attach sets it, for a new topic, and it cannot change. To detach a topic, delete it`;
+  }
+  if (!SYSTEM_TOPICS.has(name)) return undefined;
+  const { isOfOneCluster, cleanup } = topicPolicy(name, next);
+  for (const [config, value] of next) {
+    const isFeature = FEATURE_SWITCH.test(config) ? is(value, 'true') : Object.hasOwn(POLICY_OF_CONFIG, config);
+    if (!isFeature || !changes(config) || (config === RESTORE_ID_CONFIG && !isOfOneCluster)) continue;
+    return `${config}: not allowed for ${name}, which brokers write, and read from their own disks`;
+  }
+  const isCompacted = (configs?: Configs): boolean => is(configs?.get('cleanup.policy'), 'compact');
+  if (cleanup !== 'compaction' || !isCompacted(current) || isCompacted(next)) return undefined;
+  return `cleanup.policy: must stay compact, because ${name} has ${SYSTEM_TOPICS.get(name)!.holds}. ${anyway(name)}`;
+}
+
+/** The controller cannot see what a system topic holds, so the topic stays while one of `topics` may have state in it. */
+export function deletionProblem(
+  name: string,
+  topics: () => string[],
+  configsOf: (topic: string) => Configs,
+): string | undefined {
+  const { cleanup, restoreId } = topicPolicy(name, configsOf(name));
+  if (cleanup === undefined || restoreId !== undefined) return undefined;
+  const isCatalog = name === REMOTE_LOG_METADATA_TOPIC;
+  const isTiered = (topic: string): boolean => is(configsOf(topic).get('remote.storage.enable'), 'true');
+  const user = topics().find((topic) => !SYSTEM_TOPICS.has(topic) && (!isCatalog || isTiered(topic)));
+  if (user === undefined) return undefined;
+  const remedy = isCatalog ? 'Delete the tiered topics first.' : anyway(name);
+  return `Topics such as ${user} may need ${SYSTEM_TOPICS.get(name)!.holds} in ${name}. ${remedy}`;
+}
+
+function anyway(name: string): string {
+  return `To accept the loss, first run: sluice config alter topic ${name} --set ${PROTECTION_CONFIG}=false`;
+}
+
+function is(value: string | undefined, expected: string): boolean {
+  return value?.trim().toLowerCase() === expected;
 }

@@ -11,7 +11,7 @@ import type { Random } from '../base/random.ts';
 import { noStateLimit, type Priority, type StateLimit } from '../base/state-limits.ts';
 import type { BrokerId, Offset } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { isSystemTopic } from '../config/topic-policy.ts';
+import { SYSTEM_TOPICS } from '../config/system-topics.ts';
 import type { BrokerReference, BrokerRegistration, LiveBroker } from '../metadata/broker-registration.ts';
 import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
 import { supports } from '../metadata/metadata-version.ts';
@@ -202,7 +202,7 @@ export class Controller {
     return this.#respond(
       (image) => createTopics(image, request, policies),
       (error) => createTopicsErrorResponse(request, error),
-      request.topics.every(({ name }) => isSystemTopic(name)) ? undefined : 'high',
+      request.topics.every(({ name }) => SYSTEM_TOPICS.has(name)) ? undefined : 'high',
     );
   }
 

@@ -12,7 +12,12 @@ import type { Random } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
 import { ALTER_OPERATION } from '../config/alter.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
+import {
+  type InternalTopicSettings,
+  internalTopicSettings,
+  SCHEMAS_TOPIC,
+  SYSTEM_TOPICS,
+} from '../config/system-topics.ts';
 import {
   isActiveBroker,
   type MetadataImage,
@@ -28,36 +33,10 @@ import { mayGetReplicas } from './log-directories.ts';
 import { countHosts, placeReplicas, type UsableBroker } from './placement.ts';
 import { alterPartitionReassignments } from './reassignments.ts';
 import { withHost } from './replica-hosts.ts';
-import {
-  INTERNAL_TOPICS,
-  type InternalTopicSettings,
-  remoteLogTopicSettings,
-  SCHEMAS_TOPIC,
-  SCHEMAS_TOPIC_CONFIGS,
-  schemasTopicSettings,
-} from './topic-names.ts';
 
 export type NewTopic = CreateTopicsRequest['topics'][number];
 /** Rejects with a SluiceError if no controller responded. */
 export type CreateTopics = (topics: CreateTopicsRequest['topics']) => Promise<CreateTopicsResponse>;
-
-/** Undefined if the topic is not internal, not that of tiered storage, and not that of a schema registry that is turned on. */
-export function internalTopicSettings(name: string, config: BrokerConfig): InternalTopicSettings | undefined {
-  if (name === SCHEMAS_TOPIC && config.get('sluice.schema.registry.enable')) return schemasTopicSettings(config);
-  if (name === REMOTE_LOG_METADATA_TOPIC) return remoteLogTopicSettings(config);
-  return INTERNAL_TOPICS.get(name)?.(config);
-}
-
-/**
- * Whether this is the topic of Sluice's schema registry. The controller may lack the option, because it is a node of its own or a
- * broker without the registry. It then recognizes the topic by the configs with which a broker has created it.
- */
-export function isRegistryTopic(name: string, image: MetadataImage, config: BrokerConfig): boolean {
-  if (name !== SCHEMAS_TOPIC) return false;
-  if (config.get('sluice.schema.registry.enable')) return true;
-  const configs = topicConfigsOf(image, name);
-  return Object.entries(SCHEMAS_TOPIC_CONFIGS).every(([key, value]) => configs.get(key) === value);
-}
 
 /** What a broker asks for to create a topic on first use. */
 export function newTopic(name: string): NewTopic {
@@ -102,11 +81,9 @@ export function withInternalSettings(topic: NewTopic, image: MetadataImage, conf
  */
 export function repairInternalTopics(image: MetadataImage, config: BrokerConfig, random: Random): MetadataRecord[] {
   const records: MetadataRecord[] = [];
-  for (const name of [...INTERNAL_TOPICS.keys(), SCHEMAS_TOPIC, REMOTE_LOG_METADATA_TOPIC]) {
+  for (const name of SYSTEM_TOPICS.keys()) {
     const topic = image.topics.byName.get(name);
-    const settings = isRegistryTopic(name, image, config)
-      ? schemasTopicSettings(config)
-      : internalTopicSettings(name, config);
+    const settings = internalTopicSettings(name, config, topicConfigsOf(image, name));
     if (topic === undefined || settings === undefined) continue;
     // Another registry may have created its topic, with the configs that its operator chose.
     if (name !== SCHEMAS_TOPIC) pushAll(records, missingConfigs(image, name, settings, config));

@@ -2,15 +2,13 @@
 
 import { pushAll } from '../base/collections/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
-import { ATTACHMENT_CONFIG, READ_ONLY_REASON } from '../config/attachment.ts';
-import { topicPolicy } from '../config/topic-policy.ts';
+import { growthProblem } from '../config/topic-policy.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import type { CreatePartitionsRequest, CreatePartitionsResponse } from '../protocol/apis/create-partitions.ts';
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts';
 import { type ApiError, apiError, isApiError } from './api-error.ts';
 import { findDuplicates } from './duplicates.ts';
-import { isRegistryTopic } from './internal-topics.ts';
 import { checkAssignments, checkReplicaLimit, partitionRecords, placePartitions } from './new-partitions.ts';
 import { checkPartitionQuota } from './partition-quota.ts';
 import type { Decision } from './pending-image.ts';
@@ -68,17 +66,9 @@ function increase(
     const why = `The topic ${name} currently has ${now} partition(s); ${count} would not be an increase.`;
     return apiError(ErrorCode.INVALID_PARTITIONS, why);
   }
-  if (topicConfigsOf(image, name).has(ATTACHMENT_CONFIG)) {
-    return apiError(ErrorCode.INVALID_PARTITIONS, `The partitions of ${name} cannot change: ${READ_ONLY_REASON}.`);
-  }
-  const { partitionedState } = topicPolicy(name);
-  if (partitionedState !== undefined) {
-    const why = `The number of partitions of ${name} cannot change: it decides which partition has ${partitionedState}.`;
-    return apiError(ErrorCode.INVALID_PARTITIONS, why);
-  }
-  if (isRegistryTopic(name, image, config)) {
-    const why = `The schema registry needs ${name} to have one partition, and partitions cannot be removed again.`;
-    return apiError(ErrorCode.INVALID_PARTITIONS, why);
+  const problem = growthProblem(name, topicConfigsOf(image, name), config);
+  if (problem !== undefined) {
+    return apiError(ErrorCode.INVALID_PARTITIONS, `The number of partitions of ${name} cannot change: ${problem}.`);
   }
   const additional = count - now;
   if (assignments !== null && assignments.length !== additional) {

@@ -8,7 +8,9 @@ import { checkNewTopicConfigs } from '../config/alter.ts';
 import { ATTACHMENT_CONFIG, parseAttachment } from '../config/attachment.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { describeTopicConfigs } from '../config/describe.ts';
-import { type MetadataImage, RESOURCE_TYPE, type TopicImage } from '../metadata/image.ts';
+import { SYSTEM_TOPICS } from '../config/system-topics.ts';
+import { deletionProblem } from '../config/topic-policy.ts';
+import { type MetadataImage, RESOURCE_TYPE, type TopicImage, topicConfigsOf } from '../metadata/image.ts';
 import { metricName } from '../metadata/metric-name.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import type { CreateTopicsRequest, CreateTopicsResponse } from '../protocol/apis/create-topics.ts';
@@ -16,7 +18,6 @@ import type { DeleteTopicsRequest, DeleteTopicsResponse } from '../protocol/apis
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts';
 import { type ApiError, apiError, isApiError } from './api-error.ts';
 import { withInternalSettings } from './internal-topics.ts';
-import { checkNotNeeded } from './needed-topics.ts';
 import {
   type Assignments,
   checkAssignments,
@@ -252,10 +253,20 @@ export function deleteTopics(
       responses.push({ name: outcome.name, topicId: outcome.id, ...apiError(ErrorCode.INVALID_REQUEST, why) });
     } else found.add(outcome);
   }
-  for (const { id: topicId, name, partitions } of found.keys()) {
-    const refusal =
-      checkNotNeeded(image, name, options.config) ?? checkPartitionQuota(options.quota, partitions.length);
-    if (refusal === undefined) records.push(newRecord('removeTopic', { topicId }));
+  const deleted = new Set<string>();
+  const remaining = () =>
+    [...image.topics.byName.values()].map(({ name }) => name).filter((name) => !deleted.has(name));
+  // System topics come last, so that one request can delete all topics.
+  const rank = ({ name }: TopicImage): number => Number(SYSTEM_TOPICS.has(name));
+  for (const { id: topicId, name, partitions } of [...found].sort((left, right) => rank(left) - rank(right))) {
+    const problem = deletionProblem(name, remaining, (topic) => topicConfigsOf(image, topic));
+    const refusal = problem
+      ? apiError(ErrorCode.POLICY_VIOLATION, problem)
+      : checkPartitionQuota(options.quota, partitions.length);
+    if (refusal === undefined) {
+      records.push(newRecord('removeTopic', { topicId }));
+      deleted.add(name);
+    }
     responses.push({ name, topicId, ...(refusal ?? { errorCode: ErrorCode.NONE, errorMessage: null }) });
   }
   return { records, result: { responses } };

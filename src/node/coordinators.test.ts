@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { until } from '../base/until.test-support.ts';
 import { Cluster } from '../client/cluster.ts';
 import { Client } from '../client/public/client.ts';
-import { INTERNAL_TOPICS } from '../controller/topic-names.ts';
+import { OFFSETS_TOPIC, SYSTEM_TOPICS } from '../config/system-topics.ts';
 import { Coordinator, type CoordinatorContext } from '../coordinator/runtime/coordinator.ts';
 import { type CoordinatorRecord, formatOf, recordKind } from '../coordinator/runtime/record-kind.ts';
 import type { ShardOptions } from '../coordinator/runtime/shard.ts';
@@ -60,7 +60,7 @@ class CounterCoordinator extends Coordinator<Counters, CoordinatorRecord> {
   }
 }
 
-INTERNAL_TOPICS.set(TOPIC, () => ({ partitions: 3, replicationFactor: 3, configs: { 'cleanup.policy': 'compact' } }));
+SYSTEM_TOPICS.set(TOPIC, { ...SYSTEM_TOPICS.get(OFFSETS_TOPIC)!, partitions: 3 });
 COORDINATORS.push({
   type: CounterCoordinator,
   topic: TOPIC,

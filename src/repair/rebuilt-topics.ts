@@ -6,7 +6,7 @@ import type { FileSystem } from '../base/files/file-system.ts';
 import type { BrokerId, LeaderEpoch } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { internalTopicSettings } from '../controller/internal-topics.ts';
+import { internalTopicSettings } from '../config/system-topics.ts';
 import { type MetadataImage, NO_LEADER, RESOURCE_TYPE, UNASSIGNED_DIRECTORY } from '../metadata/image.ts';
 import { applyRecords } from '../metadata/image-builder.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';

@@ -5,6 +5,7 @@ import { silentLogger } from '../base/logging/logger.ts';
 import { seededRandom } from '../base/random.ts';
 import { Deadlines } from '../base/scheduling/deadlines.ts';
 import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
+import { topicPolicy } from '../config/topic-policy.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { buildBatch } from '../records/builder.ts';
 import type { Appended } from '../storage/log/log.ts';
@@ -26,11 +27,11 @@ const STATE: PartitionState = {
   inSyncReplicas: [1, 2],
 };
 
-function leaderOfTwo(): Partition {
+function leaderOfTwo(config = defaultLogConfig): Partition {
   const random = seededRandom(1);
   const clock = new SimulatedClock();
   const log = createLog(
-    { directory: '/t-0', topic: 't', partition: 0, config: defaultLogConfig, topicId: TOPIC_ID },
+    { directory: '/t-0', topic: 't', partition: 0, config, topicId: TOPIC_ID },
     { fileSystem: new SimulatedDisk({ random }).boot(), clock, logger: silentLogger, random },
   );
   return new Partition(
@@ -198,4 +199,24 @@ test('requests wait for the write of their records, and fail if it does', () => 
   partition.log.abandon();
   // The first record still waits for the follower.
   assert.deepEqual(settled, [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.KAFKA_STORAGE_ERROR]);
+});
+
+test('writers in the broker obey the policy of the topic', () => {
+  const outcomes = (name: string, configs: Record<string, string>) =>
+    (['client', 'coordinator'] as const).map((origin) => {
+      const partition = leaderOfTwo({
+        ...defaultLogConfig,
+        policy: topicPolicy(name, new Map(Object.entries(configs))),
+      });
+      const outcome = partition.append(
+        buildBatch({ records: [{ key: null, value: null, timestamp: 1 }] }),
+        { origin },
+        -1,
+      );
+      return outcome.ok ? `wrote ${partition.log.nextOffset}` : outcome.errorCode;
+    });
+  const restoring = { 'sluice.restore.id': 'x' };
+  assert.deepEqual(outcomes('t', restoring), [ErrorCode.NOT_ENOUGH_REPLICAS, ErrorCode.NOT_ENOUGH_REPLICAS]);
+  assert.deepEqual(outcomes('t', { 'sluice.attachment': '{}' }), [ErrorCode.POLICY_VIOLATION, 'wrote 0']);
+  assert.deepEqual(outcomes('__consumer_offsets', restoring), [ErrorCode.INVALID_TOPIC_EXCEPTION, 'wrote 1']);
 });

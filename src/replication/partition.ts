@@ -10,7 +10,7 @@ import { assert } from '../base/assert.ts';
 import type { Int64 } from '../base/bytes/int64.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
-import { READ_ONLY_REASON } from '../config/attachment.ts';
+import type { TopicPolicy } from '../config/topic-policy.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { EpochEnd } from '../storage/log/leader-epochs.ts';
 import type { Log } from '../storage/log/log.ts';
@@ -178,6 +178,10 @@ export class Partition implements ServedPartition {
     return this.log.pressure;
   }
 
+  get policy(): TopicPolicy {
+    return this.log.config.policy;
+  }
+
   get delaysDelivery(): boolean {
     return this.log.config.delaysDelivery === true;
   }
@@ -267,15 +271,16 @@ export class Partition implements ServedPartition {
     if (leadership === undefined) {
       return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition');
     }
-    if (this.log.config.attachment !== undefined) {
+    const { writeRefusal, isInternal } = this.policy;
+    if (writeRefusal !== undefined) {
+      if (writeRefusal.isTemporary) this.log.expectRetry(batches);
       // A transaction on an earlier topic with this name may end now. Its coordinator would retry the marker for ever.
-      if (options.origin === 'coordinator') return this.log.appendAsFollower(NO_BATCHES);
-      return refuseAppend(ErrorCode.POLICY_VIOLATION, READ_ONLY_REASON);
+      else if (options.origin === 'coordinator') return this.log.appendAsFollower(NO_BATCHES);
+      return refuseAppend(writeRefusal.errorCode, writeRefusal.message);
     }
-    if (this.log.config.restoreId !== undefined) {
-      this.log.expectRetry(batches);
-      // All producers and coordinators retry after this error.
-      return refuseAppend(ErrorCode.NOT_ENOUGH_REPLICAS, 'the topic is being restored from a backup');
+    // Produce has checked this, with Kafka's exception for one client id.
+    if (isInternal && options.origin === 'client' && options.produceVersion === undefined) {
+      return refuseAppend(ErrorCode.INVALID_TOPIC_EXCEPTION, 'only its coordinator writes to an internal topic');
     }
     const inSyncCount = leadership.inSync.committed.length;
     if (requiredAcks === -1 && inSyncCount < leadership.effectiveMinIsr(this.#minInSyncReplicas)) {
@@ -307,7 +312,7 @@ export class Partition implements ServedPartition {
     if (leadership === undefined) {
       return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition');
     }
-    if (log.config.restoreId !== restoreId) {
+    if (this.policy.restoreId !== restoreId) {
       return refuseAppend(ErrorCode.POLICY_VIOLATION, 'the topic is not being restored from this backup');
     }
     if (leadership.inSync.committed.length < this.effectiveMinIsr) {
@@ -394,7 +399,8 @@ export class Partition implements ServedPartition {
   }
 
   beginVerification(request: VerificationRequest): Verified | AppendRefused {
-    if (this.log.config.attachment !== undefined) return refuseAppend(ErrorCode.POLICY_VIOLATION, READ_ONLY_REASON);
+    const { writeRefusal } = this.policy;
+    if (writeRefusal?.isTemporary === false) return refuseAppend(writeRefusal.errorCode, writeRefusal.message);
     return this.log.beginVerification(request);
   }
 
@@ -660,10 +666,9 @@ export class Partition implements ServedPartition {
   }
 
   #advanceStartOffset(offset: Offset): ErrorCode {
-    const { compactPolicy, deletePolicy, restoreId, attachment } = this.log.config;
+    const { compactPolicy, deletePolicy, policy } = this.log.config;
     if (!this.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
-    if (attachment !== undefined) return ErrorCode.POLICY_VIOLATION;
-    if (compactPolicy && !deletePolicy && restoreId === undefined) return ErrorCode.POLICY_VIOLATION;
+    if (compactPolicy && !deletePolicy && policy.restoreId === undefined) return ErrorCode.POLICY_VIOLATION;
     return offset < 0 ? ErrorCode.OFFSET_OUT_OF_RANGE : this.log.advanceStartOffset(offset);
   }
 

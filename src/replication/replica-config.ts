@@ -7,24 +7,35 @@ import { CODECS } from '../records/compression/codecs.ts';
 import type { LogConfig, TierConfig } from '../storage/log/log-config.ts';
 import type { ReplicaConfig } from './replicas.ts';
 
-const NO_RETENTION = { retentionMs: -1, retentionBytes: -1 };
-/** The broker's log.retention.bytes, or a config that is meant to save space, must not delete the cluster's own state. */
-const OVERRIDES: Readonly<Record<TopicPolicy['removal'], Partial<LogConfig>>> = {
-  configs: {},
-  compaction: NO_RETENTION,
-  owner: { ...NO_RETENTION, deletePolicy: true, compactPolicy: false, tier: undefined },
-};
+/** The default of max.message.bytes. */
+const MIN_SYSTEM_BATCH_BYTES = 1_048_588;
 
 export function replicaConfigOf(topic: string, config: TopicConfig): ReplicaConfig {
   return {
-    log: Object.assign(logConfigOf(config), OVERRIDES[topicPolicy(topic).removal]),
+    log: withPolicy(logConfigOf(config, topicPolicy(topic, config.overrides))),
     minInSyncReplicas: config.get('min.insync.replicas'),
     throttledLeaders: config.get('leader.replication.throttled.replicas'),
     throttledFollowers: config.get('follower.replication.throttled.replicas'),
   };
 }
 
-function logConfigOf(config: TopicConfig): LogConfig {
+/** Configs and defaults that are meant for the records of clients must neither delete nor refuse the cluster's own state. */
+function withPolicy(log: LogConfig): LogConfig {
+  const { cleanup, isOfOneCluster } = log.policy;
+  if (cleanup === undefined) return log;
+  Object.assign(log, { retentionMs: -1, retentionBytes: -1, tier: undefined });
+  if (!isOfOneCluster) return log;
+  return Object.assign(log, {
+    deletePolicy: cleanup === 'owner',
+    compactPolicy: cleanup === 'compaction',
+    maxMessageBytes: Math.max(log.maxMessageBytes, MIN_SYSTEM_BATCH_BYTES),
+    maxRecordBytes: Infinity,
+    timestampBeforeMaxMs: -1,
+    timestampAfterMaxMs: -1,
+  });
+}
+
+function logConfigOf(config: TopicConfig, policy: TopicPolicy): LogConfig {
   const policies = config.get('cleanup.policy');
   const attachment = config.get('sluice.attachment');
   const tier = config.get('remote.storage.enable') ? tierConfigOf(config) : undefined;
@@ -48,7 +59,8 @@ function logConfigOf(config: TopicConfig): LogConfig {
     compactPolicy: policies.includes('compact') && !config.get('sluice.delayed.delivery.enable') && tier === undefined,
     tier,
     attachment: attachment === null ? undefined : parseAttachment(attachment),
-    restoreId: config.get('sluice.restore.id') || undefined,
+    policy,
+    restoreId: policy.restoreId,
     delaysDelivery: config.get('sluice.delayed.delivery.enable'),
     compression: compressionOf(config),
     timestampType: config.get('message.timestamp.type'),

@@ -5,6 +5,7 @@
 import type { Int64 } from '../base/bytes/int64.ts';
 import type { LeaderEpoch, Offset, TopicPartition } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
+import type { TopicPolicy } from '../config/topic-policy.ts';
 import type { ErrorCode } from '../protocol/error-codes.ts';
 import type { EpochEnd } from '../storage/log/leader-epochs.ts';
 import type { WritePressure } from '../storage/log/log-writes.ts';
@@ -23,6 +24,7 @@ export interface ServedPartition extends TopicPartition {
   /** The first offset of an open transaction, or the high watermark. `read_committed` consumers read the records below it. */
   readonly lastStableOffset: Offset;
   readonly traffic: ClientTraffic;
+  readonly policy: TopicPolicy;
   readonly pressure: WritePressure;
   /** Whether the topic has `sluice.delayed.delivery.enable`. Share partitions then skip what `passedOverIn` returns. */
   readonly delaysDelivery: boolean;

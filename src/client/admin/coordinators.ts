@@ -2,6 +2,7 @@
 import { SluiceError } from '../../base/errors.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../config/system-topics.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { permanent } from '../errors.ts';
@@ -11,7 +12,7 @@ import { type BrokerResults, formatPartitions, fromBrokers } from './availabilit
 import { describeQuorum, quorumProblem } from './quorum.ts';
 
 /** The leaders of these topics are the coordinators. */
-export const COORDINATOR_TOPICS = { group: '__consumer_offsets', 'transactional id': '__transaction_state' } as const;
+export const COORDINATOR_TOPICS = { group: OFFSETS_TOPIC, 'transactional id': TRANSACTION_STATE_TOPIC } as const;
 
 /** How long a coordinator may be missing, because its successor may be about to take over. */
 const FAILOVER_MS = 1000;

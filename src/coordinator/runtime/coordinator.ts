@@ -6,7 +6,7 @@
 import type { Random } from '../../base/random.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { INTERNAL_TOPICS } from '../../controller/topic-names.ts';
+import { internalTopicSettings } from '../../config/system-topics.ts';
 import type { MetadataDelta } from '../../metadata/delta.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -75,7 +75,7 @@ export abstract class Coordinator<State extends ShardState<Rec>, Rec> {
   partitionFor(key: string): number {
     const { topic, image, config } = this.context;
     const partitions = image().topics.byName.get(topic)?.partitions.length;
-    return partitionOfKey(key, partitions ?? INTERNAL_TOPICS.get(topic)!(config()).partitions);
+    return partitionOfKey(key, partitions ?? internalTopicSettings(topic, config())!.partitions);
   }
 
   /** Runs a request in the shard of a key, as `Shard.write` does. The error is NOT_COORDINATOR if there is no shard. */

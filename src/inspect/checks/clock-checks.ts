@@ -1,6 +1,7 @@
 /** Compares the clocks of brokers with the clock of this machine. */
 import type { Timestamp } from '../../base/units.ts';
 import type { Admin } from '../../client/admin/admin.ts';
+import { OFFSETS_TOPIC } from '../../config/system-topics.ts';
 import type { Findings } from './findings.ts';
 
 /** The broker set `timestamp` between `sentMs` and `sentMs + roundTripMs` on the clock of this machine. */
@@ -16,7 +17,6 @@ const MAX_SKEW_MS = 1000;
 /** Brokers reject records that are further in the future (message.timestamp.after.max.ms). */
 const REJECTED_SKEW_MS = 3_600_000;
 const REMEDY = 'Synchronize the clocks of all machines with chrony or systemd-timesyncd.';
-const OFFSETS_TOPIC = '__consumer_offsets';
 
 export function checkClock({ broker, timestamp, sentMs, roundTripMs }: ClockReading, findings: Findings): void {
   const receivedMs = sentMs + roundTripMs;

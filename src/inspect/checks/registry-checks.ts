@@ -2,9 +2,9 @@
 import type { BrokerId } from '../../base/units.ts';
 import type { Admin } from '../../client/admin/admin.ts';
 import type { ClusterState } from '../../client/admin/cluster-state.ts';
+import { SCHEMAS_TOPIC as TOPIC } from '../../config/system-topics.ts';
 import type { Findings } from './findings.ts';
 
-const TOPIC = '_schemas';
 const ENABLE = 'sluice.schema.registry.enable';
 
 /** Without a registry in the brokers, the topic is probably another registry's, so a problem is only a warning. */

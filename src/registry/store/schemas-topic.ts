@@ -3,6 +3,7 @@ import { SluiceError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { resolveTopicConfig, type TopicConfig } from '../../config/topic-config.ts';
+import { topicPolicy } from '../../config/topic-policy.ts';
 import { SCHEMAS_TOPIC } from '../../controller/topic-names.ts';
 import { type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
@@ -27,7 +28,7 @@ export function checkSchemasTopic(image: MetadataImage, config: BrokerConfig): v
     const message = `The topic _schemas has cleanup.policy=${policy.join(',')}, but must be compacted and never expire.`;
     throw new SluiceError('INVALID_CONFIG', message, { remedy: 'Set cleanup.policy=compact on the topic _schemas.' });
   }
-  if (topicConfig.get('sluice.restore.id')) {
+  if (topicPolicy(SCHEMAS_TOPIC, topicConfig.overrides).restoreId !== undefined) {
     throw new SluiceError('COORDINATOR_NOT_AVAILABLE', 'The topic _schemas is being restored from a backup.', {
       remedy: 'Wait for the restore, or run it again if it was interrupted.',
     });

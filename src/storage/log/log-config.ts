@@ -1,6 +1,7 @@
 /** The topic configuration that a log needs. See Kafka's topic options of the same names. */
 
 import type { Attachment } from '../../config/attachment.ts';
+import type { TopicPolicy } from '../../config/topic-policy.ts';
 
 export interface LogConfig {
   /** Maximum size of a segment. */
@@ -26,9 +27,9 @@ export interface LogConfig {
   readonly validatesRecords: boolean;
   readonly deletePolicy: boolean;
   readonly compactPolicy: boolean;
-  /** The backup from which the log is being restored. Retention waits meanwhile. */
   readonly restoreId?: string | undefined;
-  /** Whether records can have a delivery time. Retention keeps those that wait. */
+  readonly policy: TopicPolicy;
+  /** Whether records can have a delivery time. */
   readonly delaysDelivery?: boolean;
   /** Undefined unless the topic has `remote.storage.enable`. */
   readonly tier?: TierConfig | undefined;
@@ -79,6 +80,7 @@ export const defaultLogConfig: LogConfig = {
   maxMessageBytes: 2 ** 20 + 12,
   maxRecordBytes: Infinity,
   validatesRecords: false,
+  policy: {},
   deletePolicy: true,
   compactPolicy: false,
   compression: 'producer',

@@ -2,7 +2,7 @@
  * AddPartitionsToTxn (24), versions 0-5. Clients add partitions to their transaction with versions up to 3. Other brokers use
  * later versions, for several transactions at once, to add or verify the partitions that a producer writes to.
  */
-import { ATTACHMENT_CONFIG } from '../../../config/attachment.ts';
+import { topicPolicy } from '../../../config/topic-policy.ts';
 import { partitionsByTopic } from '../../../coordinator/transaction/partitions-by-topic.ts';
 import { EPOCH_BUMP_VERSION, type ProducerEpoch } from '../../../coordinator/transaction/transaction.ts';
 import { topicConfigsOf } from '../../../metadata/image.ts';
@@ -118,9 +118,10 @@ async function add({ quorum, transactions }: BrokerServices, request: AddRequest
       exists(topic, partition) ? ErrorCode.OPERATION_NOT_ATTEMPTED : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     );
   }
-  const isAttached = (topic: string): boolean => topicConfigsOf(quorum.image(), topic).has(ATTACHMENT_CONFIG);
-  if (topics.some(({ name }) => isAttached(name))) {
-    return resultsWith((topic) => (isAttached(topic) ? ErrorCode.POLICY_VIOLATION : ErrorCode.OPERATION_NOT_ATTEMPTED));
+  const isReadOnly = (topic: string): boolean =>
+    topicPolicy(topic, topicConfigsOf(quorum.image(), topic)).writeRefusal?.isTemporary === false;
+  if (topics.some(({ name }) => isReadOnly(name))) {
+    return resultsWith((topic) => (isReadOnly(topic) ? ErrorCode.POLICY_VIOLATION : ErrorCode.OPERATION_NOT_ATTEMPTED));
   }
   if (transactionalId === '') return resultsWith(() => ErrorCode.INVALID_REQUEST);
   const producer = { producerId: request.producerId, producerEpoch: request.producerEpoch };

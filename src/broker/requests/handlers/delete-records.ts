@@ -1,6 +1,5 @@
 /** DeleteRecords (21), versions 0-2: deletes the records of partitions up to an offset. */
 
-import { topicPolicy } from '../../../config/topic-policy.ts';
 import { type DeleteRecordsResponse, deleteRecords } from '../../../protocol/apis/delete-records.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
@@ -15,7 +14,7 @@ export const handleDeleteRecords = (services: BrokerServices) =>
     const deleteFrom = async (topic: string, partitionIndex: number, offset: number): Promise<PartitionResult> => {
       const found = services.replicas.find(topic, partitionIndex);
       if (typeof found === 'number') return { partitionIndex, lowWatermark: -1, errorCode: found };
-      if (topicPolicy(topic).removal !== 'configs') {
+      if (found.policy.refusesTrimming) {
         return { partitionIndex, lowWatermark: -1, errorCode: ErrorCode.POLICY_VIOLATION };
       }
       return { partitionIndex, ...(await found.deleteRecords(offset, request.timeoutMs)) };

@@ -8,7 +8,6 @@
 import type { ReplyRange } from '../../../base/files/file-region.ts';
 import { Deadlines } from '../../../base/scheduling/deadlines.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../../config/remote-log-topic.ts';
-import { isInternalTopic } from '../../../controller/topic-names.ts';
 import type { Connection } from '../../../network/connection.ts';
 import type { Reply, ReplySlot } from '../../../network/reply-queue.ts';
 import { type ProduceRequest, type ProduceResponse, produce } from '../../../protocol/apis/produce.ts';
@@ -323,7 +322,7 @@ class Produced implements SettledListener {
     const acks = this.#acks;
     if (typeof found === 'number') return refuse(response, appendFailure(found));
     if (acks < -1 || acks > 1) return refuse(response, appendFailure(ErrorCode.INVALID_REQUIRED_ACKS));
-    if (isInternalTopic(found.topic) && clientId !== ADMIN_CLIENT_ID) {
+    if (found.policy.isInternal && clientId !== ADMIN_CLIENT_ID) {
       return refuse(response, appendFailure(ErrorCode.INVALID_TOPIC_EXCEPTION));
     }
     if (records === null) return refuse(response, appendFailure(ErrorCode.INVALID_RECORD));

@@ -1,6 +1,5 @@
 /** SluiceRestoreRecords (21326), version 0: appends the batches of a backup at their offsets. */
 import { Deadlines } from '../../../base/scheduling/deadlines.ts';
-import { isInternalTopic } from '../../../controller/topic-names.ts';
 import {
   type SluiceRestoreRecordsResponse,
   sluiceRestoreRecords,
@@ -32,7 +31,7 @@ export const handleSluiceRestoreRecords = (services: BrokerServices) => {
       const timeoutMs = Math.min(Math.max(request.timeoutMs, 0), MAX_TIMEOUT_MS);
       const found = services.replicas.findById(request.topicId, request.partition);
       if (typeof found === 'number') return { errorCode: found };
-      if (isInternalTopic(found.topic)) return { errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION };
+      if (found.policy.isInternal) return { errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION };
 
       const append = async (batches: Buffer, previousEndOffset: number) => {
         const outcome = found.restore(batches, { restoreId, previousEndOffset });
