@@ -60,7 +60,6 @@ function logConfigOf(config: TopicConfig, policy: TopicPolicy): LogConfig {
     tier,
     attachment: attachment === null ? undefined : parseAttachment(attachment),
     policy,
-    restoreId: policy.restoreId,
     delaysDelivery: config.get('sluice.delayed.delivery.enable'),
     compression: compressionOf(config),
     timestampType: config.get('message.timestamp.type'),

@@ -135,7 +135,7 @@ export class PartitionSchedule {
       await new Promise<void>((resolve) => this.#dependencies.clock.afterTurn(resolve));
     }
     this.#index.prune(partition.startOffset);
-    partition.log.retainFrom(this.#index.firstOffset);
+    partition.log.retainFrom('delays', this.#index.firstOffset);
   }
 
   #hasBasis(): boolean {
@@ -152,7 +152,7 @@ export class PartitionSchedule {
   /** The index must have seen all copies, also those of an earlier leader that were not committed at the election. */
   #mayDeliver(nowMs: Timestamp): boolean {
     const { leadership, log } = this.#partition;
-    if (leadership === undefined || log.config.restoreId !== undefined || !this.#hasBasis()) return false;
+    if (leadership === undefined || log.config.policy.writeRefusal !== undefined || !this.#hasBasis()) return false;
     const { endOffset, progress } = this.#index;
     if (endOffset < leadership.epochStartOffset || endOffset < Math.min(this.#appendedTo, log.nextOffset)) return false;
     return progress.filter(({ dueMs }) => dueMs > nowMs).length < MAX_FUTURE_ROUNDS;

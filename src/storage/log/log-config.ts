@@ -27,7 +27,6 @@ export interface LogConfig {
   readonly validatesRecords: boolean;
   readonly deletePolicy: boolean;
   readonly compactPolicy: boolean;
-  readonly restoreId?: string | undefined;
   readonly policy: TopicPolicy;
   /** Whether records can have a delivery time. */
   readonly delaysDelivery?: boolean;

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { seededRandom } from '../../base/random.ts';
 import { until } from '../../base/until.test-support.ts';
+import { topicPolicy } from '../../config/topic-policy.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { CODECS } from '../../records/compression/codec-numbers.ts';
@@ -205,6 +206,32 @@ test('without the delete policy, retention deletes only records below the log st
     assert.ok(log.applyRetention(FIRST_TIMESTAMP) > 0);
     assert.ok(Log.partsOf(log).segments.firstOffset <= 5);
     assert.equal(log.startOffset, 5);
+    await log.close();
+  });
+});
+
+test('retention waits for every hold of the policy, and stops at the lowest', async () => {
+  await withDirectory(async (directory) => {
+    const configs = new Map([
+      ['sluice.delayed.delivery.enable', 'true'],
+      ['sluice.restore.id', 'x'],
+    ]);
+    const log = newLog(directory, {
+      segmentBytes: 200,
+      retentionMs: 1,
+      retentionBytes: 1,
+      policy: topicPolicy('t', configs),
+    });
+    appendEach(log, Array(10).fill('x'.repeat(50)));
+    for (const [hold, offset, start] of [
+      ['delays', 7, 0],
+      ['restore', 3, 3],
+      ['restore', 9, 7],
+    ] as const) {
+      log.retainFrom(hold, offset);
+      log.applyRetention(FIRST_TIMESTAMP + HOUR);
+      assert.equal(log.startOffset, start);
+    }
     await log.close();
   });
 });

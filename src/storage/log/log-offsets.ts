@@ -12,8 +12,8 @@ export class LogOffsets {
   #recoveryPoint: Offset = 0;
   #replicatedTo: Offset | undefined;
   #truncations = 0;
-  /** Records from here on may wait for their delivery time. */
-  retainedFrom: Offset = 0;
+  /** The first offset that each hold on retention needs. */
+  holds: Map<string, Offset> | undefined;
   /** The local records below are known to be in tiered storage too. A restart forgets it. */
   tieredTo: Offset = 0;
   /** Called when records were removed from either end. The rest of the log may not have changed yet. */
@@ -110,7 +110,7 @@ export class LogOffsets {
 
   truncateTo(end: Offset): void {
     this.#truncations++;
-    this.retainedFrom = 0;
+    this.holds = undefined;
     this.tieredTo = 0;
     this.#start = Math.min(this.#start, end);
     this.#localStart = Math.min(this.#localStart, end);

@@ -39,7 +39,7 @@ import {
   type LeaderAppendOptions,
   refuseAppend,
 } from './prepare-append.ts';
-import { countExpired, locallyExpiredTo, type RetentionRule, retentionRules } from './retention.ts';
+import { countExpired, locallyExpiredTo, type RetentionRule, retainedFrom, retentionRules } from './retention.ts';
 import {
   type ClosedSegment,
   readClosedSegment,
@@ -571,13 +571,14 @@ export class Log {
     return ErrorCode.NONE;
   }
 
-  /** In a topic with delayed delivery, retention deletes only below `offset`, and nothing before the first call. */
-  retainFrom(offset: Offset): void {
-    this.#parts.offsets.retainedFrom = offset;
+  /** If the policy has this hold, retention deletes only below `offset`, and nothing before the first call. */
+  retainFrom(hold: string, offset: Offset): void {
+    this.#parts.offsets.holds ??= new Map();
+    this.#parts.offsets.holds.set(hold, offset);
   }
 
   get retainedFrom(): Offset {
-    return this.#parts.offsets.retainedFrom;
+    return retainedFrom(this.#parts);
   }
 
   /** Writes the start offset to its checkpoint. Resolves with whether it is durable. */

@@ -1,6 +1,6 @@
 /**
  * Which segments retention deletes. Like Kafka, it never deletes a segment that reaches above the high watermark, and
- * time and size count only if the cleanup policy includes `delete`. They also spare delayed records that wait.
+ * time and size count only if the cleanup policy includes `delete`. They also spare what the topic's policy holds back.
  *
  * In a tiered log, time and size delete only local copies. Its leader applies the total retention, by moving the start offset.
  */
@@ -75,10 +75,16 @@ function exceedsAge(nowMs: Timestamp, limitMs: number): IsExpired {
 }
 
 export function retentionRules({ config }: LogState): readonly RetentionRule[] {
-  // Local retention loses no record, so it also runs during a restore.
   if (config.tier !== undefined) return [BELOW_START, LOCAL];
-  if (config.restoreId !== undefined) return [BELOW_START];
   return config.deletePolicy ? [BELOW_START, SIZE, TIME] : [BELOW_START];
+}
+
+/** The first offset that a hold needs. Infinity without holds. */
+export function retainedFrom({ config, offsets }: Pick<LogState, 'config' | 'offsets'>): Offset {
+  return (config.policy.retentionHolds ?? []).reduce(
+    (from, hold) => Math.min(from, offsets.holds?.get(hold) ?? 0),
+    Infinity,
+  );
 }
 
 /** End of the segments of a tiered log that are past the local retention. The active segment can be one of them. */
@@ -91,8 +97,8 @@ export function locallyExpiredTo(log: LogState, nowMs: Timestamp): Offset {
 export function countExpired(log: LogState, rule: RetentionRule, nowMs: Timestamp): number {
   const segments = log.segments.all;
   const isExpired = rule.isExpired(log, nowMs);
-  const keepsDelayed = log.config.delaysDelivery === true && rule !== BELOW_START;
-  const upTo = Math.min(log.offsets.highWatermark, keepsDelayed ? log.offsets.retainedFrom : Infinity);
+  const losesRecords = rule === SIZE || rule === TIME;
+  const upTo = Math.min(log.offsets.highWatermark, losesRecords ? retainedFrom(log) : Infinity);
   let count = 0;
   for (const segment of segments) {
     const next = segments[count + 1];

@@ -92,11 +92,11 @@ export class PartitionRemoval {
     await this.#untilLoaded();
     if (!this.isCurrent) return;
     const { log } = this.#partition;
-    const { deletePolicy, restoreId, retentionMs, retentionBytes, delaysDelivery } = log.config;
-    if (!this.#isTiered || !deletePolicy || restoreId !== undefined) return;
+    const { deletePolicy, retentionMs, retentionBytes } = log.config;
+    if (!this.#isTiered || !deletePolicy || log.retainedFrom === 0) return;
     // Most logs are far from their limit, which this shows without reading the catalog's files.
     const mayExceed = this.#catalog.totals().bytes + log.size > retentionBytes;
-    const keepFrom = Math.min(log.highWatermark, delaysDelivery ? log.retainedFrom : Number.POSITIVE_INFINITY);
+    const keepFrom = Math.min(log.highWatermark, log.retainedFrom);
     const retention = { retentionMs, retentionBytes: mayExceed ? retentionBytes : -1, keepFrom };
     this.#advanceStart(retainedStart(this.#log(), retention, this.#context.clock.wallMs()), 'of retention');
   }
