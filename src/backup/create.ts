@@ -14,8 +14,8 @@ import { isUnknownTopic } from '../client/errors.ts';
 import { type Isolation, listOffsets } from '../client/list-offsets.ts';
 import type { TopicInfo } from '../client/metadata-cache.ts';
 import { isOutage, OUTAGE_REMEDY } from '../client/silent-brokers.ts';
-import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
-import { SCHEMAS_TOPIC } from '../config/topic-policy.ts';
+import { SCHEMAS_TOPIC } from '../config/system-topics.ts';
+import { RESTORE_ID_CONFIG, topicPolicy } from '../config/topic-policy.ts';
 import { inChunks, type Job, MAX_PARALLEL, someOf } from './job.ts';
 import {
   backupId,
@@ -25,7 +25,6 @@ import {
   type Manifest,
   manifestName,
   RECORDS_FOLDER,
-  RESTORE_ID_CONFIG,
   readManifest,
   recordFileName,
   recordFilesOf,
@@ -211,9 +210,8 @@ async function planCopies(
 }
 
 async function findTopics(job: Job, wanted: readonly string[]): Promise<Topic[]> {
-  // The list of remote segments names topics by id, and restored topics get new ids.
   const all = (await listTopics(job.cluster, { signal: job.signal })).filter(
-    ({ name, internal }) => !internal && name !== REMOTE_LOG_METADATA_TOPIC,
+    ({ name, internal }) => !internal && !topicPolicy(name).isOfOneCluster,
   );
   const unknown = wanted.filter((name) => !all.some((topic) => topic.name === name));
   if (unknown.length > 0) {

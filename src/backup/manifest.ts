@@ -88,7 +88,6 @@ export const KEEPING_CONFIGS = [
   'delete.retention.ms',
   'min.compaction.lag.ms',
 ];
-export const RESTORE_ID_CONFIG = 'sluice.restore.id';
 export const RECORDS_FOLDER = 'records';
 /** What an interrupted backup has copied, in the format of a manifest. Only the next backup uses it. */
 export const UNFINISHED_NAME = 'unfinished.jsonl';

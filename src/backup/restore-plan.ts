@@ -7,10 +7,11 @@ import { allOrThrow } from '../client/admin/outcome.ts';
 import { createTopics, listTopics, type NewTopic } from '../client/admin/topics.ts';
 import { brokerError } from '../client/errors.ts';
 import { isTopicOption } from '../config/topic-options.ts';
+import { RESTORE_ID_CONFIG } from '../config/topic-policy.ts';
 import { sluiceRestoreRecords } from '../protocol/apis/sluice-restore-records.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { type ClusterJob, inChunks, someOf } from './job.ts';
-import { type Configs, type Manifest, RESTORE_ID_CONFIG, type SavedTopic } from './manifest.ts';
+import type { Configs, Manifest, SavedTopic } from './manifest.ts';
 import { describeAll, NO_SETTINGS } from './save-settings.ts';
 
 export interface RestoreOptions {

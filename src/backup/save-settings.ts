@@ -26,7 +26,7 @@ export const NO_SETTINGS: Settings = { configs: [], quotas: [], credentials: [],
 const MAX_RESOURCES_PER_REQUEST = 200;
 const SOURCES = { broker: 'all brokers', group: 'group', 'client-metrics': 'client metrics' } as const;
 /** They name the brokers, files, objects and secrets of the old cluster, or belong to a reassignment. */
-const OF_ONE_CLUSTER = /^(listeners?|advertised|ssl|sasl)\b|\.throttled\.|^sluice\.attachment$/;
+const OF_ONE_CLUSTER = /^(listeners?|advertised|ssl|sasl)\b|\.throttled\.|^sluice\.(attachment$|system\.topic\.)/;
 
 export async function saveSettings(job: Job): Promise<Settings> {
   const { cluster, signal } = job;

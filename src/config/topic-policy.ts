@@ -5,7 +5,6 @@ import type { BrokerConfig } from './broker-config.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from './remote-log-topic.ts';
 import { internalTopicSettings, SCHEMAS_TOPIC, SYSTEM_TOPICS } from './system-topics.ts';
 
-export { SCHEMAS_TOPIC };
 export const RESTORE_ID_CONFIG = 'sluice.restore.id';
 const PROTECTION_CONFIG = 'sluice.system.topic.protection.enable';
 

@@ -1,11 +1,12 @@
 /** Restores topics from the objects of tiered storage. Each topic becomes a backup of its own, whose files are segments. */
 import { listTopics } from '../../client/admin/topics.ts';
 import { isTopicOption } from '../../config/topic-options.ts';
+import { RESTORE_ID_CONFIG } from '../../config/topic-policy.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import type { ResolvedLog, SegmentPart } from '../../storage/remote/resolve-segments.ts';
 import { endOf, type LogEnd } from '../../storage/remote/scan-partition.ts';
 import { type ClusterJob, someOf } from '../job.ts';
-import { type Configs, type Manifest, RESTORE_ID_CONFIG, type RecordFile, recordFilesOf } from '../manifest.ts';
+import { type Configs, type Manifest, type RecordFile, recordFilesOf } from '../manifest.ts';
 import { type RecordSource, restoreFrom } from '../restore.ts';
 import { type RestoreOptions, topicsExist } from '../restore-plan.ts';
 import { describeAll, NO_SETTINGS } from '../save-settings.ts';

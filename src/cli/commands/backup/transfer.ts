@@ -1,17 +1,12 @@
 /** `sluice backup create` and `sluice backup restore` */
 import { createBackup } from '../../../backup/create.ts';
 import type { ClusterJob, Job } from '../../../backup/job.ts';
-import {
-  type Manifest,
-  manifestName,
-  RESTORE_ID_CONFIG,
-  readManifest,
-  requireBackupIds,
-} from '../../../backup/manifest.ts';
+import { type Manifest, manifestName, readManifest, requireBackupIds } from '../../../backup/manifest.ts';
 import { openBackupStore } from '../../../backup/open-backup-store.ts';
 import { restoreBackup } from '../../../backup/restore.ts';
 import type { BackupStore } from '../../../backup/store.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { RESTORE_ID_CONFIG } from '../../../config/topic-policy.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { invalidArgument, keyAndValue, wholeNumber } from '../../input/arguments.ts';
