@@ -35,7 +35,11 @@ export async function startSecuredNodes(
   return { nodes, addresses: IDS.map((id) => nodes.address(id)), caFile: authority.path('ca.crt') };
 }
 
-function securedOptions(nodes: NodeProcesses, authority: TestAuthority, id: number): Record<string, string> {
+export function securedOptions(
+  nodes: Pick<NodeProcesses, 'address'>,
+  authority: TestAuthority,
+  id: number,
+): Record<string, string> {
   return {
     listeners: `SASL_SSL://${nodes.address(id)},CONTROLLER://${nodes.address(id, 'controller')}`,
     'listener.security.protocol.map': 'SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL',

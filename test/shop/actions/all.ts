@@ -1,0 +1,23 @@
+/** Every action that runs against the shop. A new one is an entry in the file of its subject. */
+import type { Action } from './action.ts';
+import { BACKUP_ACTIONS } from './backups.ts';
+import { DISK_ACTIONS } from './disks.ts';
+import { MOVE_ACTIONS } from './moves.ts';
+import { NODE_ACTIONS } from './nodes.ts';
+import { QUEUE_ACTIONS } from './queues.ts';
+import { REPAIR_ACTIONS } from './repairs.ts';
+import { SYSTEM_TOPIC_ACTIONS } from './system-topics.ts';
+import { TIME_ACTIONS } from './time.ts';
+import { VERSION_ACTIONS } from './versions.ts';
+
+export const ACTIONS: readonly Action[] = [
+  ...NODE_ACTIONS,
+  ...DISK_ACTIONS,
+  ...MOVE_ACTIONS,
+  ...REPAIR_ACTIONS,
+  ...BACKUP_ACTIONS,
+  ...QUEUE_ACTIONS,
+  ...TIME_ACTIONS,
+  ...VERSION_ACTIONS,
+  ...SYSTEM_TOPIC_ACTIONS,
+];

@@ -1,0 +1,51 @@
+/** Replicas move between brokers and between disks. The broker is then killed, so that it has to recover the copies. */
+import assert from 'node:assert/strict';
+import { REPLICATED } from '../layout.ts';
+import { type Site, SPARE_NODE } from '../site.ts';
+import type { Action } from './action.ts';
+import { SEVERAL } from './disks.ts';
+
+export const MOVE_ACTIONS: readonly Action[] = [
+  {
+    name: 'a broker is cordoned and drained, and its successor is killed',
+    needs: REPLICATED,
+    beginsStopped: true,
+    isShort: true,
+    async run(site) {
+      site.brokers = [...site.brokers, SPARE_NODE];
+      await site.start();
+      await site.settle();
+      await site.sluice('config alter broker 3 --set cordoned.log.dirs=*');
+      await site.sluice('cluster drain 3 --execute --watch');
+      await killAndLead(site, SPARE_NODE);
+      assert.ok((await site.partitions()).every(({ replicas }) => !replicas.includes(3)));
+    },
+  },
+  {
+    name: 'a disk is cordoned and emptied, and its broker is killed',
+    needs: SEVERAL,
+    async run(site) {
+      const [first, second] = site.logDirectories(1);
+      await site.sluice(`config alter broker 1 --set cordoned.log.dirs=${first}`);
+      await site.sluice(`cluster move-log-dirs 1 ${second} --from ${first} --execute --watch`);
+      await killAndLead(site, 1);
+    },
+  },
+  {
+    name: 'a broker is killed during moves between its disks',
+    needs: SEVERAL,
+    async run(site) {
+      const [first, second] = site.logDirectories(1);
+      await site.sluice('config alter broker 1 --set replica.alter.log.dirs.io.max.bytes.per.second=1000');
+      await site.sluice(`cluster move-log-dirs 1 ${first} --from ${second} --execute`);
+      await killAndLead(site, 1);
+      await site.sluice('config alter broker 1 --reset replica.alter.log.dirs.io.max.bytes.per.second');
+    },
+  },
+];
+
+async function killAndLead(site: Site, id: number): Promise<void> {
+  await site.kill([id]);
+  await site.start([id]);
+  await site.leadWith(id);
+}

@@ -1,0 +1,70 @@
+/** Faults of Sluice that the shop shows today. A part that passes, or fails in another way, fails its test. */
+
+export interface ExpectedFailure {
+  readonly why: string;
+  readonly actions: readonly string[];
+  /** The parts of the check that fail, with their messages. */
+  readonly parts: Readonly<Record<string, RegExp>>;
+}
+
+const SILENT = { doctor: /^no problems found/ };
+
+export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
+  // Backups and buckets
+  {
+    why: 'A backup lacks the progress of share groups. Queues begin again, and other share groups at the end of their topic.',
+    actions: [
+      'a backup is restored to a new cluster',
+      'an incremental backup in the bucket is restored to a new cluster',
+      'backups go on after the disks were rolled back, and the last is restored',
+    ],
+    parts: {
+      'share group': /^the group gets no record/,
+      'queue emails': /surplus jobs: paused.*finished.*dead/,
+      'queue invoices': /surplus jobs: finished/,
+      ...SILENT,
+    },
+  },
+  {
+    why: 'An incremental backup keeps the records that a rollback has undone, because the new ones have the same leader epoch.',
+    actions: ['backups go on after the disks were rolled back, and the last is restored'],
+    parts: { 'plain topic': /^missing records: .*; surplus records/ },
+  },
+  {
+    why: 'Rebuilt topics lack the config for tiering, so the broker takes it for turned off and drops the tiered records.',
+    actions: ['restore-strays rebuilds lost metadata, and the settings are made again'],
+    parts: { 'tiered topic': /^missing records/, ...SILENT },
+  },
+  {
+    why: 'tier restore advises deleting the topic, which removes the objects that it is to restore.',
+    actions: ['the log of a tiered partition is lost, and the advice of tier restore is followed'],
+    parts: { 'tiered topic': /^UNKNOWN_TOPIC_OR_PARTITION/, ...SILENT },
+  },
+  {
+    why: 'The bucket does not record its owner, so a clone removes the objects of the original.',
+    actions: ['a clone with the same bucket runs beside the original, and deletes its tiered topic'],
+    parts: { 'tiered topic': /^(no result|OBJECT_STORE_UNAVAILABLE)/ },
+  },
+
+  // Queues
+  {
+    why: 'Retention deletes unfinished jobs, unless a delayed job holds it back.',
+    actions: ['8 days pass', '40 days pass'],
+    parts: { 'queue invoices': /^missing jobs: waiting-\w+$/, ...SILENT },
+  },
+  {
+    why: 'Once the delayed job is delivered, retention deletes the unfinished jobs before it.',
+    actions: ['40 days pass'],
+    parts: { 'queue emails': /^missing jobs: paused-\w+, waiting-\w+$/ },
+  },
+  {
+    why: 'New jobs get offsets that the group counts as finished.',
+    actions: ['the power fails, and takes the end of a queue but not its progress'],
+    parts: { 'queue invoices': /^missing jobs: new-\w+$/, ...SILENT },
+  },
+  {
+    why: 'The documented rights do not let a worker set up the topic for dead letters, so it drops failed jobs.',
+    actions: ['a worker with the documented rights sets up a queue'],
+    parts: { 'queue parcels': /^the queue has no topic for dead letters/, ...SILENT },
+  },
+];
