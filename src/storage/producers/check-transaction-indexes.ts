@@ -1,29 +1,41 @@
 /**
- * Finds corrupt transaction indexes and rebuilds them from the batches of their segment. That needs the producers as
+ * Finds corrupt or lost transaction indexes and rebuilds them from the batches of their segment. That needs the producers as
  * they were at the segment's start, because a transaction can begin many segments before its marker.
  */
+import type { Offset } from '../../base/units.ts';
 import type { LogState } from '../log/log-state.ts';
 import { BatchCursor, nextBatchAsync } from '../segment/batch-cursor.ts';
 import type { Segment } from '../segment/segment.ts';
 import { bytesToApply, producersAt } from './producer-replay.ts';
+import type { ProducerStates } from './producer-state.ts';
 import type { AbortedTransaction } from './transaction-index.ts';
 
 /** Checks the first segments of a log, whose batches recovery trusts. */
 export async function checkTransactionIndexes(log: LogState, segments: readonly Segment[]): Promise<void> {
+  // Without snapshots, each segment would otherwise replay all those before it.
+  let replayed: { readonly end: Offset; readonly producers: ProducerStates } | undefined;
   for (const [position, segment] of segments.entries()) {
     const index = segment.transactionIndex;
-    if (index.isBlank) continue;
-    await index.file.loadAsync();
     const end = log.segments.all[position + 1]?.baseOffset ?? Number.MAX_SAFE_INTEGER;
-    if (index.isPlausible(end)) continue;
+    if (index.isBlank) {
+      // No file means that nothing was aborted, unless it was lost together with the other indexes.
+      if (segment.hasIndexes) continue;
+    } else {
+      await index.file.loadAsync();
+      if (index.isPlausible(end)) continue;
+    }
+    const producers: ProducerStates =
+      replayed?.end === segment.baseOffset ? replayed.producers : await producersAt(log, segment.baseOffset);
+    const aborted = await readAborted(segment, producers);
+    replayed = { end, producers };
+    if (index.isBlank && aborted.length === 0) continue;
     log.logger.warn('Rebuilding the transaction index of a segment', { segment: segment.baseOffset });
-    await rebuildTransactionIndex(log, segment);
+    await index.replace(aborted, log.fileSystem);
   }
 }
 
-/** Writes the index from the batches. Rejects with the system's error. */
-export async function rebuildTransactionIndex(log: LogState, segment: Segment): Promise<void> {
-  const producers = await producersAt(log, segment.baseOffset);
+/** Applies the batches of the segment to `producers`. Rejects with the system's error. */
+async function readAborted(segment: Segment, producers: ProducerStates): Promise<AbortedTransaction[]> {
   const aborted: AbortedTransaction[] = [];
   const cursor = new BatchCursor({ from: 0, to: segment.size, windowBytes: 2 ** 18, need: bytesToApply });
   const file = segment.borrow();
@@ -35,5 +47,5 @@ export async function rebuildTransactionIndex(log: LogState, segment: Segment): 
   } finally {
     segment.file.giveBack();
   }
-  await segment.transactionIndex.replace(aborted, log.fileSystem);
+  return aborted;
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { type Random, seededRandom } from '../../base/random.ts';
 import { forEachSeed, freshSeed } from '../../base/random-tests.test-support.ts';
@@ -219,6 +219,27 @@ test('a transaction stays open when retention or DeleteRecords removes its recor
       log = await reopen(log, true);
       assert.deepEqual(Log.partsOf(log).segments.abortedTransactions(4, 6), expected);
       await log.close();
+    });
+  }
+});
+
+test('aborted transactions stay aborted if all indexes of a stopped log are removed', async () => {
+  for (const removed of [/index$/, /(index|snapshot)$/]) {
+    await withDirectory(async (directory) => {
+      const log = newLog(directory);
+      for (const producerId of [1, 2]) {
+        write(log, ['a'], { producerId, transactional: true });
+        log.roll();
+        mark(log, { type: ControlType.ABORT, producerId });
+      }
+      const [aborted, names] = [Log.partsOf(log).segments.abortedTransactions(0, 4), indexNames(log)];
+      assert.equal(aborted.length, 2);
+      await log.close();
+      for (const name of readdirSync(directory)) if (removed.test(name)) unlinkSync(`${directory}/${name}`);
+      const again = await reopen(log, true);
+      assert.deepEqual(Log.partsOf(again).segments.abortedTransactions(0, 4), aborted);
+      assert.deepEqual(indexNames(again), names);
+      await again.close();
     });
   }
 });

@@ -188,12 +188,13 @@ async function firstUnchecked(log: LogState, options: RecoveryOptions): Promise<
   const segments = log.segments.all;
   if (segments.length === 0) return 0;
   const first = options.cleanShutdown ? segments.length : Math.max(0, log.segments.indexOf(options.recoveryPoint));
+  // This comes first, because only the lack of the other indexes shows that a transaction index may be lost.
+  await checkTransactionIndexes(log, segments.slice(0, first));
   for (const segment of segments.slice(0, first)) {
     if (segment.hasIndexes) continue;
     log.logger.warn('Rebuilding the indexes of a segment', { segment: segment.baseOffset });
     segment.rebuildIndexes();
   }
-  await checkTransactionIndexes(log, segments.slice(0, first));
   // A clean shutdown leaves nothing after the last batch. If there is something, the shutdown was not clean.
   return first === segments.length && !endsWithBatch(log) ? segments.length - 1 : first;
 }
