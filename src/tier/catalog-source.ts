@@ -2,18 +2,18 @@
 import { SluiceError } from '../base/errors.ts';
 import type { Offset } from '../base/units.ts';
 import type { ObjectStore } from '../object-store/object-store.ts';
-import type { Log } from '../storage/log/log.ts';
+import type { ArchivedLog } from '../storage/log/log-roles.ts';
 import type { FoundSegment, SegmentSource, SegmentTraits } from '../storage/remote/segment-source.ts';
 import { storedSegment } from '../storage/remote/stored-segment.ts';
 import type { Lineage, PartitionCatalog } from './catalog/catalog.ts';
 import { findInLineage, sharedEndOffset } from './catalog/lineage.ts';
 
 export class CatalogSource implements SegmentSource {
-  readonly #partition: { readonly log: Log };
+  readonly #partition: { readonly log: ArchivedLog };
   readonly #catalog: PartitionCatalog;
   readonly #store: ObjectStore;
 
-  constructor(partition: { readonly log: Log }, catalog: PartitionCatalog, store: ObjectStore) {
+  constructor(partition: { readonly log: ArchivedLog }, catalog: PartitionCatalog, store: ObjectStore) {
     this.#partition = partition;
     this.#catalog = catalog;
     this.#store = store;

@@ -5,7 +5,7 @@ import { type BrokerId, partitionName } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
-import type { Partition } from '../replication/partition.ts';
+import type { ArchivedPartition } from '../replication/partition-roles.ts';
 import { TierCounters, type TierFigures } from './tier-figures.ts';
 
 const NO_STORE: ProblemKind = {
@@ -19,7 +19,7 @@ const FAILURE = { message: 'it has no store', remedy: NO_STORE.remedy };
 export class MissingStore {
   readonly #brokerId: BrokerId;
   readonly #config: BrokerConfig;
-  readonly #affected = new Set<Partition>();
+  readonly #affected = new Set<ArchivedPartition>();
 
   constructor(brokerId: BrokerId, config: BrokerConfig) {
     this.#brokerId = brokerId;
@@ -39,12 +39,12 @@ export class MissingStore {
     }
   }
 
-  onPartitionChanged(partition: Partition): void {
+  onPartitionChanged(partition: ArchivedPartition): void {
     if (partition.log.isAttached || partition.log.config.tier !== undefined) this.#affected.add(partition);
     else this.#affected.delete(partition);
   }
 
-  onPartitionRemoved(partition: Partition): void {
+  onPartitionRemoved(partition: ArchivedPartition): void {
     this.#affected.delete(partition);
   }
 

@@ -1,8 +1,8 @@
 import { SluiceError } from '../base/errors.ts';
 import type { Offset } from '../base/units.ts';
 import type { ObjectStore } from '../object-store/object-store.ts';
-import type { Partition } from '../replication/partition.ts';
-import type { Log } from '../storage/log/log.ts';
+import type { ArchivedPartition } from '../replication/partition-roles.ts';
+import type { ReadableLog } from '../storage/log/log-roles.ts';
 import { objectName } from '../storage/remote/object-names.ts';
 import type { RemoteSegment } from '../storage/remote/remote-segment.ts';
 import { hasSegmentObjects } from '../storage/remote/segment-objects.ts';
@@ -12,12 +12,12 @@ import type { TierContext } from './tier-context.ts';
 
 /** What the tasks of a tiered partition work on. */
 export interface TieredReplica {
-  readonly partition: Partition;
+  readonly partition: ArchivedPartition;
   readonly catalog: PartitionCatalog;
   readonly context: TierContext;
 }
 
-export function lineageOf(log: Log): Lineage {
+export function lineageOf(log: ReadableLog): Lineage {
   return { epochs: log.epochStarts, logEndOffset: log.endOffset };
 }
 

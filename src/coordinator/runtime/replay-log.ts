@@ -9,7 +9,7 @@ import { PARTIAL, wholeBatchBytes } from '../../records/bounds.ts';
 import { ControlType, controlTypeOf } from '../../records/control.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { type RecordView, readRecords } from '../../records/reader.ts';
-import type { Log } from '../../storage/log/log.ts';
+import type { ReadableLog } from '../../storage/log/log-roles.ts';
 import type { ReplayBudget } from './replay-budget.ts';
 import type { RecordPosition } from './shard-state.ts';
 
@@ -30,7 +30,11 @@ export interface ReplayOptions {
  * Passes every record of `log` to `visitor`. Returns the number of records, or undefined if the caller stopped the
  * replay. Rejects with CorruptRecords or with the error of the file system.
  */
-export async function replayLog(log: Log, visitor: LogVisitor, options: ReplayOptions): Promise<number | undefined> {
+export async function replayLog(
+  log: ReadableLog,
+  visitor: LogVisitor,
+  options: ReplayOptions,
+): Promise<number | undefined> {
   let offset: Offset = log.startOffset;
   let records = 0;
   while (offset < log.endOffset) {

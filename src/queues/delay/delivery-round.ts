@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
-import type { Partition } from '../../replication/partition.ts';
+import type { WritablePartition } from '../../replication/partition-roles.ts';
 import { CopyWriter } from './copies.ts';
 import { forEachDelayed } from './delayed-records.ts';
 import { type DeliveryProgress, isDelivered } from './delivery-progress.ts';
@@ -10,7 +10,7 @@ import { visitBatches } from './visit-batches.ts';
 import { Stretch, type WaitingIndex } from './waiting-index.ts';
 
 export interface RoundDependencies {
-  readonly partition: Partition;
+  readonly partition: WritablePartition;
   readonly index: WaitingIndex;
   readonly clock: Clock;
   /** Throws if the leadership in which the round began is over. */

@@ -4,7 +4,7 @@ import { errorName } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum } from '../../records/bounds.ts';
 import { LOAD_BYTES, loadBatches } from '../../replication/load-batches.ts';
-import type { Partition } from '../../replication/partition.ts';
+import type { ReadablePartition } from '../../replication/partition-roles.ts';
 import { InflationBudget } from './inflation-budget.ts';
 
 export interface BatchRange {
@@ -20,7 +20,7 @@ export interface BatchRange {
  * replicas have it. It also throws if the records are not downloaded from tiered storage yet.
  */
 export function visitBatches(
-  partition: Pick<Partition, 'startOffset' | 'readRecords'>,
+  partition: Pick<ReadablePartition, 'startOffset' | 'readRecords'>,
   range: BatchRange,
   visit: (bytes: Buffer, at: number, budget: InflationBudget) => boolean,
 ): Offset {

@@ -6,7 +6,7 @@ import type { SluiceReadSchemasRequest, SluiceReadSchemasResponse } from '../../
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { wholeBatches } from '../../records/bounds.ts';
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
-import type { Partition } from '../../replication/partition.ts';
+import type { ReadablePartition } from '../../replication/partition-roles.ts';
 
 /** A copy applies a response in one turn of the event loop. This many bytes take a few milliseconds. */
 const CHUNK_BYTES = 256 * 1024;
@@ -15,7 +15,7 @@ const NO_BATCHES = Buffer.alloc(0);
 
 /** The high watermark of a successful response covers every record that any leader has committed. */
 export async function readAsLeader(
-  partition: Partition,
+  partition: ReadablePartition,
   request: SluiceReadSchemasRequest,
   waiting: { readonly clock: Clock; readonly cancellation: Cancellation },
 ): Promise<SluiceReadSchemasResponse> {
@@ -30,7 +30,7 @@ export async function readAsLeader(
 
 /** OFFSET_OUT_OF_RANGE means that the reader has records that this log lacks, as after an unclean election. */
 export async function readCommitted(
-  partition: Partition,
+  partition: ReadablePartition,
   request: SluiceReadSchemasRequest,
 ): Promise<SluiceReadSchemasResponse> {
   if (hasDiverged(partition, request)) return failedRead(ErrorCode.OFFSET_OUT_OF_RANGE);
@@ -55,7 +55,7 @@ export function failedRead(errorCode: ErrorCode): SluiceReadSchemasResponse {
   return { errorCode, highWatermark: -1, batches: NO_BATCHES };
 }
 
-function hasDiverged(partition: Partition, request: SluiceReadSchemasRequest): boolean {
+function hasDiverged(partition: ReadablePartition, request: SluiceReadSchemasRequest): boolean {
   const { offset, lastBatchEpoch, lastBatchEndOffset } = request;
   if (offset > partition.log.endOffset) return true;
   if (lastBatchEpoch < 0) return false;
@@ -65,7 +65,7 @@ function hasDiverged(partition: Partition, request: SluiceReadSchemasRequest): b
 
 /** Also ends when the leader changes. */
 export function untilReadable(
-  partition: Partition,
+  partition: ReadablePartition,
   maxWaitMs: number,
   { clock, cancellation }: { readonly clock: Clock; readonly cancellation: Cancellation },
 ): Promise<void> {

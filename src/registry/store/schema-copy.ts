@@ -16,7 +16,7 @@ import { wholeBatchBytes } from '../../records/bounds.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { readRecords } from '../../records/reader.ts';
 import { TopicFollower } from '../../replication/leaders/topic-follower.ts';
-import type { Partition } from '../../replication/partition.ts';
+import type { ReadablePartition } from '../../replication/partition-roles.ts';
 import { MAX_READ_WAIT_MS, readCommitted } from './read-committed.ts';
 import type { LeaderContext, SchemasLeader, Term } from './schemas-leader.ts';
 import { checkSchemasTopic, leaderError, schemasTopicConfig, unavailable } from './schemas-topic.ts';
@@ -79,7 +79,7 @@ export class SchemaCopy {
   }
 
   /** Whether the state has every record that was appended to this log. Call it after `catchUp`. */
-  isAtEndOf(partition: Partition): boolean {
+  isAtEndOf(partition: ReadablePartition): boolean {
     return this.#position.topicId === partition.topicId && this.#position.offset === partition.log.nextOffset;
   }
 

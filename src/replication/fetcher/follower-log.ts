@@ -7,10 +7,11 @@ import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import type { EpochEnd } from '../../storage/log/leader-epochs.ts';
-import type { AppendOutcome, Log } from '../../storage/log/log.ts';
+import type { AppendOutcome } from '../../storage/log/log.ts';
+import type { FollowerLog } from '../../storage/log/log-roles.ts';
 
 /** Ignores batches from epochs after `leaderEpoch`: the leader changed during the fetch. */
-export function appendFetched(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
+export function appendFetched(log: FollowerLog, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
   const outcome = log.appendAsFollower(fetched, { leaderEpoch }, 'soon');
   if (outcome.ok || outcome.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE || !startsBeforeEmptyLog(log, fetched)) {
     return outcome;
@@ -23,7 +24,7 @@ export function appendFetched(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoc
  * files must begin earlier. The write is synchronous, so that no fetch sees the start offset or the high watermark go back.
  * Otherwise a consumer could read the deleted records.
  */
-function appendAcrossStart(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
+function appendAcrossStart(log: FollowerLog, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
   requireIdle(log);
   const { startOffset, endOffset, highWatermark } = log;
   log.truncateFullyAndStartAt(batch.baseOffset(fetched, 0));
@@ -35,7 +36,7 @@ function appendAcrossStart(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoch):
   return outcome;
 }
 
-function startsBeforeEmptyLog(log: Log, fetched: Buffer): boolean {
+function startsBeforeEmptyLog(log: FollowerLog, fetched: Buffer): boolean {
   if (log.nextOffset !== log.localStartOffset || fetched.length < batch.BATCH_HEADER_BYTES) return false;
   return batch.baseOffset(fetched, 0) < log.endOffset && batch.lastOffset(fetched, 0) >= log.endOffset;
 }
@@ -44,7 +45,7 @@ function startsBeforeEmptyLog(log: Log, fetched: Buffer): boolean {
  * Truncates the log to the end of the leader's epoch, in the leader's log or in this one, whichever is lower. If this log does not
  * have that epoch, the next fetch shows whether it still diverges. Returns the new end offset.
  */
-export function truncateDiverged(log: Log, leader: EpochEnd): Offset {
+export function truncateDiverged(log: FollowerLog, leader: EpochEnd): Offset {
   requireIdle(log);
   const own = leader.epoch < 0 ? UNKNOWN : log.endOffsetForEpoch(leader.epoch);
   const end = own.epoch < 0 ? leader.endOffset : Math.min(leader.endOffset, own.endOffset);
@@ -53,7 +54,7 @@ export function truncateDiverged(log: Log, leader: EpochEnd): Offset {
 }
 
 /** A truncation would block the event loop until the disk has written. The fetcher tries again. */
-function requireIdle(log: Log): void {
+function requireIdle(log: FollowerLog): void {
   if (log.isWriting) throw new Error('the disk is still writing to the log');
 }
 
@@ -63,7 +64,10 @@ const UNKNOWN: EpochEnd = { epoch: -1, endOffset: -1 };
  * Moves the end of the log into the range of the leader's log. The leader may have lost records in an unclean election, or it may
  * have deleted records that this follower has not fetched.
  */
-export function resetToLeader(log: Log, leader: { readonly startOffset: Offset; readonly endOffset: Offset }): void {
+export function resetToLeader(
+  log: FollowerLog,
+  leader: { readonly startOffset: Offset; readonly endOffset: Offset },
+): void {
   requireIdle(log);
   if (leader.endOffset < log.endOffset) log.truncateTo(leader.endOffset);
   else if (leader.startOffset > log.endOffset) log.truncateFullyAndStartAt(leader.startOffset);

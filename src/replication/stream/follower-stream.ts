@@ -7,7 +7,7 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { Offset } from '../../base/units.ts';
 import type { UpgradedConnection, UpgradeReceiver } from '../../network/upgrade.ts';
-import type { Log } from '../../storage/log/log.ts';
+import type { FollowerLog } from '../../storage/log/log-roles.ts';
 import type { FollowedPartition } from '../fetcher/followed-partition.ts';
 import { MAX_QUIET_PARTITION_BYTES } from '../send-window.ts';
 import {
@@ -43,7 +43,7 @@ interface Disk {
 interface ReceivedPartition {
   readonly slot: Slot;
   readonly followed: FollowedPartition;
-  readonly log: Log;
+  readonly log: FollowerLog;
   /** What has been appended. */
   endOffset: Offset;
   bytes: number;

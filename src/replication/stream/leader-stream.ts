@@ -9,7 +9,7 @@ import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { UpgradedConnection, UpgradeReceiver } from '../../network/upgrade.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import type { Log } from '../../storage/log/log.ts';
+import type { ReadableLog } from '../../storage/log/log-roles.ts';
 import type { BusyFollowers } from '../busy-followers.ts';
 import type { FollowerProgress } from '../follower-progress.ts';
 import { Partition } from '../partition.ts';
@@ -46,7 +46,7 @@ export interface LeaderStreamDependencies {
 interface PushedPartition {
   readonly slot: Slot;
   readonly partition: Partition;
-  readonly log: Log;
+  readonly log: ReadableLog;
   readonly leaderEpoch: LeaderEpoch;
   readonly progress: FollowerProgress;
   readonly stopListening: (() => void)[];

@@ -6,10 +6,11 @@
  *   0 version int16 = 0 | 2 producer id int64 | 10 first offset int64 | 18 offset of the marker int64
  *   26 last stable offset once the transaction had ended int64
  */
-import { assert } from '../../base/assert.ts';
+
 import { readInt64, writeInt64 } from '../../base/bytes/big-endian.ts';
 import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Offset, ProducerId } from '../../base/units.ts';
+import { countWhile } from '../segment/binary-search.ts';
 import { EntryFile } from '../segment/entry-file.ts';
 import type { IndexMemory } from '../segment/index-memory.ts';
 import type { FileSlot } from '../segment/open-files.ts';
@@ -114,15 +115,7 @@ export class TransactionIndex {
 
   /** The first entry whose marker is at `offset` or later. */
   #firstEndingAt(offset: Offset): number {
-    let low = 0;
-    let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.file.int64(middle, LAST_OFFSET_AT) < offset) low = middle + 1;
-      else high = middle;
-    }
-    assert(low >= 0 && low <= this.count, 'a binary search stays inside the index');
-    return low;
+    return countWhile(this.count, (entry) => this.file.int64(entry, LAST_OFFSET_AT) < offset);
   }
 
   /** Removes the transactions whose marker is at `offset` or later. */

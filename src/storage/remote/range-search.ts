@@ -8,9 +8,9 @@ import { openRecords } from '../../records/reader.ts';
 import type { ReadOptions } from '../log/log-read.ts';
 import type { TimestampedOffset } from '../log/log-timestamps.ts';
 import { BatchCursor, nextBatch, nextBatchAsync } from '../segment/batch-cursor.ts';
+import { countWhile } from '../segment/binary-search.ts';
 import type { TimestampOffset } from '../segment/time-index.ts';
 import type { CachedRange } from './range-cache.ts';
-import { countWhile } from './segment-layout.ts';
 
 interface FoundBatch {
   readonly position: number;

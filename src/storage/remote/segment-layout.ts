@@ -2,6 +2,10 @@
  * The indexes of a remote segment, and the ranges of whole batches into which its offset index divides it. It keeps only some
  * entries: the whole indexes of a segment have up to 5 MiB, and readers of many partitions would evict each other's.
  */
+import { countWhile } from '../segment/binary-search.ts';
+
+export { countWhile };
+
 import { readExactInt64 } from '../../base/bytes/big-endian.ts';
 import type { Int64 } from '../../base/bytes/int64.ts';
 import type { Offset } from '../../base/units.ts';
@@ -158,16 +162,4 @@ function divide({ name, baseOffset, sizeBytes }: StoredSegment, index: Buffer, r
   }
   endRange(sizeBytes, index.length);
   return ranges;
-}
-
-/** The number of leading items for which `holds` is true, if it is false for all later ones. */
-export function countWhile(count: number, holds: (index: number) => boolean): number {
-  let low = 0;
-  let high = count;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (holds(middle)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

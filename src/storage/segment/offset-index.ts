@@ -5,8 +5,9 @@
  *   0 last offset of a batch minus the segment's base offset  int32
  *   4 position of that batch in the file                      int32
  */
-import { assert } from '../../base/assert.ts';
+
 import type { Offset } from '../../base/units.ts';
+import { countWhile } from './binary-search.ts';
 import { EntryFile } from './entry-file.ts';
 import type { IndexMemory } from './index-memory.ts';
 import type { FileSlot } from './open-files.ts';
@@ -61,27 +62,15 @@ export class OffsetIndex {
   /** The last indexed batch position up to `position`, or 0. */
   boundaryAtMost(position: number): number {
     this.file.wasSearched = true;
-    let low = 0;
-    let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.positionAt(middle) <= position) low = middle + 1;
-      else high = middle;
-    }
-    return low === 0 ? 0 : this.positionAt(low - 1);
+    const before = countWhile(this.count, (entry) => this.positionAt(entry) <= position);
+    return before === 0 ? 0 : this.positionAt(before - 1);
   }
 
   /** Offset of the first indexed batch that begins at `position` or later. All earlier offsets are lower. */
   offsetFrom(position: number): Offset | undefined {
     this.file.wasSearched = true;
-    let low = 0;
-    let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.positionAt(middle) < position) low = middle + 1;
-      else high = middle;
-    }
-    return low === this.count ? undefined : this.offsetAt(low);
+    const before = countWhile(this.count, (entry) => this.positionAt(entry) < position);
+    return before === this.count ? undefined : this.offsetAt(before);
   }
 
   /** Removes the entries for `offset` and later ones. */
@@ -111,14 +100,6 @@ export class OffsetIndex {
   #lastEntryAtMost(offset: Offset): number {
     this.file.wasSearched = true;
     const relative = offset - this.#base;
-    let low = 0;
-    let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.file.int32(middle, 0) <= relative) low = middle + 1;
-      else high = middle;
-    }
-    assert(low >= 0, 'a binary search stays inside the index');
-    return low - 1;
+    return countWhile(this.count, (entry) => this.file.int32(entry, 0) <= relative) - 1;
   }
 }

@@ -10,6 +10,7 @@ import { readExactInt64, writeInt64 } from '../../base/bytes/big-endian.ts';
 import type { Int64 } from '../../base/bytes/int64.ts';
 import type { Offset } from '../../base/units.ts';
 import { NO_TIMESTAMP } from '../../records/batch.ts';
+import { countWhile } from './binary-search.ts';
 import { EntryFile } from './entry-file.ts';
 import type { IndexMemory } from './index-memory.ts';
 import type { FileSlot } from './open-files.ts';
@@ -79,14 +80,8 @@ export class TimeIndex {
   /** An offset from which a forward search finds the first record with `timestamp` or a later one. */
   offsetFor(timestamp: Int64): Offset {
     this.file.wasSearched = true;
-    let low = 0;
-    let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.file.exactInt64(middle, 0) <= timestamp) low = middle + 1;
-      else high = middle;
-    }
-    return low === 0 ? this.#base : this.#base + this.file.int32(low - 1, 8);
+    const before = countWhile(this.count, (entry) => this.file.exactInt64(entry, 0) <= timestamp);
+    return before === 0 ? this.#base : this.#base + this.file.int32(before - 1, 8);
   }
 
   clear(): void {
@@ -97,14 +92,8 @@ export class TimeIndex {
   /** Removes the entries for `offset` and later ones. */
   truncateTo(offset: Offset): void {
     const relative = offset - this.#base;
-    let low = 0;
-    let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.file.int32(middle, 8) < relative) low = middle + 1;
-      else high = middle;
-    }
-    this.file.truncate(low);
+    const before = countWhile(this.count, (entry) => this.file.int32(entry, 8) < relative);
+    this.file.truncate(before);
     this.#lastTimestamp = undefined;
   }
 

@@ -5,7 +5,7 @@ import type { Uuid } from '../../base/uuid.ts';
 import { TIER_FEATURE } from '../../config/remote-log-topic.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
 import { MAX_PAGE_KEYS } from '../../object-store/object-store.ts';
-import type { Partition } from '../../replication/partition.ts';
+import type { ArchivedPartition } from '../../replication/partition-roles.ts';
 import {
   descriptionName,
   type LostLog,
@@ -41,7 +41,7 @@ import { Sweeper } from './sweeper.ts';
 const REFUSALS_BEFORE_REPORT = 10;
 
 export class PartitionRemoval {
-  readonly #partition: Partition;
+  readonly #partition: ArchivedPartition;
   readonly #context: RemovalContext;
   readonly #catalog: PartitionCatalog;
   readonly #leaderEpoch: LeaderEpoch;
@@ -65,7 +65,7 @@ export class PartitionRemoval {
   /** What this leader has stored; empty after it has deleted the object. */
   #description: string | undefined;
 
-  constructor(partition: Partition, context: RemovalContext, originEpoch: LeaderEpoch) {
+  constructor(partition: ArchivedPartition, context: RemovalContext, originEpoch: LeaderEpoch) {
     this.#partition = partition;
     this.#context = context;
     this.#catalog = context.catalog.follow(partition);

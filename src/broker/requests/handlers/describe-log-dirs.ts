@@ -5,7 +5,7 @@ import { type DescribeLogDirsResponse, describeLogDirs } from '../../../protocol
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { LogDirectoryState } from '../../../storage/directories/log-manager.ts';
-import type { Log } from '../../../storage/log/log.ts';
+import type { ReadableLog } from '../../../storage/log/log-roles.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onCluster } from '../rights.ts';
@@ -20,7 +20,7 @@ export const handleDescribeLogDirs = (services: BrokerServices) =>
       if (volume === undefined) {
         return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: directory.path, topics: [] };
       }
-      const isRequested = ({ topic, partition }: Log): boolean =>
+      const isRequested = ({ topic, partition }: ReadableLog): boolean =>
         requested === undefined || requested.get(topic)?.has(partition) === true;
       const topics = groupByTopic([
         ...directory.logs.filter(isRequested).map((log) => currentLog(log, services)),
@@ -39,7 +39,7 @@ interface DescribedLog {
   readonly partition: PartitionResult;
 }
 
-function currentLog(log: Log, services: BrokerServices): DescribedLog {
+function currentLog(log: ReadableLog, services: BrokerServices): DescribedLog {
   const found = services.replicas.find(log.topic, log.partition);
   // The lag behind the high watermark. The end offset of a current replica can be above it.
   const offsetLag = typeof found === 'number' ? 0 : Math.max(0, found.highWatermark - log.endOffset);
@@ -50,7 +50,7 @@ function futureLog({ log, lag }: LogDirectoryState['futures'][number]): Describe
   return describeLog(log, lag, true);
 }
 
-function describeLog(log: Log, offsetLag: number, isFutureKey: boolean): DescribedLog {
+function describeLog(log: ReadableLog, offsetLag: number, isFutureKey: boolean): DescribedLog {
   return {
     topic: log.topic,
     partition: { partitionIndex: log.partition, partitionSize: log.size, offsetLag, isFutureKey },
