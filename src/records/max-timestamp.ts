@@ -38,8 +38,9 @@ export function largestTimestamp(bytes: Buffer, at: number): Int64 {
 /** For the lag of a group, from the header alone: when the first record of the batch was written. */
 export function firstTimestamp(bytes: Buffer, at: number): Timestamp {
   // If the cleaner has set a delete horizon, the base timestamp holds that instead of the time of a record.
-  const isCompacted = batch.hasDeleteHorizon(batch.attributes(bytes, at));
-  return isCompacted ? batch.maxTimestamp(bytes, at) : batch.baseTimestamp(bytes, at);
+  const bits = batch.attributes(bytes, at);
+  const usesMax = batch.hasDeleteHorizon(bits) || batch.usesAppendTime(bits);
+  return usesMax ? batch.maxTimestamp(bytes, at) : batch.baseTimestamp(bytes, at);
 }
 
 /** Never negative, although the clock of a producer can be ahead. */

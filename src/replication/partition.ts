@@ -536,7 +536,9 @@ export class Partition implements ServedPartition {
     const { maxBytes, minOneBatch, allowsCopy } = limits;
     const collectAborted = isolation === 'read_committed';
     const upTo = collectAborted ? this.lastStableOffset : this.highWatermark;
-    const outcome = this.readRecords(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted, allowsCopy });
+    const options = { maxBytes, minOneBatch, upTo, collectAborted, allowsCopy };
+    // Whoever asks for one byte looks at a single batch, as for the lag of a group, and needs no downloads ahead.
+    const outcome = this.readRecords(fetch.offset, options, fetch.maxBytes > 1);
     if (!outcome.ok && outcome.isPending !== true) return failedRead(outcome.errorCode);
     const result = outcome.ok
       ? this.#readResult(outcome.copy ?? outcome.region, outcome.aborted ?? null, outcome.availableBytes)

@@ -127,6 +127,7 @@ const GROUP_LAG = {
   consumerId: 'string?',
   host: 'string?',
   clientId: 'string?',
+  'lagSeconds?': 'number?',
   'unavailable?': 'string',
   'deleted?': 'number',
   'stuckSeconds?': 'number',

@@ -46,6 +46,8 @@ export const LANES = {
   endOffsets: { maxConnections: 1 },
   /** The balancer asks for the load of a broker. The peer waits only for its disks. */
   load: { maxConnections: 1 },
+  /** Reads for the lag of groups in seconds wait for tiered storage. */
+  lagReads: { maxConnections: 1 },
   /** Requests for metrics and status, which nothing else depends on. */
   monitoring: { maxConnections: 1 },
 } as const;

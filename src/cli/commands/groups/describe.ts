@@ -8,10 +8,11 @@ import { describeGroup, type GroupDescription, hasPartitions } from '../../../cl
 import { deletedLags, groupLag } from '../../../client/admin/group-lag.ts';
 import { listAvailableGroups } from '../../../client/admin/groups.ts';
 import { forGroups } from '../../../client/admin/queues.ts';
-import { type StuckPartition, stuckPartitionsOf } from '../../../client/admin/stuck-groups.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { Findings } from '../../../inspect/checks/findings.ts';
 import { reportStuck } from '../../../inspect/checks/group-checks.ts';
+import { LagTimes } from '../../../inspect/lag/lag-times.ts';
+import { type StuckPartition, stuckPartitionsOf } from '../../../inspect/lag/stuck-groups.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';
@@ -32,6 +33,7 @@ export interface DescribeGroupsOptions extends ClientOptions {
   readonly all: boolean;
   readonly members: boolean;
   readonly state: boolean;
+  readonly seconds: boolean;
   readonly stuckAfter: string;
   /** The interval in seconds; true if the option has no value. */
   readonly watch?: string | true;
@@ -52,7 +54,7 @@ const OFFSET_COLUMNS = [
   'clientId',
 ];
 /** Shown only if a row has them. */
-const MARK_COLUMNS = ['unavailable', 'deleted', 'stuckSeconds'];
+const MARK_COLUMNS = ['lagSeconds', 'unavailable', 'deleted', 'stuckSeconds'];
 const MEMBER_COLUMNS = ['group', 'consumerId', 'instanceId', 'host', 'clientId', 'partitions', 'assignment'];
 const STATE_COLUMNS = ['group', 'type', 'state', 'coordinator', 'assignor', 'members', 'protocolType'];
 
@@ -119,6 +121,8 @@ async function groupRows(
   const stuck = await stuckPartitionsOf(cluster, group, partitions, duration('--stuck-after', options.stuckAfter));
   for (const each of stuck) reportStuck(each, findings);
   const deleted = await deletedLags(cluster, partitions);
+  const lags = partitions.map((each) => ({ ...each, committed: Number(each.current ?? -1) }));
+  const seconds = options.seconds ? lags.map(await new LagTimes(cluster, lags.length).read(lags)) : undefined;
   const rows = partitions.map(({ topic, partition, current, end, lag, member, error }, index) => ({
     group: group.id,
     topic,
@@ -129,6 +133,7 @@ async function groupRows(
     consumerId: member?.id ?? null,
     host: member?.host ?? null,
     clientId: member?.clientId ?? null,
+    ...(seconds && { lagSeconds: seconds[index] === undefined ? null : Math.round(seconds[index]) }),
     ...(error && { unavailable: error.message }),
     ...(deleted[index]! > 0 && { deleted: deleted[index]! }),
     ...stuckFields(stuck.find((each) => each.topic === topic && each.partition === partition)),

@@ -28,6 +28,7 @@ export function addGroupsCommand(program: Command): void {
     .option('--all', 'describe all groups', false)
     .option('--members', 'show members and their assigned partitions instead of offsets', false)
     .option('--state', 'show state, coordinator and number of members instead of offsets', false)
+    .option('--seconds', 'also show the lag in seconds, which needs the right to read the topics', false)
     .option('--watch [seconds]', 'repeat at this interval (default: 2)')
     .option('--stuck-after <duration>', 'report a group whose member has not moved its offset for so long', '5m')
     .action(async (names: readonly string[], options: DescribeGroupsOptions) => {

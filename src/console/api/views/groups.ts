@@ -6,7 +6,6 @@ import { availablePartitions, incompleteResult } from '../../../client/admin/ava
 import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import { hasPartitions } from '../../../client/admin/describe-groups.ts';
 import { deletedLags } from '../../../client/admin/group-lag.ts';
-import { LagTimes } from '../../../client/admin/lag-times.ts';
 import { commitSkip, planSkip } from '../../../client/admin/next-record.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import {
@@ -15,13 +14,14 @@ import {
   planOffsetReset,
   resettableOffsets,
 } from '../../../client/admin/reset-offsets.ts';
-import { type StuckPartition, stuckPartitionsOf } from '../../../client/admin/stuck-groups.ts';
 import { fields, flag, listOf as list, text, wholeNumber } from '../../../client/arguments.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { invalidRequest } from '../../../http/request-error.ts';
 import type { JsonText } from '../../../http/responses.ts';
 import { checkedBody } from '../../../http/validation.ts';
 import { explainStuck } from '../../../inspect/checks/group-checks.ts';
+import { LagTimes } from '../../../inspect/lag/lag-times.ts';
+import { type StuckPartition, stuckPartitionsOf } from '../../../inspect/lag/stuck-groups.ts';
 import type {
   Done,
   GroupDetails,

@@ -1,16 +1,12 @@
 /** How far the groups of this broker's coordinator are behind, in records and in seconds. */
-import type { BrokerId, Offset, Timestamp } from '../../../base/units.ts';
+
+import { withTimeout } from '../../../base/scheduling/waiting.ts';
+import type { BrokerId, Offset } from '../../../base/units.ts';
 import type { BrokerServices } from '../../../broker/services.ts';
-import type { GroupProgress } from '../../../coordinator/group/group-admin.ts';
-import { NO_LEADER } from '../../../metadata/image.ts';
-import { listOffsets } from '../../../protocol/apis/list-offsets.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
-import { BATCH_HEADER_BYTES } from '../../../records/batch.ts';
-import { ageSeconds, firstTimestamp } from '../../../records/max-timestamp.ts';
-import { ListOffsetsTimestamp } from '../../../replication/offset-lookup.ts';
+import { type GroupPosition, UnreadRecords } from '../../../inspect/lag/unread-records.ts';
+import { Leaders, type Route } from '../../../replication/leaders/leaders.ts';
 import { Partition } from '../../../replication/partition.ts';
-import { EndOffsetHistory } from './end-offset-history.ts';
-import { Lookups } from './lookups.ts';
+import { Lookups, MAX_LOOKUP_WAIT_MS } from './lookups.ts';
 
 export interface PartitionLag {
   readonly topic: string;
@@ -28,120 +24,92 @@ export interface GroupLag {
   readonly partitions: readonly PartitionLag[];
 }
 
-type Services = Pick<BrokerServices, 'groups' | 'replicas' | 'nodes' | 'quorum' | 'clock'>;
+type Services = Pick<BrokerServices, 'brokerId' | 'groups' | 'replicas' | 'nodes' | 'quorum' | 'clock'>;
 
-const MAX_RESPONSE_WAIT_MS = 2000;
+const OPTIONS = { timeoutMs: 2000, allowsFollowers: true };
+/** From each broker, for one scrape. */
+const MAX_READS = 2000;
 
-type CommittedOffset = GroupProgress['partitions'][number];
+/** The last known values of one group in one partition. */
+interface Measured {
+  bounds?: Pick<GroupPosition, 'start' | 'end'>;
+  seconds?: number | undefined;
+}
+
+type Query = Route & { readonly committed: Offset; readonly measured: Measured };
 
 export class GroupLags {
   readonly #services: Services;
-  /** Gives the ends of partitions without a replica here, and the age of records whose timestamp is not known. */
-  readonly #ends = new EndOffsetHistory();
-  readonly #lookups: Lookups<BrokerId | 'timestamps'>;
-  /** Of the records at which groups are, by `recordKey`. A group that does not move costs one read. */
-  #timestamps = new Map<string, Timestamp | undefined>();
+  readonly #offsets: Leaders;
+  readonly #reads: Leaders;
+  readonly #lookups: Lookups<string>;
+  readonly #unread = new Map<BrokerId, UnreadRecords>();
+  #measured = new Map<string, Measured>();
 
   constructor(services: Services) {
+    const dependencies = { ...services, image: () => services.quorum.image(), brokers: services.nodes.brokers };
     this.#services = services;
+    this.#offsets = new Leaders(dependencies, { ...OPTIONS, lane: 'monitoring' });
+    this.#reads = new Leaders(dependencies, { ...OPTIONS, lane: 'lagReads' });
     this.#lookups = new Lookups(services.clock);
   }
 
   async read(): Promise<GroupLag[]> {
-    const groups = this.#services.groups.progress();
-    const offsets = groups.flatMap(({ partitions }) => partitions);
-    await Promise.all([this.#readEnds(offsets), this.#lookups.run('timestamps', () => this.#readTimestamps(offsets))]);
-    return groups.map((group) => ({ ...group, partitions: group.partitions.map((each) => this.#lagOf(each)) }));
-  }
-
-  #lagOf({ topic, partition, offset }: CommittedOffset): PartitionLag {
-    const { replicas, clock } = this.#services;
-    const replica = replicas.find(topic, partition);
-    const timestamp = replica instanceof Partition ? this.#timestamps.get(recordKey(replica, offset)) : undefined;
-    const records = this.#ends.recordsAfter(topic, partition, offset);
-    const seconds =
-      timestamp === undefined || records === 0
-        ? this.#ends.ageOf(topic, partition, offset, clock.wallMs())
-        : ageSeconds(timestamp, clock.wallMs());
-    return { topic, partition, committed: offset, records, seconds };
-  }
-
-  async #readTimestamps(offsets: readonly CommittedOffset[]): Promise<void> {
-    const current = new Map<string, Timestamp | undefined>();
-    for (const { topic, partition, offset } of offsets) {
-      const replica = this.#services.replicas.find(topic, partition);
-      if (!(replica instanceof Partition) || offset >= replica.highWatermark) continue;
-      const key = recordKey(replica, offset);
-      const timestamp = this.#timestamps.get(key) ?? (await timestampAt(replica, offset));
-      this.#timestamps.set(key, timestamp);
-      current.set(key, timestamp);
-    }
-    this.#timestamps = current;
-  }
-
-  /** Asks the leaders of partitions without a replica here. */
-  async #readEnds(offsets: readonly CommittedOffset[]): Promise<void> {
-    const { replicas, quorum, clock } = this.#services;
-    const { topics } = quorum.image();
-    this.#ends.forgetDeletedTopics((topic) => topics.byName.has(topic));
-    const byLeader = new Map<BrokerId, Map<string, Set<number>>>();
-    for (const { topic, partition } of offsets) {
-      const replica = replicas.find(topic, partition);
-      const leader = topics.byName.get(topic)?.partitions[partition]?.leader ?? NO_LEADER;
-      if (replica instanceof Partition) this.#ends.record(topic, partition, replica.highWatermark, clock.wallMs());
-      else if (leader !== NO_LEADER) {
-        const ofLeader = byLeader.get(leader) ?? new Map<string, Set<number>>();
-        byLeader.set(leader, ofLeader.set(topic, (ofLeader.get(topic) ?? new Set()).add(partition)));
-      }
-    }
-    await Promise.all(
-      Array.from(byLeader, ([id, partitions]) => this.#lookups.run(id, () => this.#readEndsFrom(id, partitions))),
-    );
-  }
-
-  async #readEndsFrom(leader: BrokerId, partitions: ReadonlyMap<string, ReadonlySet<number>>): Promise<void> {
-    const { nodes, clock } = this.#services;
-    const topics = Array.from(partitions, ([name, indexes]) => ({
-      name,
-      partitions: Array.from(indexes, (partitionIndex) => ({
-        partitionIndex,
-        timestamp: ListOffsetsTimestamp.latest,
-      })),
+    const { groups, quorum, clock } = this.#services;
+    const previous = this.#measured;
+    this.#measured = new Map();
+    const byBroker = new Map<BrokerId, Query[]>();
+    const progress = groups.progress().map((group) => ({
+      ...group,
+      partitions: group.partitions.map(({ topic, partition, offset: committed }) => {
+        const key = `${quorum.image().topics.byName.get(topic)?.id} ${partition} ${group.groupId}`;
+        const measured = previous.get(key) ?? {};
+        this.#measured.set(key, measured);
+        const route = this.#offsets.route({ topic, partition });
+        if (typeof route !== 'number') {
+          if (!byBroker.has(route.broker)) byBroker.set(route.broker, []);
+          byBroker.get(route.broker)!.push({ ...route, committed, measured });
+        }
+        return { topic, partition, committed, measured };
+      }),
     }));
-    const request = { replicaId: -1, isolationLevel: 0, topics, timeoutMs: MAX_RESPONSE_WAIT_MS };
-    const options = { lane: 'monitoring', timeoutMs: MAX_RESPONSE_WAIT_MS } as const;
-    const response = await nodes.brokers.request(leader, listOffsets, request, options).catch(() => undefined);
-    for (const { name, partitions: ends } of response?.topics ?? []) {
-      for (const { partitionIndex, errorCode, offset } of ends) {
-        if (errorCode === ErrorCode.NONE) this.#ends.record(name, partitionIndex, offset, clock.wallMs());
-      }
-    }
+    const lookups = Array.from(byBroker, async ([broker, queries]) => {
+      await this.#lookups.run(`offsets ${broker}`, () => this.#readBounds(queries));
+      await this.#lookups.run(`times ${broker}`, () => this.#readSeconds(broker, queries));
+    });
+    await withTimeout(clock, MAX_LOOKUP_WAIT_MS, Promise.all(lookups));
+    return progress.map((group) => ({
+      ...group,
+      partitions: group.partitions.map(({ measured: { bounds, seconds }, ...each }) => {
+        const records = bounds && Math.max(0, bounds.end - each.committed);
+        return { ...each, records, seconds: records === 0 ? 0 : seconds };
+      }),
+    }));
   }
-}
 
-function recordKey({ log }: Partition, offset: Offset): string {
-  return `${log.topicId}-${log.partition}-${Math.max(offset, log.startOffset)}`;
-}
+  async #readBounds(queries: readonly Query[]): Promise<void> {
+    const leaders = this.#offsets;
+    const readOne = async (query: Query): Promise<void> => {
+      const [start, end] = await Promise.all([leaders.offset(query, 'earliest'), leaders.offset(query, 'latest')]);
+      if (typeof start === 'number' || typeof end === 'number') return;
+      query.measured.bounds = { start: start.offset, end: end.offset };
+    };
+    await Promise.all(queries.map(readOne));
+  }
 
-/** The time of the batch that contains `offset` or the next one after it. A later call finds what is in tiered storage. */
-async function timestampAt(partition: Partition, offset: Offset): Promise<Timestamp | undefined> {
-  const { log } = partition;
-  if (log.isStalled) return undefined;
-  const from = Math.max(offset, log.startOffset);
-  // `read` searches on the event loop, which must not wait for the disk.
-  await log.warm(from);
-  const limits = { maxBytes: BATCH_HEADER_BYTES, minOneBatch: true, upTo: log.highWatermark };
-  const outcome = partition.readRecords(from, limits, false);
-  if (!outcome.ok || outcome.region === undefined) return undefined;
-  const { region } = outcome;
-  try {
-    const header = Buffer.alloc(BATCH_HEADER_BYTES);
-    if ((await region.file.read(header, region.position)) < header.length) return undefined;
-    return firstTimestamp(header, 0);
-  } catch {
-    // The segment may have been deleted, or its disk has failed, which the broker reports by itself.
-    return undefined;
-  } finally {
-    region.release();
+  async #readSeconds(broker: BrokerId, queries: readonly Query[]): Promise<void> {
+    const unread = this.#unread.get(broker) ?? new UnreadRecords(this.#services.clock);
+    this.#unread.set(broker, unread);
+    const positions = queries.flatMap((each) => (each.measured.bounds ? [{ ...each, ...each.measured.bounds }] : []));
+    const missing = unread.retain(positions, MAX_READS);
+    const readable = missing.filter(({ local }) => !(local instanceof Partition && local.log.isStalled));
+    try {
+      await unread.find(readable, async (position, offset) => {
+        const batches = await this.#reads.read(position, { offset, maxBytes: 1 });
+        return typeof batches === 'number' ? undefined : batches;
+      });
+    } finally {
+      for (const each of positions) each.measured.seconds = unread.secondsOf(each);
+    }
   }
 }

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../base/clock.ts';
+import { Cluster } from '../../client/cluster.ts';
+import { systemDependencies } from '../../client/dependencies.ts';
+import { ScriptedBroker } from '../../client/scripted-broker.test-support.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { buildBatch } from '../../records/builder.ts';
-import { Cluster } from '../cluster.ts';
-import { systemDependencies } from '../dependencies.ts';
-import { ScriptedBroker } from '../scripted-broker.test-support.ts';
 import { LagTimes } from './lag-times.ts';
 
 test('a topic whose object store is away costs one wait, and other topics get their times', async (context) => {
