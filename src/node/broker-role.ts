@@ -26,7 +26,7 @@ import { assignReplicasToDirs } from '../protocol/apis/assign-replicas-to-dirs.t
 import type { Log } from '../storage/log/log.ts';
 import { newIncarnationId } from '../storage/recovery/incarnations.ts';
 import type { CreatedServices } from './create-services.ts';
-import { refuseOlderMetadata } from './identity/older-metadata.ts';
+import { forgottenProducerIds, refuseOlderMetadata } from './identity/older-metadata.ts';
 import { refuseRunningTwin } from './identity/running-twin.ts';
 import type { NodeContext } from './node-context.ts';
 import type { NodeQuorum } from './quorum/node-quorum.ts';
@@ -70,6 +70,7 @@ export class BrokerRole {
     await logs.load();
     lifecycle.check();
     this.#refuseOlderMetadata();
+    const forgottenIds = forgottenProducerIds(logs.all(), this.#services.quorum.image());
     logs.setTierMark(this.#services.tier !== undefined);
     await this.#register();
     lifecycle.check();
@@ -77,7 +78,7 @@ export class BrokerRole {
     // records since then, and must not lead in those epochs.
     this.#followMetadata();
     this.#services.servingGate.open();
-    this.#services.producerIds.start();
+    this.#services.producerIds.start(forgottenIds);
     this.#monitorIsolation();
     this.#monitorController();
     this.#services.problems.start();

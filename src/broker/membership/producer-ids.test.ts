@@ -71,3 +71,9 @@ describe('producer ids', () => {
     assert.equal(new Set(taken).size, 100);
   });
 });
+
+it('blocks with ids that the logs have, but older metadata has forgotten, are not used', async () => {
+  const { ids } = startController();
+  ids.start([5, 109, 110, 135]);
+  assert.deepEqual(await take(ids, 11), [120, 121, 122, 123, 124, 125, 126, 127, 128, 129, 140]);
+});

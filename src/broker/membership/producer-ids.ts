@@ -33,6 +33,7 @@ export class ProducerIds {
   /** The block in use and the next one. */
   readonly #blocks: Block[] = [];
   #allocating: Promise<void> | undefined;
+  #forgottenIds: readonly ProducerId[] = [];
   #isFailing = false;
   #isClosed = false;
 
@@ -40,8 +41,12 @@ export class ProducerIds {
     this.#dependencies = dependencies;
   }
 
-  /** Allocates the first block, and retries until there is a controller. */
-  start(): void {
+  /**
+   * Allocates the first block, and retries until there is a controller. Blocks with one of `forgottenIds` are left out: the logs
+   * have these ids, and would drop the records of a new producer as duplicates.
+   */
+  start(forgottenIds: readonly ProducerId[] = []): void {
+    this.#forgottenIds = forgottenIds;
     this.#prefetch();
   }
 
@@ -70,10 +75,18 @@ export class ProducerIds {
     });
   }
 
+  async #unusedBlock(): Promise<ProducerIdBlock> {
+    for (;;) {
+      const { first, count } = await this.#dependencies.allocate();
+      this.#forgottenIds = this.#forgottenIds.filter((id) => id >= first);
+      if (this.#forgottenIds.every((id) => id >= first + count)) return { first, count };
+    }
+  }
+
   /** Concurrent callers share one allocation. */
   #allocate(): Promise<void> {
-    const { logger, allocate } = this.#dependencies;
-    this.#allocating ??= allocate()
+    const { logger } = this.#dependencies;
+    this.#allocating ??= this.#unusedBlock()
       .then(
         ({ first, count }) => {
           this.#blocks.push({ first, count, next: first });
