@@ -3,7 +3,10 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { disk } from '../../../src/base/files/disk.ts';
 import { eventually } from '../../../src/base/until.test-support.ts';
+import { encodeOffsets, readOffsets } from '../../../src/storage/directories/checkpoint-file.ts';
+import { START_OFFSET_FILE } from '../../../src/storage/directories/log-directory.ts';
 import { SINGLE } from '../layout.ts';
 import { copyDirectory, emptyDirectory, type Site, succeeded } from '../site.ts';
 import { classicGroup } from '../state/groups.ts';
@@ -63,6 +66,9 @@ export const REPAIR_ACTIONS: readonly Action[] = [
     async run(site) {
       for (const path of site.logDirectories(1)) {
         const logs = readdirSync(path).filter((name) => /^(?!__cluster_metadata).*-\d+$/.test(name));
+        // A broker leaves the start offset in a log that it sets aside.
+        for (const start of readOffsets(join(path, START_OFFSET_FILE), disk))
+          writeFileSync(join(path, `${start.topic}-${start.partition}`, START_OFFSET_FILE), encodeOffsets([start]));
         for (const name of logs) renameSync(join(path, name), join(path, `${name}.${'0'.repeat(32)}-stray`));
       }
       await site.sluice(`log restore-strays --config ${site.configFile(1)} --execute`);
@@ -152,7 +158,7 @@ async function readConfigs({ admin }: Site) {
   const listed = await admin.listConfigResources(['topic', 'group', 'client-metrics']);
   const resources = [...listed.filter(({ name }) => !name.startsWith('_')), { type: 'broker' as const, name: '' }];
   return succeeded(await admin.describeConfigs(resources)).map(({ type, name, entries }) => {
-    const own = entries.filter(({ source }) => type === 'broker' || source === type);
+    const own = entries.filter(({ source }) => type === 'broker' || source === type.replace('-', ' '));
     return { type, name, set: Object.fromEntries(own.map((entry) => [entry.name, entry.value!])) };
   });
 }

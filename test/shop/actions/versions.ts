@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { cpSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { until } from '../../../src/base/until.test-support.ts';
 import { aivenSettings, findAivenPlugIn } from '../../harness/kafka/aiven-plug-in.ts';
@@ -16,6 +17,8 @@ import { type Shop, statesOf } from '../shop.ts';
 import type { Site } from '../site.ts';
 import type { Action } from './action.ts';
 
+/** A broker opens the files of its package a second after its start. */
+const FILES_OPEN_MS = 1500;
 const KAFKA_STOP_MS = 30_000;
 
 export const VERSION_ACTIONS: readonly Action[] = [
@@ -50,8 +53,13 @@ export const VERSION_ACTIONS: readonly Action[] = [
       };
       const { value: other, reason } = await findReleasedSluice(VERSIONS.at(-2)!);
       install(projectRoot);
-      site.process = { main: join(installed, 'dist/bundle/cli/main.js') };
+      site.process = {
+        main: join(installed, 'dist/bundle/cli/main.js'),
+        environment: { XDG_CACHE_HOME: shop.path('cache') },
+      };
       await site.start();
+      await sleep(FILES_OPEN_MS);
+      await site.spreadMetadata();
       install(join(other ?? assert.fail(reason), '../../../..'));
     },
   },

@@ -70,10 +70,11 @@ const streamOne: TakeOne = async (visit, groupId) => {
   const beat = (fields: StreamsBeat) =>
     eventually(async () => {
       const request = streamsBeat({ groupId, memberId, ...fields });
-      const responses = await Promise.all(
+      // No request may be left under way: a late one would join the group again.
+      const responses = await Promise.allSettled(
         visit.site.brokers.map((id) => cluster.call(id, streamsGroupHeartbeat, request)),
       );
-      const codes = responses.map(({ errorCode }) => errorCode);
+      const codes = responses.map((each) => (each.status === 'fulfilled' ? each.value.errorCode : each.reason));
       assert.ok(codes.includes(0), `the heartbeat fails with ${codes}`);
     }, visit);
   const topology = { epoch: 0, subtopologies: [subtopology('0', { sourceTopics: [groupId] })] };
@@ -81,6 +82,11 @@ const streamOne: TakeOne = async (visit, groupId) => {
   const admin = visit.reader.admin();
   const offset = (await admin.groupOffsets(groupId))[0]?.offset ?? 0n;
   await beat({ memberEpoch: -1 });
+  const { members } = await admin.describeGroup(groupId);
+  assert.ok(
+    members.length === 0,
+    `${memberId} has left at offset ${offset}, but the group has ${JSON.stringify(members)}`,
+  );
   succeeded(await admin.commitGroupOffsets(groupId, [{ topic: groupId, partition: 0, offset: offset + 1n }]));
   return offset;
 };
