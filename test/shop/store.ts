@@ -47,7 +47,8 @@ export async function minioStore(): Promise<Store> {
     return Buffer.from(await response.arrayBuffer());
   };
   return {
-    environment: server.environment,
+    // Without the endpoint, brokers and commands would turn to AWS.
+    environment: { ...server.environment, AWS_ENDPOINT_URL: server.endpoint },
     url: (prefix) => `s3://${server.bucket}/${prefix}`,
     keys: () => server.keys(),
     get: (key) => send(key),
