@@ -42,6 +42,7 @@ test('a lock lasts while it is renewed, and a holder that is cut off stops befor
   await pass(15, 10_000);
   objects.faults = {};
   await assert.rejects(holder.remove('records/a'), /could not be renewed/);
+  await assert.rejects(holder.remove('records/a'), /renewed in time: \S/);
   await assert.rejects(open().lock(), { code: 'DIRECTORY_LOCKED' });
   await pass(18, 10_000);
   await (await open().lock())[Symbol.asyncDispose]();

@@ -4,7 +4,7 @@
  * lock of a killed process expires. Ages are measured by the store's clock alone.
  */
 import type { Clock, Timer } from '../base/clock.ts';
-import { SluiceError } from '../base/errors.ts';
+import { messageOf, SluiceError } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import { listObjects, type ObjectInfo, type ObjectStore } from '../object-store/object-store.ts';
 
@@ -24,6 +24,7 @@ export class BucketLock implements AsyncDisposable {
   #renewedAt: { readonly monotonicMs: number; readonly wallMs: number };
   #timer: Timer | undefined;
   #renewal: Promise<void> | undefined;
+  #renewalError: unknown;
 
   private constructor(objects: ObjectStore, clock: Clock, key: string) {
     this.#objects = objects;
@@ -52,9 +53,14 @@ export class BucketLock implements AsyncDisposable {
       await action(this.#lost.signal);
     } catch (error) {
       if (!this.#lost.signal.aborted) throw error;
-      throw new SluiceError('BACKUP_FAILED', `the lock of ${this.#objects.location} could not be renewed in time`, {
-        remedy: 'Run the command again.',
-      });
+      const why = this.#renewalError === undefined ? '' : `: ${messageOf(this.#renewalError)}`;
+      throw new SluiceError(
+        'BACKUP_FAILED',
+        `the lock of ${this.#objects.location} could not be renewed in time${why}`,
+        {
+          remedy: 'Run the command again.',
+        },
+      );
     }
   }
 
@@ -94,8 +100,11 @@ export class BucketLock implements AsyncDisposable {
       .then(() => {
         this.#checkAge();
         this.#renewedAt = startedAt;
+        this.#renewalError = undefined;
       })
-      .catch(() => undefined)
+      .catch((error: unknown) => {
+        if (!this.#lost.signal.aborted) this.#renewalError = error;
+      })
       .finally(() => {
         this.#renewal = undefined;
       });

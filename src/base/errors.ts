@@ -35,6 +35,14 @@ export function systemErrorCode(error: unknown): string | undefined {
   return typeof code === 'string' ? code : undefined;
 }
 
+/** For `.catch`: turns a SluiceError into `fallback`, and throws anything else again. With `codes`, only those are expected. */
+export function recoverWith<Fallback>(fallback: Fallback, ...codes: SluiceErrorCode[]): (error: unknown) => Fallback {
+  return (error) => {
+    if (error instanceof SluiceError && (codes.length === 0 || codes.includes(error.code))) return fallback;
+    throw error;
+  };
+}
+
 /** The message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);

@@ -1,4 +1,6 @@
 /** Whether a partition has enough replicas in sync. Metrics, `doctor`, the command line and the console all ask here. */
+
+import { recoverWith } from '../base/errors.ts';
 import { withTimeout } from '../base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../base/units.ts';
 import { ongoingReassignments } from '../client/admin/reassignments.ts';
@@ -57,7 +59,7 @@ export async function readAddingReplicas(
 ): Promise<WithAdding> {
   if (!partitions.some((each) => partitionHealth(each).isUnderReplicated)) return (_, partition) => partition;
   const stop = new AbortController();
-  const request = ongoingReassignments(cluster, undefined, { signal: stop.signal }).catch(() => []);
+  const request = ongoingReassignments(cluster, undefined, { signal: stop.signal }).catch(recoverWith([]));
   const ongoing = await withTimeout(cluster.dependencies.clock, cluster.patienceMs, request, () => []);
   stop.abort();
   const adding = new Map(ongoing.map((each) => [partitionName(each.topic, each.partition), each.adding]));

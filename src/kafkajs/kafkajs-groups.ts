@@ -1,5 +1,6 @@
 /** Descriptions of groups in the form of kafkajs. */
 
+import { recoverWith } from '../base/errors.ts';
 import { describeGroup } from '../client/admin/describe-groups.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { byTopic } from '../client/consumer/group/partition-sets.ts';
@@ -13,7 +14,7 @@ import type { ConsumerGroupState, GroupDescription } from './kafkajs-types.ts';
 export async function groupDescription(cluster: Cluster, groupId: string): Promise<GroupDescription> {
   const classic = await cluster.retrying(undefined, () => describeClassicGroup(cluster, groupId));
   if (classic.state !== 'Dead') return classic;
-  return describeNewerGroup(cluster, groupId).catch(() => classic);
+  return describeNewerGroup(cluster, groupId).catch(recoverWith(classic, 'GROUP_ID_NOT_FOUND', 'UNSUPPORTED_VERSION'));
 }
 
 async function describeClassicGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {

@@ -105,6 +105,7 @@ export class ControllerRole {
       this.#listeners = await openListeners(options, this.#node);
     };
     lifecycle.onStop(async () => {
+      // The start reports this error.
       await this.#listening?.catch(() => undefined);
       await this.#listeners?.close({ graceMs: 0 });
     });

@@ -48,6 +48,7 @@ export class ProviderKeys implements KeySource {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#retryMs = options.retryBackoffMs;
+    // `#load` reports each failure and tries again.
     this.#load().catch(() => undefined);
   }
 

@@ -1,5 +1,6 @@
 /** The offsets of all partitions of many topics, with few requests. */
 
+import { recoverWith } from '../../base/errors.ts';
 import type { BrokerId, Offset, Timestamp } from '../../base/units.ts';
 import { listOffsets as api } from '../../protocol/apis/list-offsets.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -60,7 +61,7 @@ export async function allOffsets(
           }
         }),
       )
-      .map((request) => request.catch(() => undefined)),
+      .map((request) => request.catch(recoverWith(undefined))),
   );
   return found;
 }

@@ -137,6 +137,7 @@ export class Transactions {
   /** Waits until all records are written, and commits. If a record has failed, aborts and rejects with TRANSACTION_ABORTED. */
   async commit(): Promise<void> {
     this.#state = 'ending';
+    // `onFailure` has seen every record that failed.
     await this.#flush().catch(() => undefined);
     if (this.#failure !== undefined) {
       const failure = this.#aborted(this.#failure);

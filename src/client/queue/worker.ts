@@ -137,6 +137,7 @@ export class Worker<V> {
     void this.#fetcher.stopFetching(0);
     this.#handBack(Infinity);
     this.#onStopping();
+    // `done` rejects with the same error.
     void withTimeout(this.#cluster.dependencies.clock, timeoutMs, this.done, this.#onGivenUp).catch(() => undefined);
   }
 

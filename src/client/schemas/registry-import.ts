@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { asSluiceError } from '../errors.ts';
 import { contextPrefix, inContextOf } from './load-schema.ts';
 import type { RegistryClient } from './registry-client.ts';
 import type { RegistryContents, StoredVersion } from './registry-contents.ts';
@@ -151,8 +152,14 @@ export async function applyImport(
     }
     await copy(target, plan, settings);
   } catch (error) {
-    // If the target is away, the next import restores them.
-    await restore().catch(() => undefined);
+    await restore().catch(() => {
+      const { code, message, retriable } = asSluiceError(error);
+      throw new SluiceError(code, `${message}; the target may still be in mode IMPORT, which refuses new schemas`, {
+        cause: error,
+        retriable,
+        remedy: 'Run the import again, which restores the modes.',
+      });
+    });
     throw error;
   }
   await restore();

@@ -1,5 +1,6 @@
 /** Measures the throughput of topics and the lag of groups, with a few requests to each broker. */
 
+import { recoverWith } from '../../base/errors.ts';
 import type { Admin } from '../../client/admin/admin.ts';
 import { allGroups } from '../../client/admin/all-groups.ts';
 import { allOffsets } from '../../client/admin/all-offsets.ts';
@@ -40,7 +41,7 @@ export class ClusterSampler {
     const [ends, bytes, groups] = await Promise.all([
       allOffsets(this.#cluster, topics, 'latest'),
       this.#leaderBytes(topics),
-      allGroups(this.#cluster).catch(() => []),
+      allGroups(this.#cluster).catch(recoverWith([])),
     ]);
     const nowMs = this.#cluster.dependencies.clock.monotonicMs();
     const seconds = (nowMs - this.#beforeMs) / 1000;
@@ -77,7 +78,7 @@ export class ClusterSampler {
       this.#cluster.brokers.map(async ({ id }) => {
         const directories = await unlessSilent(this.#cluster, id, (signal) =>
           this.#admin.describeLogDirectories({ brokers: [id], signal }),
-        ).catch(() => []);
+        ).catch(recoverWith([]));
         for (const { topic, partition, bytes: size, future } of directories.flatMap(({ replicas }) => replicas)) {
           if (!future && infos.get(topic)?.partitions[partition]?.leader === id) bytes.get(topic)![partition] = size;
         }

@@ -5,8 +5,12 @@
  */
 import { dirname } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
+import { messageOf, systemErrorCode } from '../../base/errors.ts';
 import type { FileRegion } from '../../base/files/file-region.ts';
 import type { FileSystem } from '../../base/files/file-system.ts';
+import { suppressRepeats } from '../../base/logging/limited-logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
 import { type FileSlot, OpenFiles } from '../segment/open-files.ts';
 import type { RangeContent } from './range-check.ts';
@@ -82,6 +86,7 @@ export class RangeCache {
   readonly #options: RangeCacheOptions;
   readonly #fileSystem: FileSystem;
   readonly #clock: Clock;
+  readonly #logger: Logger;
   readonly #files: OpenFiles;
   /** The least recently used comes first. */
   readonly #ranges = new Map<string, CachedRange>();
@@ -90,13 +95,18 @@ export class RangeCache {
 
   constructor(
     options: RangeCacheOptions,
-    { fileSystem, clock }: { readonly fileSystem: FileSystem; readonly clock: Clock },
+    {
+      fileSystem,
+      clock,
+      logger = silentLogger,
+    }: { readonly fileSystem: FileSystem; readonly clock: Clock; readonly logger?: Logger },
   ) {
     const directories = options.directories();
     this.#directory = { path: directories[0]! };
     this.#options = options;
     this.#fileSystem = fileSystem;
     this.#clock = clock;
+    this.#logger = suppressRepeats(logger, clock);
     this.#files = new OpenFiles({ limit: MAX_OPEN_FILES }, { fileSystem });
     for (const path of directories) this.#removeEarlierFiles(path);
   }
@@ -164,8 +174,15 @@ export class RangeCache {
     this.#ranges.delete(range.key);
     this.#bytes -= range.length;
     range.slot.retire();
-    // The next start removes a file that stays.
-    this.#fileSystem.removeAsync(range.slot.path).catch(() => undefined);
+    this.#removeFile(range.slot.path);
+  }
+
+  #removeFile(path: string): void {
+    this.#fileSystem.removeAsync(path).catch((error: unknown) => {
+      this.#logger.warn('Cannot remove a cached remote range. It takes disk space until the next start', {
+        reason: systemErrorCode(error) ?? messageOf(error),
+      });
+    });
   }
 
   close(): void {
@@ -195,7 +212,7 @@ export class RangeCache {
       for (const { name } of this.#fileSystem.exists(path) ? this.#fileSystem.list(path) : []) {
         if (!FILE_NAME.test(name)) continue;
         this.#nextFile = Math.max(this.#nextFile, Number.parseInt(name.slice('range-'.length), 10) + 1);
-        this.#fileSystem.removeAsync(`${path}/${name}`).catch(() => undefined);
+        this.#removeFile(`${path}/${name}`);
       }
     } catch {
       // A broker starts with a failed directory. The first download reports it.

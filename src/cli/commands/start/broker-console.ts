@@ -46,6 +46,7 @@ export class BrokerConsole implements NodeConsole {
 
   async close(): Promise<void> {
     this.#timer?.cancel();
+    // The request that opened the console has got its error.
     await (await this.#console?.catch(() => undefined))?.close();
     await (await this.#history)?.close();
   }

@@ -47,6 +47,7 @@ export async function startBrokers(options: StartOptions): Promise<void> {
     await stop();
     throw error;
   });
+  // A supervisor logs a failed start and repeats it.
   for (const each of others) each.start().catch(() => undefined);
   const addresses = [addressOfFirst, ...(await Promise.all(others.map(({ ready }) => ready)))].join(',');
   const dataDirectories = brokers.flatMap((each) => each.dataDirectories);

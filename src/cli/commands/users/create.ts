@@ -1,4 +1,6 @@
 /** `sluice users create` */
+
+import { messageOf, recoverWith } from '../../../base/errors.ts';
 import { systemRandom } from '../../../base/random.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
@@ -27,7 +29,14 @@ export async function createUser(name: string, options: CreateUserOptions): Prom
   const columns = given === undefined ? ['name', 'mechanism', 'password'] : ['name', 'mechanism'];
   printRows([{ name, mechanism, password: given === undefined ? password : null }], { json: options.json, columns });
   // The user who may change passwords may lack the right to list them.
-  for (const other of await admin.listUsers().catch(() => [])) {
+  const users = await admin
+    .listUsers()
+    .catch(recoverWith([], 'CLUSTER_AUTHORIZATION_FAILED'))
+    .catch((error: unknown) => {
+      printMessage(`Cannot check whether this user still has a password for another mechanism: ${messageOf(error)}`);
+      return [];
+    });
+  for (const other of users) {
     if (other.name !== name || other.mechanism === mechanism) continue;
     printMessage(
       `The password of this user for ${other.mechanism} has not changed and still works. ` +

@@ -1,5 +1,5 @@
 /** The routes of subjects and their versions. Each asks the registry as the user, so the registry checks the rights. */
-import { SluiceError } from '../../../base/errors.ts';
+import { recoverWith, SluiceError } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/scheduling/semaphore.ts';
 import { fields, flag, listOf, oneOf, text, wholeNumber } from '../../../client/arguments.ts';
 import type { RegistryClient } from '../../../client/schemas/registry-client.ts';
@@ -105,8 +105,9 @@ function readSubject({ schemas, params }: ApiRequest): Promise<SubjectDetails> {
 
 /** Some registries have no modes, and refuse the request. */
 async function settingOf(read: (orDefault: boolean) => Promise<string | undefined>): Promise<SubjectSetting | null> {
-  const own = await read(false).catch(() => undefined);
-  const value = own ?? (await read(true).catch(() => undefined));
+  const ifRefused = recoverWith(undefined, 'REGISTRY_REFUSED', 'REGISTRY_ACCESS_DENIED');
+  const own = await read(false).catch(unlessNotFound).catch(ifRefused);
+  const value = own ?? (await read(true).catch(unlessNotFound).catch(ifRefused));
   return value === undefined ? null : { value, isInherited: own === undefined };
 }
 

@@ -1,7 +1,7 @@
 /** The schemas as one user sees them. The registry is asked as this user, and nothing that it answers is shared with another. */
 
 import { BoundedMap } from '../../../base/collections/bounded-map.ts';
-import { messageOf, SluiceError } from '../../../base/errors.ts';
+import { messageOf, recoverWith, SluiceError } from '../../../base/errors.ts';
 import { withClusterLogin } from '../../../client/schemas/cluster-login.ts';
 import { findSchemaRegistry } from '../../../client/schemas/find-registry.ts';
 import type { FileSchema } from '../../../client/schemas/record-decoder.ts';
@@ -135,7 +135,9 @@ export class UserSchemas {
       const found = versions.findLast((each) => each.subject === subject) ?? versions[0];
       return found && { subject: found.subject, version: found.version };
     };
-    const found = await this.#cached(`${data.id ?? guid} ${subject}`, () => this.ask(find).catch(() => undefined));
+    const found = await this.#cached(`${data.id ?? guid} ${subject}`, () =>
+      this.ask(find).catch(recoverWith(undefined)),
+    );
     return { ...data, ...found };
   }
 

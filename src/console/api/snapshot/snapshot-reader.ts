@@ -1,5 +1,6 @@
 /** Reads snapshots of a cluster with few requests. */
 
+import { recoverWith } from '../../../base/errors.ts';
 import type { Offset } from '../../../base/units.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { allGroups } from '../../../client/admin/all-groups.ts';
@@ -70,7 +71,7 @@ export class SnapshotReader {
       this.#readStarts(infos, isChanged),
       allOffsets(this.#cluster, infos, 'latest'),
       this.#readDisks(listed.cluster),
-      allGroups(this.#cluster).catch(() => undefined),
+      allGroups(this.#cluster).catch(recoverWith(undefined)),
     ]);
     await this.#newest.update(infos, ends);
     const readAtMs = this.#cluster.dependencies.clock.monotonicMs();
@@ -119,7 +120,7 @@ export class SnapshotReader {
     const described = available.map(async (id) => {
       const directories = await unlessSilent(this.#cluster, id, (signal) =>
         this.#admin.describeLogDirectories({ brokers: [id], signal }),
-      ).catch(() => undefined);
+      ).catch(recoverWith(undefined));
       return directories === undefined ? [] : [[id, directories] as const];
     });
     return new Map((await Promise.all(described)).flat());

@@ -1,5 +1,6 @@
 /** Topics: list, details, create, delete, add partitions, delete all records. */
 
+import { recoverWith } from '../../../base/errors.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { allOffsets } from '../../../client/admin/all-offsets.ts';
 import { isUnavailable } from '../../../client/admin/availability.ts';
@@ -138,13 +139,13 @@ async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest):
 
 async function readTier(admin: Admin, { name, partitions }: TopicInfo): Promise<TopicTier | undefined> {
   const brokers = [...new Set(partitions.map(({ leader }) => leader))].filter((id) => id >= 0);
-  const described = await admin.describeTieredStorage({ topics: [name], brokers }).catch(() => undefined);
+  const described = await admin.describeTieredStorage({ topics: [name], brokers }).catch(recoverWith(undefined));
   return sumByTopic(described?.partitions ?? [])[0];
 }
 
 async function readRetention(admin: Admin, name: string): Promise<Retention | null> {
   const options = ['cleanup.policy', 'retention.ms', 'retention.bytes'];
-  const [described] = await admin.describeConfigs([{ type: 'topic', name, options }]).catch(() => []);
+  const [described] = await admin.describeConfigs([{ type: 'topic', name, options }]).catch(recoverWith([]));
   if (described?.ok !== true) return null;
   const [policy, ms, bytes] = options.map((option) => described.entries.find((each) => each.name === option)?.value);
   if (typeof policy !== 'string') return null;
@@ -198,7 +199,7 @@ async function createTopic({ body, admin, cluster }: ApiRequest): Promise<{ read
   const topic = checkedBody<CreateTopicRequest>(body, { name: text }, optional);
   await admin.createTopic(topic);
   // The broker that the page asks next may not know the topic yet.
-  await cluster.topic(topic.name).catch(() => undefined);
+  await cluster.topic(topic.name).catch(recoverWith(undefined));
   return { name: topic.name };
 }
 
