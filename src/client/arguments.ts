@@ -2,6 +2,8 @@
  * Checks the options and arguments that programs pass to the client. A compiler refuses most wrong ones. A program in plain
  * JavaScript gets an error that names the argument, instead of a TypeError from the middle of a request.
  */
+
+import { isObject } from '../base/collections/values.ts';
 import { SluiceError } from '../base/errors.ts';
 import type { Offset } from '../base/units.ts';
 import { nearestName } from '../config/suggest.ts';
@@ -172,10 +174,6 @@ function invalidOffset(name: string, value: unknown): SluiceError {
   return new SluiceError('INVALID_OFFSET', `${name} must be an offset, not ${shown(value)}`, {
     remedy: 'Pass a whole number below 2^53.',
   });
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function firstFault<T>(list: readonly T[], check: (each: T, index: number) => Fault | undefined): Fault | undefined {

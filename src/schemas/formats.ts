@@ -16,10 +16,6 @@ const FORMATS: readonly SchemaFormat[] = [
 
 export const SCHEMA_TYPES: readonly SchemaType[] = ['AVRO', 'JSON', 'PROTOBUF'];
 
-export function isSchemaType(type: unknown): type is SchemaType {
-  return SCHEMA_TYPES.includes(type as SchemaType);
-}
-
 /** A missing type means Avro, as in the registry's API. Throws INVALID_SCHEMA for an unknown one. */
 export function formatOf(type: string = 'AVRO'): SchemaFormat {
   const format = FORMATS.find((each) => each.type === type);

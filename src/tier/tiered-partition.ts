@@ -54,11 +54,6 @@ export class TieredPartition implements TieredReplica {
     return this.#closed.signal;
   }
 
-  /** Fires at the end of the current leader epoch. Undefined on a follower. */
-  get leaderSignal(): AbortSignal | undefined {
-    return this.#leading?.ended.signal;
-  }
-
   followLeadership(): void {
     const epoch = this.partition.isLeader && !this.signal.aborted ? this.partition.state.leaderEpoch : undefined;
     if (epoch === this.#leading?.epoch) return;

@@ -2,8 +2,6 @@
  * Checks changes of broker options before the controller stores them, because only a broker knows its files and its static
  * values. Kafka's clients send such a change to the broker that it names. For other clients, this broker asks that one.
  */
-
-import { messageOf } from '../../base/errors.ts';
 import { ALTER_OPERATION, alterIncrementally, type IncrementalChange } from '../../config/alter.ts';
 import { brokerConfigsOf, configsOf, RESOURCE_TYPE } from '../../metadata/image.ts';
 import { incrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts';
@@ -104,7 +102,7 @@ async function ownProblem(
 
 /** A broker that is down cannot object, so that its values can be corrected. It checks them when it starts. */
 async function otherProblem(
-  { quorum, nodes, logger }: BrokerServices,
+  { quorum, nodes }: BrokerServices,
   resourceName: string,
   changes: readonly IncrementalChange[],
 ): Promise<string | undefined> {
@@ -114,13 +112,7 @@ async function otherProblem(
   const request = { resources: [{ resourceType: RESOURCE_TYPE.BROKER, resourceName, configs }], validateOnly: true };
   const response = await nodes.brokers
     .request(id, incrementalAlterConfigs, request, { lane: 'configCheck', timeoutMs: CHECK_TIMEOUT_MS })
-    .catch(
-      (error: unknown) =>
-        void logger.warn('A broker could not check the change of its configs', {
-          brokerId: id,
-          reason: messageOf(error),
-        }),
-    );
+    .catch(() => undefined);
   const [result] = response?.responses ?? [];
   return result?.errorCode === ErrorCode.INVALID_REQUEST
     ? (result.errorMessage ?? 'the broker refuses the change')

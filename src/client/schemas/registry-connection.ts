@@ -3,7 +3,8 @@ import { type Clock, systemClock } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import { HttpFailure, type HttpResponse, sharedHttpClient } from '../../base/http-client/http-client.ts';
 import { systemRandom } from '../../base/random.ts';
-import { backoffMs, onAbort, sleep, withTimeout } from '../../base/scheduling/waiting.ts';
+import { retry } from '../../base/scheduling/retry.ts';
+import { onAbort, withTimeout } from '../../base/scheduling/waiting.ts';
 import { unlessAborted } from '../abort.ts';
 import { aborted, mayRetry } from '../errors.ts';
 import { malformedResponse, responseError } from './registry-errors.ts';
@@ -61,10 +62,14 @@ export class RegistryConnection {
     const deadlineMs = this.#clock.monotonicMs() + operationTimeoutMs;
     const leftMs = (): number => deadlineMs - this.#clock.monotonicMs();
     const text = body === undefined ? undefined : JSON.stringify(body);
-    for (let round = 1; ; round++) {
+    let failures: unknown[] = [];
+    const shouldRetry = (error: unknown) => mayRetry(error) && !(failsFast && failures.every(isNobodyThere));
+    const rules = { clock: this.#clock, random: systemRandom, backoff: BACKOFF, timeoutMs: operationTimeoutMs };
+    return retry({ ...rules, shouldRetry, signals: [signal], abortError: aborted }, async (round) => {
+      if (round > 0) await this.#findAgain(leftMs());
       const addresses = this.#addresses;
       const count = addresses.length;
-      const failures: unknown[] = [];
+      failures = [];
       for (let tried = 0, first = this.#preferred; tried < count; tried++) {
         if (signal?.aborted) throw aborted(signal);
         const at = (first + tried) % count;
@@ -79,11 +84,8 @@ export class RegistryConnection {
           failures.push(error);
         }
       }
-      const delayMs = backoffMs(BACKOFF, round, systemRandom);
-      if (delayMs >= leftMs() || (failsFast && failures.every(isNobodyThere))) throw failures[0];
-      await sleep(this.#clock, delayMs, { signals: [signal] });
-      await this.#findAgain(leftMs());
-    }
+      throw failures[0];
+    });
   }
 
   async #findAgain(timeoutMs: number): Promise<void> {

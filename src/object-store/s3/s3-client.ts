@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { HttpResponse } from '../../base/http-client/http-client.ts';
 import type { Random } from '../../base/random.ts';
-import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
+import { retry } from '../../base/scheduling/retry.ts';
 import { AwsSettings, awsHost, type Environment, type HostVariant } from '../credentials/aws-settings.ts';
 import { CredentialCache } from '../credentials/credential-cache.ts';
 import { findCredentials } from '../credentials/find-credentials.ts';
@@ -87,17 +87,10 @@ export class S3Client {
   }
 
   /** Repeats `attempt` while it fails with a retriable error. */
-  async retry<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+  retry<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
     const { clock, random, maxAttempts = DEFAULT_MAX_ATTEMPTS } = this.#options;
-    for (let count = 1; ; count++) {
-      try {
-        return await attempt();
-      } catch (error) {
-        if (!(error instanceof SluiceError && error.retriable) || count >= maxAttempts) throw error;
-      }
-      await sleep(clock, backoffMs(BACKOFF, count, random), { signals: [signal] });
-      signal.throwIfAborted();
-    }
+    const shouldRetry = (error: unknown) => error instanceof SluiceError && error.retriable;
+    return retry({ clock, random, backoff: BACKOFF, maxAttempts, shouldRetry, signals: [signal] }, attempt);
   }
 
   /** Sends the request a second time only if the store asks for another region or for new credentials. */

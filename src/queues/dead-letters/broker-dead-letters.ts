@@ -2,6 +2,7 @@ import { SluiceError } from '../../base/errors.ts';
 import { limitLines, suppressRepeats } from '../../base/logging/limited-logger.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
+import { Semaphore } from '../../base/scheduling/semaphore.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { plainGroupValue } from '../../config/group-config.ts';
 import { type CreateTopics, newTopic } from '../../controller/internal-topics.ts';
@@ -32,9 +33,8 @@ export class BrokerDeadLetters implements DeadLetters {
   readonly #dependencies: DeadLetterDependencies;
   readonly #forWriters: WriterDependencies;
   readonly #stopped = new AbortController();
-  /** At most one for each share partition. */
-  readonly #waitingForTurn: (() => void)[] = [];
-  #writes = 0;
+  /** At most one waits for each share partition. */
+  readonly #writes = new Semaphore(MAX_CONCURRENT_WRITES);
 
   constructor(dependencies: DeadLetterDependencies) {
     const { clock, random, logger, config, image } = dependencies;
@@ -48,7 +48,7 @@ export class BrokerDeadLetters implements DeadLetters {
       settingsOf: (groupId) => this.#settingsOf(groupId),
       findTarget: (topic, sourcePartition) => findTarget(image(), config(), { topic, sourcePartition }),
       createTopic: (topic) => this.#createTopic(topic),
-      inTurn: (work) => this.#inTurn(work),
+      inTurn: (work) => this.#writes.run(work),
       produce: (target, batch) => leaders.append(target, batch),
     };
   }
@@ -72,18 +72,6 @@ export class BrokerDeadLetters implements DeadLetters {
     const topic = plainGroupValue(own, 'errors.deadletterqueue.topic.name');
     if (!topic) return undefined;
     return { topic, copiesRecords: plainGroupValue(own, 'errors.deadletterqueue.copy.record.enable') };
-  }
-
-  async #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    if (this.#writes < MAX_CONCURRENT_WRITES) this.#writes++;
-    else await new Promise<void>((resolve) => this.#waitingForTurn.push(resolve));
-    try {
-      return await work();
-    } finally {
-      const next = this.#waitingForTurn.shift();
-      if (next === undefined) this.#writes--;
-      else next();
-    }
   }
 
   async #createTopic(name: string): Promise<void> {

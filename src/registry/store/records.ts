@@ -2,6 +2,8 @@
  * The records of `_schemas`. Keys and values are JSON, as Confluent's registry writes them. Karapace may order the fields
  * of a key differently, and Redpanda adds fields to it. Nothing here parses a schema.
  */
+
+import { isObject } from '../../base/collections/values.ts';
 import type { Offset } from '../../base/units.ts';
 import { MAX_SCHEMA_ID, type SchemaReference, type SchemaVersion, type StoredConfig } from './registry-state.ts';
 import { contextOf, qualify } from './subjects.ts';
@@ -196,10 +198,6 @@ function parseObject(json: string, part: string): Fields {
   }
   if (!isObject(parsed)) throw new BadRecord(`its ${part} is no JSON object`);
   return parsed;
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function text(value: unknown, name: string): string {

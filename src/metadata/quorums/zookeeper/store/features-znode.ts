@@ -5,6 +5,7 @@
  */
 import { SluiceError } from '../../../../base/errors.ts';
 import { JsonFields } from './json-fields.ts';
+import { json } from './znodes.ts';
 
 export const FEATURES = '/feature';
 export const OWN_FEATURES = '/sluice/features';
@@ -51,8 +52,4 @@ export function readOwnFeatures(own: Buffer): FeatureLevels | undefined {
     if (error instanceof SluiceError) return undefined;
     throw error;
   }
-}
-
-function json(value: unknown): Buffer {
-  return Buffer.from(JSON.stringify(value));
 }

@@ -2,6 +2,8 @@
  * Reads the JSON of a znode, which any program may have written. Each field is checked for its type, and errors name
  * the znode.
  */
+
+import { isObject } from '../../../../base/collections/values.ts';
 import { SluiceError } from '../../../../base/errors.ts';
 
 export class JsonFields {
@@ -113,10 +115,6 @@ export class JsonFields {
   #wrongType(name: string, expected: string): SluiceError {
     return corruptZnode(this.#path, `its field ${name} is not ${expected}`);
   }
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 export function corruptZnode(path: string, reason: string, cause?: unknown): SluiceError {

@@ -7,6 +7,7 @@
  */
 
 import { pushAll } from '../../../../base/collections/push-all.ts';
+import { sameItems } from '../../../../base/collections/values.ts';
 import { SluiceError } from '../../../../base/errors.ts';
 import type { LeaderEpoch, Offset } from '../../../../base/units.ts';
 import type { Operation } from '../../../../zookeeper/zookeeper.ts';
@@ -232,19 +233,15 @@ function isReassigned(previous: TopicImage, topic: TopicImage, partition: number
   const after = topic.partitions[partition]!;
   return (
     before === undefined ||
-    !sameIds(before.replicas, after.replicas) ||
-    !sameIds(before.addingReplicas, after.addingReplicas) ||
-    !sameIds(before.removingReplicas, after.removingReplicas)
+    !sameItems(before.replicas, after.replicas) ||
+    !sameItems(before.addingReplicas, after.addingReplicas) ||
+    !sameItems(before.removingReplicas, after.removingReplicas)
   );
 }
 
 function gainsReplicas(previous: TopicImage, topic: TopicImage, partition: number): boolean {
   const before = previous.partitions[partition]?.replicas ?? [];
   return topic.partitions[partition]!.replicas.some((id) => !before.includes(id));
-}
-
-function sameIds(left: readonly number[], right: readonly number[]): boolean {
-  return left.length === right.length && left.every((id, index) => id === right[index]);
 }
 
 /** The first offset of a controller epoch. It is higher than all offsets of earlier epochs. */

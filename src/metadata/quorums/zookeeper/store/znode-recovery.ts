@@ -3,6 +3,8 @@
  * Otherwise it is chosen so that no records are lost: the partition has no leader, the topic is left out of the image, or
  * the configs delete nothing. The rest of the cluster is not affected, and each unreadable znode is reported.
  */
+
+import { sameItems } from '../../../../base/collections/values.ts';
 import { SluiceError } from '../../../../base/errors.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import { RESOURCE_TYPE } from '../../../config-resource.ts';
@@ -66,7 +68,7 @@ export class ZnodeRecovery {
   knownPartition(topicId: Uuid, number: number, assignment: Assignment): PartitionImage | undefined {
     const known = this.#partition(topicId, number);
     if (known === undefined || this.#known?.isComplete !== true) return undefined;
-    return sameIds(known.replicas, assignment.replicas) ? { ...known, ...assignment } : undefined;
+    return sameItems(known.replicas, assignment.replicas) ? { ...known, ...assignment } : undefined;
   }
 
   /** Whether brokers have seen a state of the partition, so that it cannot be a new one. */
@@ -88,7 +90,7 @@ export class ZnodeRecovery {
       leaderRecoveryState: LEADER_RECOVERY.RECOVERED,
       leaderEpoch: Math.max(maxEpoch, (known?.leaderEpoch ?? 0) + EPOCH_MARGIN),
       partitionEpoch: Math.max(maxEpoch, (known?.partitionEpoch ?? 0) + EPOCH_MARGIN),
-      directories: known !== undefined && sameIds(known.replicas, assignment.replicas) ? known.directories : [],
+      directories: known !== undefined && sameItems(known.replicas, assignment.replicas) ? known.directories : [],
       eligibleLeaderReplicas: [],
       lastKnownElr: [],
     };
@@ -150,7 +152,3 @@ const BROKER_WITHOUT_RETENTION: ReadonlyMap<string, string> = new Map([
   ['log.retention.bytes', '-1'],
 ]);
 const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
-
-function sameIds(left: readonly number[], right: readonly number[]): boolean {
-  return left.length === right.length && left.every((id, index) => id === right[index]);
-}

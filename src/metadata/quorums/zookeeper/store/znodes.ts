@@ -61,7 +61,7 @@ export const PERSISTENT_PATHS: readonly string[] = [
   OWN_FEATURES,
 ];
 
-function json(value: unknown): Buffer {
+export function json(value: unknown): Buffer {
   return Buffer.from(JSON.stringify(value));
 }
 
