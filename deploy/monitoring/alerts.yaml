@@ -195,6 +195,16 @@ groups:
           summary: "{{ $value }} dead letters of the queue {{ $labels.sharegroup }} cannot be written. It stops when too many wait."
           description: Run "sluice doctor", which gives the cause. Usually the topic for dead letters is missing, or does not accept them.
 
+  - name: sluice-features
+    rules:
+      - alert: SluiceFeatureFails
+        expr: sum by (job, instance) (sluice_feature_problems) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Queues, tiered storage, the registry, the balancer or a coordinator of {{ $labels.instance }} cannot do their work.
+          description: Run "sluice doctor", which gives the cause and its remedy.
+
   - name: sluice-tiered-storage
     rules:
       - alert: SluiceUploadsBehind

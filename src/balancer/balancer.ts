@@ -9,6 +9,7 @@ import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf, SluiceError } from '../base/errors.ts';
 import { suppressRepeats } from '../base/logging/limited-logger.ts';
 import type { LogFields, Logger } from '../base/logging/logger.ts';
+import { failureOf, type Problem, type ProblemKind } from '../base/problem.ts';
 import { sleep, withTimeout } from '../base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -57,6 +58,8 @@ interface Term {
   plan?: Plan;
   /** Why the controller did not take the last request. */
   problem?: string | undefined;
+  /** The active brokers whose load the last round did not get. */
+  unmeasured?: readonly Problem[];
   lastRoundMs: number;
   timer?: Timer;
 }
@@ -65,6 +68,19 @@ interface Term {
 const CHECK_MS = 1000;
 const LOAD_TIMEOUT_MS = 5000;
 const PREVIEW_MS = 2000;
+
+const STUCK: ProblemKind = {
+  check: 'balancer',
+  severity: 'warning',
+  summary: 'The balancer cannot move anything',
+  remedy: 'Check that the controller runs this release, and that the brokers have ClusterAction.',
+};
+const UNMEASURED: ProblemKind = {
+  check: 'balancer',
+  severity: 'warning',
+  summary: 'The balancer does not know the load of a broker',
+  remedy: 'Check the disks and the release of that broker.',
+};
 
 export class Balancer {
   readonly #brokerId: BrokerId;
@@ -102,6 +118,12 @@ export class Balancer {
   stopServing(): void {
     this.#isClosed = true;
     this.#endTerm();
+  }
+
+  *problems(): Iterable<Problem> {
+    const { problem: message, unmeasured = [] } = this.#term ?? {};
+    if (message !== undefined) yield { kind: STUCK, subject: 'all partitions', failure: { message } };
+    yield* unmeasured;
   }
 
   /** Null if a disk fails or hangs. */
@@ -191,7 +213,7 @@ export class Balancer {
 
   async #runRound(term: Term): Promise<void> {
     term.lastRoundMs = this.#dependencies.clock.monotonicMs();
-    if (this.#settings().isEnabled) await this.#measure(term.meter);
+    term.unmeasured = this.#settings().isEnabled ? await this.#measure(term.meter) : [];
     if (this.#term !== term) return;
     // Nothing is awaited from here to the request, so the plan and the epochs in the request are of the same image.
     const actions = [...this.#cancellations(term), ...this.#plan(term)];
@@ -202,24 +224,26 @@ export class Balancer {
     } catch (error) {
       if (!(error instanceof SluiceError)) throw error;
       term.problem = `the controller does not take the moves of the balancer: ${messageOf(error)}`;
-      this.#problemLogger.warn('The balancer cannot move anything', { reason: term.problem });
     }
   }
 
-  async #measure(meter: LoadMeter): Promise<void> {
+  async #measure(meter: LoadMeter): Promise<Problem[]> {
     const { image, clock } = this.#dependencies;
     const active = [...image().brokers.values()].filter(({ id }) => isActiveBroker(image(), id));
     const startMs = clock.monotonicMs();
-    const loads = await Promise.all(active.map(({ id }) => this.#loadOf(id)));
+    const loads = await Promise.all(active.map(({ id }) => this.#loadOf(id).catch(failureOf)));
+    const problems: Problem[] = [];
     const samples = new Map<BrokerId, BrokerSample>();
     for (const [index, { id, epoch }] of active.entries()) {
-      const disks = loads[index];
-      if (disks) samples.set(id, { brokerEpoch: epoch, disks });
+      const disks = loads[index] ?? { message: 'a disk fails or hangs, or it runs another release' };
+      if ('message' in disks) problems.push({ kind: UNMEASURED, subject: `broker ${id}`, failure: disks });
+      else samples.set(id, { brokerEpoch: epoch, disks });
     }
     meter.add(samples, startMs, this.#settings().windowMs);
+    return problems;
   }
 
-  /** Null if the broker does not respond, or does not know the question. */
+  /** Null if the broker cannot measure its disks, or does not know the question. */
   async #loadOf(id: BrokerId): Promise<readonly DiskLoad[] | null> {
     if (id === this.#brokerId) return this.ownLoad();
     const body = (version: number) => ({ wantsLoad: version >= 1 });
@@ -227,7 +251,7 @@ export class Balancer {
       lane: 'load',
       timeoutMs: LOAD_TIMEOUT_MS,
     });
-    return (await request.catch(() => undefined))?.disks ?? null;
+    return (await request).disks;
   }
 
   #observe(meter: LoadMeter, isResting: Observations['isResting']): Observations {

@@ -6,7 +6,7 @@ import type { Operation } from '../security/operations.ts';
 
 export type RunningCoordinator = Pick<
   Coordinator<never, never>,
-  'start' | 'loadPartitions' | 'onMetadataUpdate' | 'partitionFor' | 'close'
+  'start' | 'loadPartitions' | 'onMetadataUpdate' | 'partitionFor' | 'problems' | 'close'
 >;
 
 export interface CoordinatorEntry {

@@ -13,6 +13,7 @@ import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.
 import { sluiceMove } from '../protocol/apis/sluice-move.ts';
 import { BrokerDeadLetters } from '../queues/dead-letters/broker-dead-letters.ts';
 import { DelayedDelivery } from '../queues/delay/delayed-delivery.ts';
+import { LostStates } from '../queues/share/lost-states.ts';
 import { SharePartitions } from '../queues/share/share-partitions.ts';
 import { RegistryEndpoint } from '../registry/validation/registry-endpoint.ts';
 import { TopicSchemas } from '../registry/validation/topic-schemas.ts';
@@ -61,6 +62,7 @@ function featureOf(coordinator: RunningCoordinator): Feature {
     start: () => coordinator.start(),
     onMetadataUpdate: (delta, image) => coordinator.onMetadataUpdate(delta, image),
     onLogsCreated: () => coordinator.loadPartitions(),
+    problems: () => coordinator.problems(),
     stopServing: () => coordinator.close(),
   };
 }
@@ -100,13 +102,14 @@ function createQueues(node: NodeContext, core: Core) {
       metrics ??= new QueueMetrics(core.services());
       return metrics.read();
     },
+    problems: () => partitions.problems(),
     stopServing: () => {
       partitions.close();
       shareStates.stopRetries();
     },
     close: () => deadLetters.close(),
   };
-  return { services: { queues: { sessions, partitions, delays } }, features: [delays, feature] };
+  return { services: { queues: { sessions, partitions, delays } }, features: [delays, new LostStates(core), feature] };
 }
 
 function createRegistry(node: NodeContext, core: Core) {
@@ -114,7 +117,7 @@ function createRegistry(node: NodeContext, core: Core) {
   const { image } = core;
   const workers = new PayloadWorkers(clock, logger);
   const { store, coordinator } = createSchemas(node, core);
-  const topics = new TopicSchemas({ clock, logger, config, image, store: () => store, checkInWorker: workers.check });
+  const topics = new TopicSchemas({ clock, config, image, store: () => store, checkInWorker: workers.check });
   const endpoint = new RegistryEndpoint(nodeId, staticConfig, { image });
   const feature: Feature = {
     // A broker without a registry loads none of its code.
@@ -128,7 +131,7 @@ function createRegistry(node: NodeContext, core: Core) {
   };
   return {
     services: { registry: { store, coordinator, endpoint }, topicSchemas: topics },
-    features: [featureOf(coordinator), feature],
+    features: [featureOf(coordinator), store, feature],
   };
 }
 

@@ -2,7 +2,10 @@
  * Copies the closed segments of a partition to the store during one leader epoch. A copy that fails stays in
  * COPY_SEGMENT_STARTED until a retry finishes it or the removal deletes it. Brokers do not serve such a copy.
  */
+
+import { assert } from '../base/assert.ts';
 import { SluiceError } from '../base/errors.ts';
+import { type Failure, failureOf } from '../base/problem.ts';
 import { onAbort } from '../base/scheduling/waiting.ts';
 import type { Offset, Timestamp } from '../base/units.ts';
 import { newUuid } from '../base/uuid.ts';
@@ -16,7 +19,7 @@ import { uploadSegment } from '../storage/remote/segment-objects.ts';
 import type { TransferThreads } from '../storage/remote/transfer-threads.ts';
 import { checkStore } from './check-store.ts';
 import { LostCopies } from './lost-copies.ts';
-import { type PartitionFigures, type Problem, problemOf } from './tier-figures.ts';
+import type { PartitionFigures } from './tier-figures.ts';
 import { copyAt, type TieredReplica } from './tiered-replica.ts';
 
 /** A copy that the catalog knows, and that has not finished. */
@@ -39,7 +42,7 @@ export class Copier {
   #started: StartedCopy | undefined;
   /** When each waiting segment was first seen, by base offset. */
   #dueSinceMs = new Map<Offset, Timestamp>();
-  #lastError: Problem | undefined;
+  #lastError: Failure | undefined;
 
   /** `others` are the tiered replicas of the broker. `signal` fires at the end of the leader epoch. */
   constructor(replica: TieredReplica, others: () => Iterable<TieredReplica>, signal: AbortSignal) {
@@ -70,7 +73,7 @@ export class Copier {
     } catch (error) {
       // The record that failed may have been written.
       this.#isCaughtUp = false;
-      this.#lastError = problemOf(error);
+      this.#lastError = failureOf(error);
       if (!this.#signal.aborted) context.counters.failed('copy', this.#lastError.message, context.clock.wallMs());
       throw error;
     }
@@ -115,9 +118,18 @@ export class Copier {
       if (partition.log.failure !== undefined) throw partition.log.failure;
       throw new SluiceError('STORAGE_FAILED', `the segment at ${due.baseOffset} changed before its copy`);
     }
+    assert(
+      this.#signal.aborted || local.nextOffset <= partition.log.highWatermark,
+      'only committed records are copied',
+    );
     const segment = (await this.#resume(local)) ?? (await this.#start(local));
     if (!(await this.#upload(segment, local))) return;
     this.#signal.throwIfAborted();
+    assert(context.runningCopies.has(segment.segmentId), 'the removal spares a copy until it is finished');
+    assert(
+      segment.endOffset === local.nextOffset - 1 && segment.sizeBytes === local.sizeBytes,
+      'the catalog describes what was uploaded',
+    );
     await catalog.update(segment, RemoteSegmentState.COPY_SEGMENT_FINISHED, this.#signal);
     this.#setStarted(undefined);
     // Otherwise this copy would make up for one that was deleted meanwhile.

@@ -1,14 +1,7 @@
 /** What a broker reports about its part of tiered storage, for metrics, `sluice tier status` and findings. */
-import { messageOf, SluiceError } from '../base/errors.ts';
+import type { Failure } from '../base/problem.ts';
 
-export interface Problem {
-  readonly message: string;
-  readonly remedy: string | undefined;
-}
-
-export function problemOf(error: unknown): Problem {
-  return { message: messageOf(error), remedy: error instanceof SluiceError ? error.remedy : undefined };
-}
+export { type Failure as Problem, failureOf as problemOf } from '../base/problem.ts';
 
 /** A tiered partition that this broker leads. Times are milliseconds since 1970. */
 export interface PartitionFigures {
@@ -30,7 +23,7 @@ export interface PartitionFigures {
   /** The first offset of the transaction that holds them back; -1 if none does. */
   readonly openTransactionOffset: number;
   /** Why the last upload failed, or why uploaded segments stay on the disk. */
-  readonly problem: Problem | undefined;
+  readonly problem: Failure | undefined;
 }
 
 export type TierActivity = 'copy' | 'fetch' | 'delete';
@@ -106,5 +99,5 @@ export interface TierFigures {
   /** The partitions that it leads, and whose records from before a loss of all disks are in the store. */
   readonly lostLogs: readonly { readonly topic: string; readonly partition: number }[];
   /** One reason for each follower that keeps local segments which should leave its disk. */
-  readonly blockedFollowers: readonly Problem[];
+  readonly blockedFollowers: readonly Failure[];
 }

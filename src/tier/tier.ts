@@ -1,6 +1,7 @@
 /** A broker's part of tiered storage. A broker without a store has no such object. */
 import type { Timer } from '../base/clock.ts';
 import { suppressRepeats } from '../base/logging/limited-logger.ts';
+import type { Problem } from '../base/problem.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { Downloads } from '../storage/remote/downloads.ts';
 import { RemoteLog } from '../storage/remote/remote-log.ts';
@@ -113,6 +114,14 @@ export class Tier {
   /** Whether the catalog knows of a finished copy, so that an empty store cannot be the right one. */
   hasObjects(): boolean {
     return [...this.partitions()].some(({ catalog }) => catalog.isLoaded && catalog.totals().segments > 0);
+  }
+
+  async inspect(): Promise<void> {
+    this.#attached.retryScans();
+  }
+
+  *problems(): Iterable<Problem> {
+    for (const part of [this.#kept, this.#attached, this.#removal, ...this.partitions()]) yield* part?.problems() ?? [];
   }
 
   figures(): TierFigures {

@@ -111,7 +111,7 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await fire({ QueueJobsWait: { ...labels, topic: 'emails' } });
     await Promise.all([
       workUntil(({ unwritten }) => unwritten === 1),
-      fire({ QueueJobsDied: labels, DeadLettersNotWritten: labels }),
+      fire({ QueueJobsDied: labels, DeadLettersNotWritten: labels, FeatureFails: {} }),
     ]);
     await accept('true');
     await untilPasses(() => expectDashboardData(false));

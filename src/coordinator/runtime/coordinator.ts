@@ -3,8 +3,10 @@
  * according to the cluster metadata, and passes a request to the shard of its key.
  */
 
+import type { Problem, ProblemKind } from '../../base/problem.ts';
 import type { Random } from '../../base/random.ts';
 import type { BrokerId } from '../../base/units.ts';
+import { partitionName } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { internalTopicSettings } from '../../config/system-topics.ts';
 import type { MetadataDelta } from '../../metadata/delta.ts';
@@ -26,6 +28,14 @@ export interface CoordinatorContext extends ShardDependencies {
   /** The partition of the topic if this broker hosts it, otherwise an error code. */
   readonly findPartition: (partition: number) => Partition | ErrorCode;
 }
+
+const FAILED: ProblemKind = {
+  check: 'coordinator-state',
+  severity: 'error',
+  summary: 'A coordinator does not serve the clients of a partition',
+  remedy:
+    'Stop this broker, so that another replica takes over. Check its files with "sluice log verify", and start it again.',
+};
 
 export abstract class Coordinator<State extends ShardState<Rec>, Rec> {
   protected readonly context: CoordinatorContext;
@@ -64,6 +74,13 @@ export abstract class Coordinator<State extends ShardState<Rec>, Rec> {
       delta.deletedTopics.some(isOwnTopic) ||
       delta.changedTopics.some(({ topic }) => isOwnTopic(topic));
     if (isChanged) this.loadPartitions(image);
+  }
+
+  *problems(): Iterable<Problem> {
+    for (const [index, { failure: message }] of this.#shards) {
+      if (message !== undefined)
+        yield { kind: FAILED, subject: partitionName(this.context.topic, index), failure: { message } };
+    }
   }
 
   close(): void {

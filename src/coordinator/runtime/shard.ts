@@ -67,6 +67,8 @@ const FAILED = Symbol('the operation has thrown');
 export class Shard<State extends ShardState<Rec>, Rec> {
   readonly partition: Partition;
   readonly state: State;
+  /** Why the shard has closed itself. */
+  failure: string | undefined;
   readonly #options: ShardOptions<State, Rec>;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -387,6 +389,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   /** Closes the shard after an error that may have left state and log different. */
   #fail(message: string, error: unknown): void {
     if (this.#phase === 'closed') return;
+    this.failure = error === undefined ? message : `${message}: ${messageOf(error)}`;
     this.#logger.error(message, error === undefined ? {} : { reason: messageOf(error), stack: stackOf(error) });
     this.close();
   }

@@ -2,6 +2,8 @@
  * Writes the dead letters of one share partition, one batch at a time, until the target has them. Kafka gives up after five
  * attempts. Between attempts only offsets are kept, and each attempt reads the configs again, so that a correction takes effect.
  */
+
+import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logging/logger.ts';
@@ -161,13 +163,13 @@ export class RetryingWriter implements DeadLetterWriter {
       if (range.firstOffset <= range.lastOffset) break;
       finished++;
     }
+    assert(left === 0 || this.#isClosed, 'each dead letter belongs to a waiting record');
     for (const { resolve } of this.#waiting.splice(0, finished)) resolve(true);
   }
 
   #report(message: string): void {
-    const { clock, logger } = this.#dependencies;
+    const { clock } = this.#dependencies;
     this.problem = { message, sinceMs: this.problem?.sinceMs ?? clock.wallMs() };
-    logger.warn('Dead letters wait', { ...this.#logFields(), reason: message });
   }
 
   #logFields() {

@@ -1,4 +1,5 @@
-import { suppressRepeats } from '../../base/logging/limited-logger.ts';
+import type { Problem, ProblemKind } from '../../base/problem.ts';
+import { partitionName } from '../../base/units.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
 import {
@@ -10,14 +11,21 @@ import {
 
 const NOTHING_WAITS: WaitingRecords = { count: 0, nextDueMs: undefined, problem: undefined };
 
+const LATE: ProblemKind = {
+  check: 'delayed-records',
+  severity: 'warning',
+  summary: 'Delayed records cannot be delivered yet',
+  remedy: 'Solve the problems of these partitions first. The leader keeps the records, and tries again.',
+};
+
 /** The schedules of this broker's replicas of topics with `sluice.delayed.delivery.enable`. */
 export class DelayedDelivery {
   readonly #dependencies: ScheduleDependencies;
   readonly #schedules = new Map<ServedPartition, PartitionSchedule>();
   #isClosed = false;
 
-  constructor({ clock, logger }: ScheduleDependencies) {
-    this.#dependencies = { clock, logger: suppressRepeats(logger, clock) };
+  constructor(dependencies: ScheduleDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Starts the schedule of a partition that needs one and has none. */
@@ -34,6 +42,12 @@ export class DelayedDelivery {
   /** Exact at the leader, once it has read its log. */
   waiting(partition: ServedPartition): WaitingRecords {
     return this.#schedules.get(partition)?.waiting ?? NOTHING_WAITS;
+  }
+
+  *problems(): Iterable<Problem> {
+    for (const [{ topic, partition }, { problem: message }] of this.#schedules) {
+      if (message !== undefined) yield { kind: LATE, subject: partitionName(topic, partition), failure: { message } };
+    }
   }
 
   close(): void {

@@ -2,9 +2,10 @@
  * Delayed delivery for one replica. Every replica follows its committed log and keeps the index, so that retention spares the
  * waiting records everywhere, and a new leader continues at once. The leader also copies the records that are due.
  */
+
+import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logging/logger.ts';
 import { Sleeper, sleep } from '../../base/scheduling/waiting.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
@@ -25,7 +26,6 @@ export interface WaitingRecords {
 
 export interface ScheduleDependencies {
   readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 /** Records that arrive or become due meanwhile share a read and a batch. */
@@ -63,6 +63,10 @@ export class PartitionSchedule {
     return { count, nextDueMs: count === 0 ? undefined : firstDueMs, problem: this.#problem };
   }
 
+  get problem(): string | undefined {
+    return this.#problem;
+  }
+
   /** Resolves after `close`, or when the partition is gone. Never rejects. */
   async run(): Promise<void> {
     const partition = this.#partition;
@@ -93,8 +97,8 @@ export class PartitionSchedule {
 
   /** Returns how long to pause in any case, and how long if no records arrive. */
   async #work(): Promise<{ readonly pauseMs: number; readonly sleepMs: number }> {
-    const { clock, logger } = this.#dependencies;
-    const { topic, partition, state } = this.#partition;
+    const { clock } = this.#dependencies;
+    const { state } = this.#partition;
     try {
       await this.#followLog();
       const nowMs = clock.wallMs();
@@ -109,7 +113,6 @@ export class PartitionSchedule {
         return { pauseMs: MIN_PAUSE_MS, sleepMs: 0 };
       }
       this.#problem = messageOf(error);
-      logger.warn('Delayed records cannot be delivered yet', { topic, partition, reason: this.#problem });
       return { pauseMs: MAX_SLEEP_MS, sleepMs: 0 };
     }
   }
@@ -184,6 +187,7 @@ export class PartitionSchedule {
     if (!appended.ok) throw new SluiceError(errorName(appended.errorCode), appended.message);
     // A failed flush takes the log offline, which ends the wait below.
     appended.durable?.catch(() => undefined);
+    assert(appended.firstOffset >= this.#index.endOffset, 'copies follow all records that the index has seen');
     const requiredOffset = appended.lastOffset + 1;
     this.#appendedTo = requiredOffset;
     throwIfFailed(

@@ -2,6 +2,8 @@
  * Acquires records of one partition for one fetch: chooses offsets in the window, and finds the batches that have them. It runs
  * in one turn of the event loop, so nothing changes between the read and the locks.
  */
+
+import { assert } from '../../base/assert.ts';
 import { systemErrorCode } from '../../base/errors.ts';
 import type { ReplyPart } from '../../base/files/file-region.ts';
 import type { Offset } from '../../base/units.ts';
@@ -259,7 +261,9 @@ export class Acquisition {
       return;
     }
     const { memberId, batchSize, isExact } = this.#demand;
+    const locks = this.#window.count(RecordState.acquired) + sizeOf(run);
     this.#window.acquire(run, memberId, lockedUntilMs);
+    assert(this.#window.count(RecordState.acquired) === locks, 'a member gets only records that were available');
     this.#count += sizeOf(run);
     this.#wanted -= sizeOf(run);
     const previous = this.#ranges.at(-1);

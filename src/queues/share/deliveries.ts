@@ -3,6 +3,8 @@
  * at once, and is stored afterwards. What must not happen before that, waits: the response to the member, a dead letter, and
  * the next record of a key.
  */
+
+import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { StateLimit } from '../../base/state-limits.ts';
 import type { Offset } from '../../base/units.ts';
@@ -177,6 +179,7 @@ export class Deliveries {
     const settings = this.#dependencies.settings();
     const nowMs = clock.wallMs();
     for (const range of ranges) {
+      assert(range.state === RecordState.acquired, 'only a delivery can fail');
       if (failure.kind !== 'returned') this.history.add(range, nowMs, failure.reason);
       if (failure.kind === 'rejected' || range.deliveryCount >= settings.deliveryCountLimit) {
         this.#giveUp(range, failure);
@@ -206,7 +209,9 @@ export class Deliveries {
 
   async #writeDeadLetters(range: DeadRange): Promise<void> {
     if (!(await this.deadLetters.write(range)) || this.#isClosed) return;
+    const rest = this.window.count(RecordState.archiving) - sizeOf(range);
     this.window.archive(range);
+    assert(this.window.count(RecordState.archiving) === rest, 'records stay until their dead letters are written');
     void this.writer.store();
     this.#dependencies.onProgress();
   }

@@ -447,3 +447,18 @@ describe('the memory of windows', () => {
       }));
   }
 });
+
+it('has a problem for as long as its state cannot be read or stored', () =>
+  withQueue({}, async (queue) => {
+    queue.add(values(1));
+    let jobs: Job[] = [];
+    for (const use of [() => queue.fetch('a'), () => queue.acknowledge('a', jobs, accept)]) {
+      queue.storeError = ErrorCode.COORDINATOR_NOT_AVAILABLE;
+      await use();
+      assert.equal(queue.shared().problem?.kind.check, 'queue-state');
+      queue.storeError = undefined;
+      await queue.advance(1000);
+      jobs = await queue.fetch('a');
+      assert.equal(queue.shared().problem, undefined);
+    }
+  }));

@@ -2,18 +2,24 @@
  * One partition as one share group reads it, for as long as this broker leads the partition. It loads the stored state, hands
  * out records, and wakes the fetches that wait for them.
  */
+
+import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Problem, ProblemKind } from '../../base/problem.ts';
 import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { StateLimit } from '../../base/state-limits.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
+import { partitionName } from '../../base/units.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import {
   NO_START_OFFSET,
   type SharePartitionKey,
+  type ShareStateFailure,
   type ShareStateStore,
   type StoredShareState,
 } from '../../coordinator/share/share-state-store.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import { attributes, BATCH_HEADER_BYTES, baseTimestamp, maxTimestamp, usesAppendTime } from '../../records/batch.ts';
 import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -47,6 +53,25 @@ export interface WaitingFetch {
 const MAX_READS_IN_TURN = 4;
 const NOT_LEADER = shareError(ErrorCode.NOT_LEADER_OR_FOLLOWER);
 
+const NO_STATE: ProblemKind = {
+  check: 'queue-state',
+  severity: 'error',
+  summary: 'Queues deliver nothing, because their state cannot be read or stored',
+  remedy: 'Bring back the leaders and in-sync replicas of __share_group_state. The broker tries again.',
+};
+const NO_RECORDS: ProblemKind = {
+  check: 'queue-records',
+  severity: 'error',
+  summary: 'Queues cannot read their records',
+  remedy: 'Check the disk with "sluice log verify", and the object store with "sluice tier status".',
+};
+const DEAD_LETTERS: ProblemKind = {
+  check: 'dead-letters',
+  severity: 'error',
+  summary: 'Dead letters wait',
+  remedy: 'Remove this cause. No dead letter is lost, but the queue stops when too many wait.',
+};
+
 export class SharePartition {
   readonly key: SharePartitionKey;
   readonly source: Partition;
@@ -66,6 +91,9 @@ export class SharePartition {
   /** While it runs, no fetch starts another load. */
   #retryTimer: Timer | undefined;
   #error: ShareError | undefined;
+  /** Of the last read of the state, and of the log. */
+  #stateFailure: ShareStateFailure | undefined;
+  #logFailure: string | undefined;
   #isClosed = false;
   #isWakeScheduled = false;
   #isWarming = false;
@@ -135,6 +163,7 @@ export class SharePartition {
         ).run(offset);
       }
     }
+    this.#logFailure = typeof outcome === 'number' ? errorName(outcome) : undefined;
     if (window.hasChanges) void writer.store();
     if (outcome === 'again') this.#dependencies.clock.afterTurn(this.#wake);
     else if (outcome !== undefined && demand.takesSuspect) this.#wake();
@@ -254,6 +283,21 @@ export class SharePartition {
     return this.#unread.count({ from, upTo, skipsAborted: this.#settings().isReadCommitted });
   }
 
+  /** The first reason why jobs wait. */
+  get problem(): Problem | undefined {
+    if (this.#isClosed) return undefined;
+    const state = this.#deliveries?.writer.failure ?? this.#stateFailure;
+    if (state !== undefined) return this.#problemOf(NO_STATE, state.message ?? errorName(state.errorCode));
+    if (this.#logFailure !== undefined) return this.#problemOf(NO_RECORDS, this.#logFailure);
+    const unwritten = this.#deliveries?.deadLetters.problem;
+    return unwritten && this.#problemOf(DEAD_LETTERS, unwritten.message);
+  }
+
+  #problemOf(kind: ProblemKind, message: string): Problem {
+    const subject = `${partitionName(this.source.topic, this.key.partition)} of ${this.key.groupId}`;
+    return { kind, subject, failure: { message } };
+  }
+
   /** Forgets all locks. The next leader delivers those records again. */
   close(): void {
     if (this.#isClosed) return;
@@ -355,6 +399,7 @@ export class SharePartition {
     const leastStartOffset = this.#deliveries?.writer.storedStartOffset ?? NO_START_OFFSET;
     const stored = await this.#dependencies.states.read(this.key, this.#leaderEpoch);
     if (this.#isClosed) return NOT_LEADER;
+    this.#stateFailure = stored.ok || isFencing(stored) ? undefined : stored;
     if (!stored.ok) {
       if (!isFencing(stored)) return errorForMember(stored);
       this.#unload();
@@ -410,7 +455,10 @@ export class SharePartition {
     const latest = await this.source.lookUpOffset(ListOffsetsTimestamp.latest, isolation);
     if (reset.kind !== 'by_duration' || typeof latest === 'number') return latest;
     const sinceMs = Math.max(0, this.#dependencies.clock.wallMs() - reset.durationMs);
-    const found = await this.source.lookUpOffset(sinceMs, isolation).catch(() => ErrorCode.KAFKA_STORAGE_ERROR);
+    const found = await this.source.lookUpOffset(sinceMs, isolation).catch((error: unknown) => {
+      this.#logFailure = messageOf(error);
+      return ErrorCode.KAFKA_STORAGE_ERROR;
+    });
     return typeof found === 'number' || found.offset >= 0 ? found : latest;
   }
 
@@ -418,6 +466,7 @@ export class SharePartition {
     const { clock, windowLimit, states, deadLetters } = this.#dependencies;
     const { key, source } = this;
     const { stateEpoch } = stored;
+    assert(this.#deliveries === undefined && !this.#isClosed, 'an open share partition has one window');
     return new Deliveries(stored, startOffset, {
       clock,
       windowLimit,

@@ -1,6 +1,7 @@
 /** The share partitions of this broker. Each is loaded by its first fetch, and unloaded when it has been idle for a while. */
 
 import type { Timer } from '../../base/clock.ts';
+import type { Problem } from '../../base/problem.ts';
 import { noStateLimit, type StateLimit } from '../../base/state-limits.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -68,6 +69,10 @@ export class SharePartitions {
       opened.close();
     }
     return counts;
+  }
+
+  *problems(): Iterable<Problem> {
+    for (const { problem } of this.#loaded.values()) if (problem !== undefined) yield problem;
   }
 
   /** Call it before the listeners close, so that the end of their connections does not count as failed deliveries. */

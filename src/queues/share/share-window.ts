@@ -302,6 +302,7 @@ export class ShareWindow {
       if (range.lastOffset > lastOffset) this.#split(index, lastOffset + 1);
       this.#count(range, -1);
       change(range);
+      assert(range.state === acquired || range.memberId === '', 'only acquired records have a member');
       this.#count(range, 1);
     }
     this.#merge(from - 1, index);
@@ -316,6 +317,7 @@ export class ShareWindow {
   }
 
   #append(range: Range): void {
+    assert(range.firstOffset === this.#endOffset, 'the window has no gaps');
     this.#ranges.push(range);
     this.#count(range, 1);
     this.#endOffset = range.lastOffset + 1;
@@ -360,6 +362,7 @@ export class ShareWindow {
   #dropFinishedStart(): void {
     const first = this.#ranges[0];
     if (first === undefined || !isFinished(first)) return;
+    assert(first.firstOffset === this.#startOffset, 'the start offset passes only finished records');
     this.#ranges.shift();
     this.#count(first, -1);
     this.#startOffset = first.lastOffset + 1;

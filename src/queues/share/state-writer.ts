@@ -2,6 +2,8 @@
  * Stores the changes of a window. One write is in flight, and all changes that are made meanwhile or in the same wake-up
  * share the next one.
  */
+
+import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { Offset } from '../../base/units.ts';
@@ -70,6 +72,8 @@ export class StateWriter {
   storedStartOffset: Offset;
   /** The last write has failed, or there is no stored start offset yet. Records that went out now might go out again. */
   isBehind: boolean;
+  /** Of the last write. */
+  failure: ShareStateFailure | undefined;
   readonly #window: ShareWindow;
   readonly #dependencies: StateWriterDependencies;
   #next: Write | undefined;
@@ -128,10 +132,13 @@ export class StateWriter {
   #end(write: Write, startOffset: Offset, result: ShareStateResult): void {
     write.resolve(result.ok ? undefined : errorForMember(result));
     if (this.#isClosed) return;
+    assert(this.#inFlight === write, 'one write is in flight');
+    this.failure = result.ok ? undefined : result;
     if (!result.ok) {
       this.#fail(write, result);
       return;
     }
+    assert(startOffset >= this.storedStartOffset, 'the stored start offset never goes back');
     const letsThrough = this.isBehind || write.actions.length > 0;
     this.storedStartOffset = startOffset;
     this.isBehind = false;

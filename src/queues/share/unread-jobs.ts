@@ -63,6 +63,7 @@ export class UnreadJobs {
       let next = known[index];
       if (next?.from === offset) index++;
       else if (reads++ >= MAX_READS_PER_CALL) break;
+      // A fetch reports why the log cannot be read. The count then says that it is not exact.
       else next = await this.#read({ from: offset, upTo: next?.from ?? upTo, skipsAborted }).catch(() => undefined);
       if (next === undefined) break;
       append(stretches, next);

@@ -1,5 +1,6 @@
 /** The store of a broker: its copy, the way to the leader, and the retries while leaders change. */
 import { SluiceError } from '../../base/errors.ts';
+import { type Failure, failureOf, type Problem, type ProblemKind } from '../../base/problem.ts';
 import { backoffMs, sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import type { CoordinatorContext } from '../../coordinator/runtime/coordinator.ts';
@@ -21,14 +22,31 @@ const WRITE_TIMEOUT_MS = 20_000;
 /** An attempt with less time could only report that, and would hide the reason for the previous failure. */
 const MIN_ATTEMPT_MS = 500;
 const BACKOFF = { firstMs: 10, maxMs: 250 };
+/** Only a client can try a write again, so its failure is forgotten after this time. */
+const WRITE_FAILURE_MS = 5 * 60_000;
 const MAX_WRITES = 1000;
 const MAX_QUEUE_KEY_LENGTH = 1000;
+
+const READS: ProblemKind = {
+  check: 'schemas',
+  severity: 'error',
+  summary: 'The registry and topics that demand a schema cannot read the schemas',
+  remedy: 'Check the replicas of the topic _schemas.',
+};
+const WRITES: ProblemKind = {
+  check: 'schema-changes',
+  severity: 'warning',
+  summary: 'The last change of the registry has failed',
+  remedy: 'Check the replicas of the topic _schemas.',
+};
 
 export class ClusterStore implements SchemaStore {
   readonly #coordinator: SchemaCoordinator;
   readonly #context: ClusterStoreContext;
   #creation: Promise<void> | undefined;
   #writes = 0;
+  /** Of the last read and the last write. */
+  readonly #failures = new Map<ProblemKind, { readonly failure: Failure; readonly atMs: number }>();
 
   constructor(coordinator: SchemaCoordinator, context: ClusterStoreContext) {
     this.#coordinator = coordinator;
@@ -44,7 +62,7 @@ export class ClusterStore implements SchemaStore {
   }
 
   catchUp(): Promise<void> {
-    return this.#retry(CATCH_UP_TIMEOUT_MS, (remainingMs) =>
+    return this.#run(READS, CATCH_UP_TIMEOUT_MS, (remainingMs) =>
       withTimeout(this.#context.clock, remainingMs, this.#coordinator.copy.catchUp(), () => {
         throw unavailable('this broker has not read the topic _schemas to its end yet');
       }),
@@ -58,7 +76,7 @@ export class ClusterStore implements SchemaStore {
     let unknownOutcome: SluiceError | undefined;
     this.#writes++;
     try {
-      return await this.#retry(WRITE_TIMEOUT_MS, async (timeoutMs) => {
+      return await this.#run(WRITES, WRITE_TIMEOUT_MS, async (timeoutMs) => {
         if (leader.term().topicId === ZERO_UUID) await this.#createTopic();
         return leader.write(leader.term(), { ...request, timeoutMs }).catch((error: unknown) => {
           if (!isRepeatable || !(error instanceof SluiceError) || error.code !== 'REQUEST_TIMED_OUT') throw error;
@@ -70,6 +88,31 @@ export class ClusterStore implements SchemaStore {
       throw unknownOutcome ?? error;
     } finally {
       this.#writes--;
+    }
+  }
+
+  async inspect(): Promise<void> {
+    const ageMs = this.#context.clock.monotonicMs() - (this.#failures.get(WRITES)?.atMs ?? 0);
+    if (ageMs >= WRITE_FAILURE_MS) this.#failures.delete(WRITES);
+    if (this.#failures.has(READS)) await Promise.allSettled([this.catchUp()]);
+  }
+
+  *problems(): Iterable<Problem> {
+    for (const [kind, { failure }] of this.#failures) yield { kind, subject: '_schemas', failure };
+  }
+
+  async #run<T>(kind: ProblemKind, timeoutMs: number, attempt: (remainingMs: number) => Promise<T>): Promise<T> {
+    try {
+      const result = await this.#retry(timeoutMs, attempt);
+      this.#failures.delete(kind);
+      return result;
+    } catch (error) {
+      // A wrong config of the topic fails reads too, and they notice its correction.
+      const failed = error instanceof SluiceError && error.code === 'INVALID_CONFIG' ? READS : kind;
+      const isOfClient = error instanceof SluiceError && error.code === 'MESSAGE_TOO_LARGE';
+      if (!isOfClient)
+        this.#failures.set(failed, { failure: failureOf(error), atMs: this.#context.clock.monotonicMs() });
+      throw error;
     }
   }
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Clock, systemClock } from '../../base/clock.ts';
-import { silentLogger } from '../../base/logging/logger.ts';
 import { loadBrokerConfig } from '../../config/load-broker-config.ts';
 import { emptyImage } from '../../metadata/image.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -33,7 +32,6 @@ function setUp(
   register(1);
   const schemas = new TopicSchemas({
     clock,
-    logger: silentLogger,
     config: () => loadBrokerConfig({}),
     image: () => emptyImage(''),
     store: () => ({ state: memory.state, catchUp }),

@@ -3,9 +3,6 @@
  * broker does not know its schema yet, or if its check would hold up other requests.
  */
 import type { Clock } from '../../base/clock.ts';
-import { messageOf } from '../../base/errors.ts';
-import { suppressRepeats } from '../../base/logging/limited-logger.ts';
-import type { Logger } from '../../base/logging/logger.ts';
 import { sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { schemaDemandsOf } from '../../config/schema-demand.ts';
@@ -26,7 +23,6 @@ export interface DemandedWrite {
 
 export interface TopicSchemasDependencies {
   readonly clock: Clock;
-  readonly logger: Logger;
   readonly config: () => BrokerConfig;
   readonly image: () => MetadataImage;
   readonly store: () => Pick<SchemaStore, 'state' | 'catchUp'>;
@@ -49,7 +45,6 @@ export class TopicSchemas {
   /** By topic. */
   readonly refusedBatches = new Map<string, number>();
   readonly #dependencies: TopicSchemasDependencies;
-  readonly #logger: Logger;
   /** By existing topic, as long as the configs are the same. */
   readonly #demands = new Map<string, TopicDemand | null>();
   #configs: MetadataImage['configs'] | undefined;
@@ -62,7 +57,6 @@ export class TopicSchemas {
 
   constructor(dependencies: TopicSchemasDependencies) {
     this.#dependencies = dependencies;
-    this.#logger = suppressRepeats(dependencies.logger, dependencies.clock);
   }
 
   /** Null if the topic demands no schema. Every Produce request asks, so the result is kept. */
@@ -168,10 +162,8 @@ export class TopicSchemas {
         .catchUp()
         .then(
           () => true,
-          (error: unknown) => {
-            this.#logger.warn('Producers must wait, because the schemas cannot be read', { reason: messageOf(error) });
-            return false;
-          },
+          // The store reports the reason as a problem.
+          () => false,
         );
       return (await withTimeout(clock, MAX_CATCH_UP_WAIT_MS, caughtUp)) === true;
     };

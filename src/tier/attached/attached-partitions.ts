@@ -1,12 +1,15 @@
 /** Connects the replicas of attached topics to their stores. Nothing here, or in their sources, changes an object. */
 import { messageOf } from '../../base/errors.ts';
+import type { Problem } from '../../base/problem.ts';
 import type { Offset } from '../../base/units.ts';
+import { partitionName } from '../../base/units.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import { isSameStore } from '../../object-store/store-url.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { Downloads } from '../../storage/remote/downloads.ts';
 import { RemoteLog } from '../../storage/remote/remote-log.ts';
 import type { TierContext } from '../tier-context.ts';
+import { ATTACHED } from '../tier-problems.ts';
 import { AttachedSource } from './attached-source.ts';
 
 /** Each loads several manifests at once. */
@@ -27,6 +30,16 @@ export class AttachedPartitions {
 
   get count(): number {
     return this.#sources.size;
+  }
+
+  retryScans(): void {
+    for (const source of this.#sources.values()) source.retryScan();
+  }
+
+  *problems(): Iterable<Problem> {
+    for (const [{ topic, partition }, { failure }] of this.#sources) {
+      if (failure !== undefined) yield { kind: ATTACHED, subject: partitionName(topic, partition), failure };
+    }
   }
 
   /** Does nothing if the partition is known. The store is not used before the first read. */

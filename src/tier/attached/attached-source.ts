@@ -4,6 +4,7 @@
  * fails the reads that need it, and is never skipped.
  */
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { type Failure, failureOf } from '../../base/problem.ts';
 import type { Offset } from '../../base/units.ts';
 import type { Attachment } from '../../config/attachment.ts';
 import { isObjectNotFound, type ObjectStore } from '../../object-store/object-store.ts';
@@ -42,6 +43,7 @@ export class AttachedSource implements SegmentSource {
   #open: readonly AbortedTransaction[] | undefined;
   /** Why records are missing, if the scan knows. */
   #problem: string | undefined;
+  #scanFailure: Failure | undefined;
   #isScanning = false;
   #nextScanMs = Number.NEGATIVE_INFINITY;
 
@@ -125,9 +127,19 @@ export class AttachedSource implements SegmentSource {
     return `${key} (attached as ${this.#partition.topic}-${this.#partition.topicId})`;
   }
 
+  get failure(): Failure | undefined {
+    if (typeof this.#store !== 'string') return this.#scanFailure;
+    return { message: this.#store, remedy: 'Correct sluice.remote.storage.attach.urls, and restart the broker.' };
+  }
+
+  /** Lets a failure end although nobody reads. */
+  retryScan(): void {
+    if (this.#scanFailure !== undefined) this.#scanSoon();
+  }
+
   /** Readers ask again, so a scan that cannot start now needs no queue. */
   #scanSoon(): void {
-    const { clock, counters, logger, scans } = this.#context;
+    const { clock, counters, scans } = this.#context;
     const store = this.#store;
     if (typeof store === 'string' || this.#closed.signal.aborted) return;
     if (this.#isScanning || scans.free === 0 || clock.monotonicMs() < this.#nextScanMs) return;
@@ -135,15 +147,13 @@ export class AttachedSource implements SegmentSource {
     scans.free--;
     const startedMs = clock.monotonicMs();
     void this.#scan(store)
+      .then(() => {
+        this.#scanFailure = undefined;
+      })
       .catch((error: unknown) => {
         if (this.#closed.signal.aborted) return;
-        const { topic, partition } = this.#partition;
         counters.failed('fetch', messageOf(error), clock.wallMs());
-        logger.warn('The objects of an attached topic cannot be listed', {
-          topic,
-          partition,
-          reason: messageOf(error),
-        });
+        this.#scanFailure = failureOf(error);
       })
       .finally(() => {
         const nowMs = clock.monotonicMs();

@@ -1,19 +1,17 @@
-/** Why this broker keeps objects that it would otherwise remove. A finding reports each reason. */
-import type { Logger } from '../../base/logging/logger.ts';
+import type { Problem } from '../../base/problem.ts';
 import { partitionName, type TopicPartition } from '../../base/units.ts';
 import { SOLE_CLUSTER_MARKER } from '../../config/remote-log-topic.ts';
 import type { ObjectInfo, ObjectStore } from '../../object-store/object-store.ts';
+import { LOST, SHARED } from '../tier-problems.ts';
 
 export class KeptObjects {
   readonly #store: ObjectStore;
-  readonly #logger: Logger;
   #foreign: ObjectInfo | undefined;
   /** The partitions that this broker leads, and whose records from before a loss of all disks are in the store. */
   readonly lostLogs = new Set<TopicPartition>();
 
-  constructor({ store, logger }: { readonly store: ObjectStore; readonly logger: Logger }) {
+  constructor({ store }: { readonly store: ObjectStore }) {
     this.#store = store;
-    this.#logger = logger;
   }
 
   /**
@@ -25,22 +23,19 @@ export class KeptObjects {
   }
 
   noteForeign(object: ObjectInfo): void {
-    if (this.#foreign === undefined) {
-      this.#logger.warn('Another cluster writes to the store, so this broker removes no objects', {
-        object: object.key,
-        remedy: 'Run sluice doctor.',
-      });
-    }
     if (object.modifiedMs >= (this.#foreign?.modifiedMs ?? Number.NEGATIVE_INFINITY)) this.#foreign = object;
   }
 
   noteLostLog(partition: TopicPartition): void {
-    if (this.lostLogs.has(partition)) return;
     this.lostLogs.add(partition);
-    const name = partitionName(partition.topic, partition.partition);
-    this.#logger.warn(`${name} has begun again at offset 0, and only the store has its earlier records`, {
-      remedy: 'Run sluice doctor.',
-    });
+  }
+
+  *problems(): Iterable<Problem> {
+    const key = this.foreignKey;
+    if (key !== undefined) yield { kind: SHARED, subject: key, failure: { message: 'this broker removes no objects' } };
+    const failure = { message: 'only the store has its earlier records' };
+    for (const { topic, partition } of this.lostLogs)
+      yield { kind: LOST, subject: partitionName(topic, partition), failure };
   }
 
   /** When a person has declared that only one cluster uses the store, by the store's clock. Older objects prove nothing. */

@@ -1,4 +1,6 @@
 /** Retention and removal for one partition, during one leader epoch on this broker. */
+
+import { assert } from '../../base/assert.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { type LeaderEpoch, type Offset, partitionName } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -170,6 +172,7 @@ export class PartitionRemoval {
   #advanceStart(offset: Offset, reason: string): void {
     const { log, topic, partition } = this.#partition;
     if (offset <= log.startOffset) return;
+    assert(this.isCurrent, 'only the current leader moves the start offset');
     log.advanceStartOffset(offset);
     this.#context.logger.info(
       `${partitionName(topic, partition)} starts at offset ${log.startOffset} because ${reason}`,
@@ -247,6 +250,10 @@ export class PartitionRemoval {
     for (const segment of segments) {
       if (await this.#finishIfComplete(segment)) continue;
       if (!this.isCurrent || this.#context.kept.foreignKey !== undefined) return;
+      assert(
+        segment.topicId === this.#partition.topicId && segment.partition === this.#partition.partition,
+        'a leader removes only the segments of its partition',
+      );
       const deleteObjects = async (): Promise<void> => {
         await deleteSegmentObjects(this.#context.store, segment, signal);
         // Delete the description now: after a crash, no broker may look at a partition that has left the catalog.

@@ -1,19 +1,21 @@
 /** Runs retention and all removal from the store, once in each `remote.log.manager.task.interval.ms`. */
 
+import { type Failure, failureOf, type Problem } from '../../base/problem.ts';
 import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
 import { type LeaderEpoch, partitionName, type TopicPartition } from '../../base/units.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../config/remote-log-topic.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { LogConfig } from '../../storage/log/log-config.ts';
-import { problemOf } from '../tier-figures.ts';
+import { REMOVAL } from '../tier-problems.ts';
 import { DeletedTopics } from './deleted-topics.ts';
 import { PartitionRemoval } from './partition-removal.ts';
 import { hasSegments, type RemovalContext } from './removal-context.ts';
 
 type Task = readonly [partition: TopicPartition, run: () => Promise<void>];
-
-const WARNING_INTERVAL_MS = 60_000;
+/** By the name of the partition. */
+type Failures = Map<string, Failure>;
+type FindTasks = (failures: Failures) => Promise<Task[]>;
 
 export class TierRemoval {
   readonly #context: RemovalContext;
@@ -25,7 +27,8 @@ export class TierRemoval {
   readonly #wasTiered = new WeakSet<Partition>();
   /** For the leaders that are not tiered. A result holds for one config and leader epoch. */
   readonly #untiered = new WeakMap<Partition, { config: LogConfig; leaderEpoch: LeaderEpoch; hasSegments: boolean }>();
-  #warnedAtMs = Number.NEGATIVE_INFINITY;
+  /** Of the last round of each loop. */
+  readonly #failures = new Map<FindTasks, Failures>();
 
   /** `partitions` are all of this broker. */
   constructor(context: RemovalContext, partitions: () => Iterable<Partition>) {
@@ -55,10 +58,13 @@ export class TierRemoval {
     this.#context.signal.addEventListener('abort', closeAll, { once: true });
     await Promise.all([
       this.#repeat(async () => this.#tasks((removal) => removal.applyRetention())),
-      this.#repeat(async () => {
+      this.#repeat(async (failures) => {
         await this.#context.kept.checkMarker(this.#context.signal);
         // What one partition shows about another cluster protects the objects of all.
-        await this.#runAll(this.#tasks((removal) => removal.inspect()));
+        await this.#runAll(
+          this.#tasks((removal) => removal.inspect()),
+          failures,
+        );
         return this.#tasks((removal) => removal.removeObjects());
       }),
       this.#repeat(async () => this.#searchesOfUntiered()),
@@ -110,7 +116,7 @@ export class TierRemoval {
     });
   }
 
-  async #repeat(findTasks: () => Promise<Task[]>): Promise<void> {
+  async #repeat(findTasks: FindTasks): Promise<void> {
     const { clock, config, signal } = this.#context;
     for (;;) {
       await sleep(clock, config().get('remote.log.manager.task.interval.ms'), {
@@ -118,25 +124,32 @@ export class TierRemoval {
         keepsProcessAlive: false,
       });
       if (signal.aborted) return;
-      await this.#runAll((await findTasks().catch((error: unknown) => this.#report('all topics', error))) ?? []);
+      const failures: Failures = new Map();
+      const tasks = await findTasks(failures).catch((error: unknown) => this.#report('all topics', error, failures));
+      await this.#runAll(tasks ?? [], failures);
+      this.#failures.set(findTasks, failures);
     }
   }
 
-  async #runAll(tasks: readonly Task[]): Promise<void> {
+  async #runAll(tasks: readonly Task[], failures: Failures): Promise<void> {
     const { config, signal } = this.#context;
     const limit = config().get('remote.log.manager.expiration.thread.pool.size');
     await inParallel(tasks, { limit }, async ([{ topic, partition }, run]) => {
-      if (!signal.aborted) await run().catch((error: unknown) => this.#report(partitionName(topic, partition), error));
+      if (!signal.aborted)
+        await run().catch((error: unknown) => this.#report(partitionName(topic, partition), error, failures));
     });
   }
 
-  #report(subject: string, error: unknown): undefined {
-    const { clock, counters, logger, signal } = this.#context;
+  #report(subject: string, error: unknown, failures: Failures): undefined {
+    const { clock, counters, signal } = this.#context;
     if (signal.aborted) return;
-    const { message, remedy } = problemOf(error);
-    counters.failed('delete', message, clock.wallMs());
-    if (clock.monotonicMs() - this.#warnedAtMs < WARNING_INTERVAL_MS) return;
-    this.#warnedAtMs = clock.monotonicMs();
-    logger.warn(`Cannot clean up the tier for ${subject}, and will try again: ${message}`, { remedy });
+    const failure = failureOf(error);
+    counters.failed('delete', failure.message, clock.wallMs());
+    failures.set(subject, failure);
+  }
+
+  *problems(): Iterable<Problem> {
+    const all = new Map([...this.#failures.values()].flatMap((failures) => [...failures]));
+    for (const [subject, failure] of all) yield { kind: REMOVAL, subject, failure };
   }
 }

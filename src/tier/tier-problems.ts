@@ -1,0 +1,21 @@
+/** What tiered storage can fail to do. */
+import type { ProblemKind } from '../base/problem.ts';
+
+const remedy =
+  'Repair the object store or the access to it, and check the leaders of __remote_log_metadata. The broker tries again.';
+const ofStore = (check: string, summary: string): ProblemKind => ({ check, severity: 'warning', summary, remedy });
+/** These remedies depend on the figures of the broker. */
+const seeStatus = (check: string, severity: ProblemKind['severity'], summary: string): ProblemKind => ({
+  check,
+  severity,
+  summary,
+  remedy: 'Run "sluice tier status".',
+});
+
+export const UPLOADS = ofStore('tier-uploads', 'Copying a segment to tiered storage failed');
+export const LOCAL_RETENTION = ofStore('tier-store', 'Deleting local copies of tiered segments failed');
+export const EPOCHS = ofStore('tier-epochs', 'Restoring leader epochs failed');
+export const REMOVAL = ofStore('tier-removal', 'Cannot clean up the tier');
+export const ATTACHED = ofStore('tier-attached', 'The objects of an attached topic cannot be listed');
+export const SHARED = seeStatus('tier-shared', 'error', 'Another cluster writes to the store');
+export const LOST = seeStatus('tier-lost', 'warning', 'A partition has begun again at offset 0');

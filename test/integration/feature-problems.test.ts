@@ -1,0 +1,75 @@
+/** What features cannot do is a finding of `sluice doctor`. */
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { test } from 'node:test';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
+import type { BrokerServices } from '../../src/broker/services.ts';
+import { Client } from '../../src/index.ts';
+import { buildBatch } from '../../src/records/builder.ts';
+import { QUEUE_BROKER_SETTINGS } from '../harness/clients/queue-scenarios.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { problemsOf } from '../harness/sluice/suggestions.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
+
+async function start(dataDirectory?: string) {
+  let services!: BrokerServices;
+  const onServices = (created: BrokerServices): void => {
+    services = created;
+  };
+  const broker = await startTestBroker({ dataDirectory, config: QUEUE_BROKER_SETTINGS, onServices });
+  const brokers = `127.0.0.1:${broker.port}`;
+  const client = new Client({ brokers });
+  return {
+    services,
+    client,
+    statePartitions: () => [...services.replicas.partitions()].filter(({ topic }) => topic === '__share_group_state'),
+    findings: async (name: string) =>
+      (await problemsOf(new SluiceCommand(), ['--brokers', brokers])).filter(({ check }) => check === name),
+    async runJob(): Promise<void> {
+      const stop = new AbortController();
+      await client.queue<string>('jobs').process(() => stop.abort(), { signal: stop.signal });
+    },
+    async [Symbol.asyncDispose]() {
+      await client.close();
+      await broker[Symbol.asyncDispose]();
+    },
+  };
+}
+
+test('a lost state of a queue is a finding whose command helps, and an unreadable one is a finding too', async (t) => {
+  const directory = makeTemporaryDirectory('sluice-problems');
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  {
+    await using node = await start(directory);
+    await node.client.queue<string>('jobs').add('first');
+    await node.runJob();
+    assert.deepEqual(await node.services.problems.inspect(), []);
+    // Earlier releases did this for DeleteRecords.
+    for (const { log } of node.statePartitions()) log.advanceStartOffset(log.highWatermark);
+  }
+  {
+    await using node = await start(directory);
+    await eventually(async () => assert.equal((await node.services.problems.inspect()).length, 1));
+    const [finding] = await node.findings('queue-state-lost');
+    await new SluiceCommand().output(finding!.commands![0]!.split(' ').slice(1));
+    assert.deepEqual(await node.services.problems.inspect(), []);
+    await node.runJob();
+    await node.client.admin().deleteTopic('jobs');
+    const records = [{ key: Buffer.alloc(3), value: Buffer.alloc(1), timestamp: Date.now() }];
+    assert.ok(node.statePartitions()[0]!.append(buildBatch({ records }), { origin: 'coordinator' }, 1).ok);
+  }
+  await using node = await start(directory);
+  await eventually(async () => assert.equal(node.services.problems.current().length, 1));
+  assert.match((await node.findings('coordinator-state'))[0]!.message, /__share_group_state-\d+\): Cannot load/);
+});
+
+test('a problem of the registry ends with its cause, although no client asks again', async () => {
+  await using node = await start();
+  const { problems, registry } = node.services;
+  await node.client.admin().createTopic({ name: '_schemas', partitions: 2 });
+  await assert.rejects(registry.store.catchUp());
+  assert.match(problems.current()[0]!.reason, /has 2 partitions/);
+  await node.client.admin().deleteTopic('_schemas');
+  await eventually(async () => assert.deepEqual(await problems.inspect(), []));
+});
