@@ -119,3 +119,10 @@ test('import cycles are violations, also with type-only and dynamic imports', ()
 test('a file that does not parse fails the check', () => {
   assert.throws(() => violations('src/base/a.ts', 'const a = {'), /src\/base\/a.ts/);
 });
+
+test('replication names no feature, except in the words of Kafka', () => {
+  for (const text of ['log.config.tier;', 'class A { #sharePartitions; }', "get('sluice.delayed.delivery.enable');"]) {
+    assertViolation('src/replication/a.ts', text, /names a feature/);
+  }
+  assert.deepEqual(violations('src/replication/a.ts', 'queue.add(delayMs, OFFSET_MOVED_TO_TIERED_STORAGE);'), []);
+});

@@ -42,6 +42,16 @@ const HOST_GLOBALS: ReadonlySet<string> = new Set(['setTimeout', 'setInterval', 
 const HOST_MEMBERS: ReadonlySet<string> = new Set(['Date.now', 'Math.random', 'process.hrtime']);
 const HOST_MODULES = /^(node:)?(fs|fs\/promises|timers|timers\/promises)$/;
 
+/** Features use replication through neutral seams. Plain words such as `delayMs`, `shared` and `queue` name no feature. */
+const FEATURE_NAMES =
+  /tier|attach(ed|ment)|share.?(group|partition|state|session|fetch)|queues|job|delay(s|ed).?(deliver|record)|dead.?letter|schema|registry/i;
+/** Names in Kafka's protocol and options. */
+const KAFKA_NAMES = new Set([
+  'OFFSET_MOVED_TO_TIERED_STORAGE',
+  'latestTiered',
+  'follower.fetch.last.tiered.offset.enable',
+]);
+
 const MAX_README_LINES = 20;
 const MIN_FILES = 60;
 /** What released versions left behind is never edited. */
@@ -58,8 +68,19 @@ export function checkFile({ path, program, imports, placeOf }: SourceFile): stri
   const reportHostAccess = (node: ESTree.Span, name: string): void => {
     if (mustUseBase(path)) report(node, `${name} outside base/`);
   };
+  const isReplication = moduleOf(path) === 'replication' && !isTest(path);
+  const checkName = (node: ESTree.Span, name: string): void => {
+    if (isReplication && FEATURE_NAMES.test(name) && !KAFKA_NAMES.has(name))
+      report(node, `replication names a feature: ${name}`);
+  };
   new Visitor({
+    PrivateIdentifier: (node) => checkName(node, node.name),
+    TemplateElement: (node) => checkName(node, node.value.raw),
+    Literal(node) {
+      if (typeof node.value === 'string' && !node.value.startsWith('../')) checkName(node, node.value);
+    },
     Identifier(node) {
+      checkName(node, node.name);
       if (HOST_GLOBALS.has(node.name)) reportHostAccess(node, node.name);
     },
     MemberExpression(node) {

@@ -74,7 +74,7 @@ export interface ReadResult {
   readonly divergingEpoch: EpochEnd | undefined;
   /** The replica that the consumer should read from instead, or -1. */
   readonly preferredReadReplica: BrokerId;
-  /** Set if the offset is in tiered storage: how long a fetch waits if there are no records, because they are being downloaded. */
+  /** Set if the offset is in remote storage: how long a fetch waits if there are no records, because they are being downloaded. */
   readonly remoteWaitMs?: number;
 }
 

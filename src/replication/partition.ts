@@ -47,7 +47,7 @@ import type {
 } from './served-partition.ts';
 import { ClientTraffic, TopicStatistics } from './statistics.ts';
 import { NO_THROTTLE, type PartitionThrottle } from './throttle.ts';
-import { readBelowLocalLog, searchWholeLog, tieredOffset } from './tiered-reads.ts';
+import { readBelowLocalLog, remoteOffset, searchWholeLog } from './tiered-reads.ts';
 
 export interface PartitionOptions {
   readonly topicId: Uuid;
@@ -69,7 +69,7 @@ export class Partition implements ServedPartition {
   readonly topic: string;
   readonly partition: number;
   readonly topicId: Uuid;
-  /** Set while the partition is tiered. */
+  /** Set while the partition has a remote log. */
   findRemoteStart: FindRemoteStart | undefined;
   #log: Log;
   readonly #brokerId: BrokerId;
@@ -88,7 +88,7 @@ export class Partition implements ServedPartition {
   #deletionWaits: CommitWaits | undefined;
   #minInSyncReplicas: number;
   throttle: PartitionThrottle;
-  /** Reads the records below the local log. Undefined unless the partition is tiered. */
+  /** Reads the records below the local log. Undefined unless the partition has a remote log. */
   remote: RemoteLog | undefined = undefined;
   readonly traffic = new ClientTraffic();
   readonly #statistics: TopicStatistics;
@@ -120,7 +120,7 @@ export class Partition implements ServedPartition {
     this.throttle = options.throttle ?? NO_THROTTLE;
     this.#statistics = options.statistics ?? new TopicStatistics();
     const { startOffset, endOffset } = this.log;
-    const committed = this.log.isAttached ? endOffset : (options.highWatermark ?? 0);
+    const committed = this.log.isRemoteOnly ? endOffset : (options.highWatermark ?? 0);
     this.log.updateHighWatermark(Math.min(Math.max(committed, startOffset), endOffset));
     this.log.onTrim(this.#noteTrim);
     this.#state = options.state;
@@ -180,10 +180,6 @@ export class Partition implements ServedPartition {
 
   get policy(): TopicPolicy {
     return this.log.config.policy;
-  }
-
-  get delaysDelivery(): boolean {
-    return this.log.config.delaysDelivery === true;
   }
 
   get hasForgottenRefusals(): boolean {
@@ -642,7 +638,7 @@ export class Partition implements ServedPartition {
       }
       case ListOffsetsTimestamp.latestTiered:
       case ListOffsetsTimestamp.earliestPendingUpload:
-        return belowEnd(tieredOffset(this, timestamp), endOffset, isEndStale);
+        return belowEnd(remoteOffset(this, timestamp), endOffset, isEndStale);
       default: {
         const searchEnd = isEndStale ? this.log.endOffset : endOffset;
         return belowEnd(await searchWholeLog(this, timestamp, { upTo: searchEnd, timeoutMs }), endOffset, isEndStale);

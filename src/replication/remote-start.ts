@@ -1,15 +1,15 @@
 /** How a follower continues if the leader no longer has its next record on a local disk. */
 import type { LeaderEpoch } from '../base/units.ts';
-import type { TierStart } from '../storage/log/tier-start.ts';
+import type { RemoteStart } from '../storage/log/tier-start.ts';
 import type { LeaderOffset } from './offset-lookup.ts';
 
 /** Resolves to undefined if there is nothing to skip. Rejects with a SluiceError. */
-export type FindRemoteStart = (query: RemoteStartQuery) => Promise<TierStart | undefined>;
+export type FindRemoteStart = (query: RemoteStartQuery) => Promise<RemoteStart | undefined>;
 
 export interface RemoteStartQuery {
   readonly leader: LeaderLog;
   /** Skip all that is uploaded, and not only what the leader no longer has. */
-  readonly skipsAllTiered: boolean;
+  readonly skipsAllRemote: boolean;
   readonly signal: AbortSignal;
 }
 

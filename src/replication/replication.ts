@@ -201,7 +201,7 @@ function fetcherSettings(config: BrokerConfig): FetcherSettings {
     backoffMs: config.get('replica.fetch.backoff.ms'),
     requestTimeoutMs: config.get('replica.socket.timeout.ms'),
     usesStream: config.get('sluice.replica.stream.enable'),
-    startsAtLastTieredOffset: config.get('follower.fetch.last.tiered.offset.enable'),
+    startsAfterRemoteLog: config.get('follower.fetch.last.tiered.offset.enable'),
     silenceMs: config.get('replica.fetch.wait.max.ms') + config.get('broker.session.timeout.ms') / 2,
   };
 }

@@ -26,8 +26,6 @@ export interface ServedPartition extends TopicPartition {
   readonly traffic: ClientTraffic;
   readonly policy: TopicPolicy;
   readonly pressure: WritePressure;
-  /** Whether the topic has `sluice.delayed.delivery.enable`. Share partitions then skip what `passedOverIn` returns. */
-  readonly delaysDelivery: boolean;
   /** The log has refused the first batches of more producers than it remembers. */
   readonly hasForgottenRefusals: boolean;
 
@@ -61,9 +59,9 @@ export interface ServedPartition extends TopicPartition {
 
   /** Loads what a `read` at `offset` would have to wait for from the disk. Undefined if there is nothing to load. Never rejects. */
   warm(offset: Offset): Promise<void> | undefined;
-  /** Like `warm`, but also waits for tiered storage, as long as a fetch would. The records may be missing even then. */
+  /** Like `warm`, but also waits for remote storage, as long as a fetch would. The records may be missing even then. */
   load(offset: Offset, options?: { readonly collectAborted?: boolean }): Promise<void> | undefined;
-  /** Finds the records that answer a fetch. Those in tiered storage become readable when they are downloaded. */
+  /** Finds the records that answer a fetch. Those in remote storage become readable when they are downloaded. */
   read(fetch: PartitionFetch, params: FetchParams, limits: ReadLimits): ReadResult;
   /** Whether a follower at this position has all records, and all of them are committed. */
   isIdleAt(fetch: PartitionFetch): boolean;
@@ -73,7 +71,7 @@ export interface ServedPartition extends TopicPartition {
   /**
    * Answers ListOffsets. `timestamp` may be one of `ListOffsetsTimestamp`. Followers read up to `log_end`. Returns
    * OFFSET_NOT_AVAILABLE if the answer is above the high watermark of a new leader, whose true high watermark may be higher.
-   * A search in tiered storage ends with REQUEST_TIMED_OUT after `timeoutMs`, or after the broker's limit if that is not positive.
+   * A search in remote storage ends with REQUEST_TIMED_OUT after `timeoutMs`, or after the broker's limit if that is not positive.
    */
   lookUpOffset(
     timestamp: Int64,

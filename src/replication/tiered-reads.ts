@@ -1,4 +1,4 @@
-/** Reads and searches of a partition whose older records may be in tiered storage. */
+/** Reads and searches of a partition whose older records may be in remote storage. */
 
 import type { Int64 } from '../base/bytes/int64.ts';
 import { SluiceError } from '../base/errors.ts';
@@ -23,7 +23,7 @@ export function readBelowLocalLog(
 ): ReadOutcome {
   // OFFSET_OUT_OF_RANGE would make a consumer skip records that exist.
   if (remote === undefined) {
-    return { ok: false, errorCode: ErrorCode.REPLICA_NOT_AVAILABLE, message: 'this broker has no tiered storage' };
+    return { ok: false, errorCode: ErrorCode.REPLICA_NOT_AVAILABLE, message: 'this broker has no remote storage' };
   }
   const outcome = remote.read(offset, options, { readsAhead });
   if (typeof outcome !== 'number') return outcome;
@@ -41,8 +41,8 @@ export function readBelowLocalLog(
   return { ...local, copy, bytes: copy.length, startOffset: lastOffset };
 }
 
-/** Answers ListOffsets for the last tiered offset (KIP-1005) and the first one that waits for upload (KIP-1023). */
-export function tieredOffset({ log, remote }: WholeLog, timestamp: Int64): OffsetLookup | ErrorCode | undefined {
+/** Answers ListOffsets for the last remote offset (KIP-1005) and the first one that waits for upload (KIP-1023). */
+export function remoteOffset({ log, remote }: WholeLog, timestamp: Int64): OffsetLookup | ErrorCode | undefined {
   if (remote === undefined) return undefined;
   const at = (offset: Offset): OffsetLookup => ({ offset, timestamp: -1, leaderEpoch: log.epochOf(offset) });
   const highest = remote.source.highestOffset();

@@ -88,7 +88,7 @@ export class Tier {
     this.#removal?.onChanged(partition);
     if (partition.log.config.tier === undefined) this.#wasOff.add(partition);
     const tiered = this.#partitions.get(partition);
-    if (partition.log.isAttached && !partition.log.offline) this.#attached.add(partition);
+    if (partition.log.isRemoteOnly && !partition.log.offline) this.#attached.add(partition);
     else if (partition.log.config.tier === undefined || partition.log.offline) this.onPartitionRemoved(partition);
     else if (tiered !== undefined) tiered.followLeadership();
     else if (!this.context.signal.aborted) this.#attach(partition);
@@ -121,7 +121,7 @@ export class Tier {
   }
 
   *problems(): Iterable<Problem> {
-    for (const part of [this.#kept, this.#attached, this.#removal, ...this.partitions()]) yield* part?.problems() ?? [];
+    for (const part of [this.#kept, this.#attached, this.#removal]) yield* part?.problems() ?? [];
   }
 
   figures(): TierFigures {

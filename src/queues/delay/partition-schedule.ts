@@ -200,7 +200,7 @@ export class PartitionSchedule {
 }
 
 export function needsSchedule(partition: Partition): boolean {
-  if (!partition.delaysDelivery || partition.log.offline) return false;
+  if (!partition.log.config.delaysDelivery || partition.log.offline) return false;
   return partition.checkLeaderEpoch(-1, { allowsFollowers: true }) === ErrorCode.NONE;
 }
 

@@ -55,7 +55,6 @@ export interface AcquisitionSource {
   readonly memory: WindowMemory;
   readonly settings: ShareGroupSettings;
   readonly keys: KeyOrder | undefined;
-  readonly delaysDelivery: boolean;
   readonly lockedUntilMs: number;
 }
 
@@ -161,7 +160,7 @@ export class Acquisition {
   #visitBatch(batches: ReadBatches, aborted: readonly AbortedTransaction[]): boolean {
     const { bytes, at } = batches;
     const window = this.#window;
-    const { keys, memory, delaysDelivery } = this.#source;
+    const { keys, memory, log } = this.#source;
     const baseOffset = batch.baseOffset(bytes, at);
     const batchEnd = batch.lastOffset(bytes, at);
     if (batchEnd < this.#offset) return true;
@@ -174,7 +173,7 @@ export class Acquisition {
     const lastOffset = Math.min(batchEnd, window.endOffset - 1 + memory.room());
     if (lastOffset < this.#offset) return false;
     window.extend(lastOffset);
-    if (delaysDelivery && mayHoldDelayed(bytes, at)) this.#passOverDelayed(batches.whole(), lastOffset);
+    if (log.config.delaysDelivery && mayHoldDelayed(bytes, at)) this.#passOverDelayed(batches.whole(), lastOffset);
     if (keys !== undefined && window.nextUnfinished(keys.knownTo) <= lastOffset) {
       this.#readKeys(keys, batches.whole(), lastOffset);
     }

@@ -144,7 +144,7 @@ export class SharePartition {
     const deliveries = this.#ready();
     if (deliveries === undefined) return undefined;
     const settings = this.#settings();
-    const { log, delaysDelivery } = this.source;
+    const { log } = this.source;
     const { window, memory, writer } = deliveries;
     const keys = deliveries.keysFor(settings);
     let outcome: ReturnType<Acquisition['run']>;
@@ -158,7 +158,7 @@ export class SharePartition {
       else {
         const lockedUntilMs = deliveries.beginLock(settings);
         outcome = new Acquisition(
-          { log, partition: this.source, window, memory, settings, keys, delaysDelivery, lockedUntilMs },
+          { log, partition: this.source, window, memory, settings, keys, lockedUntilMs },
           demand,
         ).run(offset);
       }
@@ -276,7 +276,7 @@ export class SharePartition {
 
   async #countUnread(from: Offset, upTo: Offset): Promise<UnreadCount> {
     if (from >= upTo) return { jobs: 0, isExact: true, timestamp: -1 };
-    if (!this.source.delaysDelivery) {
+    if (!this.source.log.config.delaysDelivery) {
       return { jobs: upTo - from, isExact: true, timestamp: await firstTimestampAt(this.source, from, upTo) };
     }
     this.#unread ??= new UnreadJobs(this.source, this.#dependencies.clock);

@@ -15,7 +15,7 @@ export interface FetcherSettings extends FollowerFetchLimits {
   /** sluice.replica.stream.enable */
   readonly usesStream: boolean;
   /** follower.fetch.last.tiered.offset.enable */
-  readonly startsAtLastTieredOffset: boolean;
+  readonly startsAfterRemoteLog: boolean;
 }
 
 export interface FetcherDependencies {

@@ -24,7 +24,7 @@ export class FollowedPartition {
   retryAtMs = Number.NEGATIVE_INFINITY;
   /** Whether the last response in this epoch showed that this log does not diverge from the leader's. */
   matchesLeader = false;
-  /** The fetcher is asking the leader for its start and end offsets, or loads the state of the tier. */
+  /** The fetcher is asking the leader for its start and end offsets, or loads the state of remote storage. */
   isResetting = false;
   /** The last response contained all committed records that were missing. */
   isCaughtUp = false;

@@ -16,7 +16,7 @@ import { appendFetched, resetToLeader, truncateDiverged } from './follower-log.t
 import { FollowerSession, type SessionChanges } from './follower-session.ts';
 import { LeaderOffsets } from './leader-offsets.ts';
 import { type ResponseLease, ResponseMemory } from './response-memory.ts';
-import { TierStarts } from './tier-starts.ts';
+import { RemoteStarts } from './tier-starts.ts';
 
 type FetchResponse = DecodedFields<(typeof fetch)['response']['fields']>;
 type PartitionResponse = FetchResponse['responses'][number]['partitions'][number];
@@ -57,7 +57,7 @@ export class ReplicaFetcher {
   readonly #session: FollowerSession;
   readonly #memory = new ResponseMemory();
   readonly #handover: StreamHandover;
-  readonly #tierStarts: TierStarts;
+  readonly #remoteStarts: RemoteStarts;
   #streamedCount = 0;
   #channel: NodeConnection | undefined;
   /** The oldest request comes first. */
@@ -82,8 +82,8 @@ export class ReplicaFetcher {
     this.#logger = dependencies.logger.with({ leader: leaderId });
     this.#session = new FollowerSession(dependencies);
     this.#handover = new StreamHandover(leaderId, dependencies, (followed) => this.#onMove(followed));
-    this.#tierStarts = new TierStarts(leaderId, dependencies, (followed, error) =>
-      this.#onTierStartEnded(followed, error),
+    this.#remoteStarts = new RemoteStarts(leaderId, dependencies, (followed, error) =>
+      this.#onRemoteStartEnded(followed, error),
     );
     void this.#run();
   }
@@ -110,7 +110,7 @@ export class ReplicaFetcher {
     this.#partitions.delete(partition);
     if (followed.isStreamed) this.#streamedCount--;
     this.#handover.remove(followed);
-    this.#tierStarts.remove(followed);
+    this.#remoteStarts.remove(followed);
     // The leader must forget the partition only if its session contains it.
     if (followed.sentPosition === undefined) this.#changed.delete(followed);
     else this.#changed.add(followed);
@@ -120,7 +120,7 @@ export class ReplicaFetcher {
     this.#isStopped = true;
     this.#retry?.timer.cancel();
     this.#handover.stop();
-    this.#tierStarts.stop();
+    this.#remoteStarts.stop();
     this.#disconnect();
     this.#sleeper.wake();
   }
@@ -368,7 +368,7 @@ export class ReplicaFetcher {
         case ErrorCode.OFFSET_OUT_OF_RANGE:
           return this.#resetPosition(followed, channel);
         case ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE:
-          this.#startFromTier(followed);
+          this.#startFromRemote(followed);
           return undefined;
         case ErrorCode.FENCED_LEADER_EPOCH:
           // The leader has a newer epoch. This broker will receive it with the metadata.
@@ -480,7 +480,7 @@ export class ReplicaFetcher {
   async #resetPosition(followed: FollowedPartition, channel: NodeConnection): Promise<void> {
     followed.isResetting = true;
     followed.matchesLeader = false;
-    let skipsTiered = false;
+    let skipsRemote = false;
     try {
       const leader = new LeaderOffsets(followed, channel, this.#dependencies);
       const end = await leader.at(ListOffsetsTimestamp.latest);
@@ -499,7 +499,7 @@ export class ReplicaFetcher {
       followed.isCaughtUp = false;
       // Without a pause, the leader could reject the same offset again and again.
       if (log.endOffset === from) this.#backOff(followed, 'the leader does not have the fetch offset');
-      else if (from === 0) skipsTiered = this.#dependencies.settings().startsAtLastTieredOffset;
+      else if (from === 0) skipsRemote = this.#dependencies.settings().startsAfterRemoteLog;
     } catch (error) {
       if (error instanceof SluiceError && !channel.open) throw error;
       this.#handleFailure(followed, error);
@@ -507,21 +507,21 @@ export class ReplicaFetcher {
       followed.isResetting = false;
     }
     // KIP-1023: a new follower also skips uploaded records that the leader still has.
-    if (skipsTiered && followed.partition.findRemoteStart !== undefined) this.#startFromTier(followed);
+    if (skipsRemote && followed.partition.findRemoteStart !== undefined) this.#startFromRemote(followed);
   }
 
-  #startFromTier(followed: FollowedPartition): void {
+  #startFromRemote(followed: FollowedPartition): void {
     followed.isResetting = true;
     followed.matchesLeader = false;
     followed.isCaughtUp = false;
-    this.#tierStarts.add(followed);
+    this.#remoteStarts.add(followed);
   }
 
-  #onTierStartEnded(followed: FollowedPartition, error: unknown): void {
+  #onRemoteStartEnded(followed: FollowedPartition, error: unknown): void {
     followed.isResetting = false;
     if (this.#isStopped || !this.#isFollowed(followed)) return;
     if (followed.partition.log.failure !== undefined) this.#handleFailure(followed, error);
-    else if (error !== undefined) this.#backOff(followed, `cannot start from the tier: ${messageOf(error)}`);
+    else if (error !== undefined) this.#backOff(followed, `cannot start from remote storage: ${messageOf(error)}`);
     this.#changed.add(followed);
     this.#sleeper.wake();
     this.#scheduleUpdate();

@@ -1,5 +1,5 @@
 /**
- * Starts the partitions of one fetcher from the tier. This waits for the object store, so it runs beside the fetches and has
+ * Starts the partitions of one fetcher from remote storage. This waits for the object store, so it runs beside the fetches and has
  * its own connection to the leader, which is open only while there is work.
  */
 import { SluiceError } from '../../base/errors.ts';
@@ -13,17 +13,17 @@ import { LeaderOffsets } from './leader-offsets.ts';
 const MAX_RUNNING = 8;
 
 /** `error` is undefined if the follower can fetch again at once. */
-export type TierStartListener = (followed: FollowedPartition, error: unknown) => void;
+export type RemoteStartListener = (followed: FollowedPartition, error: unknown) => void;
 
-export class TierStarts {
+export class RemoteStarts {
   readonly #leaderId: BrokerId;
   readonly #dependencies: FetcherDependencies;
-  readonly #onEnd: TierStartListener;
+  readonly #onEnd: RemoteStartListener;
   readonly #waiting = new Set<FollowedPartition>();
   readonly #running = new Map<FollowedPartition, AbortController>();
   #channel: Promise<NodeConnection> | undefined;
 
-  constructor(leaderId: BrokerId, dependencies: FetcherDependencies, onEnd: TierStartListener) {
+  constructor(leaderId: BrokerId, dependencies: FetcherDependencies, onEnd: RemoteStartListener) {
     this.#leaderId = leaderId;
     this.#dependencies = dependencies;
     this.#onEnd = onEnd;
@@ -65,14 +65,14 @@ export class TierStarts {
   async #start(followed: FollowedPartition, signal: AbortSignal): Promise<void> {
     const { log, findRemoteStart, topic, partition } = followed.partition;
     if (findRemoteStart === undefined) {
-      const message = 'the next records are only in the tier, but tiered storage is off for this topic or broker';
+      const message = 'the next records are only in remote storage, which is off for this topic or broker';
       throw new SluiceError('REPLICA_NOT_AVAILABLE', `${message} (sluice.remote.storage.url)`);
     }
     const leader = new LeaderOffsets(followed, await this.#connect(), this.#dependencies);
     const isEmpty = log.endOffset === log.localStartOffset;
-    const skipsAllTiered = isEmpty && this.#dependencies.settings().startsAtLastTieredOffset;
-    const start = await findRemoteStart({ leader, skipsAllTiered, signal });
-    if (start === undefined && skipsAllTiered) return;
+    const skipsAllRemote = isEmpty && this.#dependencies.settings().startsAfterRemoteLog;
+    const start = await findRemoteStart({ leader, skipsAllRemote, signal });
+    if (start === undefined && skipsAllRemote) return;
     // No write of the leader epochs may be under way when they are replaced.
     await log.flush();
     if (signal.aborted) return;
@@ -80,9 +80,9 @@ export class TierStarts {
       throw new SluiceError('REPLICA_NOT_AVAILABLE', 'the partition has changed meanwhile', { retriable: true });
     }
     const from = log.endOffset;
-    log.startFromTier(start);
+    log.startFromRemote(start);
     const fields = { topic, partition, from, to: start.offset, leader: this.#leaderId };
-    this.#dependencies.logger.info('Follower skips the records that are in the tier', fields);
+    this.#dependencies.logger.info('Follower skips the records that are in remote storage', fields);
   }
 
   async #connect(): Promise<NodeConnection> {

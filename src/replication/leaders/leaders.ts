@@ -112,7 +112,7 @@ export class Leaders {
     return result.errorCode;
   }
 
-  /** Committed batches, of which the last may be cut. None if tiered storage needs longer than a fetch waits. */
+  /** Committed batches, of which the last may be cut. None if remote storage needs longer than a fetch waits. */
   async read(target: Target, read: Read): Promise<Buffer | ErrorCode> {
     const route = this.route(target);
     if (typeof route === 'number') return route;

@@ -17,6 +17,6 @@ export type FollowerLog = ReadableLog &
 
 /** Copies closed segments elsewhere, and deletes the oldest ones. */
 export type ArchivedLog = ReadableLog &
-  Pick<Log, 'segmentSummaries' | 'closedSegment' | 'truncations' | 'flush' | 'isAttached' | 'prependEpochs'> &
+  Pick<Log, 'segmentSummaries' | 'closedSegment' | 'truncations' | 'flush' | 'isRemoteOnly' | 'prependEpochs'> &
   Pick<Log, 'markTiered' | 'tieredTo' | 'locallyExpiredTo' | 'retainedFrom'> &
   Pick<Log, 'applyRetention' | 'advanceStartOffset' | 'persistStartOffset'>;

@@ -47,7 +47,7 @@ import {
   type SegmentSummary,
   summarizeSegments,
 } from './segment-copies.ts';
-import { skipTieredRecords, type TierStart } from './tier-start.ts';
+import { type RemoteStart, skipTieredRecords } from './tier-start.ts';
 
 export type { AbortedTransaction } from '../producers/transaction-index.ts';
 export type { Read, ReadOptions, ReadOutcome, ReadRefused } from './log-read.ts';
@@ -64,7 +64,7 @@ export class Log {
   readonly topic: string;
   readonly partition: number;
   readonly #parts: LogState;
-  #isAttached = false;
+  #isRemoteOnly = false;
 
   constructor(parts: LogState) {
     this.topic = parts.topic;
@@ -87,15 +87,15 @@ export class Log {
     this.#parts.config = config;
     const range = config.attachment?.partitions[this.partition];
     // A broker that does not know the config may have accepted records. They are not deleted.
-    if (range !== undefined && !this.#isAttached && this.size === 0) this.#attach(range[0], range[1]);
+    if (range !== undefined && !this.#isRemoteOnly && this.size === 0) this.#attach(range[0], range[1]);
     if (!isTierDisabled) return;
     this.#parts.offsets.tieredTo = 0;
     this.#advanceStart(this.localStartOffset);
   }
 
   /** Whether the log stands for the records of `config.attachment`, which all lie below its local start. */
-  get isAttached(): boolean {
-    return this.#isAttached;
+  get isRemoteOnly(): boolean {
+    return this.#isRemoteOnly;
   }
 
   /** The config decides at each start, so every replica has the same offsets, whatever its files and checkpoints say. */
@@ -106,7 +106,7 @@ export class Log {
     epochs.clear();
     if (startOffset < endOffset) epochs.assign(ATTACHED_EPOCH, startOffset);
     this.updateHighWatermark(endOffset);
-    this.#isAttached = true;
+    this.#isRemoteOnly = true;
   }
 
   /** Undefined if the directory has no `partition.metadata`. */
@@ -460,7 +460,7 @@ export class Log {
    * Deletes every local record, and continues after records that are in the tier. After a crash, the log has either all of
    * `start`, or ends no later than before or at `start.startOffset`. No flush may be running.
    */
-  startFromTier(start: TierStart): void {
+  startFromRemote(start: RemoteStart): void {
     this.truncateFullyAndStartAt(start.startOffset);
     this.#truncate((repeat) => {
       skipTieredRecords(this.#parts, start, repeat);

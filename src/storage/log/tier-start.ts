@@ -7,7 +7,7 @@ import type { Repeat } from './descriptor-shortage.ts';
 import type { LogState } from './log-state.ts';
 
 /** What a replica would know if it had copied the records from `startOffset` up to `offset`. */
-export interface TierStart {
+export interface RemoteStart {
   readonly startOffset: Offset;
   /** The base offset of the first local segment. */
   readonly offset: Offset;
@@ -21,7 +21,7 @@ export interface TierStart {
  */
 export function skipTieredRecords(
   log: LogState,
-  { startOffset, offset, epochs, producers }: TierStart,
+  { startOffset, offset, epochs, producers }: RemoteStart,
   repeat: Repeat,
 ): void {
   const { segments, snapshots, offsets, fileSystem, partitionDirectory } = log;
@@ -52,7 +52,7 @@ function epochsBetween(epochs: readonly EpochStart[], from: Offset, to: Offset):
 }
 
 /** The state before the first segment of a log whose local segments begin after its start. */
-export function tierStartOf({ offsets, segments, snapshots, epochs }: LogState): TierStart {
+export function tierStartOf({ offsets, segments, snapshots, epochs }: LogState): RemoteStart {
   const offset = segments.firstOffset;
   const producers = snapshots.readAtMost(offset)?.entries ?? [];
   return { startOffset: offsets.start, offset, epochs: epochs.entries, producers };
