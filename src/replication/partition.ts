@@ -34,6 +34,7 @@ import {
   type ReadResult,
 } from './partition-fetch.ts';
 import type { PartitionState } from './partition-state.ts';
+import { readBelowLocalLog, remoteOffset, searchWholeLog } from './remote-reads.ts';
 import type { FindRemoteStart } from './remote-start.ts';
 import { prepareRestored } from './restored-batches.ts';
 import type {
@@ -47,7 +48,6 @@ import type {
 } from './served-partition.ts';
 import { ClientTraffic, TopicStatistics } from './statistics.ts';
 import { NO_THROTTLE, type PartitionThrottle } from './throttle.ts';
-import { readBelowLocalLog, remoteOffset, searchWholeLog } from './tiered-reads.ts';
 
 export interface PartitionOptions {
   readonly topicId: Uuid;
