@@ -7,7 +7,7 @@ type Offsets = Pick<
   Partition,
   'startOffset' | 'highWatermark' | 'lastStableOffset' | 'lookUpOffset' | 'endOffsetForEpoch'
 >;
-type Reads = Pick<Partition, 'readRecords' | 'warm' | 'load' | 'onReadable' | 'delaysDelivery'>;
+type Reads = Pick<Partition, 'readRecords' | 'warm' | 'load' | 'onReadable'>;
 
 export interface ReadablePartition extends Pick<Partition, 'topic' | 'partition' | 'topicId'>, Role, Offsets, Reads {
   readonly log: ReadableLog;

@@ -1,8 +1,6 @@
 /** What a broker reports about its part of tiered storage, for metrics, `sluice tier status` and findings. */
 import type { Failure } from '../base/problem.ts';
 
-export { type Failure as Problem, failureOf as problemOf } from '../base/problem.ts';
-
 /** A tiered partition that this broker leads. Times are milliseconds since 1970. */
 export interface PartitionFigures {
   readonly topic: string;

@@ -121,7 +121,7 @@ export class Tier {
   }
 
   *problems(): Iterable<Problem> {
-    for (const part of [this.#kept, this.#attached, this.#removal]) yield* part?.problems() ?? [];
+    for (const part of [this.#kept, this.#attached, this.#removal, ...this.partitions()]) yield* part?.problems() ?? [];
   }
 
   figures(): TierFigures {

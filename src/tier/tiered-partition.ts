@@ -1,7 +1,9 @@
 /** The tasks of one replica of a tiered topic. Each has its own loop, so that a slow upload delays no deletion. */
-import { messageOf, SluiceError } from '../base/errors.ts';
+import { messageOf } from '../base/errors.ts';
+import { type Failure, failureOf, type Problem, type ProblemKind } from '../base/problem.ts';
 import { sleep } from '../base/scheduling/waiting.ts';
 import type { LeaderEpoch } from '../base/units.ts';
+import { partitionName } from '../base/units.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { PartitionCatalog } from './catalog/catalog.ts';
 import { Copier } from './copier.ts';
@@ -10,7 +12,8 @@ import { applyLocalRetention } from './local-retention.ts';
 import { untilRemovalsShow } from './removal/turned-on-again.ts';
 import { epochRestorer } from './restore-epochs.ts';
 import type { TierContext } from './tier-context.ts';
-import { type PartitionFigures, type Problem, problemOf } from './tier-figures.ts';
+import type { PartitionFigures } from './tier-figures.ts';
+import { EPOCHS, LOCAL_RETENTION, UPLOADS } from './tier-problems.ts';
 import type { TieredReplica } from './tiered-replica.ts';
 
 /** Resolves with true if it has more to do at once. */
@@ -24,7 +27,8 @@ export class TieredPartition implements TieredReplica {
   readonly #closed = new AbortController();
   readonly #stopListening: () => void;
   #leading: { readonly epoch: LeaderEpoch; readonly ended: AbortController; readonly copier: Copier } | undefined;
-  #retentionError: Problem | undefined;
+  /** Of the last run of each task. */
+  readonly #failures = new Map<ProblemKind, Failure>();
 
   /** Whether the replica has run without tiering, until the catalog shows what was removed then. */
   #wasOff: boolean;
@@ -44,9 +48,9 @@ export class TieredPartition implements TieredReplica {
     partition.findRemoteStart = (query) => findTierStart({ store: context.store, catalog: this.catalog }, query);
     this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
     this.followLeadership();
-    void this.#repeat('Deleting local copies of tiered segments failed', this.signal, () => this.#freeDisk());
+    void this.#repeat(LOCAL_RETENTION, this.signal, () => this.#freeDisk());
     const restoreEpochs = epochRestorer(this);
-    void this.#repeat('Restoring leader epochs failed', this.signal, async () => restoreEpochs());
+    void this.#repeat(EPOCHS, this.signal, async () => restoreEpochs());
   }
 
   /** Fires when the replica is removed, its topic is no longer tiered, or the broker stops. */
@@ -59,12 +63,13 @@ export class TieredPartition implements TieredReplica {
     if (epoch === this.#leading?.epoch) return;
     this.#leading?.ended.abort();
     this.#leading = undefined;
+    this.#failures.delete(UPLOADS);
     if (epoch === undefined) return;
     const ended = new AbortController();
     const { signal } = ended;
     const copier = new Copier(this, this.#others, signal);
     this.#leading = { epoch, ended, copier };
-    void this.#repeat('Copying a segment to tiered storage failed', signal, () => copier.copyNext());
+    void this.#repeat(UPLOADS, signal, () => copier.copyNext());
   }
 
   async #freeDisk(): Promise<void> {
@@ -72,18 +77,15 @@ export class TieredPartition implements TieredReplica {
       if (this.#wasOff) await untilRemovalsShow(this, this.signal);
       this.#wasOff = false;
       await applyLocalRetention(this, this.signal, (offset) => this.#leading?.copier.lostCopies.suspect(offset));
-      this.#retentionError = undefined;
     } catch (error) {
-      this.#retentionError = problemOf(error);
-      if (!this.signal.aborted)
-        this.context.counters.failed('fetch', this.#retentionError.message, this.context.clock.wallMs());
+      if (!this.signal.aborted) this.context.counters.failed('fetch', messageOf(error), this.context.clock.wallMs());
       throw error;
     }
   }
 
   /** Runs `task` every task interval until `signal` fires, and earlier after a failure. Never rejects. */
-  async #repeat(failure: string, signal: AbortSignal, task: Task): Promise<void> {
-    const { clock, config, logger } = this.context;
+  async #repeat(kind: ProblemKind, signal: AbortSignal, task: Task): Promise<void> {
+    const { clock, config } = this.context;
     let failures = 0;
     let delayMs = 0;
     for (;;) {
@@ -92,12 +94,11 @@ export class TieredPartition implements TieredReplica {
       try {
         delayMs = (await task()) === true ? 0 : config().get('remote.log.manager.task.interval.ms');
         failures = 0;
+        this.#failures.delete(kind);
       } catch (error) {
         if (signal.aborted) return;
         delayMs = this.#backoffMs(++failures);
-        const { topic, partition } = this.partition;
-        const remedy = error instanceof SluiceError ? error.remedy : undefined;
-        logger.warn(failure, { topic, partition, reason: messageOf(error), remedy });
+        this.#failures.set(kind, failureOf(error));
       }
     }
   }
@@ -109,9 +110,14 @@ export class TieredPartition implements TieredReplica {
     return Math.min(grownMs, config.get('remote.log.manager.task.retry.backoff.max.ms')) * (1 + jitter);
   }
 
+  *problems(): Iterable<Problem> {
+    const { topic, partition } = this.partition;
+    for (const [kind, failure] of this.#failures) yield { kind, subject: partitionName(topic, partition), failure };
+  }
+
   /** Why a follower keeps segments that should leave its disk. */
-  get followerError(): Problem | undefined {
-    return this.#leading === undefined ? this.#retentionError : undefined;
+  get followerError(): Failure | undefined {
+    return this.#leading === undefined ? this.#failures.get(LOCAL_RETENTION) : undefined;
   }
 
   /** Undefined on a follower. */
@@ -130,7 +136,7 @@ export class TieredPartition implements TieredReplica {
       remoteBytes: totals.bytes,
       remoteSegments: totals.segments,
       ...uploads,
-      problem: uploads.problem ?? this.#retentionError,
+      problem: uploads.problem ?? this.#failures.get(LOCAL_RETENTION),
     };
   }
 
