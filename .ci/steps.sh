@@ -6,6 +6,8 @@ export DEBIAN_FRONTEND=noninteractive
 export RUNLEVEL=1
 failed=()
 summary=()
+# The scripts install all programs and data, so a test may skip only for what the kernel does not offer or permit.
+PERMITTED_SKIPS='namespaces|cannot mount|needs Linux and root|does not drop pages|has no syncfs'
 
 step() { # step NAME COMMAND... : runs it, notes a failure
   local name=$1 started=$SECONDS log status result=ok
@@ -16,8 +18,10 @@ step() { # step NAME COMMAND... : runs it, notes a failure
   status=${PIPESTATUS[0]}
   if [ "$status" -ne 0 ]; then
     result="FAILED with $status"
-    failed+=("$name")
+  elif grep -aE '^ *﹣ ' "$log" | grep -avE "# .*($PERMITTED_SKIPS)" >/dev/null; then
+    result="FAILED because a test was skipped"
   fi
+  [ "$result" = ok ] || failed+=("$name")
   echo "=== $name: $result ($((SECONDS - started)) s)"
   summary+=("$name: $result, $((SECONDS - started)) s$(test_counts "$log")")
   rm -f "$log"
@@ -63,11 +67,18 @@ tests() { # tests ARGUMENT... : without a build
   node dist/scripts/run-tests.js "$@"
 }
 
+prepare() { # prepare SUITE... : downloads and builds their programs
+  local suite
+  for suite; do step "$suite, programs" retry node "dist/test/$suite/prepare.js"; done
+}
+
 system_packages() { # system_packages PACKAGE... : installs these, and what the tests miss
   local wanted=("$@")
   command -v kcat >/dev/null || wanted+=(kafkacat)
   command -v chromium >/dev/null || wanted+=(chromium)
   [ -x /usr/sbin/nginx ] || wanted+=(nginx)
+  command -v openssl >/dev/null || wanted+=(openssl)
+  command -v curl >/dev/null || wanted+=(curl)
   command -v strace >/dev/null || wanted+=(strace)
   compgen -G "/usr/lib/*/faketime/libfaketimeMT.so.1" >/dev/null || wanted+=(faketime)
   command -v cc >/dev/null || wanted+=(gcc libc6-dev)

@@ -18,8 +18,14 @@ test('after a step has failed the others still run, and the run fails', { skip }
 });
 
 test('the summary adds up the counts of a step and names each skipped test', { skip }, () => {
-  const output = String.raw`ℹ tests 2\nℹ pass 2\n  ﹣ reads (1ms) # no kcat\nℹ tests 1\nℹ skipped 1\n`;
+  const output = String.raw`ℹ tests 2\nℹ pass 2\n  ﹣ reads (1ms) # no namespaces\nℹ tests 1\nℹ skipped 1\n`;
   const { status, stdout } = runSteps(`step only printf '${output}'`);
   assert.equal(status, 0);
-  assert.match(stdout, /3 tests, 2 pass, 0 fail, 0 cancelled, 1 skipped\n {2}skipped: reads \(1ms\) # no kcat\n/);
+  assert.match(stdout, /3 tests, 2 pass, 0 fail, 0 cancelled, 1 skipped\n {2}skipped: reads \(1ms\) # no namespaces\n/);
+});
+
+test('a step fails if a test skips for lack of a program or of data', { skip }, () => {
+  const { status, stdout } = runSteps(`step only echo '﹣ reads namespaces (1ms) # no kcat'`);
+  assert.equal(status, 1);
+  assert.match(stdout, /only: FAILED because a test was skipped/);
 });

@@ -7,7 +7,7 @@
  */
 
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
@@ -42,10 +42,10 @@ interface GoldenFile {
 }
 
 const folder = join(projectRoot, 'test', 'golden', 'frames');
-const files = existsSync(folder) ? readdirSync(folder).filter((file) => file.endsWith('.json')) : [];
+const files = ['confluent-kafka', 'franz-go', 'java', 'kafkajs', 'kcat', 'platformatic'].map((name) => `${name}.json`);
 const { apis } = await declaredSchemas();
 
-if (files.length === 0) test('golden frames', { skip: `no file in ${folder}` }, () => undefined);
+test('every file of frames is checked', () => assert.deepEqual(readdirSync(folder).sort(), files));
 
 for (const file of files) {
   const golden = JSON.parse(readFileSync(join(folder, file), 'utf8')) as GoldenFile;

@@ -2,9 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
-import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
 import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
@@ -17,7 +15,6 @@ import { isAboutTier, METRICS } from '../../src/node/http/metrics/catalogue.ts';
 import { openHttpListener } from '../../src/node/http/routes.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { SCHEMA_REGISTRY } from '../harness/sluice/test-broker.ts';
-import { projectRoot } from '../harness/system/paths.ts';
 
 interface Answer {
   readonly status: number;
@@ -26,19 +23,45 @@ interface Answer {
 }
 
 const TOPIC = 'odd "name"';
-/** The queries are not part of this repository. */
-const DASHBOARDS = join(projectRoot, '..', 'shared', 'metrics', 'dashboards.tsv');
-/** Metrics of the container and the JVM, and labels that a scrape in Kubernetes adds. */
-const NOT_OURS = /^(container|kubelet|jvm)_/;
-const ADDED_LABELS = new Set([
-  'namespace',
-  'strimzi_io_cluster',
-  'kubernetes_pod_name',
-  'instance',
-  'job',
-  'pod',
-  'container',
-]);
+/**
+ * The metrics that Strimzi's dashboards and Grafana's dashboard 7589 query, with the labels that they select or group by.
+ * Without the metrics of the container and the JVM, and the labels that a scrape adds.
+ */
+const DASHBOARD_METRICS: Readonly<Record<string, readonly string[]>> = {
+  kafka_broker_info: [],
+  kafka_cluster_partition_atminisr: ['topic'],
+  kafka_cluster_partition_replicascount: [],
+  kafka_cluster_partition_underminisr: ['topic'],
+  kafka_consumergroup_current_offset: ['consumergroup', 'partition', 'topic'],
+  kafka_consumergroup_lag: ['consumergroup', 'partition', 'topic'],
+  kafka_controller_controllerstats_uncleanleaderelections_total: [],
+  kafka_controller_kafkacontroller_activecontrollercount: [],
+  kafka_controller_kafkacontroller_offlinepartitionscount: [],
+  kafka_log_log_size: ['partition', 'topic'],
+  kafka_network_socketserver_networkprocessoravgidle_percent: [],
+  kafka_server_brokertopicmetrics_bytesin_total: ['topic'],
+  kafka_server_brokertopicmetrics_bytesout_total: ['topic'],
+  kafka_server_brokertopicmetrics_failedfetchrequests_total: ['topic'],
+  kafka_server_brokertopicmetrics_failedproducerequests_total: ['topic'],
+  kafka_server_brokertopicmetrics_messagesin_total: ['topic'],
+  kafka_server_brokertopicmetrics_totalfetchrequests_total: ['topic'],
+  kafka_server_brokertopicmetrics_totalproducerequests_total: ['topic'],
+  kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent: [],
+  kafka_server_kafkaserver_linux_disk_read_bytes: [],
+  kafka_server_kafkaserver_linux_disk_write_bytes: [],
+  kafka_server_replicamanager_leadercount: [],
+  kafka_server_replicamanager_partitioncount: [],
+  kafka_server_replicamanager_underreplicatedpartitions: [],
+  kafka_server_socket_server_metrics_connection_count: ['listener'],
+  kafka_topic_partition_current_offset: ['partition', 'topic'],
+  kafka_topic_partition_in_sync_replica: ['topic'],
+  kafka_topic_partition_leader_is_preferred: ['topic'],
+  kafka_topic_partition_oldest_offset: ['partition', 'topic'],
+  kafka_topic_partition_replicas: ['topic'],
+  kafka_topic_partition_under_replicated_partition: ['topic'],
+  kafka_topic_partitions: ['topic'],
+  process_open_fds: [],
+};
 
 describe('metrics of a broker', () => {
   const status = new BrokerStatus();
@@ -168,28 +191,13 @@ describe('metrics of a broker', () => {
     assert.ok(age >= 0 && age < 3600, `the oldest record is ${age} s old`);
   });
 
-  const missing = existsSync(DASHBOARDS) ? false : `there is no ${DASHBOARDS}`;
-  it('has the metrics and labels of every query of the stock dashboards', { skip: missing }, () => {
-    const queries = readFileSync(DASHBOARDS, 'utf8').trimEnd().split('\n').slice(1);
-    let checked = 0;
-    for (const line of queries) {
-      const [, panel, query] = line.split('\t') as [string, string, string];
-      const grouped = [...query.matchAll(/\bby\s*\(([^)]*)\)/g)].flatMap(([, list]) => list!.match(/\w+/g) ?? []);
-      for (const [, name, selector] of query.matchAll(/(?<![$\w])((?:kafka|process)_[a-z0-9_]+)(?:\{([^}]*)\})?/g)) {
-        if (NOT_OURS.test(name!) || name!.startsWith('kafka_exporter')) continue;
-        const scraped = [...(samples.get(name!)?.keys() ?? [])];
-        assert.ok(scraped.length > 0, `${panel}: the scrape has no sample of ${name}`);
-        const selected = (selector ?? '').match(/\w+(?=\s*(?:=~|!=|!~|=))/g) ?? [];
-        for (const label of [...selected, ...grouped].filter((each) => !ADDED_LABELS.has(each))) {
-          assert.ok(
-            scraped.every((labels) => `,${labels}`.includes(`,${label}="`)),
-            `${panel}: ${name} has no ${label}`,
-          );
-        }
-        checked++;
-      }
+  it('has the metrics and labels of every query of the stock dashboards', () => {
+    for (const [name, needed] of Object.entries(DASHBOARD_METRICS)) {
+      const scraped = [...(samples.get(name)?.keys() ?? [])];
+      assert.ok(scraped.length > 0, `the scrape has no sample of ${name}`);
+      const missing = needed.filter((label) => scraped.some((labels) => !`,${labels}`.includes(`,${label}="`)));
+      assert.deepEqual(missing, [], `${name} lacks the labels ${missing}`);
     }
-    assert.ok(checked > 50, `only ${checked} metrics were found in the queries`);
   });
 
   it('writes every metric of the catalogue, except those of tiered storage', () => {
