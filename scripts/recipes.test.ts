@@ -11,7 +11,7 @@ import { projectRoot } from '../test/harness/system/paths.ts';
 
 const page = readFileSync(join(projectRoot, 'CONTRIBUTING.md'), 'utf8');
 const recipes = /## Run tests\n.*?```sh\n(.*?)\n```/s.exec(page)![1]!.split('\n');
-const CAN_STRIP_TYPES = Boolean((process.features as { typescript?: unknown }).typescript);
+const RUNS_SOURCES = Number.parseInt(process.versions.node, 10) >= 24;
 
 /** Starts a shell command, which ends with the test. By default it does not build, because other tests use the build. */
 function start(t: TestContext, command: string, cwd = projectRoot, variables: NodeJS.ProcessEnv = {}) {
@@ -60,7 +60,7 @@ describe('the recipes', { skip: process.platform === 'win32' && 'they need a POS
   test('run one file, from source if Node can', async (t) => {
     assert.deepEqual(untested, []);
     const output = await start(t, file).succeeds();
-    assert.match(output, CAN_STRIP_TYPES ? /unit: 1 source file/ : /unit: 1 compiled file/);
+    assert.match(output, RUNS_SOURCES ? /unit: 1 source file/ : /unit: 1 compiled file/);
     assert.ok(output.match(/✔/g)!.length > 2, output);
   });
 
@@ -78,7 +78,7 @@ describe('the recipes', { skip: process.platform === 'win32' && 'they need a POS
   test('run again each time an editor replaces a file, after a build only if Node needs one', async (t) => {
     const root = smallProject(t);
     const watching = start(t, watch, root, { SLUICE_TEST_BUILD: undefined });
-    const run = `${CAN_STRIP_TYPES ? 'source' : 'built\ncompiled'} \\S+\\.test\\.ts\nrun-tests: waiting for changes\n`;
+    const run = `${RUNS_SOURCES ? 'source' : 'built\ncompiled'} \\S+\\.test\\.ts\nrun-tests: waiting for changes\n`;
     for (let runs = 1; runs <= 3; runs++) {
       await watching.prints(new RegExp(`(?<!built\n)^(${run}){${runs}}`, 'm'));
       writeFileSync(join(root, 'saved'), '');

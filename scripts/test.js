@@ -15,6 +15,8 @@ const UNWATCHED = /node_modules$|compat[\\/]clients$/;
 const WATCHED_FILE = /^[^.].*\.(tsx?|css|html|json|md)$/;
 /** An editor or a formatter writes several files in a row. */
 const SETTLE_MS = 100;
+/** Node 22 strips types too, but cannot parse `await using`. */
+const RUNS_SOURCES = Boolean(process.features.typescript) && Number.parseInt(process.versions.node, 10) >= 24;
 
 const root = join(import.meta.dirname, '..');
 const args = process.argv.slice(2).filter((arg) => arg !== '--watch');
@@ -30,7 +32,7 @@ if (process.argv.includes('--watch')) await runAfterEachChange();
 else process.exitCode = await runTests();
 
 async function runTests() {
-  if (process.features.typescript) return run(process.execPath, ['scripts/run-tests.ts', ...args]);
+  if (RUNS_SOURCES) return run(process.execPath, ['scripts/run-tests.ts', ...args]);
   const status = process.env.SLUICE_TEST_BUILD === 'no' ? 0 : await run('npm run -s build', [], { shell: true });
   return status || run(process.execPath, ['dist/scripts/run-tests.js', ...args]);
 }
