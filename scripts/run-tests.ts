@@ -11,11 +11,13 @@ import { parseArgs } from 'node:util';
 import { builtPath, cacheDirectory, codePath, isSource, projectRoot } from '../test/harness/system/paths.ts';
 import { runCommand, runInSandbox } from '../test/harness/system/sandbox.ts';
 import type { SharedProcessOptions } from './shared-process.ts';
+import { SLOW_FILES } from './test-lists.ts';
 import { needsBuild, SUITES, type Suite, selectTests, type TestFile, UsageError } from './test-selection.ts';
 
 const USAGE = `usage: npm test -- [SUITE | FOLDER | FILE]... [OPTION]...
 
-Suites: ${Object.keys(SUITES).join(', ')}. Default: the first four.
+Suites: ${Object.keys(SUITES).join(', ')}.
+Default: unit, golden and the quick files of integration.
 
   --name PATTERN   only the tests whose title matches this regular expression
   --exclude PATH   leave out a suite, folder or file; may be repeated
@@ -33,33 +35,6 @@ const OPTIONS = {
   help: { type: 'boolean' },
 } as const;
 
-/** The quick test files that take longer than five seconds, the slowest first. */
-const SLOW_FILES = [
-  'integration/demo.',
-  'integration/option-table.',
-  'zookeeper/zookeeper-quorum.',
-  'integration/kafkajs-entry.',
-  'released/command-lines.',
-  'integration/records-command.',
-  'integration/groups-command.',
-  'client/cluster.',
-  'integration/consumer.',
-  'integration/cluster-command.',
-  'producer/producer.',
-  'verify/verify.',
-  'integration/examples.',
-  'integration/host-clock.',
-  'zookeeper/unreadable-znodes.',
-  'integration/cli.',
-  'integration/package-contents.',
-  'scripts/recipes.',
-  'integration/first-process-ends.',
-  'released/data.',
-  'released/layouts.',
-  'integration/transactions.',
-  'replication-tests/replication.',
-];
-
 /**
  * Garbage is collected less often and without helper threads, because the tests use all cores themselves.
  * The runner passes the options to the processes of the test files.
@@ -70,6 +45,9 @@ const GARBAGE_COLLECTION = [
   '--initial-old-space-size=512',
   '--single-threaded-gc',
 ];
+
+/** Most code of short tests is done before optimizing it pays. This saves a ninth of the CPU time; only Node 20 has the option. */
+const LATE_OPTIMIZATION = process.versions.node.startsWith('20.') ? ['--interrupt-budget=1000000'] : [];
 
 interface Run {
   /** Arguments for Node's test runner. */
@@ -194,7 +172,10 @@ async function runGroup(paths: readonly string[], { isolation, concurrency }: Su
   const options = { cwd: projectRoot, env: environmentFor(isolation) };
   const parallel = `--test-concurrency=${concurrency}`;
   if (isolation === 'shared')
-    return runCommand([...node, parallel, ...writeEntries(paths, concurrency, run.directory)], options);
+    return runCommand(
+      [...node, ...LATE_OPTIMIZATION, parallel, ...writeEntries(paths, concurrency, run.directory)],
+      options,
+    );
   // A test that fails can leave a connection open, which would keep its process alive.
   node.push('--test-force-exit');
   if (isolation === 'process') return runCommand([...node, parallel, ...paths.map(codePath)], options);

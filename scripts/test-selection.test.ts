@@ -3,6 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
+import { projectRoot } from '../test/harness/system/paths.ts';
+import { LONG_UNIT_TESTS } from './test-lists.ts';
 import { needsBuild, selectTests } from './test-selection.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'sluice-selection-'));
@@ -69,4 +71,13 @@ test('a test needs the build because of its suite, or because it reads built fil
     files.map(({ path }) => path),
     ['test/ecosystem/streams/s.test.ts', 'test/integration/built.test.ts'],
   );
+});
+
+test('the long tests beside the code run with the integration tests, and not by default', () => {
+  const longIn = (include: string[]) =>
+    selectTests({ include, root: projectRoot })
+      .map(({ path }) => path)
+      .filter((path) => LONG_UNIT_TESTS.includes(path));
+  assert.deepEqual(longIn(['integration']), LONG_UNIT_TESTS.toSorted());
+  assert.deepEqual(longIn([]), []);
 });

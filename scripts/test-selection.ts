@@ -1,6 +1,7 @@
 /** Turns suites, folders and files into a list of test files. It reads only the sources, so stale output is never run. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve, sep } from 'node:path';
+import { LONG_UNIT_TESTS, QUICK_INTEGRATION_TESTS } from './test-lists.ts';
 
 export interface Suite {
   /** Files share a few processes, or each has its own, or each has its own sandbox for a whole cluster. */
@@ -25,13 +26,14 @@ export const SUITES = {
   // These files wait for foreign programs half of the time.
   compat: { isolation: 'process', concurrency: 3, needsBuild: true },
   cluster: { isolation: 'sandbox', concurrency: 2, needsBuild: true },
+  shop: { isolation: 'sandbox', concurrency: 2, needsBuild: true },
   ecosystem: { isolation: 'sandbox', concurrency: 2, needsBuild: true },
   deploy: { isolation: 'sandbox', concurrency: 2, needsBuild: true },
 } as const satisfies Record<string, Suite>;
 
 export type SuiteName = keyof typeof SUITES;
 
-const DEFAULT_SUITES: readonly SuiteName[] = ['unit', 'golden', 'integration', 'released'];
+const DEFAULT_SELECTION = ['unit', 'golden', ...QUICK_INTEGRATION_TESTS];
 const TEST_FOLDERS = ['src', 'scripts', 'test'];
 /** Random tests import this module. They run in the suite `simulation` too, with many more seeds. */
 const RANDOM_TESTS = /\/random-tests\.test-support\.ts';$/m;
@@ -45,7 +47,7 @@ export interface TestFile {
 }
 
 export interface Selection {
-  /** Suites, folders and files. Default: the suites that need nothing but Node. */
+  /** Suites, folders and files. Default: the quick tests. */
   readonly include: readonly string[];
   readonly exclude?: readonly string[];
   /** The repository. */
@@ -70,7 +72,7 @@ export function selectTests({ include, exclude = [], root, cwd = root }: Selecti
       .map((path) => ({ path, suite: suiteOf(path) }));
   };
   const selected = new Map<string, TestFile>();
-  for (const argument of include.length === 0 ? DEFAULT_SUITES : include) {
+  for (const argument of include.length === 0 ? DEFAULT_SELECTION : include) {
     const files = find(argument);
     if (files.length === 0) throw new UsageError(`${argument} is no suite, test file or folder with test files`);
     for (const file of files) selected.set(`${file.suite} ${file.path}`, file);
@@ -96,6 +98,7 @@ function isSuite(name: string): name is SuiteName {
 }
 
 function suiteOf(path: string): SuiteName {
+  if (LONG_UNIT_TESTS.includes(path)) return 'integration';
   const [top, folder = ''] = path.split('/');
   return top === 'test' && isSuite(folder) ? folder : 'unit';
 }

@@ -7,7 +7,7 @@ import { systemRandom } from './random.ts';
 
 const configuredSeed = process.env['SLUICE_SEED'];
 
-/** True if random tests run many seeds. `scripts/run-tests.ts` sets this for all suites except those of `npm test`. */
+/** True if random tests run many seeds. `scripts/run-tests.ts` sets this for the suites whose files share no process. */
 export const isThorough = process.env['SLUICE_TEST_DEPTH'] === 'thorough';
 export const firstSeed = Number(configuredSeed ?? 1);
 /** Like `firstSeed`, but random in a thorough run without SLUICE_SEED. */
@@ -19,7 +19,7 @@ export interface Depth {
   readonly thorough: number;
 }
 
-/** `.ci/run` has little time, so it does only a share of a thorough run. It uses different seeds each time. */
+/** `.ci/run` has little time, so it does only a share of a thorough run. */
 const SHARE = Number(process.env['SLUICE_SEED_SHARE'] ?? 1);
 
 export function atDepth({ quick, thorough }: Depth): number {
