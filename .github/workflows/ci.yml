@@ -24,6 +24,8 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare-linux
+      # Object stores come from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
   # What needs nothing but Node, on each system.
@@ -52,7 +54,7 @@ jobs:
         if: runner.os == 'macOS'
         run: for host in 2 9; do sudo ifconfig lo0 alias "127.0.0.$host" up; done
       - if: runner.os != 'Windows'
-        run: npm test
-      # The other suites of `npm test` stop brokers with signals and run recipes in a POSIX shell.
+        run: npm test -- unit golden integration released
+      # The other suites stop brokers with signals and run recipes in a POSIX shell.
       - if: runner.os == 'Windows'
         run: npm test -- unit golden

@@ -11,6 +11,10 @@ permissions:
 jobs:
   # What takes too long for each change: other releases of Node, the ecosystem, long chaos and many seeds.
   nightly:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [node, simulation, seeds, console, compat, cluster, shop, chaos, tier, ecosystem, deploy, release, bench]
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     steps:
@@ -20,6 +24,6 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare-linux
-      # The tests of deploy/ get their programs from conda-forge.
+      # Object stores and the programs for the tests of deploy/ come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
-      - run: .ci/nightly
+      - run: .ci/nightly ${{ matrix.part }}
