@@ -1,5 +1,6 @@
 /** How a feature says that it cannot do its work. The log, `sluice doctor`, the console and a metric all show the same problems. */
 import { messageOf, SluiceError } from './errors.ts';
+import type { LogFields } from './logging/logger.ts';
 
 /** A constant of the feature. */
 export interface ProblemKind {
@@ -11,6 +12,8 @@ export interface ProblemKind {
   readonly summary: string;
   /** For failures that bring none of their own. */
   readonly remedy: string;
+  /** The messages of its failures say what to do, so each is reported by itself. */
+  readonly hasRemedyInMessage?: boolean;
 }
 
 export interface Failure {
@@ -23,6 +26,8 @@ export interface Problem {
   /** What it affects, such as a partition. */
   readonly subject: string;
   readonly failure: Failure;
+  /** The subject for programs that read the log. A line has those of its first subject. */
+  readonly fields?: LogFields;
   /** What the remedy asks to run: the words after `sluice`, and the name of a group or the like. */
   readonly command?: { readonly words: readonly string[]; readonly name: string };
 }

@@ -46,14 +46,14 @@ export class ProblemMonitor {
     const groups = new Map<string, Problem[]>();
     for (const feature of this.#features) {
       for (const problem of feature.problems?.() ?? []) {
-        const key = problem.kind.summary + (problem.failure.remedy ?? '');
+        const { kind, failure } = problem;
+        const key = kind.summary + (kind.hasRemedyInMessage ? failure.message : (failure.remedy ?? ''));
         if (groups.has(key)) groups.get(key)!.push(problem);
         else groups.set(key, [problem]);
       }
     }
-    const reports = new Map(Array.from(groups, ([key, alike]) => [key, reportOf(alike)]));
-    this.#logChanges(reports);
-    return [...reports.values()];
+    this.#logChanges(groups);
+    return Array.from(groups.values(), reportOf);
   }
 
   /** Like `current`, after the features have looked again. */
@@ -74,10 +74,11 @@ export class ProblemMonitor {
     return Promise.all(this.#inspections.values());
   }
 
-  #logChanges(reports: ReadonlyMap<string, ReportedProblem>): void {
+  #logChanges(groups: ReadonlyMap<string, readonly Problem[]>): void {
     const nowMs = this.#clock.monotonicMs();
-    for (const [key, { summary, affects, reason, remedy }] of reports) {
-      if (!this.#logged.has(key)) this.#logger.warn(summary, { affects, reason, remedy });
+    for (const [key, alike] of groups) {
+      const { summary, affects, reason, remedy } = reportOf(alike);
+      if (!this.#logged.has(key)) this.#logger.warn(summary, { ...alike[0]!.fields, affects, reason, remedy });
       this.#logged.set(key, { summary, seenMs: nowMs });
     }
     for (const [key, { summary, seenMs }] of this.#logged) {

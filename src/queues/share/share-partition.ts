@@ -70,6 +70,7 @@ const DEAD_LETTERS: ProblemKind = {
   severity: 'error',
   summary: 'Dead letters wait',
   remedy: 'Remove this cause. No dead letter is lost, but the queue stops when too many wait.',
+  hasRemedyInMessage: true,
 };
 
 export class SharePartition {
@@ -294,8 +295,10 @@ export class SharePartition {
   }
 
   #problemOf(kind: ProblemKind, message: string): Problem {
-    const subject = `${partitionName(this.source.topic, this.key.partition)} of ${this.key.groupId}`;
-    return { kind, subject, failure: { message } };
+    const { topic, partition } = this.source;
+    const group = this.key.groupId;
+    const subject = `${partitionName(topic, partition)} of ${group}`;
+    return { kind, subject, failure: { message }, fields: { group, topic, partition } };
   }
 
   /** Forgets all locks. The next leader delivers those records again. */
