@@ -9,6 +9,7 @@ import type { FileThreads } from '../../base/file-threads/file-call.ts';
 import { makeDurableDirectory } from '../../base/files/durable-directory.ts';
 import type { DirectoryLock, FileSystem, Volume } from '../../base/files/file-system.ts';
 import type { Logger } from '../../base/logging/logger.ts';
+import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { DirectoryFiles } from '../files/directory-files.ts';
@@ -22,7 +23,6 @@ import { CACHE_DIRECTORY } from '../remote/range-cache.ts';
 import { encodeOffsets, type PartitionOffset, readOffsets } from './checkpoint-file.ts';
 import { DirectoryWriter, type DirectoryWriterDependencies, type WriterThreadMode } from './directory-writer.ts';
 import { DiskReserve, isFullDisk } from './disk-reserve.ts';
-import { inParallel } from './in-parallel.ts';
 import {
   type DirectoryIdentity,
   type MetaProperties,
@@ -336,7 +336,7 @@ export class LogDirectory {
   async makeDurable(logsAtOnce: number): Promise<void> {
     await this.syncInBulk({ closing: false });
     if (!this.online) return;
-    await inParallel([...this.logs.values()], logsAtOnce, makeDurable).catch((error: unknown) =>
+    await inParallel([...this.logs.values()], { limit: logsAtOnce }, makeDurable).catch((error: unknown) =>
       this.fail(error, 'make the logs durable'),
     );
   }

@@ -9,6 +9,7 @@ import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
+import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import { newUuid, type Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -33,7 +34,6 @@ import { TailMemory } from '../segment/tail-memory.ts';
 import { DelayedRemovals } from './delayed-removals.ts';
 import { DirectoryWriter, HANG_MS } from './directory-writer.ts';
 import { isFullDisk } from './disk-reserve.ts';
-import { inParallel } from './in-parallel.ts';
 import { type DirectoryContent, emptiest, LogDirectory, METADATA_LOG } from './log-directory.ts';
 import { duplicatePartition, noLogDirectory, storageFailed, tooManyOpenFiles } from './log-directory-errors.ts';
 import type { LogDirectoryState, LogManagerDependencies, LogManagerOptions } from './log-manager-options.ts';
@@ -271,7 +271,9 @@ export class LogManager {
         },
         { fileSystem: this.#fileSystem, logger: this.#logger },
       );
-      await inParallel([...contents], contents.size, ([directory, content]) => this.#load(directory, content));
+      await inParallel([...contents], { limit: contents.size }, ([directory, content]) =>
+        this.#load(directory, content),
+      );
       this.#assertSomeOnline();
       if (this.#isLoadCancelled) throw new SluiceError('START_CANCELLED', 'loading the logs was cancelled');
     } catch (error) {
@@ -368,7 +370,8 @@ export class LogManager {
     const cleanShutdown = directory.wasCleanShutdown;
     if (total > 0) this.#logger.info('Loading logs', { directory: directory.path, total, cleanShutdown });
     let loaded = 0;
-    await inParallel(live, this.#options.loadsPerDirectory ?? LOADS_PER_DIRECTORY, async ({ name, partition }) => {
+    const limit = this.#options.loadsPerDirectory ?? LOADS_PER_DIRECTORY;
+    await inParallel(live, { limit }, async ({ name, partition }) => {
       if (partition.topic === METADATA_TOPIC || !directory.online || this.#isLoadCancelled) return;
       await this.#loadLog(directory, name, partition, {
         recoveryPoint: recoveryPoints.get(name) ?? 0,
@@ -379,7 +382,7 @@ export class LogManager {
       this.#options.onProgress?.({ directory: directory.path, loaded: ++loaded, total });
     });
     if (this.#isLoadCancelled) return;
-    if (!cleanShutdown) await directory.makeDurable(this.#options.loadsPerDirectory ?? LOADS_PER_DIRECTORY);
+    if (!cleanShutdown) await directory.makeDurable(limit);
     directory.loaded = directory.online;
     if (!directory.online) directory.contentUnknown = directory.logs.size < total;
   }
@@ -699,7 +702,7 @@ export class LogManager {
     await directory.checkpointHighWatermarks(highWatermarkOf ?? ((log) => log.highWatermark));
     await directory.syncInBulk({ closing: true });
     let clean = directory.loaded && directory.online && !directory.isSuspect;
-    await inParallel(logs, CLOSES_PER_DIRECTORY, async (log) => {
+    await inParallel(logs, { limit: CLOSES_PER_DIRECTORY }, async (log) => {
       try {
         await log.close();
       } catch (error) {

@@ -1,5 +1,6 @@
 /** The asynchronous calls to one directory. They follow the pending changes of their files, and have limits of their own. */
 import type { FileCall, FileThreads } from '../../base/file-threads/file-call.ts';
+import { Semaphore } from '../../base/scheduling/semaphore.ts';
 import type { ChangeQueue } from './change-queue.ts';
 
 /** Threads for each kind of work, so that slow syncs of segments do not delay reads. */
@@ -10,7 +11,7 @@ export class BackgroundCalls {
   readonly #changes: ChangeQueue;
   readonly #threads: FileThreads;
   readonly #onActivity: () => void;
-  readonly #lanes = new Map<Lane, { running: number; readonly waiting: (() => void)[] }>();
+  readonly #lanes = new Map<Lane, Semaphore>();
   readonly #rejections = new Set<(error: Error) => void>();
 
   constructor(changes: ChangeQueue, threads: FileThreads, onActivity: () => void) {
@@ -54,18 +55,10 @@ export class BackgroundCalls {
     this.#inLane('removal', () => this.#threads.run(call)).catch(() => undefined);
   }
 
-  async #inLane(name: Lane, work: () => Promise<unknown>): Promise<unknown> {
-    const lane = this.#lanes.get(name) ?? { running: 0, waiting: [] };
+  #inLane(name: Lane, work: () => Promise<unknown>): Promise<unknown> {
+    const lane = this.#lanes.get(name) ?? new Semaphore(MAX_THREADS[name]);
     this.#lanes.set(name, lane);
-    if (lane.running < MAX_THREADS[name]) lane.running++;
-    else await new Promise<void>((resolve) => lane.waiting.push(resolve));
-    try {
-      return await work();
-    } finally {
-      const next = lane.waiting.shift();
-      if (next === undefined) lane.running--;
-      else next();
-    }
+    return lane.run(work);
   }
 
   stop(failure: Error): void {
