@@ -153,11 +153,11 @@ export async function applyImport(
     await copy(target, plan, settings);
   } catch (error) {
     await restore().catch(() => {
-      const { code, message, retriable } = asSluiceError(error);
+      const { code, message, retriable, remedy } = asSluiceError(error);
       throw new SluiceError(code, `${message}; the target may still be in mode IMPORT, which refuses new schemas`, {
         cause: error,
         retriable,
-        remedy: 'Run the import again, which restores the modes.',
+        remedy: remedy ?? 'Run the import again, which restores the modes.',
       });
     });
     throw error;
