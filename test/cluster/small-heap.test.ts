@@ -1,14 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { createAcls } from '../../src/protocol/apis/create-acls.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { STATE_CONFIG, StateRequests } from '../harness/protocol/state-requests.ts';
 import { TestConnection } from '../harness/protocol/test-connection.ts';
 import { startSluice } from '../harness/sluice/sluice-process.ts';
 
 const PARTITIONS = 500;
+const AUTHORIZER = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+  'sluice.audit.log': 'none',
+};
 
 test('a broker with 512 MiB of heap serves known clients while others fill their shares of it', async (context) => {
-  const broker = await startSluice({ nodeFlags: ['--max-old-space-size=512'], settings: STATE_CONFIG });
+  const broker = await startSluice({
+    nodeFlags: ['--max-old-space-size=512'],
+    settings: { ...STATE_CONFIG, ...AUTHORIZER },
+  });
   const all: StateRequests[] = [];
   context.after(() => {
     for (const { connection } of all) connection.close();
@@ -25,10 +34,22 @@ test('a broker with 512 MiB of heap serves known clients while others fill their
     assert.match(broker.output(), new RegExp(`${kind}.*share of the heap`));
   };
 
+  await flood('metadata', 50, (index) => {
+    const acl = {
+      resourceType: 2,
+      resourcePatternType: 3,
+      principal: 'User:a',
+      host: '*',
+      operation: 3,
+      permissionType: 3,
+    };
+    const creations = Array.from({ length: 2800 }, (_, at) => ({ ...acl, resourceName: `topic-${index}-${at}` }));
+    return client.connection.request(createAcls, 3, { creations });
+  });
   await flood('fetchSessions', 1500, () => client.fetch(PARTITIONS));
   await flood('shareSessions', 200, (index) => client.shareFetch(`m${index}`, PARTITIONS));
   await flood('clientMetrics', 15_000, () => client.subscribe());
-  await flood('transactionalIds', 35_000, (index) => client.init(`t${index}`));
+  await flood('transactionalIds', 50_000, (index) => client.init(`t${index}`));
   await flood('groups', 15_000, async (index) => {
     await client.commit(`g${index}`, 10);
     await (index % 10 === 0 ? client.heartbeat(`h${index}`, 'member') : client.join(`g${index}`));
