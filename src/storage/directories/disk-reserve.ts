@@ -5,11 +5,12 @@
  * is created again and the logs accept records.
  */
 import type { Clock } from '../../base/clock.ts';
-import { messageOf, systemErrorCode } from '../../base/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import { type PathCall, performCall } from '../../base/file-threads/file-call.ts';
 import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import type { DirectoryFiles } from '../files/directory-files.ts';
+import { type DiskSpace, isFullDisk } from '../files/disk-space.ts';
 import type { DirectoryWriter } from './directory-writer.ts';
 
 export const RESERVE_FILE = '.sluice-reserve';
@@ -24,22 +25,6 @@ const MARGIN_BYTES = 2 ** 20;
 const UNCERTAIN_BYTES = 8 * 2 ** 20;
 /** How often a refused append tries to create the reserve if the system reports no free space. */
 const RETRY_INTERVAL_MS = 100;
-
-/** The disk space that a log may use for records. */
-export interface DiskSpace {
-  /** The disk was full at the last check or write. */
-  readonly isFull: boolean;
-  /** Whether records may be appended. */
-  isAvailable(): boolean;
-  /** Counts bytes that are about to be written. Returns whether the disk is known to have room for them. */
-  take(bytes: number): boolean;
-  /** A write failed because the disk is full. */
-  noteFull(): void;
-}
-
-export function isFullDisk(error: unknown): boolean {
-  return ['ENOSPC', 'EDQUOT'].includes(systemErrorCode(error) ?? '');
-}
 
 interface DiskReserveDependencies {
   readonly fileSystem: FileSystem;

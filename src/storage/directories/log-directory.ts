@@ -13,6 +13,7 @@ import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { DirectoryFiles } from '../files/directory-files.ts';
+import { isFullDisk } from '../files/disk-space.ts';
 import { routeFiles } from '../files/route-files.ts';
 import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import { Log } from '../log/log.ts';
@@ -22,7 +23,7 @@ import { NO_BROKER_EPOCH, takeCleanShutdown, writeCleanShutdown } from '../recov
 import { CACHE_DIRECTORY } from '../remote/range-cache.ts';
 import { encodeOffsets, type PartitionOffset, readOffsets } from './checkpoint-file.ts';
 import { DirectoryWriter, type DirectoryWriterDependencies, type WriterThreadMode } from './directory-writer.ts';
-import { DiskReserve, isFullDisk } from './disk-reserve.ts';
+import { DiskReserve } from './disk-reserve.ts';
 import {
   type DirectoryIdentity,
   type MetaProperties,

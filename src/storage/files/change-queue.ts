@@ -7,9 +7,9 @@ import { dirname } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import type { FileCall, FileThreads, HandleCall, PathCall, RunningCall } from '../../base/file-threads/file-call.ts';
 import type { FileHandle } from '../../base/files/file-system.ts';
-import { isFullDisk } from '../directories/disk-reserve.ts';
 import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import { isTransient } from '../log/log-health.ts';
+import { isFullDisk } from './disk-space.ts';
 import { changesToTree } from './pending-names.ts';
 
 export interface Change {

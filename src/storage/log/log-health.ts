@@ -7,8 +7,8 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/logging/logger.ts';
-import { type DiskSpace, isFullDisk } from '../directories/disk-reserve.ts';
 import { isSegmentMissing } from '../directories/log-directory-errors.ts';
+import { type DiskSpace, isFullDisk } from '../files/disk-space.ts';
 import type { DirectoryPath } from '../segment/open-files.ts';
 import { isOutOfDescriptors } from './descriptor-shortage.ts';
 

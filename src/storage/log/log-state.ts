@@ -10,7 +10,7 @@ import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import { type Offset, partitionName } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { DirectoryWriter } from '../directories/directory-writer.ts';
-import type { DiskSpace } from '../directories/disk-reserve.ts';
+import type { DiskSpace } from '../files/disk-space.ts';
 import { MissedBatches } from '../producers/missed-batches.ts';
 import { ProducerStates } from '../producers/producer-state.ts';
 import { SnapshotFiles } from '../producers/snapshot-files.ts';

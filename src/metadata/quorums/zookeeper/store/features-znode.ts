@@ -5,10 +5,9 @@
  */
 import { SluiceError } from '../../../../base/errors.ts';
 import { JsonFields } from './json-fields.ts';
-import { json } from './znodes.ts';
+import { json, OWN_FEATURES } from './znodes.ts';
 
 export const FEATURES = '/feature';
-export const OWN_FEATURES = '/sluice/features';
 
 /** The version that every Kafka since 2.7 reads, and every release of Sluice. */
 const KAFKA_VERSION = 1;

@@ -13,7 +13,7 @@ import type { LeaderEpoch, Offset } from '../../../../base/units.ts';
 import type { Operation } from '../../../../zookeeper/zookeeper.ts';
 import type { MetadataDelta, TopicChange } from '../../../delta.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE, type TopicImage } from '../../../image.ts';
-import { FEATURES, type FeatureLevels, featuresData, OWN_FEATURES, ownFeaturesData } from './features-znode.ts';
+import { FEATURES, type FeatureLevels, featuresData, ownFeaturesData } from './features-znode.ts';
 import { securityZnodes, znodeChanges } from './security-znodes.ts';
 import {
   configData,
@@ -22,6 +22,7 @@ import {
   knownBrokerData,
   knownBrokerPath,
   NO_DATA,
+  OWN_FEATURES,
   PRODUCER_IDS,
   partitionPath,
   partitionsPath,

@@ -15,7 +15,6 @@ import {
   NO_LEADER,
   type PartitionImage,
 } from '../../../image.ts';
-import { OWN_FEATURES } from './features-znode.ts';
 import { corruptZnode, JsonFields } from './json-fields.ts';
 
 export const CONTROLLER = '/controller';
@@ -31,6 +30,7 @@ export const KNOWN_BROKERS = '/sluice/brokers';
 export const SECURITY_RECORDS = '/sluice/carried';
 /** Each write of a controller raises its version and checks that of the previous write. */
 export const COMMIT = '/sluice/commit';
+export const OWN_FEATURES = '/sluice/features';
 
 /** Created by the first broker. Parents come before their children. */
 export const PERSISTENT_PATHS: readonly string[] = [
