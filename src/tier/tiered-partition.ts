@@ -1,5 +1,5 @@
 /** The tasks of one replica of a tiered topic. Each has its own loop, so that a slow upload delays no deletion. */
-import { messageOf } from '../base/errors.ts';
+import { messageOf, SluiceError } from '../base/errors.ts';
 import { type Failure, failureOf, type Problem, type ProblemKind } from '../base/problem.ts';
 import { sleep } from '../base/scheduling/waiting.ts';
 import type { LeaderEpoch } from '../base/units.ts';
@@ -45,7 +45,10 @@ export class TieredPartition implements TieredReplica {
     this.context = context;
     this.#others = others;
     this.catalog = context.catalog.follow({ topicId, topic, partition: partition.partition });
-    partition.findRemoteStart = (query) => findTierStart({ store: context.store, catalog: this.catalog }, query);
+    partition.findRemoteStart = (query) =>
+      findTierStart({ store: context.store, catalog: this.catalog }, query).catch((cause: unknown) => {
+        throw new SluiceError('REPLICA_NOT_AVAILABLE', `cannot start from the tier: ${messageOf(cause)}`, { cause });
+      });
     this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
     this.followLeadership();
     void this.#repeat(LOCAL_RETENTION, this.signal, () => this.#freeDisk());

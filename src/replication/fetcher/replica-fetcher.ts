@@ -521,7 +521,7 @@ export class ReplicaFetcher {
     followed.isResetting = false;
     if (this.#isStopped || !this.#isFollowed(followed)) return;
     if (followed.partition.log.failure !== undefined) this.#handleFailure(followed, error);
-    else if (error !== undefined) this.#backOff(followed, `cannot start from remote storage: ${messageOf(error)}`);
+    else if (error !== undefined) this.#backOff(followed, messageOf(error));
     this.#changed.add(followed);
     this.#sleeper.wake();
     this.#scheduleUpdate();
