@@ -1,7 +1,7 @@
 /** A coordinator that consists of this file and its entries in the tables of coordinators and of internal topics. */
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { after, before, test } from 'node:test';
 import { until } from '../base/until.test-support.ts';
 import { Cluster } from '../client/cluster.ts';
 import { Client } from '../client/public/client.ts';
@@ -60,11 +60,19 @@ class CounterCoordinator extends Coordinator<Counters, CoordinatorRecord> {
   }
 }
 
-SYSTEM_TOPICS.set(TOPIC, { ...SYSTEM_TOPICS.get(OFFSETS_TOPIC)!, partitions: 3 });
-COORDINATORS.push({
-  type: CounterCoordinator,
-  topic: TOPIC,
-  lookup: { keyType: KEY_TYPE, operation: Operation.clusterAction, resourceType: ResourceType.cluster },
+before(() => {
+  SYSTEM_TOPICS.set(TOPIC, { ...SYSTEM_TOPICS.get(OFFSETS_TOPIC)!, partitions: 3 });
+  COORDINATORS.push({
+    type: CounterCoordinator,
+    topic: TOPIC,
+    lookup: { keyType: KEY_TYPE, operation: Operation.clusterAction, resourceType: ResourceType.cluster },
+  });
+});
+
+// Other test files run in the same process.
+after(() => {
+  SYSTEM_TOPICS.delete(TOPIC);
+  COORDINATORS.pop();
 });
 
 test('a new coordinator is found, gets its topic, follows leadership, is closed, and is loaded again', async (t) => {

@@ -110,8 +110,11 @@ for (const [name, change] of Object.entries(CHANGES)) {
     await assertConsoleWorks(url);
     for (const codec of name === 'replaced' ? CODECS.slice(1) : CODECS) {
       await assertCompacts(client, codec);
-      // As a program that cleans caches would.
-      if (codec === 'lz4') rmSync(cache, { recursive: true });
+      // As a program that cleans caches would, but in one step: the broker may fill the cache again at any time.
+      if (codec === 'lz4') {
+        renameSync(cache, `${cache}-old`);
+        rmSync(`${cache}-old`, { recursive: true });
+      }
     }
     if (process.platform === 'linux')
       assert.match(readFileSync(`/proc/${sluice.child.pid}/maps`, 'utf8'), /running-.*lz4.*\.node/);
