@@ -4,7 +4,7 @@ import { recoverWith } from '../../base/errors.ts';
 import type { Admin } from '../../client/admin/admin.ts';
 import { allGroups } from '../../client/admin/all-groups.ts';
 import { allOffsets } from '../../client/admin/all-offsets.ts';
-import { LagTimes } from '../../client/admin/lag-times.ts';
+import { LagTimes } from '../../inspect/lag/lag-times.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
 import { unlessSilent } from '../../client/silent-brokers.ts';

@@ -3,7 +3,7 @@
 import type { BrokerId, Offset, Timestamp } from '../../../base/units.ts';
 import type { GroupOverview } from '../../../client/admin/all-groups.ts';
 import type { ClusterDescription, LogDirectory } from '../../../client/admin/brokers.ts';
-import type { Lag, LagTimes } from '../../../client/admin/lag-times.ts';
+import type { Lag, LagTimes } from '../../../inspect/lag/lag-times.ts';
 import type { Outcome } from '../../../client/admin/outcome.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
 import { JsonText } from '../../../http/responses.ts';
