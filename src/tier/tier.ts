@@ -2,7 +2,7 @@
 import type { Timer } from '../base/clock.ts';
 import { suppressRepeats } from '../base/logging/limited-logger.ts';
 import type { Problem } from '../base/problem.ts';
-import type { Partition } from '../replication/partition.ts';
+import type { ArchivedPartition } from '../replication/partition-roles.ts';
 import type { Downloads } from '../storage/remote/downloads.ts';
 import { RemoteLog } from '../storage/remote/remote-log.ts';
 import { AttachedPartitions } from './attached/attached-partitions.ts';
@@ -26,11 +26,11 @@ export class Tier {
   readonly context: TierContext;
   readonly counters = new TierCounters();
   readonly downloads: Downloads;
-  readonly #partitions = new Map<Partition, TieredPartition>();
+  readonly #partitions = new Map<ArchivedPartition, TieredPartition>();
   readonly #attached: AttachedPartitions;
   readonly #stopped = new AbortController();
   readonly #kept: KeptObjects;
-  readonly #wasOff = new WeakSet<Partition>();
+  readonly #wasOff = new WeakSet<ArchivedPartition>();
   #removal: TierRemoval | undefined;
   readonly #timers: Timer[] = [];
 
@@ -80,11 +80,11 @@ export class Tier {
     return this.#partitions.values();
   }
 
-  of(partition: Partition): TieredPartition | undefined {
+  of(partition: ArchivedPartition): TieredPartition | undefined {
     return this.#partitions.get(partition);
   }
 
-  onPartitionChanged(partition: Partition): void {
+  onPartitionChanged(partition: ArchivedPartition): void {
     this.#removal?.onChanged(partition);
     if (partition.log.config.tier === undefined) this.#wasOff.add(partition);
     const tiered = this.#partitions.get(partition);
@@ -94,7 +94,7 @@ export class Tier {
     else if (!this.context.signal.aborted) this.#attach(partition);
   }
 
-  #attach(partition: Partition): void {
+  #attach(partition: ArchivedPartition): void {
     const tiered = new TieredPartition(partition, this.context, {
       others: () => this.partitions(),
       wasOff: this.#wasOff.has(partition),
@@ -104,7 +104,7 @@ export class Tier {
     partition.remote = new RemoteLog(source, this.downloads, partition);
   }
 
-  onPartitionRemoved(partition: Partition): void {
+  onPartitionRemoved(partition: ArchivedPartition): void {
     partition.remote = undefined;
     this.#attached.remove(partition);
     this.#partitions.get(partition)?.close();

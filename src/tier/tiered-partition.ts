@@ -4,7 +4,7 @@ import { type Failure, failureOf, type Problem, type ProblemKind } from '../base
 import { sleep } from '../base/scheduling/waiting.ts';
 import type { LeaderEpoch } from '../base/units.ts';
 import { partitionName } from '../base/units.ts';
-import type { Partition } from '../replication/partition.ts';
+import type { ArchivedPartition } from '../replication/partition-roles.ts';
 import type { PartitionCatalog } from './catalog/catalog.ts';
 import { Copier } from './copier.ts';
 import { findTierStart } from './find-tier-start.ts';
@@ -20,7 +20,7 @@ import type { TieredReplica } from './tiered-replica.ts';
 type Task = () => Promise<unknown>;
 
 export class TieredPartition implements TieredReplica {
-  readonly partition: Partition;
+  readonly partition: ArchivedPartition;
   readonly catalog: PartitionCatalog;
   readonly context: TierContext;
   readonly #others: () => Iterable<TieredReplica>;
@@ -35,7 +35,7 @@ export class TieredPartition implements TieredReplica {
 
   /** `others` are the tiered replicas of the broker. */
   constructor(
-    partition: Partition,
+    partition: ArchivedPartition,
     context: TierContext,
     { others, wasOff }: { readonly others: () => Iterable<TieredReplica>; readonly wasOff: boolean },
   ) {

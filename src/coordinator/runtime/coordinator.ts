@@ -12,7 +12,7 @@ import { internalTopicSettings } from '../../config/system-topics.ts';
 import type { MetadataDelta } from '../../metadata/delta.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import type { Partition } from '../../replication/partition.ts';
+import type { WritablePartition } from '../../replication/partition-roles.ts';
 import { ReplayBudget } from './replay-budget.ts';
 import { type ClientTransaction, Shard, type ShardDependencies, type ShardOptions } from './shard.ts';
 import type { CoordinatorResult, ShardState } from './shard-state.ts';
@@ -26,7 +26,7 @@ export interface CoordinatorContext extends ShardDependencies {
   readonly random: Random;
   readonly image: () => MetadataImage;
   /** The partition of the topic if this broker hosts it, otherwise an error code. */
-  readonly findPartition: (partition: number) => Partition | ErrorCode;
+  readonly findPartition: (partition: number) => WritablePartition | ErrorCode;
 }
 
 const FAILED: ProblemKind = {
@@ -135,7 +135,7 @@ export abstract class Coordinator<State extends ShardState<Rec>, Rec> {
     return [...this.#shards.values()];
   }
 
-  #load(partition: Partition): void {
+  #load(partition: WritablePartition): void {
     const known = this.#shards.get(partition.partition);
     if (this.#closed || (known?.partition === partition && known.phase !== 'closed')) return;
     known?.close();

@@ -21,7 +21,7 @@ import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts
 import * as batch from '../../records/batch.ts';
 import { type BatchHeader, BatchWriter, maxRecordBytesOf } from '../../records/builder.ts';
 import { buildMarker, type TransactionMarker } from '../../records/transaction-marker.ts';
-import type { Partition } from '../../replication/partition.ts';
+import type { WritablePartition } from '../../replication/partition-roles.ts';
 import type { VerificationGuard } from '../../storage/producers/transaction-verification.ts';
 import { CommitQueue } from './commit-queue.ts';
 import { CommittedState } from './committed-state.ts';
@@ -65,7 +65,7 @@ const BATCH_TARGET_BYTES = 512 * 1024;
 const FAILED = Symbol('the operation has thrown');
 
 export class Shard<State extends ShardState<Rec>, Rec> {
-  readonly partition: Partition;
+  readonly partition: WritablePartition;
   readonly state: State;
   /** Why the shard has closed itself. */
   failure: string | undefined;
@@ -85,7 +85,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
 
   /** If a write fails after its records were replayed, the shard closes and calls `onLost`. */
   constructor(
-    partition: Partition,
+    partition: WritablePartition,
     options: ShardOptions<State, Rec>,
     dependencies: ShardDependencies,
     onLost?: () => void,

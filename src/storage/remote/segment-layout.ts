@@ -2,9 +2,6 @@
  * The indexes of a remote segment, and the ranges of whole batches into which its offset index divides it. It keeps only some
  * entries: the whole indexes of a segment have up to 5 MiB, and readers of many partitions would evict each other's.
  */
-import { countWhile } from '../segment/binary-search.ts';
-
-export { countWhile };
 
 import { readExactInt64 } from '../../base/bytes/big-endian.ts';
 import type { Int64 } from '../../base/bytes/int64.ts';
@@ -16,6 +13,7 @@ import {
   TRANSACTION_ENTRY_BYTES,
   TRANSACTION_INDEX_VERSION,
 } from '../producers/transaction-index.ts';
+import { countWhile } from '../segment/binary-search.ts';
 import { OFFSET_ENTRY_BYTES } from '../segment/offset-index.ts';
 import { TIME_ENTRY_BYTES, type TimestampOffset } from '../segment/time-index.ts';
 import type { StoredIndexes, StoredSegment } from './segment-source.ts';

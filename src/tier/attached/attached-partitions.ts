@@ -5,7 +5,7 @@ import type { Offset } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import { isSameStore } from '../../object-store/store-url.ts';
-import type { Partition } from '../../replication/partition.ts';
+import type { ArchivedPartition } from '../../replication/partition-roles.ts';
 import type { Downloads } from '../../storage/remote/downloads.ts';
 import { RemoteLog } from '../../storage/remote/remote-log.ts';
 import type { TierContext } from '../tier-context.ts';
@@ -18,7 +18,7 @@ const MAX_SCANS = 4;
 export class AttachedPartitions {
   readonly #context: TierContext;
   readonly #downloads: Downloads;
-  readonly #sources = new Map<Partition, AttachedSource>();
+  readonly #sources = new Map<ArchivedPartition, AttachedSource>();
   /** By their URL in `sluice.remote.storage.attach.urls`. */
   readonly #stores = new Map<string, ObjectStore>();
   readonly #scans = { free: MAX_SCANS };
@@ -43,7 +43,7 @@ export class AttachedPartitions {
   }
 
   /** Does nothing if the partition is known. The store is not used before the first read. */
-  add(partition: Partition): void {
+  add(partition: ArchivedPartition): void {
     if (this.#sources.has(partition) || this.#context.signal.aborted) return;
     const store = this.#storeAt(partition.log.config.attachment!.url);
     const source = new AttachedSource(partition, store, { ...this.#context, scans: this.#scans });
@@ -64,7 +64,7 @@ export class AttachedPartitions {
     partition.remote = new RemoteLog(source, this.#downloads, { log, onLoaded: () => partition.onLoaded() });
   }
 
-  remove(partition: Partition): void {
+  remove(partition: ArchivedPartition): void {
     this.#sources.get(partition)?.close();
     this.#sources.delete(partition);
   }

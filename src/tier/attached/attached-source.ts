@@ -8,17 +8,17 @@ import { type Failure, failureOf } from '../../base/problem.ts';
 import type { Offset } from '../../base/units.ts';
 import type { Attachment } from '../../config/attachment.ts';
 import { isObjectNotFound, type ObjectStore } from '../../object-store/object-store.ts';
-import type { Partition } from '../../replication/partition.ts';
+import type { ArchivedPartition } from '../../replication/partition-roles.ts';
 import { ATTACHED_EPOCH } from '../../storage/log/leader-epochs.ts';
 import type { AbortedTransaction } from '../../storage/producers/transaction-index.ts';
 import { partitionPrefix } from '../../storage/remote/object-names.ts';
 import type { RemoteSegment, TopicIdPartition } from '../../storage/remote/remote-segment.ts';
 import type { SegmentPart } from '../../storage/remote/resolve-segments.ts';
 import { endsAt, type LogEnd, type ScannedPartition, scanPartition } from '../../storage/remote/scan-partition.ts';
-import { countWhile } from '../../storage/remote/segment-layout.ts';
 import { loadOpenTransactions } from '../../storage/remote/segment-objects.ts';
 import type { FoundSegment, SegmentSource, StoredSegment } from '../../storage/remote/segment-source.ts';
 import { storedSegment } from '../../storage/remote/stored-segment.ts';
+import { countWhile } from '../../storage/segment/binary-search.ts';
 import type { TierContext } from '../tier-context.ts';
 
 export interface SourceContext extends Pick<TierContext, 'clock' | 'logger' | 'counters'> {
@@ -30,7 +30,7 @@ const MIN_SCAN_INTERVAL_MS = 1000;
 
 export class AttachedSource implements SegmentSource {
   scanCount = 0;
-  readonly #partition: Partition;
+  readonly #partition: ArchivedPartition;
   /** Or why the broker has none. */
   readonly #store: ObjectStore | string;
   readonly #context: SourceContext;
@@ -47,7 +47,7 @@ export class AttachedSource implements SegmentSource {
   #isScanning = false;
   #nextScanMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: Partition, store: ObjectStore | string, context: SourceContext) {
+  constructor(partition: ArchivedPartition, store: ObjectStore | string, context: SourceContext) {
     const { topic, topicId, partitions } = partition.log.config.attachment as Attachment;
     const [, endOffset, lastEpoch] = partitions[partition.partition]!;
     this.#partition = partition;

@@ -5,7 +5,7 @@ import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
 import { type LeaderEpoch, partitionName, type TopicPartition } from '../../base/units.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../config/remote-log-topic.ts';
-import type { Partition } from '../../replication/partition.ts';
+import type { ArchivedPartition } from '../../replication/partition-roles.ts';
 import type { LogConfig } from '../../storage/log/log-config.ts';
 import { REMOVAL } from '../tier-problems.ts';
 import { DeletedTopics } from './deleted-topics.ts';
@@ -19,19 +19,22 @@ type FindTasks = (failures: Failures) => Promise<Task[]>;
 
 export class TierRemoval {
   readonly #context: RemovalContext;
-  readonly #partitions: () => Iterable<Partition>;
-  readonly #led = new Map<Partition, PartitionRemoval>();
+  readonly #partitions: () => Iterable<ArchivedPartition>;
+  readonly #led = new Map<ArchivedPartition, PartitionRemoval>();
   readonly #deleted: DeletedTopics;
   /** The epoch in which each log began at offset 0. The log forgets it when its start moves. */
-  readonly #originEpochs = new WeakMap<Partition, LeaderEpoch>();
-  readonly #wasTiered = new WeakSet<Partition>();
+  readonly #originEpochs = new WeakMap<ArchivedPartition, LeaderEpoch>();
+  readonly #wasTiered = new WeakSet<ArchivedPartition>();
   /** For the leaders that are not tiered. A result holds for one config and leader epoch. */
-  readonly #untiered = new WeakMap<Partition, { config: LogConfig; leaderEpoch: LeaderEpoch; hasSegments: boolean }>();
+  readonly #untiered = new WeakMap<
+    ArchivedPartition,
+    { config: LogConfig; leaderEpoch: LeaderEpoch; hasSegments: boolean }
+  >();
   /** Of the last round of each loop. */
   readonly #failures = new Map<FindTasks, Failures>();
 
   /** `partitions` are all of this broker. */
-  constructor(context: RemovalContext, partitions: () => Iterable<Partition>) {
+  constructor(context: RemovalContext, partitions: () => Iterable<ArchivedPartition>) {
     this.#context = context;
     this.#partitions = partitions;
     this.#deleted = new DeletedTopics(context);
@@ -39,7 +42,7 @@ export class TierRemoval {
   }
 
   /** Call it when a partition has a new leader or config, before a request can move its start. */
-  onChanged(partition: Partition): void {
+  onChanged(partition: ArchivedPartition): void {
     const { log, isLeader, state } = partition;
     if (log.offline || log.config.tier === undefined) return;
     this.#wasTiered.add(partition);
@@ -73,7 +76,7 @@ export class TierRemoval {
   }
 
   #tasks(run: (removal: PartitionRemoval) => Promise<void>): Task[] {
-    const wanted = new Set<Partition>();
+    const wanted = new Set<ArchivedPartition>();
     for (const partition of this.#partitions())
       if (partition.isLeader && this.#usesTier(partition)) wanted.add(partition);
     for (const [partition, removal] of this.#led) {
@@ -94,7 +97,7 @@ export class TierRemoval {
     });
   }
 
-  #usesTier(partition: Partition): boolean {
+  #usesTier(partition: ArchivedPartition): boolean {
     return partition.log.config.tier !== undefined || this.#untiered.get(partition)?.hasSegments === true;
   }
 
