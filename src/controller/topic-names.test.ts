@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isInternalTopic, topicNameProblem } from './topic-names.ts';
+import { isInternalTopic } from '../config/system-topics.ts';
+import { topicNameProblem } from './topic-names.ts';
 
 test('a topic name has 1 to 249 letters, digits, dots, underscores and dashes, and is not . or ..', () => {
   for (const name of ['a', 'A.b_c-9', '...', '_', 'x'.repeat(249)])

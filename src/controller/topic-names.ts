@@ -3,13 +3,6 @@
 const MAX_NAME_LENGTH = 249;
 /** The name of the metadata log, which no topic may have. */
 export const METADATA_TOPIC_NAME = '__cluster_metadata';
-export {
-  isInternalTopic,
-  OFFSETS_TOPIC,
-  SCHEMAS_TOPIC,
-  SHARE_GROUP_STATE_TOPIC,
-  TRANSACTION_STATE_TOPIC,
-} from '../config/system-topics.ts';
 
 /** Why a topic name is invalid. Undefined if it is valid. */
 export function topicNameProblem(name: string): string | undefined {

@@ -3,7 +3,7 @@
 import { type CoordinatorEntry, coordinatorOf, type RunningCoordinator } from '../broker/coordinators.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import { MarkerWriter } from '../broker/transactions/marker-writer.ts';
-import { OFFSETS_TOPIC, SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from '../controller/topic-names.ts';
+import { OFFSETS_TOPIC, SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from '../config/system-topics.ts';
 import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import { normalizeCoordinatorKey } from '../coordinator/share/share-calls.ts';
 import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';

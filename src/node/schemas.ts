@@ -3,8 +3,8 @@
 import { SluiceError } from '../base/errors.ts';
 import type { StateLimit } from '../base/state-limits.ts';
 import type { BrokerServices } from '../broker/services.ts';
+import { SCHEMAS_TOPIC as topic } from '../config/system-topics.ts';
 import { type CreateTopics, newTopic } from '../controller/internal-topics.ts';
-import { SCHEMAS_TOPIC as topic } from '../controller/topic-names.ts';
 import type { Commands } from '../registry/commands.ts';
 import { ClusterStore } from '../registry/store/cluster-store.ts';
 import { SchemaCoordinator } from '../registry/store/schema-coordinator.ts';

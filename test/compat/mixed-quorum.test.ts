@@ -10,7 +10,7 @@ import { systemRandom } from '../../src/base/random.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
 import { newUuid } from '../../src/base/uuid.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../../src/controller/topic-names.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../src/config/system-topics.ts';
 import { Client } from '../../src/index.ts';
 import { emptyImage } from '../../src/metadata/image.ts';
 import { encodeSnapshot } from '../../src/metadata/quorums/snapshot-file.ts';

@@ -7,7 +7,7 @@ import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory
 import { eventually } from '../../src/base/until.test-support.ts';
 import { Cluster as Connections } from '../../src/client/cluster.ts';
 import { CoordinatorLink } from '../../src/client/coordinator-link.ts';
-import { OFFSETS_TOPIC, SHARE_GROUP_STATE_TOPIC } from '../../src/controller/topic-names.ts';
+import { OFFSETS_TOPIC, SHARE_GROUP_STATE_TOPIC } from '../../src/config/system-topics.ts';
 import { Client } from '../../src/index.ts';
 import { describeShareGroupOffsets } from '../../src/protocol/apis/describe-share-group-offsets.ts';
 import { JavaShareConsumer } from '../harness/clients/java-share-consumer.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrokerServices } from '../../src/broker/services.ts';
-import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../src/controller/topic-names.ts';
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../src/config/system-topics.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 test("a topic gets the counts that the asking broker sets, and otherwise the controller's", async (t) => {

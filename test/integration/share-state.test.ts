@@ -10,7 +10,7 @@ import { coordinatorOf } from '../../src/broker/coordinators.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../../src/controller/topic-names.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../src/config/system-topics.ts';
 import { coordinatorKey, MAX_BATCHES_PER_RECORD } from '../../src/coordinator/share/share-calls.ts';
 import { ShareCoordinator } from '../../src/coordinator/share/share-coordinator.ts';
 import type { ShareStateChange, ShareStateResult, StateBatch } from '../../src/coordinator/share/share-state-store.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { SluiceError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
 import { sleep, withTimeout } from '../../src/base/scheduling/waiting.ts';
-import { SCHEMAS_TOPIC } from '../../src/controller/topic-names.ts';
+import { SCHEMAS_TOPIC } from '../../src/config/system-topics.ts';
 import { runJob } from '../../src/registry/checker/jobs.ts';
 import { createCommands, sendCommand } from '../../src/registry/commands.ts';
 import type { RegistryState, SchemaVersion } from '../../src/registry/store/registry-state.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { Deadlines } from '../../base/scheduling/deadlines.ts';
-import { OFFSETS_TOPIC } from '../../controller/topic-names.ts';
+import { OFFSETS_TOPIC } from '../../config/system-topics.ts';
 import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts';
 import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../../protocol/apis/write-txn-markers.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';

@@ -12,7 +12,7 @@ import { sleep } from '../../base/scheduling/waiting.ts';
 import type { StateLimit } from '../../base/state-limits.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../controller/topic-names.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../config/system-topics.ts';
 import { partitionsByTopic } from '../../coordinator/transaction/partitions-by-topic.ts';
 import { EPOCH_BUMP_VERSION, type ProducerEpoch } from '../../coordinator/transaction/transaction.ts';
 import type { TransactionCoordinator } from '../../coordinator/transaction/transaction-coordinator.ts';

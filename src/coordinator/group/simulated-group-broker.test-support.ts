@@ -10,7 +10,7 @@ import { type Random, seededRandom } from '../../base/random.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { loadBrokerConfig } from '../../config/load-broker-config.ts';
-import { OFFSETS_TOPIC } from '../../controller/topic-names.ts';
+import { OFFSETS_TOPIC } from '../../config/system-topics.ts';
 import { emptyImage, type MetadataImage } from '../../metadata/image.ts';
 import { applyRecords } from '../../metadata/image-builder.ts';
 import { newRecord } from '../../metadata/records.ts';

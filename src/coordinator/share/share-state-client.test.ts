@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SluiceError } from '../../base/errors.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../../controller/topic-names.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../config/system-topics.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { WriteShareGroupStateRequest } from '../../protocol/apis/write-share-group-state.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';

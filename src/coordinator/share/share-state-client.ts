@@ -6,7 +6,7 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import { pushAll } from '../../base/collections/push-all.ts';
 import type { BrokerId } from '../../base/units.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../../controller/topic-names.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../config/system-topics.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { Nodes } from '../../network/nodes/node-client.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';

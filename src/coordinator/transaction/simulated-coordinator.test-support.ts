@@ -10,7 +10,7 @@ import { seededRandom } from '../../base/random.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { loadBrokerConfig } from '../../config/load-broker-config.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../controller/topic-names.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../config/system-topics.ts';
 import { emptyImage, type MetadataImage } from '../../metadata/image.ts';
 import { applyRecords } from '../../metadata/image-builder.ts';
 import { type MetadataRecord, newRecord, TRANSACTION_VERSION_FEATURE } from '../../metadata/records.ts';

@@ -2,9 +2,9 @@
 import { SluiceError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import { resolveTopicConfig, type TopicConfig } from '../../config/topic-config.ts';
 import { topicPolicy } from '../../config/topic-policy.ts';
-import { SCHEMAS_TOPIC } from '../../controller/topic-names.ts';
 import { type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 

@@ -1,6 +1,6 @@
 /** AddOffsetsToTxn (25), versions 0-4: adds the partition with a group's offsets to a transaction. */
 
-import { OFFSETS_TOPIC } from '../../../controller/topic-names.ts';
+import { OFFSETS_TOPIC } from '../../../config/system-topics.ts';
 import { type AddOffsetsToTxnResponse, addOffsetsToTxn } from '../../../protocol/apis/add-offsets-to-txn.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';

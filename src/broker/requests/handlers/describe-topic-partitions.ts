@@ -1,6 +1,7 @@
 /** DescribeTopicPartitions (75), version 0: topics in pages, so that the size of a response is limited. */
 import { ZERO_UUID } from '../../../base/uuid.ts';
-import { isInternalTopic, topicNameProblem } from '../../../controller/topic-names.ts';
+import { isInternalTopic } from '../../../config/system-topics.ts';
+import { topicNameProblem } from '../../../controller/topic-names.ts';
 import type { TopicImage } from '../../../metadata/image.ts';
 import {
   type DescribeTopicPartitionsRequest,

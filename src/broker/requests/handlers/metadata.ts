@@ -1,7 +1,8 @@
 /** Metadata (3), versions 0-13: the brokers, and topics by name or id. Can create topics on first use. */
 
 import { ZERO_UUID } from '../../../base/uuid.ts';
-import { isInternalTopic, topicNameProblem } from '../../../controller/topic-names.ts';
+import { isInternalTopic } from '../../../config/system-topics.ts';
+import { topicNameProblem } from '../../../controller/topic-names.ts';
 import type { TopicImage } from '../../../metadata/image.ts';
 import { type MetadataRequest, type MetadataResponse, metadata } from '../../../protocol/apis/metadata.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';

@@ -2,7 +2,8 @@
  * StreamsGroupHeartbeat (88), versions 0-1: a thread of Kafka Streams joins, stays in or leaves a streams group
  * (KIP-1071), and receives its tasks. The broker creates the internal topics of the topology if the client may.
  */
-import { isInternalTopic, topicNameProblem } from '../../../controller/topic-names.ts';
+import { isInternalTopic } from '../../../config/system-topics.ts';
+import { topicNameProblem } from '../../../controller/topic-names.ts';
 import {
   type StreamsHeartbeatReply,
   streamsHeartbeatError,

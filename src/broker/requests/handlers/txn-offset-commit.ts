@@ -3,7 +3,7 @@
  * version 6 on ids.
  */
 
-import { OFFSETS_TOPIC } from '../../../controller/topic-names.ts';
+import { OFFSETS_TOPIC } from '../../../config/system-topics.ts';
 import { type TxnOffsetCommitResponse, txnOffsetCommit } from '../../../protocol/apis/txn-offset-commit.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
 import { NO_SEQUENCE } from '../../../records/batch.ts';
