@@ -11,9 +11,8 @@ import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
-import type { ReadablePartition } from '../../replication/partition-roles.ts';
-import type { AbortedTransaction } from '../../storage/log/log.ts';
-import type { ReadableLog } from '../../storage/log/log-roles.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { AbortedTransaction, Log } from '../../storage/log/log.ts';
 import { mayHoldDelayed, passedOverIn } from '../delay/delayed-records.ts';
 import { InflationBudget } from '../delay/inflation-budget.ts';
 import { needsWholeMember, separateCount } from './delivery-rules.ts';
@@ -50,8 +49,8 @@ export interface AcquiredRecords {
 }
 
 export interface AcquisitionSource {
-  readonly log: ReadableLog;
-  readonly partition: Pick<ReadablePartition, 'readRecords'>;
+  readonly log: Log;
+  readonly partition: Pick<Partition, 'readRecords'>;
   readonly window: ShareWindow;
   readonly memory: WindowMemory;
   readonly settings: ShareGroupSettings;
@@ -66,7 +65,7 @@ const MAX_SKIPPED_BYTES = 64 * 1024;
 const NOWHERE = Number.POSITIVE_INFINITY;
 
 /** The end of what the group may read. */
-export function readableEndOffset(log: ReadableLog, { isReadCommitted }: ShareGroupSettings): Offset {
+export function readableEndOffset(log: Log, { isReadCommitted }: ShareGroupSettings): Offset {
   return isReadCommitted ? log.lastStableOffset : log.highWatermark;
 }
 

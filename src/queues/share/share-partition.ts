@@ -22,7 +22,7 @@ import {
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import { attributes, BATCH_HEADER_BYTES, baseTimestamp, maxTimestamp, usesAppendTime } from '../../records/batch.ts';
 import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
-import type { ReadablePartition } from '../../replication/partition-roles.ts';
+import type { Partition } from '../../replication/partition.ts';
 import { type AcknowledgementBatch, type ShareError, shareError } from './acknowledgement-batches.ts';
 import { type AcquiredRecords, Acquisition, type Demand, nextReadOffset, readableEndOffset } from './acquisition.ts';
 import type { DeadLetters } from './dead-letters.ts';
@@ -75,7 +75,7 @@ const DEAD_LETTERS: ProblemKind = {
 
 export class SharePartition {
   readonly key: SharePartitionKey;
-  readonly source: ReadablePartition;
+  readonly source: Partition;
   /** In the order in which they began to wait. */
   readonly waiting = new Set<WaitingFetch>();
   /** Set by each use, and cleared by whoever looks for idle share partitions. */
@@ -101,7 +101,7 @@ export class SharePartition {
   #warmOffset: Offset = -1;
   #suspectWaitsSinceMs: number | undefined;
 
-  constructor(key: SharePartitionKey, source: ReadablePartition, dependencies: SharePartitionDependencies) {
+  constructor(key: SharePartitionKey, source: Partition, dependencies: SharePartitionDependencies) {
     this.key = key;
     this.source = source;
     this.#dependencies = dependencies;
@@ -502,7 +502,7 @@ function storedEndOffset({ startOffset, stateBatches }: StoredShareState): Offse
 }
 
 /** The first timestamp of the batch with `offset`, or -1. */
-async function firstTimestampAt(source: ReadablePartition, offset: Offset, upTo: Offset): Promise<Timestamp> {
+async function firstTimestampAt(source: Partition, offset: Offset, upTo: Offset): Promise<Timestamp> {
   await source.load(Math.max(offset, source.startOffset));
   const options = { maxBytes: BATCH_HEADER_BYTES, minOneBatch: true, upTo };
   const read = source.readRecords(Math.max(offset, source.startOffset), options, false);

@@ -8,7 +8,7 @@ import type { Offset, Timestamp } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { firstTimestamp } from '../../records/max-timestamp.ts';
 import { LOAD_BYTES } from '../../replication/load-batches.ts';
-import type { ReadablePartition } from '../../replication/partition-roles.ts';
+import type { Partition } from '../../replication/partition.ts';
 import { passedOverIn } from '../delay/delayed-records.ts';
 import type { InflationBudget } from '../delay/inflation-budget.ts';
 import { type BatchRange, visitBatches } from '../delay/visit-batches.ts';
@@ -33,14 +33,14 @@ const MAX_READS_PER_CALL = 16;
 const MAX_STRETCHES = 4096;
 
 export class UnreadJobs {
-  readonly #source: ReadablePartition;
+  readonly #source: Partition;
   readonly #clock: Clock;
   /** Ascending, and without gaps after the first few. */
   #stretches: Stretch[] = [];
   #range: BatchRange | undefined;
   #counting: Promise<UnreadCount> | undefined;
 
-  constructor(source: ReadablePartition, clock: Clock) {
+  constructor(source: Partition, clock: Clock) {
     this.#source = source;
     this.#clock = clock;
   }

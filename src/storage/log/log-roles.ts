@@ -17,6 +17,16 @@ export type FollowerLog = ReadableLog &
 
 /** Copies closed segments elsewhere, and deletes the oldest ones. */
 export type ArchivedLog = ReadableLog &
-  Pick<Log, 'segmentSummaries' | 'closedSegment' | 'truncations' | 'flush' | 'isRemoteOnly' | 'prependEpochs'> &
+  Pick<
+    Log,
+    | 'abortedTransactions'
+    | 'latestEpoch'
+    | 'segmentSummaries'
+    | 'closedSegment'
+    | 'truncations'
+    | 'flush'
+    | 'isRemoteOnly'
+    | 'prependEpochs'
+  > &
   Pick<Log, 'markTiered' | 'tieredTo' | 'locallyExpiredTo' | 'retainedFrom'> &
   Pick<Log, 'applyRetention' | 'advanceStartOffset' | 'persistStartOffset'>;
