@@ -2,12 +2,12 @@
 
 import { recoverWith } from '../../base/errors.ts';
 import type { Admin } from '../../client/admin/admin.ts';
-import { allGroups } from '../../client/admin/all-groups.ts';
-import { allOffsets } from '../../client/admin/all-offsets.ts';
-import { LagTimes } from '../../inspect/lag/lag-times.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
 import { unlessSilent } from '../../client/silent-brokers.ts';
+import { allGroups } from '../../inspect/cluster/all-groups.ts';
+import { allOffsets } from '../../inspect/cluster/all-offsets.ts';
+import { LagTimes } from '../../inspect/lag/lag-times.ts';
 import { type GroupState, groupStates } from '../api/snapshot/cluster-snapshot.ts';
 import { CLUSTER, emptyRow, groupSeries, type Row, type Sample, SERIES, topicSeries } from './frames.ts';
 

@@ -2,15 +2,15 @@
 import { SluiceError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Admin } from '../../client/admin/admin.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { createBrokerConfig } from '../../config/broker-config.ts';
+import { unauthenticatedListeners } from '../../config/listeners.ts';
 import {
   allowedClusterOperations,
   allowedTopicOperations,
   mayReadGroup,
   type OperationName,
-} from '../../client/admin/allowed-operations.ts';
-import type { Cluster } from '../../client/cluster.ts';
-import { createBrokerConfig } from '../../config/broker-config.ts';
-import { unauthenticatedListeners } from '../../config/listeners.ts';
+} from '../cluster/allowed-operations.ts';
 import type { Findings } from './findings.ts';
 
 /** The topics and groups for which this user's permissions are checked. */

@@ -7,9 +7,9 @@ import { formatPartitions, isUnavailable } from '../../client/admin/availability
 import type { LogDirectory } from '../../client/admin/brokers.ts';
 import { availableBrokers, type ClusterPartition, type ClusterState } from '../../client/admin/cluster-state.ts';
 import { COORDINATOR_TOPICS } from '../../client/admin/coordinators.ts';
-import type { MinIsrByTopic } from '../../client/admin/min-isr.ts';
 import type { Outcome } from '../../client/admin/outcome.ts';
 import type { BrokerVersions } from '../../client/api-versions.ts';
+import type { MinIsrByTopic } from '../cluster/min-isr.ts';
 import { type PartitionHealth, partitionHealth } from '../partition-health.ts';
 import type { Advice, Findings } from './findings.ts';
 

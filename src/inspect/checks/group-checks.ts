@@ -2,10 +2,10 @@
 
 import { visibleText } from '../../base/text/visible-text.ts';
 import { type BrokerId, type Offset, partitionName } from '../../base/units.ts';
-import { allGroups } from '../../client/admin/all-groups.ts';
-import { allOffsets } from '../../client/admin/all-offsets.ts';
-import { MAX_PREVIEW_BYTES, type RecordPreview } from '../../client/admin/next-record.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { allGroups } from '../cluster/all-groups.ts';
+import { allOffsets } from '../cluster/all-offsets.ts';
+import { MAX_PREVIEW_BYTES, type RecordPreview } from '../cluster/next-record.ts';
 import { type StuckPartition, stuckPartitions } from '../lag/stuck-groups.ts';
 import type { Advice, Findings } from './findings.ts';
 

@@ -2,11 +2,11 @@
 import { formatCounted } from '../../base/text/quantities.ts';
 import { visibleText } from '../../base/text/visible-text.ts';
 import type { BrokerId } from '../../base/units.ts';
-import { listedGroups } from '../../client/admin/all-groups.ts';
 import { formatPartitions } from '../../client/admin/availability.ts';
 import { countPartitions, sharePartitionsOf } from '../../client/admin/queue-counts.ts';
 import { forGroups } from '../../client/admin/queues.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { listedGroups } from '../cluster/all-groups.ts';
 import type { Findings } from './findings.ts';
 
 /** `brokers` are those that respond. Other checks report what is unavailable. */

@@ -1,11 +1,11 @@
 /** How many seconds groups are behind, as a client finds out. */
 
 import type { BrokerId, Offset, TopicPartition } from '../../base/units.ts';
-import { allOffsets } from '../../client/admin/all-offsets.ts';
 import type { BrokerConnection } from '../../client/broker-connection.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { unlessSilent } from '../../client/silent-brokers.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
+import { allOffsets } from '../cluster/all-offsets.ts';
 import { type GroupPosition, UnreadRecords } from './unread-records.ts';
 
 export interface Lag extends TopicPartition {

@@ -6,12 +6,12 @@
 import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
-import { type GroupOverview, timedOffsets } from '../../client/admin/all-groups.ts';
 import { fromBrokers } from '../../client/admin/availability.ts';
 import type { GroupDescription } from '../../client/admin/describe-groups.ts';
 import type { PartitionLag } from '../../client/admin/group-lag.ts';
-import { type AbortedRecords, type NextRecord, nextRecords } from '../../client/admin/next-record.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { type GroupOverview, timedOffsets } from '../cluster/all-groups.ts';
+import { type AbortedRecords, type NextRecord, nextRecords } from '../cluster/next-record.ts';
 import { lagSeconds } from './lag.ts';
 
 export interface StuckPartition extends TopicPartition {

@@ -9,10 +9,10 @@ import {
   type ClusterState,
   readClusterState,
 } from '../../../client/admin/cluster-state.ts';
-import { readMinIsr } from '../../../client/admin/min-isr.ts';
 import { describeQuorum, quorumProblem } from '../../../client/admin/quorum.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { silentBroker, silentBrokers } from '../../../client/silent-brokers.ts';
+import { readMinIsr } from '../../../inspect/cluster/min-isr.ts';
 import { partitionHealth, readAddingReplicas } from '../../../inspect/partition-health.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { controllerProblem } from '../../connection/controller-problem.ts';

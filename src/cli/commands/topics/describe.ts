@@ -3,13 +3,13 @@
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import { fromLeaders, incompleteResult, isUnavailable } from '../../../client/admin/availability.ts';
-import { readMinIsr } from '../../../client/admin/min-isr.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { describeTieredStorage, type TieredPartitionDescription } from '../../../client/admin/tiered-storage.ts';
 import type { TopicDescription } from '../../../client/admin/topics.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { listOffsets } from '../../../client/list-offsets.ts';
 import { silentBroker, silentBrokers } from '../../../client/silent-brokers.ts';
+import { readMinIsr } from '../../../inspect/cluster/min-isr.ts';
 import { partitionHealth, readAddingReplicas } from '../../../inspect/partition-health.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';

@@ -1,12 +1,12 @@
 /** What the console knows about a cluster at one time. Lists and the overview are computed from it. */
 
 import type { BrokerId, Offset, Timestamp } from '../../../base/units.ts';
-import type { GroupOverview } from '../../../client/admin/all-groups.ts';
 import type { ClusterDescription, LogDirectory } from '../../../client/admin/brokers.ts';
-import type { Lag, LagTimes } from '../../../inspect/lag/lag-times.ts';
 import type { Outcome } from '../../../client/admin/outcome.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
 import { JsonText } from '../../../http/responses.ts';
+import type { GroupOverview } from '../../../inspect/cluster/all-groups.ts';
+import type { Lag, LagTimes } from '../../../inspect/lag/lag-times.ts';
 
 export interface TopicState {
   readonly info: TopicInfo;

@@ -1,8 +1,8 @@
 /** Remembers when the newest record of each topic was written, and asks again only if the topic has grown. */
 import type { Timestamp } from '../../../base/units.ts';
-import { allOffsets, type OffsetsByTopic } from '../../../client/admin/all-offsets.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
+import { allOffsets, type OffsetsByTopic } from '../../../inspect/cluster/all-offsets.ts';
 
 interface Newest {
   /** The sum of the ends of all partitions, when the timestamp was read; -1 if it must be read again. */

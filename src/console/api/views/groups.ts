@@ -1,12 +1,10 @@
 /** Groups: list, details, reset of offsets, delete. */
 
 import { partitionName, type TopicPartition } from '../../../base/units.ts';
-import { allGroups, listedGroups } from '../../../client/admin/all-groups.ts';
 import { availablePartitions, incompleteResult } from '../../../client/admin/availability.ts';
 import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import { hasPartitions } from '../../../client/admin/describe-groups.ts';
 import { deletedLags } from '../../../client/admin/group-lag.ts';
-import { commitSkip, planSkip } from '../../../client/admin/next-record.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import {
   checkResettable,
@@ -20,6 +18,8 @@ import { invalidRequest } from '../../../http/request-error.ts';
 import type { JsonText } from '../../../http/responses.ts';
 import { checkedBody } from '../../../http/validation.ts';
 import { explainStuck } from '../../../inspect/checks/group-checks.ts';
+import { allGroups, listedGroups } from '../../../inspect/cluster/all-groups.ts';
+import { commitSkip, planSkip } from '../../../inspect/cluster/next-record.ts';
 import { LagTimes } from '../../../inspect/lag/lag-times.ts';
 import { type StuckPartition, stuckPartitionsOf } from '../../../inspect/lag/stuck-groups.ts';
 import type {

@@ -2,7 +2,6 @@
 
 import { recoverWith } from '../../../base/errors.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
-import { allOffsets } from '../../../client/admin/all-offsets.ts';
 import { isUnavailable } from '../../../client/admin/availability.ts';
 import { availableLogDirectories } from '../../../client/admin/brokers.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
@@ -12,6 +11,7 @@ import { permanentBrokerError } from '../../../client/errors.ts';
 import { type TopicInfo, topicInfo } from '../../../client/metadata-cache.ts';
 import { silentBrokers } from '../../../client/silent-brokers.ts';
 import { checkedBody } from '../../../http/validation.ts';
+import { allOffsets } from '../../../inspect/cluster/all-offsets.ts';
 import { partitionHealth, readAddingReplicas } from '../../../inspect/partition-health.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type {

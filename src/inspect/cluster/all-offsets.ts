@@ -2,11 +2,11 @@
 
 import { recoverWith } from '../../base/errors.ts';
 import type { BrokerId, Offset, Timestamp } from '../../base/units.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import type { TopicInfo } from '../../client/metadata-cache.ts';
+import { unlessSilent } from '../../client/silent-brokers.ts';
 import { listOffsets as api } from '../../protocol/apis/list-offsets.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import type { Cluster } from '../cluster.ts';
-import type { TopicInfo } from '../metadata-cache.ts';
-import { unlessSilent } from '../silent-brokers.ts';
 
 /** `newest` finds the record with the highest timestamp. */
 export type OffsetPlace = 'earliest' | 'latest' | 'newest';

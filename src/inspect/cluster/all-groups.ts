@@ -1,6 +1,13 @@
 /** All groups of a cluster with their members and offsets, with few requests. */
 
 import type { BrokerId, Offset, Timestamp, TopicPartition } from '../../base/units.ts';
+import { classicGroup, consumerGroup, type GroupMember, shareGroup } from '../../client/admin/describe-groups.ts';
+import { streamsGroupMembers } from '../../client/admin/describe-streams-groups.ts';
+import type { ListedGroup } from '../../client/admin/groups.ts';
+import type { BrokerConnection } from '../../client/broker-connection.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { brokerError } from '../../client/errors.ts';
+import { unlessSilent } from '../../client/silent-brokers.ts';
 import { consumerGroupDescribe } from '../../protocol/apis/consumer-group-describe.ts';
 import { describeGroups } from '../../protocol/apis/describe-groups.ts';
 import { describeShareGroupOffsets } from '../../protocol/apis/describe-share-group-offsets.ts';
@@ -8,13 +15,6 @@ import { listGroups } from '../../protocol/apis/list-groups.ts';
 import { offsetFetch } from '../../protocol/apis/offset-fetch.ts';
 import { shareGroupDescribe } from '../../protocol/apis/share-group-describe.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import type { BrokerConnection } from '../broker-connection.ts';
-import type { Cluster } from '../cluster.ts';
-import { brokerError } from '../errors.ts';
-import { unlessSilent } from '../silent-brokers.ts';
-import { classicGroup, consumerGroup, type GroupMember, shareGroup } from './describe-groups.ts';
-import { streamsGroupMembers } from './describe-streams-groups.ts';
-import type { ListedGroup } from './groups.ts';
 
 export interface GroupOverview extends ListedGroup {
   readonly coordinator: BrokerId;

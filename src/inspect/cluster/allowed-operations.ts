@@ -1,14 +1,14 @@
 /** Asks brokers what this client may do (KIP-430). */
 import { SluiceError } from '../../base/errors.ts';
+import { withCoordinator } from '../../client/admin/groups.ts';
+import type { CallSettings } from '../../client/admin/topics.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { brokerError } from '../../client/errors.ts';
 import { describeCluster } from '../../protocol/apis/describe-cluster.ts';
 import { heartbeat } from '../../protocol/apis/heartbeat.ts';
 import { metadata } from '../../protocol/apis/metadata.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { Operation } from '../../security/operations.ts';
-import type { Cluster } from '../cluster.ts';
-import { brokerError } from '../errors.ts';
-import { withCoordinator } from './groups.ts';
-import type { CallSettings } from './topics.ts';
 
 export type OperationName = keyof typeof Operation;
 

@@ -1,11 +1,11 @@
 /** Finds partitions with records in the formats of Kafka before 0.11, which have the magic values 0 and 1. */
 import { type BrokerId, partitionName, type TopicPartition } from '../../base/units.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { brokerError } from '../../client/errors.ts';
+import { ISOLATION_LEVELS, listOffsets } from '../../client/list-offsets.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { MAGIC_V2, magic } from '../../records/batch.ts';
-import type { Cluster } from '../cluster.ts';
-import { brokerError } from '../errors.ts';
-import { ISOLATION_LEVELS, listOffsets } from '../list-offsets.ts';
 
 /** Closes the fetch session of the request, or opens none. */
 const NO_SESSION = -1;

@@ -1,16 +1,16 @@
 /** What a group reads next in a partition, and how it gets past that record. */
 import { SluiceError } from '../../base/errors.ts';
 import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
-import type { Cluster } from '../cluster.ts';
-import { PartitionReader } from '../consumer/reader.ts';
-import { PartitionError } from '../errors.ts';
-import { type Isolation, listOffsets } from '../list-offsets.ts';
-import { fromLeaders, incompleteResult } from './availability.ts';
-import { commitGroupOffsets, groupOffsets } from './groups.ts';
-import { allOrThrow } from './outcome.ts';
-import { describeProducers } from './partitions.ts';
-import { checkResettable } from './reset-offsets.ts';
-import { listAvailableTransactions } from './transactions.ts';
+import { fromLeaders, incompleteResult } from '../../client/admin/availability.ts';
+import { commitGroupOffsets, groupOffsets } from '../../client/admin/groups.ts';
+import { allOrThrow } from '../../client/admin/outcome.ts';
+import { describeProducers } from '../../client/admin/partitions.ts';
+import { checkResettable } from '../../client/admin/reset-offsets.ts';
+import { listAvailableTransactions } from '../../client/admin/transactions.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { PartitionReader } from '../../client/consumer/reader.ts';
+import { PartitionError } from '../../client/errors.ts';
+import { type Isolation, listOffsets } from '../../client/list-offsets.ts';
 
 /** Texts are the first `MAX_PREVIEW_BYTES`, read as UTF-8. */
 export interface RecordPreview {
