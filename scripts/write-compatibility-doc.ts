@@ -65,7 +65,7 @@ const BEHAVIOUR = `- **Defaults** are Kafka's, with a few exceptions. Without \`
 - **64-bit values:** the broker keeps timestamps and committed offsets exactly. Sluice's own clients and command line show
   those beyond 2^53 rounded. A batch with a producer id beyond 2^53, which no broker assigns, is refused.
 - **Internal topics** get fewer replicas than configured if the cluster has fewer brokers, and the missing ones when more
-  brokers join.
+  brokers join. They are [protected](operations.md#system-topics) from deletion, retention and some configs.
 - **A leader whose disk is full** may leave the in-sync replicas if enough others are in sync. Another replica then leads.
 - **A reassignment that replaces an unfinished one** removes the replicas that the first one was adding, unless no other replica
   is in sync. If it is cancelled, the replicas from before both reassignments remain. Kafka keeps the unfinished ones in both cases.
