@@ -8,7 +8,8 @@ import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { sumOfCounts, type TierCounts } from './tier-counts.ts';
 import { simulateTier } from './tier-run.ts';
 
-const SEEDS = atDepth({ quick: 1, thorough: 60 });
+const ALL_SEEDS = 60;
+const SEEDS = atDepth({ quick: 1, thorough: ALL_SEEDS });
 const OUTAGE_MINUTES = atDepth({ quick: 2, thorough: 60 });
 const COMBINED = { ...PLAIN_LAYOUT, nodes: 'combined' } as const;
 const SINGLE = { ...PLAIN_LAYOUT, nodes: 'single' } as const;
@@ -27,8 +28,8 @@ test('tiered topics lose nothing and leave nothing over while brokers and the st
   const summary = JSON.stringify(total);
   context.diagnostic(summary);
   assert.ok(total.localDeletions > 10 * SEEDS && total.remoteBatches > 20 * SEEDS, summary);
-  // One seed takes only some kinds of steps.
-  if (SEEDS > 1) assert.ok(!Object.values(total).includes(0), summary);
+  // A few seeds take only some kinds of steps.
+  if (SEEDS >= ALL_SEEDS) assert.ok(!Object.values(total).includes(0), summary);
 });
 
 test(`a store that is away for ${OUTAGE_MINUTES} minutes delays only the uploads`, async () => {
