@@ -159,3 +159,9 @@ export type OrdersValue = Order;
 `,
   );
 });
+
+test('a name means the referenced type without a namespace until the namespace defines its own', () => {
+  const references = [{ name: 'A', text: JSON.stringify(record('A', { id: 'int' })) }];
+  const text = JSON.stringify(record('x.Outer', { before: 'A', own: record('A', {}), after: 'A' }));
+  assert.deepEqual(JSON.parse(avroFormat.parse({ text, references }).canonicalText()).fields, JSON.parse(text).fields);
+});

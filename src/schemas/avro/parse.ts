@@ -64,6 +64,9 @@ class Parser {
   readonly #limits: SchemaLimits;
   readonly #byName = new Map<string, NamedType>();
   readonly #byJson = new Map<JsonObject, NamedType>();
+  /** The names whose definitions the second pass has reached, each with the number of its text. */
+  readonly #definedIn = new Map<string, number>();
+  #textNumber = 0;
   #unionCount = 0;
   #reference: string | undefined;
 
@@ -73,6 +76,7 @@ class Parser {
 
   parse(text: string, reference: string | undefined): AvroType {
     this.#reference = reference;
+    this.#textNumber++;
     const top: Place = { namespace: '', path: '', depth: 0 };
     const json = this.#json(text, top);
     this.#declare(json, top);
@@ -171,7 +175,10 @@ class Parser {
   #find(name: string, place: Place): AvroType {
     if (isPrimitiveKind(name)) return { kind: name, properties: NO_PROPERTIES };
     const qualified = name.includes('.') || place.namespace === '' ? name : `${place.namespace}.${name}`;
-    const type = this.#byName.get(qualified) ?? this.#byName.get(name);
+    // As in Java, a referenced type without a namespace wins over one that this text defines only later.
+    const isReferenced =
+      !this.#definedIn.has(qualified) && (this.#definedIn.get(name) ?? this.#textNumber) < this.#textNumber;
+    const type = this.#byName.get(isReferenced ? name : qualified) ?? this.#byName.get(name);
     if (type !== undefined) return type;
     const remedy =
       NAMED_KINDS.has(name) || name === 'array' || name === 'map'
@@ -196,6 +203,7 @@ class Parser {
   /** A name may be defined again in the same way, as happens where references share a type. */
   #define(type: NamedType, json: JsonObject, place: Place): NamedType {
     const first = this.#byName.get(type.fullName)!;
+    if (first === type) this.#definedIn.set(type.fullName, this.#textNumber);
     if (type.kind === 'record') {
       for (const each of this.#fieldsOf(json, type, place)) {
         const field = this.#field(each, type.fields.length, fieldPlace(type, each, place));

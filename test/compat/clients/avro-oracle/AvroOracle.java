@@ -34,6 +34,9 @@ public class AvroOracle {
       Schema.Parser parser = parser();
       List<Schema> references = new ArrayList<>();
       for (String text : words.subList(1, words.size())) references.add(parser.parse(text));
+      // Avro would take a type that is named "map" for a referenced map, and print a text that lacks its definition.
+      var named = List.of(Schema.Type.RECORD, Schema.Type.ENUM, Schema.Type.FIXED);
+      references.removeIf(schema -> !named.contains(schema.getType()));
       return parser.parse(words.get(0)).toString(references, false);
     }
     Schema reader = parser().parse(words.get(0));
