@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Admin } from '../../src/client/admin/admin.ts';
+import { brokerHeartbeat } from '../../src/protocol/apis/broker-heartbeat.ts';
 import { brokerRegistration } from '../../src/protocol/apis/broker-registration.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { ClusterWorld, type WorldOptions } from './cluster-world.ts';
@@ -97,7 +98,7 @@ for (const role of ['a voter', 'an observer']) {
 }
 
 test('a second process gets the id of a broker only after its session, and then the first one stops', async (context) => {
-  const { world, simulateUntil, cut, leader } = await startCluster(context, { brokers: 4 });
+  const { world, simulateUntil, cut, leader, followers } = await startCluster(context, { brokers: 4 });
   const original = world.host(4);
   const registration = () => leader.services!.quorum.image().brokers.get(4)!;
   const { epoch, logDirs } = registration();
@@ -115,6 +116,15 @@ test('a second process gets the id of a broker only after its session, and then 
   cut(original, leader);
   await world.runFor(TWO_SESSIONS_MS);
   assert.equal(await register(), ErrorCode.NONE);
+  // Without a connection for its heartbeats, the copy would count as dead, and the first process could succeed it.
+  const heartbeat = {
+    brokerId: 4,
+    brokerEpoch: registration().epoch,
+    currentMetadataOffset: 0,
+    wantFence: true,
+    wantShutDown: false,
+  };
+  await world.runUntilSettled(followers[0].services!.controllerGateway.request(brokerHeartbeat, heartbeat), 1000);
   world.network.heal();
   await simulateUntil('the first process stops', () => !original.isUp);
   assert.match(String(original.failure), /node.id=4 was taken over by another broker/);
