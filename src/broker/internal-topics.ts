@@ -1,3 +1,4 @@
+import { getOrCreate } from '../base/collections/maps.ts';
 import { SluiceError } from '../base/errors.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { SCHEMAS_TOPIC, SYSTEM_TOPICS } from '../config/system-topics.ts';
@@ -19,11 +20,9 @@ export class InternalTopics {
   /** Creates an internal topic if it does not exist. Also resolves if there is no controller, so that the client can retry. */
   async ensure(topic: string): Promise<void> {
     if (this.#quorum.image().topics.byName.has(topic)) return;
-    let creating = this.#creating.get(topic);
-    if (creating === undefined) {
-      creating = this.#create(topic).finally(() => this.#creating.delete(topic));
-      this.#creating.set(topic, creating);
-    }
+    const creating = getOrCreate(this.#creating, topic, () =>
+      this.#create(topic).finally(() => this.#creating.delete(topic)),
+    );
     await creating;
   }
 

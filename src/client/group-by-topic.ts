@@ -1,3 +1,4 @@
+import { addToList } from '../base/collections/maps.ts';
 import type { TopicPartition } from '../base/units.ts';
 
 /** Groups partitions by topic, as requests contain them. `toPartition` converts each element of the list. */
@@ -7,9 +8,7 @@ export function groupByTopic<T extends TopicPartition, P>(
 ): { readonly name: string; readonly partitions: P[] }[] {
   const topics = new Map<string, P[]>();
   for (const element of list) {
-    const partitions = topics.get(element.topic);
-    if (partitions === undefined) topics.set(element.topic, [toPartition(element)]);
-    else partitions.push(toPartition(element));
+    addToList(topics, element.topic, toPartition(element));
   }
   return [...topics].map(([name, partitions]) => ({ name, partitions }));
 }

@@ -1,6 +1,7 @@
 /** Applies metadata records to an image. The result is the next image and the delta between the two. */
 
 import { assert, unreachable } from '../base/assert.ts';
+import { getOrCreate } from '../base/collections/maps.ts';
 import type { BrokerId, LeaderEpoch, Offset, ProducerId } from '../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import type {
@@ -193,11 +194,11 @@ class ImageBuilder {
 
   #setConfig({ resourceType, resourceName, name, value }: Readonly<ConfigRecord>): void {
     const key = configKey(resourceType, resourceName);
-    let configs = this.#configs.get(key);
-    if (configs === undefined) {
-      configs = new Map(this.#removedConfigs.has(key) ? [] : this.#from.configs.get(key));
-      this.#configs.set(key, configs);
-    }
+    const configs = getOrCreate(
+      this.#configs,
+      key,
+      () => new Map(this.#removedConfigs.has(key) ? [] : this.#from.configs.get(key)),
+    );
     if (value === null) configs.delete(name);
     else configs.set(name, value);
   }

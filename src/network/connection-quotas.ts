@@ -5,6 +5,7 @@
  */
 import { assert } from '../base/assert.ts';
 import { type Clock, systemClock } from '../base/clock.ts';
+import { getOrCreate } from '../base/collections/maps.ts';
 import { burstSeconds, type QuotaWindows } from '../security/quotas/quota-windows.ts';
 import { type RecentMap, recentMeters } from '../security/quotas/recent-map.ts';
 import { WindowedRate } from '../security/quotas/windowed-rate.ts';
@@ -126,11 +127,7 @@ export class ConnectionQuotas {
     const brokerMs = protectedListeners.has(listener) ? 0 : this.#rate.delayMs(maxCreationsPerSecond, burstMs, nowMs);
     const own = listeners.get(listener);
     if (own === undefined) return brokerMs;
-    let rate = this.#listenerRates.get(listener);
-    if (rate === undefined) {
-      rate = new CreationRate();
-      this.#listenerRates.set(listener, rate);
-    }
+    const rate = getOrCreate(this.#listenerRates, listener, () => new CreationRate());
     return Math.max(brokerMs, rate.delayMs(own.maxCreationsPerSecond, burstMs, nowMs));
   }
 

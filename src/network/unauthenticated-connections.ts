@@ -1,5 +1,7 @@
 /** Limits how many connections of one address are open without having authenticated. */
 
+import { getOrCreate } from '../base/collections/maps.ts';
+
 interface Peer {
   readonly remoteAddress: string;
   readonly authenticated: boolean;
@@ -18,11 +20,7 @@ export class UnauthenticatedConnections {
   admits(connection: Peer): boolean {
     if (connection.authenticated) return true;
     const { remoteAddress } = connection;
-    let peers = this.#byAddress.get(remoteAddress);
-    if (peers === undefined) {
-      peers = new Set();
-      this.#byAddress.set(remoteAddress, peers);
-    }
+    const peers = getOrCreate(this.#byAddress, remoteAddress, () => new Set());
     if (peers.size >= this.#maxPerAddress) {
       for (const peer of peers) if (peer.authenticated) peers.delete(peer);
       if (peers.size >= this.#maxPerAddress) return false;

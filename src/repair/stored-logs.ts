@@ -1,4 +1,6 @@
 /** Finds the logs of partitions in log directories, both those in use and those that were set aside. It only reads. */
+
+import { addToList } from '../base/collections/maps.ts';
 import { SluiceError } from '../base/errors.ts';
 import type { FileSystem } from '../base/files/file-system.ts';
 import type { TopicPartition } from '../base/units.ts';
@@ -75,9 +77,7 @@ export function groupLogs<Key>(logs: readonly StoredLog[], keyOf: (log: StoredLo
   const groups = new Map<Key, StoredLog[]>();
   for (const log of logs) {
     const key = keyOf(log);
-    const group = groups.get(key) ?? [];
-    groups.set(key, group);
-    group.push(log);
+    addToList(groups, key, log);
   }
   return groups;
 }

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../base/clock.ts';
+import { getOrCreate } from '../base/collections/maps.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logging/logger.ts';
 import { type Backoff, backoffMs } from '../base/scheduling/waiting.ts';
@@ -122,11 +123,7 @@ export class IsrProposalQueue implements IsrProposals {
   #requestOf(proposals: readonly IsrProposal[]): AlterPartitionRequest {
     const topics = new Map<Uuid, AlterPartitionRequest['topics'][number]['partitions'][number][]>();
     for (const { topicId, partition, leaderEpoch, partitionEpoch, members } of proposals) {
-      let partitions = topics.get(topicId);
-      if (partitions === undefined) {
-        partitions = [];
-        topics.set(topicId, partitions);
-      }
+      const partitions = getOrCreate(topics, topicId, () => []);
       partitions.push({
         partitionIndex: partition,
         leaderEpoch,

@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { getOrCreate } from '../base/collections/maps.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
 import type { Logger } from '../base/logging/logger.ts';
 import { type BrokerId, type Offset, partitionName, type TopicPartition } from '../base/units.ts';
@@ -217,11 +218,7 @@ export class Replicas implements ServedPartitions {
   }
 
   #store<Hosted extends HostedPartition>({ topic, partition }: PartitionId, hosted: Hosted): Hosted {
-    let partitions = this.#topics.get(topic);
-    if (partitions === undefined) {
-      partitions = new Map();
-      this.#topics.set(topic, partitions);
-    }
+    const partitions = getOrCreate(this.#topics, topic, () => new Map());
     partitions.set(partition, hosted);
     return hosted;
   }

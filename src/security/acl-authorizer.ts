@@ -2,6 +2,8 @@
  * Decides by ACLs what users may do, like Kafka's StandardAuthorizer: a matching ACL that denies wins over one that allows,
  * and super users may do everything.
  */
+
+import { addToList, getOrCreate } from '../base/collections/maps.ts';
 import type { AccessControlEntryRecord } from '../protocol/state/metadata-records.ts';
 import { matchesHost } from './acl-hosts.ts';
 import { PatternType, Permission, type ResourceType, WILDCARD } from './acl-types.ts';
@@ -58,13 +60,9 @@ export class AclAuthorizer {
     const isPrefixed = patternType === PatternType.prefixed;
     const index = isPrefixed ? this.#prefixed : this.#literal;
     const key = keyOf(resourceType, resourceName);
-    const known = index.get(key);
-    if (known === undefined) index.set(key, [acl]);
-    else known.push(acl);
+    addToList(index, key, acl);
     if (!isPrefixed) return;
-    const lengths = this.#prefixLengths.get(resourceType);
-    if (lengths === undefined) this.#prefixLengths.set(resourceType, new Set([resourceName.length]));
-    else lengths.add(resourceName.length);
+    getOrCreate(this.#prefixLengths, resourceType, () => new Set()).add(resourceName.length);
   }
 
   decide(requester: Requester, operation: Operation, resourceType: ResourceType, resourceName: string): Decision {

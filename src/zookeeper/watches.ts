@@ -3,6 +3,7 @@
  * watchers are called.
  */
 import { unreachable } from '../base/assert.ts';
+import { getOrCreate } from '../base/collections/maps.ts';
 import type { WatchedPaths } from './messages.ts';
 import type { WatchEvent, Watcher } from './zookeeper.ts';
 
@@ -21,9 +22,7 @@ export class Watches {
 
   add(kind: WatchKind, path: string, watcher: Watcher): void {
     const byPath = this.#watchers[kind];
-    const set = byPath.get(path);
-    if (set === undefined) byPath.set(path, new Set([watcher]));
-    else set.add(watcher);
+    getOrCreate(byPath, path, () => new Set()).add(watcher);
   }
 
   /** Removes and returns the watchers of an event, each once. */

@@ -1,6 +1,7 @@
 /** TLS and SASL for connections to other brokers and controllers, from the settings of the target listener. */
 
 import type { Clock } from '../../base/clock.ts';
+import { getOrCreate } from '../../base/collections/maps.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Random } from '../../base/random.ts';
@@ -88,9 +89,7 @@ function tokenSource(config: BrokerConfig, listener: string, dependencies: Outgo
   const { tokenSources } = dependencies;
   // Secrets in `sasl.jaas.config` can change while the broker runs.
   const key = `${listener} ${config.getForListener(listener, 'sasl.jaas.config', OAUTHBEARER)}`;
-  const known = tokenSources.get(key);
-  if (known !== undefined) return known;
-  const source = tokenSourceOf(loginSettings(config, listener), { ...dependencies, send: sendHttpRequest });
-  tokenSources.set(key, source);
-  return source;
+  return getOrCreate(tokenSources, key, () =>
+    tokenSourceOf(loginSettings(config, listener), { ...dependencies, send: sendHttpRequest }),
+  );
 }

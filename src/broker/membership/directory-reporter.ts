@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../base/clock.ts';
+import { addToList, getOrCreate } from '../../base/collections/maps.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import { withTimeout } from '../../base/scheduling/waiting.ts';
@@ -167,11 +168,8 @@ export class DirectoryReporter {
 function groupByDirectory(assignments: readonly Assignment[]): AssignReplicasToDirsRequest['directories'] {
   const directories = new Map<Uuid, Map<Uuid, { partitionIndex: number }[]>>();
   for (const { topicId, partition, directory } of assignments) {
-    const topics = directories.get(directory) ?? new Map<Uuid, { partitionIndex: number }[]>();
-    directories.set(directory, topics);
-    const partitions = topics.get(topicId) ?? [];
-    topics.set(topicId, partitions);
-    partitions.push({ partitionIndex: partition });
+    const topics = getOrCreate(directories, directory, () => new Map<Uuid, { partitionIndex: number }[]>());
+    addToList(topics, topicId, { partitionIndex: partition });
   }
   return [...directories].map(([id, topics]) => ({
     id,

@@ -1,5 +1,6 @@
 /** Reads from many brokers or partitions, and returns what is available now instead of waiting for the rest. */
 
+import { addToList } from '../../base/collections/maps.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
 import { formatCounted } from '../../base/text/quantities.ts';
@@ -130,9 +131,7 @@ async function groupByLeader<P extends TopicPartition>(
     const topic = cluster.lastKnownTopic(each.topic) ?? (await cluster.topic(each.topic));
     // For a partition that does not exist, `leader` rejects with the right error.
     const { leader } = topic.partitions[each.partition] ?? (await cluster.leader(each.topic, each.partition));
-    const group = groups.get(leader) ?? [];
-    groups.set(leader, group);
-    group.push(each);
+    addToList(groups, leader, each);
   }
   return groups;
 }

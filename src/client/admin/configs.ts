@@ -1,5 +1,6 @@
 /** Describes and changes the configs of topics, brokers, groups and other resources. */
 
+import { addToList } from '../../base/collections/maps.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { describeConfigs as describeApi } from '../../protocol/apis/describe-configs.ts';
 import { incrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts';
@@ -222,9 +223,7 @@ function byDestination<R extends ConfigResource>(resources: readonly R[]): Map<D
   for (const resource of resources) {
     const own = (resource.type === 'broker' || resource.type === 'broker-logger') && resource.name !== '';
     const destination = own ? Number(resource.name) : 'any';
-    const group = groups.get(destination);
-    if (group === undefined) groups.set(destination, [resource]);
-    else group.push(resource);
+    addToList(groups, destination, resource);
   }
   return groups;
 }

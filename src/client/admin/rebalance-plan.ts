@@ -8,6 +8,8 @@
  *
  * After the plan was executed, a new plan is empty.
  */
+
+import { getOrCreate } from '../../base/collections/maps.ts';
 import type { BrokerId, TopicPartition } from '../../base/units.ts';
 
 export interface PlannedBroker {
@@ -116,8 +118,7 @@ class Plan {
       sorted.map(({ id, rack, host }) => {
         const sharedHost = isShared(host) ? host : undefined;
         const name = JSON.stringify([rack, sharedHost]);
-        const location = distinct.get(name) ?? { index: distinct.size + 1, rack, sharedHost };
-        distinct.set(name, location);
+        const location = getOrCreate(distinct, name, () => ({ index: distinct.size + 1, rack, sharedHost }));
         return [id, location];
       }),
     );
@@ -162,9 +163,12 @@ class Plan {
   #spreadOf(target: readonly BrokerId[]): Spread {
     const locations = target.map((id) => this.#locationOf(id)).sort((left, right) => left.index - right.index);
     const key = locations.map(({ index }) => index).join();
-    const spread = this.#spreads.get(key) ?? { key, locations, score: scoreOf(locations), scoresAfterMove: new Map() };
-    this.#spreads.set(key, spread);
-    return spread;
+    return getOrCreate(this.#spreads, key, () => ({
+      key,
+      locations,
+      score: scoreOf(locations),
+      scoresAfterMove: new Map(),
+    }));
   }
 
   /** The partitions on the broker that have the same locations as this one. Undefined if the broker should have no replicas. */
@@ -273,11 +277,9 @@ class Plan {
     const removed = this.#locationOf(from);
     if (removed === added) return spread.score;
     const move = removed.index * (this.#locations.size + 1) + added.index;
-    const known = spread.scoresAfterMove.get(move);
-    if (known !== undefined) return known;
-    const score = scoreOf([...spread.locations.toSpliced(spread.locations.indexOf(removed), 1), added]);
-    spread.scoresAfterMove.set(move, score);
-    return score;
+    return getOrCreate(spread.scoresAfterMove, move, () =>
+      scoreOf([...spread.locations.toSpliced(spread.locations.indexOf(removed), 1), added]),
+    );
   }
 
   /**

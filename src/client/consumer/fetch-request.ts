@@ -1,4 +1,6 @@
 /** Builds fetch requests from the fields of a fetch session, and finds the partitions in a response. */
+
+import { getOrCreate } from '../../base/collections/maps.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -58,11 +60,7 @@ export class FetchResponseIndex {
   constructor(response: FetchResponse) {
     for (const { topic, topicId, partitions } of response.responses) {
       const [index, key] = topicId === ZERO_UUID ? [this.#byName, topic] : [this.#byId, topicId];
-      let found = index.get(key);
-      if (found === undefined) {
-        found = new Map();
-        index.set(key, found);
-      }
+      const found = getOrCreate(index, key, () => new Map());
       // A topic may occur several times, because a broker responds in the order of its partition rotation.
       for (const each of partitions) found.set(each.partitionIndex, each);
     }

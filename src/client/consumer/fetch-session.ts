@@ -2,6 +2,8 @@
  * A fetch session with one broker (KIP-227). The broker remembers the partitions of a session, so that a request
  * lists only changes, and a response only partitions with new records. This class does no I/O.
  */
+
+import { getOrCreate } from '../../base/collections/maps.ts';
 import { partitionName } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -116,11 +118,7 @@ function byTopic<P>(entries: readonly SessionPartition[], partition: (entry: Ses
   const topics = new Map<Uuid, { topic: string; topicId: Uuid; partitions: P[] }>();
   for (const entry of entries) {
     const key = `${entry.topicId}/${entry.topic}`;
-    let topic = topics.get(key);
-    if (topic === undefined) {
-      topic = { topic: entry.topic, topicId: entry.topicId, partitions: [] };
-      topics.set(key, topic);
-    }
+    const topic = getOrCreate(topics, key, () => ({ topic: entry.topic, topicId: entry.topicId, partitions: [] }));
     topic.partitions.push(partition(entry));
   }
   return [...topics.values()];

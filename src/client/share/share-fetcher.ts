@@ -4,6 +4,7 @@
  * acknowledgements become one request.
  */
 import type { Timer } from '../../base/clock.ts';
+import { getOrCreate } from '../../base/collections/maps.ts';
 import type { SluiceError } from '../../base/errors.ts';
 import { backoffMs, withTimeout } from '../../base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../../base/units.ts';
@@ -182,9 +183,11 @@ export class ShareFetcher {
   }
 
   #sessionAt(broker: BrokerId): ShareSession {
-    const session = this.#sessions.get(broker) ?? new ShareSession(this.#cluster, broker, this.#settings, this.#host);
-    this.#sessions.set(broker, session);
-    return session;
+    return getOrCreate(
+      this.#sessions,
+      broker,
+      () => new ShareSession(this.#cluster, broker, this.#settings, this.#host),
+    );
   }
 
   readonly #host: SessionHost = {

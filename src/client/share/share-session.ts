@@ -8,6 +8,8 @@
  * Apache Kafka checks the epoch again when it responds to a fetch, and drops the records, still locked, if it has advanced. So
  * it gets one request at a time, and a fetch waits only briefly while there are locks to acknowledge.
  */
+
+import { getOrCreate } from '../../base/collections/maps.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { backoffMs } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
@@ -101,8 +103,7 @@ export class ShareSession {
 
   want(partition: SharedPartition): void {
     const key = keyOf(partition.topicId, partition.partition);
-    const known = this.partitions.get(key) ?? new LockedPartition(partition, () => this.#host.wakeUp());
-    this.partitions.set(key, known);
+    const known = getOrCreate(this.partitions, key, () => new LockedPartition(partition, () => this.#host.wakeUp()));
     known.isWanted = true;
   }
 
@@ -422,8 +423,7 @@ function byTopic<T>(
 ): { topicId: Uuid; partitions: T[] }[] {
   const topics = new Map<Uuid, { topicId: Uuid; partitions: T[] }>();
   for (const each of partitions) {
-    const topic = topics.get(each.topicId) ?? { topicId: each.topicId, partitions: [] };
-    topics.set(each.topicId, topic);
+    const topic = getOrCreate(topics, each.topicId, () => ({ topicId: each.topicId, partitions: [] }));
     topic.partitions.push(toEntry(each));
   }
   return [...topics.values()];

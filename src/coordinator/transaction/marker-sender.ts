@@ -5,6 +5,7 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
+import { getOrCreate } from '../../base/collections/maps.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
@@ -91,8 +92,7 @@ export class MarkerSender {
         const partition = known?.[id];
         if (partition === undefined) continue;
         const leader = brokers.has(partition.leader) ? partition.leader : NO_LEADER;
-        const group = groups.get(leader) ?? new Map<string, Set<number>>();
-        groups.set(leader, group);
+        const group = getOrCreate(groups, leader, () => new Map<string, Set<number>>());
         group.set(topic, (group.get(topic) ?? new Set<number>()).add(id));
       }
     }
@@ -100,8 +100,7 @@ export class MarkerSender {
   }
 
   #enqueue(leader: BrokerId, marker: Marker, partitions: PartitionsByTopic): Promise<PartitionsByTopic | 'fenced'> {
-    const queue = this.#queues.get(leader) ?? { markers: [], requestsInFlight: 0, isScheduled: false };
-    this.#queues.set(leader, queue);
+    const queue = getOrCreate(this.#queues, leader, () => ({ markers: [], requestsInFlight: 0, isScheduled: false }));
     return new Promise((settle) => {
       queue.markers.push({ marker, partitions, settle });
       if (queue.requestsInFlight === 0) void this.#sendQueued(leader, queue);

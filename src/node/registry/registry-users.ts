@@ -1,6 +1,7 @@
 /** Finds out who sends a request to the schema registry. Clients prove that as they do at one of the broker's listeners. */
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { getOrCreate } from '../../base/collections/maps.ts';
 import { suppressRepeats } from '../../base/logging/limited-logger.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
@@ -114,12 +115,7 @@ export class RegistryUsers {
   }
 
   #sessionOf(principal: Principal): SessionSlots {
-    let session = this.#sessions.get(principal);
-    if (session === undefined) {
-      session = newSession(principal);
-      this.#sessions.set(principal, session);
-    }
-    return session;
+    return getOrCreate(this.#sessions, principal, () => newSession(principal));
   }
 
   async #redeem(ticket: string, principal: Principal): Promise<SessionSlots> {

@@ -1,3 +1,4 @@
+import { getOrCreate } from '../../base/collections/maps.ts';
 import type { RegistryState, SchemaVersion } from '../store/registry-state.ts';
 import { effectiveConfig, type RegistryConfig } from './settings.ts';
 
@@ -12,15 +13,11 @@ export class StateView {
   }
 
   versions(subject: string): readonly SchemaVersion[] {
-    const versions = this.#versions.get(subject) ?? this.#state.versions(subject);
-    this.#versions.set(subject, versions);
-    return versions;
+    return getOrCreate(this.#versions, subject, () => this.#state.versions(subject));
   }
 
   config(subject: string): RegistryConfig {
-    const config = this.#configs.get(subject) ?? effectiveConfig(this.#state, subject);
-    this.#configs.set(subject, config);
-    return config;
+    return getOrCreate(this.#configs, subject, () => effectiveConfig(this.#state, subject));
   }
 
   holdsIn(state: RegistryState): boolean {

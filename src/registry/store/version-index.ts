@@ -1,3 +1,4 @@
+import { addToList } from '../../base/collections/maps.ts';
 import type { SchemaVersion } from './registry-state.ts';
 
 const NONE: readonly SchemaVersion[] = [];
@@ -30,9 +31,7 @@ export class VersionIndex<Key> {
       else list.splice(list.indexOf(before!), 1);
     }
     for (const key of after === undefined ? [] : this.#keysOf(after)) {
-      const list = lists.get(key);
-      if (list === undefined) lists.set(key, [after!]);
-      else list.push(after!);
+      addToList(lists, key, after!);
     }
   }
 

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { getOrCreate } from '../../base/collections/maps.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Partition } from '../partition.ts';
 import type { FetcherDependencies } from './fetcher-dependencies.ts';
@@ -59,12 +60,7 @@ export class FetcherPool {
 
   #fetcherFor(leader: BrokerId, partition: Partition): ReplicaFetcher {
     const key = `${leader}/${fetcherNumber(partition, this.#dependencies.fetchersPerLeader())}`;
-    let fetcher = this.#fetchers.get(key);
-    if (fetcher === undefined) {
-      fetcher = new ReplicaFetcher(leader, this.#dependencies);
-      this.#fetchers.set(key, fetcher);
-    }
-    return fetcher;
+    return getOrCreate(this.#fetchers, key, () => new ReplicaFetcher(leader, this.#dependencies));
   }
 }
 

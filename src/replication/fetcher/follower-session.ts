@@ -1,3 +1,4 @@
+import { getOrCreate } from '../../base/collections/maps.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { fetch } from '../../protocol/apis/fetch.ts';
@@ -124,18 +125,10 @@ export class FollowerSession {
       const { position } = followed;
       followed.sentPosition = position;
       followed.sentInRequest = number;
-      let known = this.#partitions.get(topicId);
-      if (known === undefined) {
-        known = new Map();
-        this.#partitions.set(topicId, known);
-      }
+      const known = getOrCreate(this.#partitions, topicId, () => new Map());
       if (!known.has(partition)) this.#partitionCount++;
       known.set(partition, followed);
-      let partitions = topics.get(topicId);
-      if (partitions === undefined) {
-        partitions = [];
-        topics.set(topicId, partitions);
-      }
+      const partitions = getOrCreate(topics, topicId, () => []);
       partitions.push({
         partition,
         currentLeaderEpoch: followed.leaderEpoch,

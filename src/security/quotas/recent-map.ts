@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { getOrCreate } from '../../base/collections/maps.ts';
 import { heapLimitBytes } from '../../base/process/process-memory.ts';
 import type { QuotaWindows } from './quota-windows.ts';
 
@@ -42,11 +43,6 @@ export class RecentMap<Value> {
       this.#recent = new Map();
       this.#sinceMs = nowMs;
     }
-    let value = this.#recent.get(key);
-    if (value === undefined) {
-      value = this.#older.get(key) ?? this.#create();
-      this.#recent.set(key, value);
-    }
-    return value;
+    return getOrCreate(this.#recent, key, () => this.#older.get(key) ?? this.#create());
   }
 }

@@ -5,6 +5,7 @@
 import { workerData } from 'node:worker_threads';
 import { SpareBuffers } from '../../base/bytes/spare-buffers.ts';
 import { systemClock } from '../../base/clock.ts';
+import { getOrCreate } from '../../base/collections/maps.ts';
 import { disk } from '../../base/files/disk.ts';
 import { type RunningJob, serveJobs } from '../../base/workers/serve-jobs.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
@@ -105,9 +106,9 @@ async function download(
 }
 
 function storeAt(url: string): ObjectStore {
-  const store = stores.get(url) ?? openObjectStore(url, { ...address, hasObjects: () => hasObjects, mayBlock: true });
-  stores.set(url, store);
-  return store;
+  return getOrCreate(stores, url, () =>
+    openObjectStore(url, { ...address, hasObjects: () => hasObjects, mayBlock: true }),
+  );
 }
 
 function closeStores(): void {

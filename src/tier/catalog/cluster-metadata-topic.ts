@@ -1,3 +1,4 @@
+import { getOrCreate } from '../../base/collections/maps.ts';
 import type { SluiceError } from '../../base/errors.ts';
 import { onAbort } from '../../base/scheduling/waiting.ts';
 import type { BrokerId, Offset } from '../../base/units.ts';
@@ -116,9 +117,7 @@ export class ClusterMetadataTopic implements MetadataTopic {
 
   #watchOf(leader: BrokerId): LeaderWatch {
     const { clock, brokers } = this.#dependencies;
-    const watch = this.#watches.get(leader) ?? new LeaderWatch(clock, () => brokers.connect(leader));
-    this.#watches.set(leader, watch);
-    return watch;
+    return getOrCreate(this.#watches, leader, () => new LeaderWatch(clock, () => brokers.connect(leader)));
   }
 
   #route(partition: number): Route {

@@ -1,4 +1,6 @@
 /** The catalog of a broker: one shard for each partition of `__remote_log_metadata` that it has a use for. */
+
+import { getOrCreate } from '../../base/collections/maps.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { limitLines, suppressRepeats } from '../../base/logging/limited-logger.ts';
 import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
@@ -123,8 +125,6 @@ export class TopicCatalog implements Catalog {
   }
 
   #shard(index: number): CatalogShard {
-    const shard = this.#shards.get(index) ?? new CatalogShard(index, this.#context);
-    this.#shards.set(index, shard);
-    return shard;
+    return getOrCreate(this.#shards, index, () => new CatalogShard(index, this.#context));
   }
 }

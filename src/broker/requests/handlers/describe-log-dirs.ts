@@ -1,5 +1,6 @@
 /** DescribeLogDirs (35), versions 1-5: the log directories with their logs and free space. */
 
+import { addToList } from '../../../base/collections/maps.ts';
 import { cordonedDirectories } from '../../../config/cordoned-directories.ts';
 import { type DescribeLogDirsResponse, describeLogDirs } from '../../../protocol/apis/describe-log-dirs.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
@@ -60,9 +61,7 @@ function describeLog(log: ReadableLog, offsetLag: number, isFutureKey: boolean):
 function groupByTopic(logs: readonly DescribedLog[]): DirectoryResult['topics'] {
   const topics = new Map<string, PartitionResult[]>();
   for (const { topic, partition } of logs) {
-    const partitions = topics.get(topic) ?? [];
-    topics.set(topic, partitions);
-    partitions.push(partition);
+    addToList(topics, topic, partition);
   }
   return [...topics].map(([name, partitions]) => ({ name, partitions }));
 }

@@ -1,5 +1,6 @@
 /** What the console knows about a cluster at one time. Lists and the overview are computed from it. */
 
+import { getOrCreate } from '../../../base/collections/maps.ts';
 import type { BrokerId, Offset, Timestamp } from '../../../base/units.ts';
 import type { ClusterDescription, LogDirectory } from '../../../client/admin/brokers.ts';
 import type { Outcome } from '../../../client/admin/outcome.ts';
@@ -80,11 +81,6 @@ export function sumOf(values: Iterable<number | undefined>): number | undefined 
 export function perSnapshot(compute: (snapshot: ClusterSnapshot) => unknown): (snapshot: ClusterSnapshot) => JsonText {
   const responses = new WeakMap<ClusterSnapshot, JsonText>();
   return (snapshot) => {
-    let response = responses.get(snapshot);
-    if (response === undefined) {
-      response = new JsonText(JSON.stringify(compute(snapshot)));
-      responses.set(snapshot, response);
-    }
-    return response;
+    return getOrCreate(responses, snapshot, () => new JsonText(JSON.stringify(compute(snapshot))));
   };
 }

@@ -2,6 +2,8 @@
  * The interface of broker-side assignors (KIP-848). Assignors are pure functions: the same specification gives the same
  * assignment on every broker.
  */
+
+import { getOrCreate } from '../../../base/collections/maps.ts';
 import { type Uuid, uuidToBytes } from '../../../base/uuid.ts';
 
 /** Partitions by topic id. */
@@ -49,9 +51,7 @@ export function draftOf(assignment: TopicPartitions): DraftAssignment {
 }
 
 export function addPartition(draft: DraftAssignment, topicId: Uuid, partition: number): void {
-  const partitions = draft.get(topicId);
-  if (partitions === undefined) draft.set(topicId, new Set([partition]));
-  else partitions.add(partition);
+  getOrCreate(draft, topicId, () => new Set()).add(partition);
 }
 
 /** Removes a partition, and its topic if no partition is left. */

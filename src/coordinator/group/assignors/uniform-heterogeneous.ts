@@ -5,6 +5,8 @@
  * exactly balanced among members with the same subscriptions and nearly balanced among members whose subscriptions
  * overlap.
  */
+
+import { addToList, getOrCreate } from '../../../base/collections/maps.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import {
   addPartition,
@@ -61,11 +63,11 @@ function topicsOf(spec: GroupSpec): Map<Uuid, Topic> {
   let index = 0;
   for (const { subscribedTopicIds } of spec.members.values()) {
     for (const id of subscribedTopicIds) {
-      let topic = topics.get(id);
-      if (topic === undefined) {
-        topic = { id, subscribers: [], owners: new Int32Array(spec.partitionCount(id)).fill(NO_MEMBER) };
-        topics.set(id, topic);
-      }
+      const topic = getOrCreate(topics, id, () => ({
+        id,
+        subscribers: [],
+        owners: new Int32Array(spec.partitionCount(id)).fill(NO_MEMBER),
+      }));
       topic.subscribers.push(index);
     }
     index++;
@@ -140,9 +142,7 @@ function balanceTopic(plan: Plan, topic: Topic): boolean {
 function partitionsByOwner(topic: Topic): Map<number, number[]> {
   const owned = new Map<number, number[]>();
   for (const [partition, owner] of topic.owners.entries()) {
-    const partitions = owned.get(owner);
-    if (partitions === undefined) owned.set(owner, [partition]);
-    else partitions.push(partition);
+    addToList(owned, owner, partition);
   }
   return owned;
 }

@@ -1,3 +1,5 @@
+import { getOrCreate } from '../../../base/collections/maps.ts';
+
 /** A map from group, topic and partition to a value. Groups and topics without values are removed. */
 export class PartitionMap<Value> {
   readonly #groups = new Map<string, Map<string, Map<number, Value>>>();
@@ -21,16 +23,8 @@ export class PartitionMap<Value> {
   }
 
   set(group: string, topic: string, partition: number, value: Value): void {
-    let topics = this.#groups.get(group);
-    if (topics === undefined) {
-      topics = new Map();
-      this.#groups.set(group, topics);
-    }
-    let partitions = topics.get(topic);
-    if (partitions === undefined) {
-      partitions = new Map();
-      topics.set(topic, partitions);
-    }
+    const topics = getOrCreate(this.#groups, group, () => new Map());
+    const partitions = getOrCreate(topics, topic, () => new Map());
     if (!partitions.has(partition)) this.#size++;
     partitions.set(partition, value);
   }

@@ -1,3 +1,4 @@
+import { getOrCreate } from '../../../base/collections/maps.ts';
 import type { SchemaNode } from '../schema-node.ts';
 import type { Budget } from '../validator.ts';
 
@@ -42,9 +43,7 @@ export class SameSchema {
   }
 
   #outline(node: SchemaNode): Outline {
-    const outline = this.#outlines.get(node) ?? outlineOf(node);
-    this.#outlines.set(node, outline);
-    return outline;
+    return getOrCreate(this.#outlines, node, () => outlineOf(node));
   }
 }
 

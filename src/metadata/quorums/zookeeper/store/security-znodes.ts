@@ -2,6 +2,8 @@
  * ACLs, SCRAM credentials, client quotas and delegation tokens in the znodes that Kafka 3 has for them. One znode has all
  * ACLs of a resource, or all credentials and quotas of a user. Sluice adds the id of each ACL.
  */
+
+import { addToList } from '../../../../base/collections/maps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import { PatternType, Permission, ResourceType } from '../../../../security/acl-types.ts';
 import { Operation as AclOperation } from '../../../../security/operations.ts';
@@ -70,9 +72,7 @@ export function securityZnodes(image: SecurityImage): ReadonlyMap<string, Buffer
   for (const [path, entries] of groupBy(image.acls.values(), aclPath)) znodes.set(path, aclData(entries));
   const configs = new Map<string, [string, string][]>();
   const add = (path: string, name: string, value: string): void => {
-    const known = configs.get(path);
-    if (known === undefined) configs.set(path, [[name, value]]);
-    else known.push([name, value]);
+    addToList(configs, path, [name, value]);
   };
   for (const each of image.scramCredentials.values()) add(...scramConfig(each));
   for (const quota of image.clientQuotas.values()) add(quotaPath(quota), quota.key, String(quota.value));
@@ -92,9 +92,7 @@ function groupBy<T>(values: Iterable<T>, keyOf: (value: T) => string): Map<strin
   const groups = new Map<string, T[]>();
   for (const value of values) {
     const key = keyOf(value);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [value]);
-    else group.push(value);
+    addToList(groups, key, value);
   }
   return groups;
 }

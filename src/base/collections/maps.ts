@@ -1,0 +1,19 @@
+interface Entries<Key, Value> {
+  get(key: Key): Value | undefined;
+  set(key: Key, value: Value): unknown;
+}
+
+/** Not for the record path, because each call needs a closure. */
+export function getOrCreate<Key, Value>(map: Entries<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {
+  const known = map.get(key);
+  if (known !== undefined) return known;
+  const created = create();
+  map.set(key, created);
+  return created;
+}
+
+export function addToList<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: NoInfer<Item>): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
+}
