@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the checked sources contain template literals
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkCycles, checkFile, checkModules } from './check-layers.ts';
+import { checkCycles, checkEntryFiles, checkFile, checkModules } from './check-layers.ts';
 import { parseSourceFile } from './source-files.ts';
 
 function violations(path: string, text: string): string[] {
@@ -125,4 +125,16 @@ test('replication names no feature, except in the words of Kafka', () => {
     assertViolation('src/replication/a.ts', text, /names a feature/);
   }
   assert.deepEqual(violations('src/replication/a.ts', 'queue.add(delayMs, OFFSET_MOVED_TO_TIERED_STORAGE);'), []);
+});
+
+test('other modules import only the entry files of a module', () => {
+  const files = [
+    parseSourceFile('src/tier/a.ts', "import '../storage/log/b.ts';"),
+    parseSourceFile('src/storage/log/b.ts', ''),
+  ];
+  for (const storage of ['log/b', 'log/*']) assert.deepEqual(checkEntryFiles(files, { storage }), []);
+  assert.deepEqual(checkEntryFiles(files, { storage: '*' }), [
+    'src/tier/a.ts: src/storage/log/b.ts is not in scripts/entry-files.ts',
+    'scripts/entry-files.ts: no other module imports src/storage/*.ts',
+  ]);
 });

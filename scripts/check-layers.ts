@@ -7,6 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { type ESTree, Visitor } from 'rolldown/utils';
 import { projectRoot } from '../test/harness/system/paths.ts';
+import { ENTRY_FILES } from './entry-files.ts';
 import { findCycles, importGraph } from './import-cycles.ts';
 import { runAsProgram } from './run-as-program.ts';
 import { readSourceFiles, type SourceFile } from './source-files.ts';
@@ -172,6 +173,26 @@ export function checkModules(
   return violations;
 }
 
+/** Finds imports of another module's private files, and entries that no other module imports. */
+export function checkEntryFiles(files: readonly SourceFile[], entryFiles: typeof ENTRY_FILES): string[] {
+  const entries = new Set(
+    Object.entries(entryFiles).flatMap(([module, names]) =>
+      names.split(/\s+/).map((name) => `src/${module}/${name}.ts`),
+    ),
+  );
+  const unused = new Set(entries);
+  const violations: string[] = [];
+  for (const [path, targets] of importGraph(files)) {
+    if (moduleOf(path) === undefined || isTest(path)) continue;
+    for (const target of targets.filter((each) => moduleOf(each) !== moduleOf(path))) {
+      const entry = [target, `${posix.dirname(target)}/*.ts`].find((each) => entries.has(each));
+      if (entry === undefined) violations.push(`${path}: ${target} is not in scripts/entry-files.ts`);
+      else unused.delete(entry);
+    }
+  }
+  return [...violations, ...Array.from(unused, (entry) => `scripts/entry-files.ts: no other module imports ${entry}`)];
+}
+
 export function checkCycles(files: readonly SourceFile[]): string[] {
   return findCycles(importGraph(files)).map((cycle) => `files import each other: ${cycle.join(', ')}`);
 }
@@ -187,7 +208,12 @@ function readModules(root: string, files: readonly SourceFile[]): { name: string
 function main(): void {
   const files = readSourceFiles();
   const modules = readModules(projectRoot, files);
-  const violations = [...files.flatMap(checkFile), ...checkModules(modules), ...checkCycles(files)];
+  const violations = [
+    ...files.flatMap(checkFile),
+    ...checkModules(modules),
+    ...checkCycles(files),
+    ...checkEntryFiles(files, ENTRY_FILES),
+  ];
   if (files.length < MIN_FILES) {
     violations.push(`only ${files.length} files were read in ${projectRoot}, so some are missing`);
   }
