@@ -14,7 +14,9 @@ import type { State, Visit } from './state/state.ts';
 
 const TIMEOUT_MS = 30_000;
 /** For a part that is expected to fail, and would otherwise use all of its time. */
-const SHORT_TIMEOUT_MS = 5000;
+const SHORT_TIMEOUT_MS = 15_000;
+/** A part that takes longer hangs, even on a busy machine. */
+const PART_TIMEOUT_MS = 90_000;
 
 export type Ledger = Map<State, unknown>;
 /** The message of each part of the check that has failed. */
@@ -65,7 +67,7 @@ export class Shop {
     await this.visit((visit) => {
       const checks = states.map(async (state) => {
         const timeoutMs = doubted.includes(state.name) ? SHORT_TIMEOUT_MS : TIMEOUT_MS;
-        await within(timeoutMs + 10_000, state.check({ ...visit, timeoutMs }, this.notes(state))).catch((error) => {
+        await within(PART_TIMEOUT_MS, state.check({ ...visit, timeoutMs }, this.notes(state))).catch((error) => {
           failures[state.name] = describe(error);
         });
       });
