@@ -46,7 +46,8 @@ export class Pattern {
   /** Whether the pattern matches the whole name. */
   matches(name: string): boolean {
     this.#work += name.length * this.#program.programSize();
-    return this.#program.testExact(name);
+    // `testExact` would keep up to 8 MiB of states for each pattern.
+    return this.#program.matcher(name).matches();
   }
 }
 
