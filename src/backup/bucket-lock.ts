@@ -54,13 +54,8 @@ export class BucketLock implements AsyncDisposable {
     } catch (error) {
       if (!this.#lost.signal.aborted) throw error;
       const why = this.#renewalError === undefined ? '' : `: ${messageOf(this.#renewalError)}`;
-      throw new SluiceError(
-        'BACKUP_FAILED',
-        `the lock of ${this.#objects.location} could not be renewed in time${why}`,
-        {
-          remedy: 'Run the command again.',
-        },
-      );
+      const message = `the lock of ${this.#objects.location} could not be renewed in time${why}`;
+      throw new SluiceError('BACKUP_FAILED', message, { remedy: 'Run the command again.' });
     }
   }
 

@@ -17,3 +17,9 @@ export function addToList<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: No
   if (list === undefined) lists.set(key, [item]);
   else list.push(item);
 }
+
+export function groupBy<Key, Item>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
+  const lists = new Map<Key, Item[]>();
+  for (const item of items) addToList(lists, keyOf(item), item);
+  return lists;
+}

@@ -39,13 +39,8 @@ export class LagTimes {
       const topic = cluster.lastKnownTopic(each.topic);
       if (lag === undefined || topic === undefined) continue;
       const [start, end] = [starts.get(each.topic)?.[each.partition]?.offset ?? 0, committed + lag];
-      positions.set(each, {
-        ...each,
-        topicId: topic.id,
-        start,
-        end,
-        leader: topic.partitions[each.partition]?.leader ?? -1,
-      });
+      const leader = topic.partitions[each.partition]?.leader ?? -1;
+      positions.set(each, { ...each, topicId: topic.id, start, end, leader });
     }
     const missing = this.#unread.retain([...positions.values()], this.#maxReads).filter(({ leader }) => leader >= 0);
     const findAt = async (broker: BrokerId): Promise<void> => {

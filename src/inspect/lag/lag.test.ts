@@ -43,3 +43,11 @@ test('a marker is no lag, and each batch is read once while the log grows and is
   assert.deepEqual([await measure(0, 1), await measure(0, 2), await measure(0, 3), await measure(2, 3)], [0, 5, 5, 2]);
   assert.deepEqual(reads, [0, 1, 2]);
 });
+
+test('a group that stands still gets its turn beside one that moves with a larger lag', async () => {
+  const unread = new UnreadRecords(new SimulatedClock());
+  const at = (committed: number) => ({ topic: 'a', topicId: ZERO_UUID, partition: 0, committed, start: 0, end: 100 });
+  for (const moving of [0, 1])
+    await unread.find(unread.retain([at(moving), at(99)], 1), async (_, offset) => batchAt(offset, [0]));
+  assert.notEqual(unread.secondsOf(at(99)), undefined);
+});

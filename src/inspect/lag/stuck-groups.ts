@@ -76,11 +76,8 @@ export async function stuckPartitions(
     const { at } = found;
     // A group that had nothing to read until a moment ago is not stuck.
     const writtenAt = at.cause === 'record' ? at.record.timestamp : at.cause === 'transaction' ? at.since : since;
-    const behindSeconds = lagSeconds(
-      { offset: at.offset, timestamp: writtenAt },
-      candidate.offset + candidate.lag,
-      nowMs,
-    );
+    const end = candidate.offset + candidate.lag;
+    const behindSeconds = lagSeconds({ offset: at.offset, timestamp: writtenAt }, end, nowMs);
     const stuckMs = Math.min(nowMs - since, 1000 * (behindSeconds ?? Infinity));
     if (stuckMs >= stuckAfterMs) stuck.push({ group, topic, partition, seconds: Math.floor(stuckMs / 1000), ...found });
   }

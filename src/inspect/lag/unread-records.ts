@@ -24,6 +24,8 @@ const MAX_BATCHES_PER_POSITION = 16;
 export class UnreadRecords {
   readonly #clock: Clock;
   readonly #found = new Map<string, FirstUnread>();
+  /** Missing at the last `retain` and not tried since. They come first, or groups that move could use up every call. */
+  #passedOver = new Set<string>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -37,8 +39,12 @@ export class UnreadRecords {
   retain<Position extends GroupPosition>(positions: readonly Position[], maxCount: number): Position[] {
     const byKey = new Map(positions.map((each) => [keyOf(each), each]));
     for (const key of this.#found.keys()) if (!byKey.has(key)) this.#found.delete(key);
-    const missing = [...byKey.values()].filter((each) => this.#isMissing(each));
-    return missing.sort((left, right) => right.end - right.committed - (left.end - left.committed)).slice(0, maxCount);
+    const missing = [...byKey]
+      .filter(([, each]) => this.#isMissing(each))
+      .map(([key, each]) => ({ key, each, waits: Number(this.#passedOver.has(key)), lag: each.end - each.committed }))
+      .sort((left, right) => right.waits - left.waits || right.lag - left.lag);
+    this.#passedOver = new Set(missing.map(({ key }) => key));
+    return missing.slice(0, maxCount).map(({ each }) => each);
   }
 
   /** For positions at one broker. Rejects if `read` does. */
@@ -50,6 +56,7 @@ export class UnreadRecords {
       for (let count = 0; count < MAX_BATCHES_PER_POSITION && this.#isMissing(each); count++) {
         if (topicWaitMs >= MAX_TOPIC_WAIT_MS || totalWaitMs >= MAX_WAIT_MS || totalBytes >= MAX_BYTES) break;
         const [{ offset }, beganMs] = [this.#firstOf(each), this.#clock.monotonicMs()];
+        this.#passedOver.delete(keyOf(each));
         const bytes = await read(each, offset);
         if (bytes === undefined || bytes.length === 0) {
           const waitMs = this.#clock.monotonicMs() - beganMs;

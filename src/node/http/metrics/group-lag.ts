@@ -1,5 +1,6 @@
 /** How far the groups of this broker's coordinator are behind, in records and in seconds. */
 
+import { getOrCreate, groupBy } from '../../../base/collections/maps.ts';
 import { withTimeout } from '../../../base/scheduling/waiting.ts';
 import type { BrokerId, Offset } from '../../../base/units.ts';
 import type { BrokerServices } from '../../../broker/services.ts';
@@ -32,11 +33,12 @@ const MAX_READS = 2000;
 
 /** The last known values of one group in one partition. */
 interface Measured {
-  bounds?: Pick<GroupPosition, 'start' | 'end'>;
+  position?: GroupPosition;
+  unread?: UnreadRecords;
   seconds?: number | undefined;
 }
 
-type Query = Route & { readonly committed: Offset; readonly measured: Measured };
+type Query = { readonly route: Route; readonly committed: Offset; readonly measured: Measured };
 
 export class GroupLags {
   readonly #services: Services;
@@ -58,7 +60,7 @@ export class GroupLags {
     const { groups, quorum, clock } = this.#services;
     const previous = this.#measured;
     this.#measured = new Map();
-    const byBroker = new Map<BrokerId, Query[]>();
+    const all: Query[] = [];
     const progress = groups.progress().map((group) => ({
       ...group,
       partitions: group.partitions.map(({ topic, partition, offset: committed }) => {
@@ -66,13 +68,11 @@ export class GroupLags {
         const measured = previous.get(key) ?? {};
         this.#measured.set(key, measured);
         const route = this.#offsets.route({ topic, partition });
-        if (typeof route !== 'number') {
-          if (!byBroker.has(route.broker)) byBroker.set(route.broker, []);
-          byBroker.get(route.broker)!.push({ ...route, committed, measured });
-        }
+        if (typeof route !== 'number') all.push({ route, committed, measured });
         return { topic, partition, committed, measured };
       }),
     }));
+    const byBroker = groupBy(all, ({ route }) => route.broker);
     const lookups = Array.from(byBroker, async ([broker, queries]) => {
       await this.#lookups.run(`offsets ${broker}`, () => this.#readBounds(queries));
       await this.#lookups.run(`times ${broker}`, () => this.#readSeconds(broker, queries));
@@ -80,36 +80,43 @@ export class GroupLags {
     await withTimeout(clock, MAX_LOOKUP_WAIT_MS, Promise.all(lookups));
     return progress.map((group) => ({
       ...group,
-      partitions: group.partitions.map(({ measured: { bounds, seconds }, ...each }) => {
-        const records = bounds && Math.max(0, bounds.end - each.committed);
-        return { ...each, records, seconds: records === 0 ? 0 : seconds };
+      partitions: group.partitions.map(({ topic, partition, committed, measured: { position, unread, seconds } }) => {
+        const records = position && Math.max(0, position.end - committed);
+        // A record gets older while its broker is away.
+        const current = position?.committed === committed ? unread?.secondsOf(position) : undefined;
+        return { topic, partition, committed, records, seconds: records === 0 ? 0 : (current ?? seconds) };
       }),
     }));
   }
 
   async #readBounds(queries: readonly Query[]): Promise<void> {
-    const leaders = this.#offsets;
-    const readOne = async (query: Query): Promise<void> => {
-      const [start, end] = await Promise.all([leaders.offset(query, 'earliest'), leaders.offset(query, 'latest')]);
+    const readOne = async (ofPartition: readonly Query[]): Promise<void> => {
+      const [leaders, { route }] = [this.#offsets, ofPartition[0]!];
+      const [start, end] = await Promise.all([leaders.offset(route, 'earliest'), leaders.offset(route, 'latest')]);
       if (typeof start === 'number' || typeof end === 'number') return;
-      query.measured.bounds = { start: start.offset, end: end.offset };
+      const { topic, topicId, partition } = route;
+      for (const { committed, measured } of ofPartition)
+        measured.position = { topic, topicId, partition, committed, start: start.offset, end: end.offset };
     };
-    await Promise.all(queries.map(readOne));
+    const byPartition = groupBy(queries, ({ route }) => `${route.partition} ${route.topic}`);
+    await Promise.all(Array.from(byPartition.values(), readOne));
   }
 
   async #readSeconds(broker: BrokerId, queries: readonly Query[]): Promise<void> {
-    const unread = this.#unread.get(broker) ?? new UnreadRecords(this.#services.clock);
-    this.#unread.set(broker, unread);
-    const positions = queries.flatMap((each) => (each.measured.bounds ? [{ ...each, ...each.measured.bounds }] : []));
-    const missing = unread.retain(positions, MAX_READS);
-    const readable = missing.filter(({ local }) => !(local instanceof Partition && local.log.isStalled));
+    const { brokerId, replicas, clock } = this.#services;
+    const unread = getOrCreate(this.#unread, broker, () => new UnreadRecords(clock));
+    const positions = queries.flatMap(({ measured }) => measured.position ?? []);
+    for (const { measured } of queries) measured.unread = unread;
+    const measuredAt = queries.map(({ measured }) => ({ measured, at: measured.position }));
     try {
-      await unread.find(readable, async (position, offset) => {
+      await unread.find(unread.retain(positions, MAX_READS), async (position, offset) => {
+        const local = broker === brokerId && replicas.find(position.topic, position.partition);
+        if (local instanceof Partition && local.log.isStalled) return undefined;
         const batches = await this.#reads.read(position, { offset, maxBytes: 1 });
         return typeof batches === 'number' ? undefined : batches;
       });
     } finally {
-      for (const each of positions) each.measured.seconds = unread.secondsOf(each);
+      for (const { measured, at } of measuredAt) measured.seconds = at && unread.secondsOf(at);
     }
   }
 }

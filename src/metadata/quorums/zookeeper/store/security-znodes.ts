@@ -3,7 +3,7 @@
  * ACLs of a resource, or all credentials and quotas of a user. Sluice adds the id of each ACL.
  */
 
-import { addToList } from '../../../../base/collections/maps.ts';
+import { addToList, groupBy } from '../../../../base/collections/maps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import { PatternType, Permission, ResourceType } from '../../../../security/acl-types.ts';
 import { Operation as AclOperation } from '../../../../security/operations.ts';
@@ -86,15 +86,6 @@ export function securityZnodes(image: SecurityImage): ReadonlyMap<string, Buffer
   }
   for (const token of image.delegationTokens.values()) znodes.set(tokenPath(token), tokenData(token));
   return znodes;
-}
-
-function groupBy<T>(values: Iterable<T>, keyOf: (value: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const value of values) {
-    const key = keyOf(value);
-    addToList(groups, key, value);
-  }
-  return groups;
 }
 
 /** The operations that turn one set of znodes into another. Parents are created before and deleted after their children. */
