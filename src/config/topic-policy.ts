@@ -6,6 +6,7 @@ import { REMOTE_LOG_METADATA_TOPIC } from './remote-log-topic.ts';
 import { internalTopicSettings, SCHEMAS_TOPIC, SYSTEM_TOPICS } from './system-topics.ts';
 
 export const RESTORE_ID_CONFIG = 'sluice.restore.id';
+const UNCLEAN_CONFIG = 'unclean.leader.election.enable';
 const PROTECTION_CONFIG = 'sluice.system.topic.protection.enable';
 
 /** A topic's own configs. No default of the brokers changes a policy. */
@@ -77,9 +78,15 @@ function systemPolicy(name: string, configs: Configs): TopicPolicy {
   return { ...policy, refusesTrimming: true, cleanup };
 }
 
-export function growthProblem(name: string, configs: Configs, broker: BrokerConfig): string | undefined {
-  if (internalTopicSettings(name, broker, configs) === undefined) return topicPolicy(name, configs).fixedPartitions;
+/** Only a deletion takes partitions back, so a `_schemas` that may be another registry's gets none either while it `isNeeded`. */
+export function growthProblem(name: string, own: Configs, broker: BrokerConfig, isNeeded: boolean): string | undefined {
+  if (!isNeeded && !internalTopicSettings(name, broker, own)) return topicPolicy(name, own).fixedPartitions;
   return `it decides where brokers look for ${SYSTEM_TOPICS.get(name)!.holds}`;
+}
+
+/** A system topic that another program has created must not get unclean elections from the default of the brokers. */
+export function needsCleanElection(name: string, own: Configs): boolean {
+  return SYSTEM_TOPICS.get(name)?.configs[UNCLEAN_CONFIG] === 'false' && !own.has(UNCLEAN_CONFIG);
 }
 
 /** `current` is undefined for a new topic. */

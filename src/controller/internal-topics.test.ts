@@ -9,6 +9,7 @@ import { creation, type NewTopic } from './controller.test-support.ts';
 import { after, type ImageSpec, imageOf, TOPIC_ID } from './image.test-support.ts';
 import { newTopic, repairInternalTopics, withInternalSettings } from './internal-topics.ts';
 import { partitionRecords } from './new-partitions.ts';
+import { partitionRules } from './partition-rules.ts';
 import { createPartitions } from './partitions.ts';
 import { createTopics } from './topics.ts';
 
@@ -166,5 +167,13 @@ describe('the topic of the schema registry', () => {
     assert.equal(increase(own), 'INVALID_PARTITIONS');
     assert.equal(increase(foreign, ofBroker), 'INVALID_PARTITIONS');
     assert.equal(increase(foreign), 'NONE');
+    assert.equal(increase(create(foreign, newTopic('orders'))), 'INVALID_PARTITIONS');
+  });
+
+  it('gets no unclean election from the default of the brokers', () => {
+    const unclean = loadBrokerConfig({ overrides: { 'unclean.leader.election.enable': 'true' } });
+    const image = create(foreign, newTopic('orders'));
+    const allows = (name: string) => partitionRules(image, image.topics.byName.get(name)!, unclean).uncleanElection;
+    assert.deepEqual(['orders', '_schemas'].map(allows), [true, false]);
   });
 });

@@ -4,6 +4,7 @@ import type { BrokerId } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
+import { needsCleanElection } from '../config/topic-policy.ts';
 import {
   configsOf,
   isActiveBroker,
@@ -58,7 +59,7 @@ export function partitionRules(
     minInSync: Math.min(minInSync, topic.partitions[0]?.replicas.length ?? 1),
     eligibleLeaders: keepsEligibleLeaders(image),
     isrShrinkEndsEpoch: !supports(image, 'isrShrinkInSameEpoch'),
-    uncleanElection: topicConfig.get('unclean.leader.election.enable'),
+    uncleanElection: topicConfig.get('unclean.leader.election.enable') && !needsCleanElection(topic.name, own),
     mayLead: (id, directory) => isUp(id) && isOnlineDirectory(image, id, directory),
     isRegistered: (id) => image.brokers.has(id),
     defaultDirectory: (id) => defaultDirectory(image, id),

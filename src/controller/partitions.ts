@@ -2,7 +2,7 @@
 
 import { pushAll } from '../base/collections/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
-import { growthProblem } from '../config/topic-policy.ts';
+import { deletionProblem, growthProblem } from '../config/topic-policy.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import type { CreatePartitionsRequest, CreatePartitionsResponse } from '../protocol/apis/create-partitions.ts';
@@ -66,7 +66,9 @@ function increase(
     const why = `The topic ${name} currently has ${now} partition(s); ${count} would not be an increase.`;
     return apiError(ErrorCode.INVALID_PARTITIONS, why);
   }
-  const problem = growthProblem(name, topicConfigsOf(image, name), config);
+  const configsOf = (each: string) => topicConfigsOf(image, each);
+  const isNeeded = deletionProblem(name, () => [...image.topics.byName.keys()], configsOf) !== undefined;
+  const problem = growthProblem(name, configsOf(name), config, isNeeded);
   if (problem !== undefined) {
     return apiError(ErrorCode.INVALID_PARTITIONS, `The number of partitions of ${name} cannot change: ${problem}.`);
   }

@@ -25,7 +25,7 @@ export async function checkSchemasTopic(
     findings[severity](
       'schemas',
       `the topic ${TOPIC} has ${partitions} partitions, but a schema registry needs exactly one`,
-      `Delete the topic. If it has schemas, save its records first, and write them in their order to a new ${TOPIC} with one partition and cleanup.policy=compact.`,
+      `Delete the topic. If it has schemas, first stop the clients that register schemas and save its records. Then write them in their order to a new ${TOPIC} with one partition and cleanup.policy=compact.`,
     );
   }
   const policy = entries.find(({ name }) => name === 'cleanup.policy')?.value ?? 'compact';

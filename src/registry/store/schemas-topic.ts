@@ -19,7 +19,7 @@ export function checkSchemasTopic(image: MetadataImage, config: BrokerConfig): v
   if (partitions !== 1) {
     throw new SluiceError('INVALID_CONFIG', `The topic _schemas has ${partitions} partitions, but must have one.`, {
       remedy:
-        'Delete the topic. If it has schemas, save its records first, and write them in their order to a new _schemas with one partition and cleanup.policy=compact.',
+        'Delete the topic. If it has schemas, first stop the clients that register schemas and save its records. Then write them in their order to a new _schemas with one partition and cleanup.policy=compact.',
     });
   }
   const topicConfig = schemasTopicConfig(image, config);
