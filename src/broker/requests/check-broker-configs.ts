@@ -2,8 +2,11 @@
  * Checks changes of broker options before the controller stores them, because only a broker knows its files and its static
  * values. Kafka's clients send such a change to the broker that it names. For other clients, this broker asks that one.
  */
+
+import { messageOf } from '../../base/errors.ts';
 import { ALTER_OPERATION, alterIncrementally, type IncrementalChange } from '../../config/alter.ts';
 import { brokerConfigsOf, configsOf, RESOURCE_TYPE } from '../../metadata/image.ts';
+import { isRefused } from '../../network/nodes/node-connector.ts';
 import { incrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Access } from '../../security/access.ts';
@@ -110,11 +113,13 @@ async function otherProblem(
   if (String(id) !== resourceName || quorum.image().brokers.get(id)?.fenced !== false) return undefined;
   const configs = changes.map(({ name, value, operation }) => ({ name, value, configOperation: operation }));
   const request = { resources: [{ resourceType: RESOURCE_TYPE.BROKER, resourceName, configs }], validateOnly: true };
-  const response = await nodes.brokers
-    .request(id, incrementalAlterConfigs, request, { lane: 'configCheck', timeoutMs: CHECK_TIMEOUT_MS })
-    .catch(() => undefined);
-  const [result] = response?.responses ?? [];
-  return result?.errorCode === ErrorCode.INVALID_REQUEST
-    ? (result.errorMessage ?? 'the broker refuses the change')
-    : undefined;
+  const options = { lane: 'configCheck', timeoutMs: CHECK_TIMEOUT_MS } as const;
+  try {
+    const [result] = (await nodes.brokers.request(id, incrementalAlterConfigs, request, options)).responses;
+    if (result?.errorCode !== ErrorCode.INVALID_REQUEST) return undefined;
+    return result.errorMessage ?? 'the broker refuses the change';
+  } catch (error) {
+    if (isRefused(error)) return undefined;
+    return `Broker ${id} cannot check the change: ${messageOf(error)}. Try again, or send the change to that broker.`;
+  }
 }
