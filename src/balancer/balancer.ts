@@ -217,10 +217,9 @@ export class Balancer {
     if (this.#term !== term) return;
     // Nothing is awaited from here to the request, so the plan and the epochs in the request are of the same image.
     const actions = [...this.#cancellations(term), ...this.#plan(term)];
-    term.problem = undefined;
-    if (actions.length === 0 && !hasEndedCopies(this.#dependencies.image())) return;
     try {
-      await this.#send(term, actions);
+      if (actions.length > 0 || hasEndedCopies(this.#dependencies.image())) await this.#send(term, actions);
+      term.problem = undefined;
     } catch (error) {
       if (!(error instanceof SluiceError)) throw error;
       term.problem = `the controller does not take the moves of the balancer: ${messageOf(error)}`;

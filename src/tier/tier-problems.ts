@@ -17,5 +17,6 @@ export const LOCAL_RETENTION = ofStore('tier-store', 'Deleting local copies of t
 export const EPOCHS = ofStore('tier-epochs', 'Restoring leader epochs failed');
 export const REMOVAL = ofStore('tier-removal', 'Cannot clean up the tier');
 export const ATTACHED = ofStore('tier-attached', 'The objects of an attached topic cannot be listed');
+export const CATALOG = ofStore('tier-catalog', 'Cannot read the list of remote segments');
 export const SHARED = seeStatus('tier-shared', 'error', 'Another cluster writes to the store');
 export const LOST = seeStatus('tier-lost', 'warning', 'A partition has begun again at offset 0');

@@ -121,6 +121,7 @@ export class Tier {
   }
 
   *problems(): Iterable<Problem> {
+    yield* this.context.catalog.problems();
     for (const part of [this.#kept, this.#attached, this.#removal, ...this.partitions()]) yield* part?.problems() ?? [];
   }
 

@@ -272,3 +272,10 @@ test('only brokers may send the requests of the store', async (t) => {
     assert.equal(response['errorCode'], ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
   }
 });
+
+test('a topic that cannot be created stays a problem although reads succeed', async (t) => {
+  const { admin, store, services } = await startBrokers(t, ON);
+  await admin.createTopic({ name: '.schemas' });
+  await assert.rejects(register(store(), 'a', '"a"'), /Cannot create the topic _schemas/);
+  assert.equal((await services().problems.inspect())[0]?.check, 'schema-changes');
+});

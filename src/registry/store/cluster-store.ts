@@ -51,6 +51,7 @@ export class ClusterStore implements SchemaStore {
   constructor(coordinator: SchemaCoordinator, context: ClusterStoreContext) {
     this.#coordinator = coordinator;
     this.#context = context;
+    coordinator.copy.onFailure = (error) => this.#fail(READS, error);
   }
 
   get state(): RegistryState {
@@ -107,13 +108,16 @@ export class ClusterStore implements SchemaStore {
       this.#failures.delete(kind);
       return result;
     } catch (error) {
-      // A wrong config of the topic fails reads too, and they notice its correction.
-      const failed = error instanceof SluiceError && error.code === 'INVALID_CONFIG' ? READS : kind;
-      const isOfClient = error instanceof SluiceError && error.code === 'MESSAGE_TOO_LARGE';
-      if (!isOfClient)
-        this.#failures.set(failed, { failure: failureOf(error), atMs: this.#context.clock.monotonicMs() });
+      const code = error instanceof SluiceError ? error.code : undefined;
+      // A wrong config of an existing topic fails reads too, and they notice its correction.
+      const failsReads = code === 'INVALID_CONFIG' && this.#coordinator.leader.term().topicId !== ZERO_UUID;
+      if (code !== 'MESSAGE_TOO_LARGE') this.#fail(failsReads ? READS : kind, error);
       throw error;
     }
+  }
+
+  #fail(kind: ProblemKind, error: unknown): void {
+    this.#failures.set(kind, { failure: failureOf(error), atMs: this.#context.clock.monotonicMs() });
   }
 
   async #retry<T>(timeoutMs: number, attempt: (remainingMs: number) => Promise<T>): Promise<T> {

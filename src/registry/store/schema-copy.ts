@@ -2,8 +2,8 @@
  * This broker's copy of the committed records of `_schemas`. It reads them from the leader, so it needs no replica. The
  * leader has a copy too and decides with it, so a new leader has nothing to load.
  */
-import { messageOf, SluiceError } from '../../base/errors.ts';
-import { limitLines, suppressRepeats } from '../../base/logging/limited-logger.ts';
+import { SluiceError } from '../../base/errors.ts';
+import { limitLines } from '../../base/logging/limited-logger.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
 import type { StateLimit } from '../../base/state-limits.ts';
@@ -35,6 +35,8 @@ interface Position {
 const MIN_ABSENCE_MS = 2 * MAX_READ_WAIT_MS;
 
 export class SchemaCopy {
+  /** Gets the errors in the background that a retry does not end. */
+  onFailure: ((error: unknown) => void) | undefined;
   readonly #state: StoredSchemas;
   readonly #context: LeaderContext;
   readonly #leader: SchemasLeader;
@@ -50,14 +52,12 @@ export class SchemaCopy {
     this.#leader = leader;
     this.#logger = limitLines(context.logger.with({ topic: context.topic }), context.clock);
     this.#state = new StoredSchemas(this.#logger, memory);
-    const logger = suppressRepeats(this.#logger, context.clock);
     this.#follower = new TopicFollower(context.clock, {
       readToEnd: () => this.#readToEnd(),
       untilNews: () => this.#untilNews(leader.term()),
       termEnded: () => leader.term().ended,
       onFailure: (error) => {
-        const { retriable = false, remedy } = error instanceof SluiceError ? error : {};
-        logger[retriable ? 'debug' : 'warn']('Cannot use the stored schemas', { reason: messageOf(error), remedy });
+        if (!(error instanceof SluiceError && error.retriable)) this.onFailure?.(error);
       },
     });
   }

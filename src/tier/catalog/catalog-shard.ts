@@ -44,6 +44,7 @@ export class CatalogShard {
   readonly #file: CatalogFile;
   readonly #state: ShardState;
   readonly #listeners = new Set<ShardListener>();
+  #isFailing = false;
   #hasReadFile = false;
   /** A copy is used only once, because damage in its pages shows later. */
   #hasCopiedFile = false;
@@ -63,8 +64,14 @@ export class CatalogShard {
     this.#follower = new TopicFollower(context.clock, {
       readToEnd: () => this.#readToEnd(),
       untilNews: (signal) => context.topic.untilNews(index, this.#state.position, signal),
-      onFailure: (error, failures) => this.#onReadFailure(error, failures),
+      onFailure: (error, failures) => {
+        this.#isFailing = failures >= FAILURES_BEFORE_WARNING || !(error instanceof SluiceError);
+      },
     });
+  }
+
+  get error(): unknown {
+    return this.#isFailing && this.#following !== undefined ? this.#follower.failure : undefined;
   }
 
   get isLoaded(): boolean {
@@ -130,12 +137,6 @@ export class CatalogShard {
     const signal = this.#following?.signal;
     // Whoever adds the first partition does not wait for the file.
     if (signal !== undefined) this.#context.clock.afterTurn(() => void this.#follower.follow(signal));
-  }
-
-  #onReadFailure(error: unknown, failures: number): void {
-    if (failures !== FAILURES_BEFORE_WARNING && error instanceof SluiceError) return;
-    const remedy = error instanceof SluiceError ? error.remedy : undefined;
-    this.#context.logger.warn('Cannot read the list of remote segments', { reason: messageOf(error), remedy });
   }
 
   async #readToEnd(): Promise<void> {

@@ -1,4 +1,6 @@
 /** Which segments are in the tier, according to `__remote_log_metadata`. `TopicCatalog` implements this. */
+
+import type { Problem } from '../../base/problem.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import type { RemoteSegment, RemoteSegmentState, TopicIdPartition } from '../../storage/remote/remote-segment.ts';
 import type { SegmentTraits } from '../../storage/remote/segment-source.ts';
@@ -17,6 +19,7 @@ export interface Catalog {
   readFile(metadataPartition: number, position: number): Buffer;
   /** Call it after each change of the cluster's metadata. */
   onMetadataChange(): void;
+  problems(): Iterable<Problem>;
   close(): Promise<void>;
 }
 

@@ -3,10 +3,12 @@
 import { getOrCreate } from '../../base/collections/maps.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { limitLines, suppressRepeats } from '../../base/logging/limited-logger.ts';
+import { failureOf, type Problem } from '../../base/problem.ts';
 import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
+import { CATALOG } from '../tier-problems.ts';
 import type { Catalog, PartitionCatalog } from './catalog.ts';
 import { CatalogShard, type ShardContext } from './catalog-shard.ts';
 import { FollowedPartition, type FollowerContext } from './followed-partition.ts';
@@ -31,6 +33,7 @@ export class TopicCatalog implements Catalog {
   /** The topic that the followed partitions are attached to. */
   #topicId: Uuid | undefined;
   #isCreating = false;
+  #creationError: unknown;
 
   constructor(dependencies: CatalogDependencies) {
     const { clock, logger, cache = new PageCache() } = dependencies;
@@ -78,6 +81,11 @@ export class TopicCatalog implements Catalog {
     void this.#createTopic();
   }
 
+  *problems(): Iterable<Problem> {
+    const error = this.#creationError ?? [...this.#shards.values()].find((shard) => shard.error)?.error;
+    if (error !== undefined) yield { kind: CATALOG, subject: '__remote_log_metadata', failure: failureOf(error) };
+  }
+
   async close(): Promise<void> {
     this.#closing.abort();
     await Promise.all([...this.#shards.values()].map((shard) => shard.close()));
@@ -104,17 +112,17 @@ export class TopicCatalog implements Catalog {
   /** A cluster gets the topic with its first tiered partition. */
   async #createTopic(): Promise<void> {
     if (this.#isCreating) return;
-    const { topic, clock, logger, closed } = this.#context;
+    const { topic, clock, closed } = this.#context;
     this.#isCreating = true;
     for (let attempts = 1; this.#topicId === undefined && this.#followed.size > 0 && !closed.aborted; attempts++) {
       await topic.create().catch((error: unknown) => {
-        const level = attempts < FAILURES_BEFORE_WARNING ? 'debug' : 'warn';
-        logger[level]('Cannot create the topic __remote_log_metadata', { reason: messageOf(error) });
+        if (attempts >= FAILURES_BEFORE_WARNING) this.#creationError = error;
       });
       await sleep(clock, backoffMs(CREATION_BACKOFF, attempts), { signals: [closed], keepsProcessAlive: false });
       this.#checkTopic();
     }
     this.#isCreating = false;
+    this.#creationError = undefined;
   }
 
   #shardOf(partition: TopicIdPartition): CatalogShard {
