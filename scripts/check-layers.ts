@@ -45,7 +45,7 @@ const HOST_MODULES = /^(node:)?(fs|fs\/promises|timers|timers\/promises)$/;
 
 /** Features use replication through neutral seams. Plain words such as `delayMs`, `shared` and `queue` name no feature. */
 const FEATURE_NAMES =
-  /tier|attach(ed|ment)|share.?(group|partition|state|session|fetch)|queues|job|delay(s|ed).?(deliver|record)|dead.?letter|schema|registry/i;
+  /tier|attach(ed|ment)|share.?(group|partition|state|session|fetch)|queues|job|delay(s|ed).?(deliver|record)|dead.?letter|schema|registry|balancer/i;
 /** Names in Kafka's protocol and options. */
 const KAFKA_NAMES = new Set([
   'OFFSET_MOVED_TO_TIERED_STORAGE',

@@ -5,7 +5,7 @@
 export const ENTRY_FILES: Readonly<Record<string, string>> = {
   backup: `create job manifest open-backup-store prune restore store verify tier/attach-tier tier/restore-tier
     tier/stored-topics`,
-  balancer: `balancer local-load`,
+  balancer: `balancer balancer-throttle local-load`,
   base: `* bytes/* collections/* file-threads/file-call file-threads/worker-file-threads
     file-threads/worker-write-thread file-threads/write-thread files/* http-client/http-client logging/*
     process/* scheduling/* text/* workers/*`,

@@ -17,7 +17,6 @@ import {
   interBrokerListener,
   SECURITY_PROTOCOL_IDS,
 } from '../config/listeners.ts';
-import { TIER_FEATURE } from '../config/remote-log-topic.ts';
 import { supportedFeatures } from '../controller/registration.ts';
 import { withHostFeature } from '../controller/replica-hosts.ts';
 import { type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
@@ -71,7 +70,7 @@ export class BrokerRole {
     lifecycle.check();
     this.#refuseOlderMetadata();
     const forgottenIds = forgottenProducerIds(logs.all(), this.#services.quorum.image());
-    logs.setTierMark(this.#services.tier !== undefined);
+    for (const feature of this.#services.features) feature.onLogsLoaded?.();
     await this.#register();
     lifecycle.check();
     // Only after the registration: older metadata may contain leader epochs from before the restart. This broker may have lost
@@ -189,7 +188,7 @@ export class BrokerRole {
       })),
       features: [
         ...withHostFeature(supportedFeatures(quorum.image()), config()),
-        ...(this.#services.tier === undefined ? [] : [TIER_FEATURE]),
+        ...this.#services.features.flatMap(({ advertised }) => advertised ?? []),
         ...this.#node.mounts.features(logs.directories(), last),
       ],
       rack: config().get('broker.rack'),

@@ -1,5 +1,6 @@
 /** Builds the services that request handlers use, and connects them. */
 
+import { balancerThrottle } from '../balancer/balancer-throttle.ts';
 import { LogLevels } from '../base/logging/log-levels.ts';
 import { loggingAs } from '../base/logging/logger.ts';
 import { heapLimitBytes } from '../base/process/process-memory.ts';
@@ -252,6 +253,7 @@ function createReplication(
       brokerEpoch,
       alterPartition: alterPartitionThrough(gateway, context),
       openChannel: (id) => nodes.brokers.connect(id),
+      copyThrottle: (create) => balancerThrottle(brokerId, config, create),
     },
   );
   lifecycle.onStop(() => replication.stop());

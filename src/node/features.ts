@@ -6,6 +6,7 @@ import type { Feature } from '../broker/features/feature.ts';
 import { ProblemMonitor } from '../broker/features/problem-monitor.ts';
 import { ShareSessions } from '../broker/requests/share-sessions.ts';
 import type { BrokerServices, FeatureServices } from '../broker/services.ts';
+import { TIER_FEATURE } from '../config/remote-log-topic.ts';
 import { registryAddress } from '../config/schema-registry.ts';
 import { cachedShareGroupSettings } from '../config/share-group-settings.ts';
 import type { CreateTopics } from '../controller/internal-topics.ts';
@@ -73,7 +74,9 @@ function createTiering(node: NodeContext, core: Core) {
   const tierFigures = () => feature.figures();
   const metrics = async () =>
     (await import('./http/metrics/tier-metrics.ts')).tierFamilies(tierFigures(), node.clock.wallMs());
-  return { services: { tier, tierFigures }, features: [feature, { metrics }] };
+  const onLogsLoaded = () => node.logs.setTierMark(tier !== undefined);
+  const advertised = tier === undefined ? [] : [TIER_FEATURE];
+  return { services: { tier, tierFigures }, features: [feature, { metrics, onLogsLoaded, advertised }] };
 }
 
 function createQueues(node: NodeContext, core: Core) {

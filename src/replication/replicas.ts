@@ -58,8 +58,8 @@ export interface ReplicasDependencies {
   readonly fetchers: Fetchers;
   /** The throttles that all throttled replicas of this broker share. */
   readonly throttle: PartitionThrottle;
-  /** The throttle of a replica that this broker copies for the balancer; undefined for all others. */
-  readonly balancerThrottle?: (partition: TopicPartition) => ReplicationThrottle | undefined;
+  /** Finds a throttle that replaces the one in a follower's configs. */
+  readonly copyThrottle?: ((partition: TopicPartition) => ReplicationThrottle | undefined) | undefined;
   readonly statistics: ReplicaStatistics;
 }
 
@@ -106,7 +106,7 @@ export class Replicas implements ServedPartitions {
   readonly #environment: LeaderEnvironment;
   readonly #fetchers: Fetchers;
   readonly #throttle: PartitionThrottle;
-  readonly #balancerThrottle: ReplicasDependencies['balancerThrottle'];
+  readonly #copyThrottle: ReplicasDependencies['copyThrottle'];
   #pending: PendingPartition[] = [];
   #creationsThisTurn = 0;
   #isCreationScheduled = false;
@@ -126,7 +126,7 @@ export class Replicas implements ServedPartitions {
     this.#environment = dependencies.environment;
     this.busyFollowers = this.#environment.busyFollowers;
     this.#fetchers = dependencies.fetchers;
-    this.#balancerThrottle = dependencies.balancerThrottle;
+    this.#copyThrottle = dependencies.copyThrottle;
     this.#throttle = dependencies.throttle;
     this.statistics = dependencies.statistics;
   }
@@ -342,7 +342,7 @@ export class Replicas implements ServedPartitions {
     return {
       leader: isThrottled(throttledLeaders, id.partition, this.#brokerId) ? leader : undefined,
       follower:
-        this.#balancerThrottle?.(id) ??
+        this.#copyThrottle?.(id) ??
         (isThrottled(throttledFollowers, id.partition, this.#brokerId) ? follower : undefined),
     };
   }

@@ -7,7 +7,6 @@ import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
 import type { NodeConnection } from '../network/nodes/node-connection.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import { applyDelta, applyImage } from './apply-metadata.ts';
-import { balancerThrottle } from './balancer-throttle.ts';
 import { BusyFollowers } from './busy-followers.ts';
 import type { FetcherSettings } from './fetcher/fetcher-dependencies.ts';
 import { FetcherPool } from './fetcher/fetcher-pool.ts';
@@ -15,7 +14,7 @@ import { type AlterPartition, IsrProposalQueue } from './isr-proposals.ts';
 import type { LeaderEnvironment } from './leadership.ts';
 import { combinePartitionMessages, type PartitionLogMessages } from './partition-log-messages.ts';
 import { askOtherReplicas } from './replica-compaction.ts';
-import { Replicas, type TopicLookup } from './replicas.ts';
+import { Replicas, type ReplicasDependencies, type TopicLookup } from './replicas.ts';
 import { ReplicaStatistics } from './statistics.ts';
 import { ReplicationThrottle } from './throttle.ts';
 
@@ -33,6 +32,7 @@ export interface ReplicationDependencies {
   readonly alterPartition: AlterPartition;
   /** Rejects if the broker cannot be reached. */
   readonly openChannel: (brokerId: BrokerId) => Promise<NodeConnection>;
+  readonly copyThrottle?: (create: (rate: () => number) => ReplicationThrottle) => ReplicasDependencies['copyThrottle'];
 }
 
 /** The maximum time between two checks for lagging followers. Producers wait for a follower that hangs. */
@@ -83,7 +83,7 @@ export class Replication {
         fetchers: this.#fetchers,
         environment: this.#leaderEnvironment(),
         statistics: this.#statistics,
-        balancerThrottle: balancerThrottle(brokerId, config, (limit) => this.#throttle(limit)),
+        copyThrottle: dependencies.copyThrottle?.((limit) => this.#throttle(limit)),
         throttle: {
           leader: this.#throttle(() => config().get('leader.replication.throttled.rate')),
           follower: this.#throttle(() => config().get('follower.replication.throttled.rate')),

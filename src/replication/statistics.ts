@@ -12,7 +12,7 @@ export class TopicStatistics {
   failedFetchRequests = 0;
 }
 
-/** What clients have asked of one replica since it was opened. The balancer computes rates from it. */
+/** What clients have asked of one replica since it was opened. */
 export class ClientTraffic {
   bytesIn = 0;
   bytesOut = 0;

@@ -1,7 +1,7 @@
 import type { Problem } from '../../base/problem.ts';
 import type { Family } from '../../http/metrics/exposition.ts';
 import type { MetadataDelta } from '../../metadata/delta.ts';
-import type { MetadataImage } from '../../metadata/image.ts';
+import type { BrokerImage, MetadataImage } from '../../metadata/image.ts';
 import type { Partition } from '../../replication/partition.ts';
 
 /**
@@ -11,6 +11,9 @@ import type { Partition } from '../../replication/partition.ts';
 export interface Feature {
   /** The broker has the metadata and its listeners, but has not loaded its logs. An error refuses the start. */
   open?(image: MetadataImage): void | Promise<void>;
+  onLogsLoaded?(): void;
+  /** Other nodes find it in the broker's registration. */
+  readonly advertised?: BrokerImage['features'];
   /** A replica is new, or has another state, config or log. No request has seen that yet. The first calls precede `start`. */
   onPartitionChanged?(partition: Partition): void;
   /** The replica has left this broker, or its disk has failed. */

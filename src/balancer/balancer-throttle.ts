@@ -2,7 +2,7 @@
 import type { BrokerId, TopicPartition } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { type BalancerCopy, COPIES_OPTION, parseCopies } from '../metadata/balancer-copies.ts';
-import type { ReplicationThrottle } from './throttle.ts';
+import type { ReplicationThrottle } from '../replication/throttle.ts';
 
 /** Returns the function that finds the throttle of a replica. All copies to this broker share one. */
 export function balancerThrottle(
