@@ -34,6 +34,8 @@ const MIN_AGE_MS = 5000;
 /** The producer may have given the batch up. Its requests that were in flight have timed out by then. */
 const MAX_AGE_MS = 30_000;
 const MAX_TOPIC_LENGTH = 249;
+/** KafkaJS stops at Produce 7. After an error of one partition, it reuses the sequences of the others, and loses records. */
+const MIN_VERSION_FOR_RETRY = 8;
 
 /** `topic` is the name or the id, whichever the request has. */
 export class EarlyBatches {
@@ -71,6 +73,7 @@ export class EarlyBatches {
       wouldAddProducer(producerId: ProducerId): boolean;
     },
     records: Buffer | null,
+    version = MIN_VERSION_FOR_RETRY,
   ): boolean {
     if (!hasProducer(records) || !target.wouldAddProducer(batch.producerId(records, 0))) return false;
     const key = keyOf(topic, target.partition, records);
@@ -79,7 +82,8 @@ export class EarlyBatches {
     const sequence = batch.baseSequence(records, 0);
     if (sequence === 0) return false;
     if (early?.epoch === batch.producerEpoch(records, 0)) return early.sequence !== sequence;
-    return this.#hasForgotten || target.hasForgottenRefusals === true || this.#hasOtherBrokers();
+    if (this.#hasForgotten || target.hasForgottenRefusals === true) return true;
+    return version >= MIN_VERSION_FOR_RETRY && this.#hasOtherBrokers();
   }
 
   /** Forgets the early batch unless `records` must wait for it. */

@@ -299,7 +299,7 @@ class Produced implements SettledListener {
       for (let at = 0; at < partitionData.length; at++) {
         const data = partitionData[at]!;
         let found = requestError ?? findPartition(services, topic, data.index, this.#version);
-        if (typeof found !== 'number' && early.wouldOvertake(topicKey, found, data.records)) {
+        if (typeof found !== 'number' && early.wouldOvertake(topicKey, found, data.records, this.#version)) {
           found = ErrorCode.NOT_LEADER_OR_FOLLOWER;
         }
         const response = this.#appendTo(found, data, header, verifications?.get(data));
