@@ -18,6 +18,8 @@ export const UNASSIGNED_DIRECTORY: Uuid = 'AAAAAAAAAAAAAAAAAAAAAQ';
 
 /** PartitionRecord.leaderRecoveryState. */
 export const LEADER_RECOVERY = { RECOVERED: 0, RECOVERING: 1 } as const;
+/** A repair raises every epoch by this much. */
+export const EPOCH_GAP = 1000;
 
 export interface PartitionImage {
   /** The first replica is the preferred leader. */

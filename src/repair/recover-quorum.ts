@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 import { makeDurableDirectory } from '../base/files/durable-directory.ts';
 import type { FileSystem } from '../base/files/file-system.ts';
 import { keepsEligibleLeaders } from '../controller/partition-rules.ts';
-import { type MetadataImage, NO_LEADER } from '../metadata/image.ts';
+import { EPOCH_GAP, type MetadataImage, NO_LEADER } from '../metadata/image.ts';
 import { applyRecords } from '../metadata/image-builder.ts';
 import { brokerRecord, partitionRecord } from '../metadata/image-records.ts';
 import { metadataLogDirectory } from '../metadata/quorums/metadata-log.ts';
@@ -17,7 +17,6 @@ import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { readMetaProperties } from '../storage/directories/meta-properties.ts';
 import { readMetadataLog, type StoredMetadata } from './read-metadata-log.ts';
 import {
-  EPOCH_GAP,
   type NewMetadata,
   positionAfter,
   readOwnMetadata,

@@ -11,7 +11,7 @@ import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { controllerChoice, usesZooKeeper } from '../config/controller-quorum.ts';
 import { advertisedControllerListeners } from '../config/listeners.ts';
-import type { MetadataImage } from '../metadata/image.ts';
+import { EPOCH_GAP, type MetadataImage } from '../metadata/image.ts';
 import { METADATA_TOPIC, metadataLogDirectory, protectMetadata } from '../metadata/quorums/metadata-log.ts';
 import { writeQuorumState } from '../metadata/quorums/quorum-state.ts';
 import { OWN_KRAFT_VERSIONS } from '../metadata/quorums/raft/leadership.ts';
@@ -26,7 +26,6 @@ import { claimMetadataDirectory, type RepairDependencies, type StoppedNode, setA
  * no broker epoch, gets a second meaning, and every other node loads the snapshot.
  */
 const OFFSET_GAP = 1_000_000;
-export const EPOCH_GAP = 1000;
 /** Sluice and Kafka ignore a directory with this name. */
 const UNFINISHED = `${METADATA_TOPIC}-0.unfinished-stray`;
 

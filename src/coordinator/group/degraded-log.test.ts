@@ -277,7 +277,8 @@ describe('while a commit is pending', () => {
 });
 
 for (const [kind, leaderEpoch, expected] of [
-  ['repaired topic gets', 4, 100],
+  ['repaired topic gets', 1000, 100],
+  ['new topic that has had elections does not get', 4, -1],
   ['new topic does not get', 0, -1],
 ] as const) {
   it(`a ${kind} the offsets without a topic id that were loaded while it was missing`, async () => {

@@ -6,7 +6,7 @@
  */
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import type { MetadataDelta } from '../../../metadata/delta.ts';
-import type { TopicImage } from '../../../metadata/image.ts';
+import { EPOCH_GAP, type TopicImage } from '../../../metadata/image.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
 import type { GroupContext, GroupResult, GroupServices } from '../group-type.ts';
 import { offsetRecord } from './committed-offsets.ts';
@@ -25,9 +25,8 @@ export function topicIdOf({ image }: GroupServices, name: string, storedId: Uuid
   return topic !== undefined && (storedId === ZERO_UUID || mayBeRepaired(topic)) ? topic.id : ID_OF_NO_TOPIC;
 }
 
-/** A topic that a repair brings back has had earlier leaders. */
 function mayBeRepaired({ partitions }: TopicImage): boolean {
-  return partitions.some(({ leaderEpoch }) => leaderEpoch > 0);
+  return partitions.some(({ leaderEpoch }) => leaderEpoch >= EPOCH_GAP);
 }
 
 export class AssumedTopicIds {
