@@ -2,9 +2,7 @@
 import { type Command, Option } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { ChangeAclsOptions } from './change.ts';
-import type { ExplainAclsOptions } from './explain.ts';
-import type { ListAclsOptions } from './list.ts';
+import { lazy } from '../lazy-action.ts';
 
 export function addAclsCommand(program: Command): void {
   const acls = program.command('acls').description('manage what users may do');
@@ -29,25 +27,13 @@ export function addAclsCommand(program: Command): void {
       .addOption(new Option('--deny', 'forbid the operation instead of allowing it').default(false))
       .option('--host <host>', 'only from this address or subnet', '*');
 
-  command('list', 'list ACLs').action(async (options: ListAclsOptions) => {
-    const { listAcls } = await import('./list.ts');
-    await listAcls(options);
-  });
-  changing('create', 'allow a user to do something').action(async (options: ChangeAclsOptions) => {
-    const { createAcls } = await import('./change.ts');
-    await createAcls(options);
-  });
+  command('list', 'list ACLs').action(lazy(async () => (await import('./list.ts')).listAcls));
+  changing('create', 'allow a user to do something').action(lazy(async () => (await import('./change.ts')).createAcls));
   changing('delete', 'delete ACLs that were created with the same options').action(
-    async (options: ChangeAclsOptions) => {
-      const { deleteAcls } = await import('./change.ts');
-      await deleteAcls(options);
-    },
+    lazy(async () => (await import('./change.ts')).deleteAcls),
   );
   command('explain', 'show whether a user may do something, and the ACL that decides')
     .requiredOption('--operation <operation>', 'read, write, create, delete, alter, describe, ...')
     .option('--host <host>', 'the address of the client', '127.0.0.1')
-    .action(async (options: ExplainAclsOptions) => {
-      const { explainAcls } = await import('./explain.ts');
-      await explainAcls(options);
-    });
+    .action(lazy(async () => (await import('./explain.ts')).explainAcls));
 }

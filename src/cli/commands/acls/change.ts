@@ -7,7 +7,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { printAcls } from './list.ts';
 import { operationOf, principalOf, type ResourceOptions, requiredResource } from './resources.ts';
 
-export interface ChangeAclsOptions extends ResourceOptions {
+interface ChangeAclsOptions extends ResourceOptions {
   readonly operation: readonly string[];
   readonly prefixed: boolean;
   readonly deny: boolean;

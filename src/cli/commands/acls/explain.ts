@@ -11,7 +11,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { printRows } from '../../output/output.ts';
 import { operationOf, principalOf, type ResourceOptions, requiredResource } from './resources.ts';
 
-export interface ExplainAclsOptions extends ResourceOptions {
+interface ExplainAclsOptions extends ResourceOptions {
   readonly operation: string;
   readonly host: string;
 }

@@ -5,7 +5,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { printRows } from '../../output/output.ts';
 import { principalOf, type ResourceOptions, resourceOf } from './resources.ts';
 
-export type ListAclsOptions = ResourceOptions;
+type ListAclsOptions = ResourceOptions;
 
 export async function listAcls(options: ListAclsOptions): Promise<void> {
   const filter = { ...resourceOf(options), ...(options.user === undefined ? {} : { principal: principalOf(options) }) };

@@ -1,9 +1,8 @@
 /** `sluice backup` */
 import type { Command } from 'commander';
-import { addClientOptions, type JsonOptions, jsonOption } from '../../connection/connection-options.ts';
+import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { PruneOptions, VerifyOptions } from './stored-backups.ts';
-import type { CreateCommandOptions, RestoreCommandOptions } from './transfer.ts';
+import { lazy } from '../lazy-action.ts';
 
 export function addBackupCommand(program: Command): void {
   const backup = program.command('backup').description('back up a running cluster, and restore it');
@@ -17,10 +16,7 @@ export function addBackupCommand(program: Command): void {
     .option('--topic <name>', 'only this topic and its group offsets (repeatable)', collect, [])
     .option('--full', 'copy all records, and not only the new ones', false)
     .option('--verify', 'read the files of the last backup, and copy damaged ones again', false)
-    .action(async (directory: string, options: CreateCommandOptions) => {
-      const { create } = await import('./transfer.ts');
-      await create(directory, options);
-    });
+    .action(lazy(async () => (await import('./transfer.ts')).create));
 
   addClientOptions(command('restore', 'restore a backup, with all records at their offsets'))
     .option('--backup <id>', 'the backup to restore (default: the newest)')
@@ -39,33 +35,21 @@ export function addBackupCommand(program: Command): void {
       'after',
       '\nThe command overwrites no records. If it is interrupted, run it again. See docs/backup.md.',
     )
-    .action(async (directory: string, options: RestoreCommandOptions) => {
-      const { restore } = await import('./transfer.ts');
-      await restore(directory, options);
-    });
+    .action(lazy(async () => (await import('./transfer.ts')).restore));
 
   command('list', 'list the backups in a directory')
     .addOption(jsonOption())
-    .action(async (directory: string, options: JsonOptions) => {
-      const { list } = await import('./stored-backups.ts');
-      await list(directory, options);
-    });
+    .action(lazy(async () => (await import('./stored-backups.ts')).list));
 
   command('verify', 'check that all files of the backups are there and have their checksums')
     .option('--backup <id>', 'only this backup')
     .addOption(jsonOption())
     .addHelpText('after', '\nThe exit code is 1 if a file is missing or damaged.')
-    .action(async (directory: string, options: VerifyOptions) => {
-      const { verify } = await import('./stored-backups.ts');
-      await verify(directory, options);
-    });
+    .action(lazy(async () => (await import('./stored-backups.ts')).verify));
 
   command('prune', 'remove old backups, and the files that only they need')
     .requiredOption('--keep <count>', 'number of the newest backups to keep')
     .option('--dry-run', 'show what would be removed', false)
     .addOption(jsonOption())
-    .action(async (directory: string, options: PruneOptions) => {
-      const { prune } = await import('./stored-backups.ts');
-      await prune(directory, options);
-    });
+    .action(lazy(async () => (await import('./stored-backups.ts')).prune));
 }

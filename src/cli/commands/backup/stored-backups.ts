@@ -14,7 +14,7 @@ export interface VerifyOptions extends JsonOptions {
   readonly backup?: string;
 }
 
-export interface PruneOptions extends JsonOptions {
+interface PruneOptions extends JsonOptions {
   readonly keep: string;
   readonly dryRun: boolean;
 }

@@ -15,7 +15,7 @@ import { formatBytes } from '../../output/progress.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { BackupDisplay, SUMMARY_COLUMNS, summaryOf } from './display.ts';
 
-export interface CreateCommandOptions extends ClientOptions {
+interface CreateCommandOptions extends ClientOptions {
   readonly topic: readonly string[];
   readonly full: boolean;
   readonly verify: boolean;
@@ -31,7 +31,7 @@ export interface RestoreFlags {
   readonly dryRun: boolean;
 }
 
-export interface RestoreCommandOptions extends ClientOptions, RestoreFlags {
+interface RestoreCommandOptions extends ClientOptions, RestoreFlags {
   readonly backup?: string;
   readonly groups: boolean;
   readonly acls: boolean;

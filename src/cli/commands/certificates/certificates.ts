@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { CreateCertificatesOptions } from './create.ts';
+import { lazy } from '../lazy-action.ts';
 
 const HELP = `
 The directory gets ca.pem and ca.key (the authority), broker.pem and USER.pem (certificate and key). No file is overwritten. Run the
@@ -25,8 +25,5 @@ export function addCertificatesCommand(program: Command): void {
     .option('--days <days>', 'how long the certificates are valid', '365')
     .addOption(jsonOption())
     .addHelpText('after', HELP)
-    .action(async (options: CreateCertificatesOptions) => {
-      const { createCertificates } = await import('./create.ts');
-      createCertificates(options);
-    });
+    .action(lazy(async () => (await import('./create.ts')).createCertificates));
 }

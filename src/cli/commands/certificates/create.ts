@@ -18,7 +18,7 @@ import type { JsonOptions } from '../../connection/connection-options.ts';
 import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { printJson, printLine, printMessage } from '../../output/output.ts';
 
-export interface CreateCertificatesOptions extends JsonOptions {
+interface CreateCertificatesOptions extends JsonOptions {
   readonly dir: string;
   readonly host: readonly string[];
   readonly user: string;

@@ -8,7 +8,7 @@ import { apiName } from '../../output/api-names.ts';
 import { printRows, type Row, reportError } from '../../output/output.ts';
 import { selectBrokers } from './select-brokers.ts';
 
-export interface ApiVersionsOptions extends ClientOptions {
+interface ApiVersionsOptions extends ClientOptions {
   readonly broker: readonly string[];
 }
 

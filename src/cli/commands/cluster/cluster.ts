@@ -1,21 +1,11 @@
 /** `sluice cluster`: the commands about brokers and replicas. */
 import { type Command, Option } from 'commander';
-import { addClientOptions, type ClientOptions, jsonOption } from '../../connection/connection-options.ts';
+import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { addExecuteOption } from '../execute-option.ts';
+import { lazy } from '../lazy-action.ts';
 import { addStoppedNodeOptions } from '../start/configuration-options.ts';
-import type { ApiVersionsOptions } from './api-versions.ts';
-import type { ElectLeadersOptions } from './elect-leaders.ts';
-import type { FeaturesOptions } from './features.ts';
-import type { InitOptions } from './init.ts';
-import type { LogDirsOptions } from './log-dirs.ts';
-import type { MoveLogDirsOptions } from './move-log-dirs.ts';
-import type { MoveOptions } from './move-replicas.ts';
-import type { ReassignOptions } from './reassign.ts';
-import type { RebalanceOptions } from './rebalance.ts';
-import type { RecoverQuorumOptions } from './recover-quorum.ts';
-import type { UnregisterOptions } from './unregister.ts';
 
 type AddCommand = (usage: string, description: string) => Command;
 
@@ -27,10 +17,7 @@ export function addClusterCommand(program: Command): void {
 
   addInitCommand(cluster);
   command('describe', 'show the brokers, the controller and the health of the partitions').action(
-    async (options: ClientOptions) => {
-      const { describeCluster } = await import('./describe.ts');
-      await describeCluster(options);
-    },
+    lazy(async () => (await import('./describe.ts')).describeCluster),
   );
 
   addReassignmentCommands(command);
@@ -43,10 +30,7 @@ export function addClusterCommand(program: Command): void {
       'elect any available replica for partitions without a leader, even one that is not in sync: records can be lost',
       false,
     )
-    .action(async (options: ElectLeadersOptions) => {
-      const { electLeaders } = await import('./elect-leaders.ts');
-      await electLeaders(options);
-    });
+    .action(lazy(async () => (await import('./elect-leaders.ts')).electLeaders));
 }
 
 const INIT_HELP = `
@@ -67,10 +51,7 @@ function addInitCommand(cluster: Command): void {
     .option('--days <days>', 'how long the certificates of the nodes are valid', '825')
     .addOption(jsonOption())
     .addHelpText('after', INIT_HELP)
-    .action(async (options: InitOptions) => {
-      const { initCluster } = await import('./init.ts');
-      await initCluster(options);
-    });
+    .action(lazy(async () => (await import('./init.ts')).initCluster));
 }
 
 function addReassignmentCommands(command: AddCommand): void {
@@ -83,16 +64,10 @@ function addReassignmentCommands(command: AddCommand): void {
   moveCommand('rebalance', 'spread replicas and leaders evenly over brokers and racks')
     .option('--topic <name>', 'topic to rebalance (repeatable; default: all topics that are not internal)', collect, [])
     .option('--replication-factor <count>', 'add replicas to partitions that have fewer than this')
-    .action(async (options: RebalanceOptions) => {
-      const { rebalance } = await import('./rebalance.ts');
-      await rebalance(options);
-    });
+    .action(lazy(async () => (await import('./rebalance.ts')).rebalance));
 
   moveCommand('drain <broker>', 'move all replicas off a broker that you want to remove').action(
-    async (broker: string, options: MoveOptions) => {
-      const { drain } = await import('./drain.ts');
-      await drain(broker, options);
-    },
+    lazy(async () => (await import('./drain.ts')).drain),
   );
 
   moveCommand('reassign', 'move replicas to the brokers that a file names')
@@ -100,22 +75,15 @@ function addReassignmentCommands(command: AddCommand): void {
       '--from-file <file>',
       'JSON in the format of kafka-reassign-partitions or of rebalance --json; - is standard input',
     )
-    .action(async (options: ReassignOptions) => {
-      const { reassign } = await import('./reassign.ts');
-      await reassign(options);
-    });
+    .action(lazy(async () => (await import('./reassign.ts')).reassign));
 
   command('balancer', 'show the load of the brokers and what the balancer moves, or would move if it were on').action(
-    async (options: ClientOptions) => {
-      const { describeBalancer } = await import('./balancer.ts');
-      await describeBalancer(options);
-    },
+    lazy(async () => (await import('./balancer.ts')).describeBalancer),
   );
 
-  command('reassignments', 'list the reassignments in progress').action(async (options: ClientOptions) => {
-    const { listReassignments } = await import('./reassignments.ts');
-    await listReassignments(options);
-  });
+  command('reassignments', 'list the reassignments in progress').action(
+    lazy(async () => (await import('./reassignments.ts')).listReassignments),
+  );
 
   addTopicSelectionOption(
     addExecuteOption(
@@ -125,10 +93,7 @@ function addReassignmentCommands(command: AddCommand): void {
   )
     .option('--from <directory>', 'move the replicas in this directory only (all of them, unless --topic is given)')
     .option('--watch', 'wait until all replicas have moved', false)
-    .action(async (broker: string, directory: string, options: MoveLogDirsOptions) => {
-      const { moveLogDirectories } = await import('./move-log-dirs.ts');
-      await moveLogDirectories(broker, directory, options);
-    });
+    .action(lazy(async () => (await import('./move-log-dirs.ts')).moveLogDirectories));
 }
 
 function addBrokerCommands(command: AddCommand): void {
@@ -138,16 +103,10 @@ function addBrokerCommands(command: AddCommand): void {
   addBrokerOption(command('log-dirs', 'show the log directories of brokers: disk space and replicas'))
     .option('--topic <topic>', 'count only the replicas of this topic (repeatable)', collect, [])
     .option('--replicas', 'list each replica', false)
-    .action(async (options: LogDirsOptions) => {
-      const { describeLogDirectories } = await import('./log-dirs.ts');
-      await describeLogDirectories(options);
-    });
+    .action(lazy(async () => (await import('./log-dirs.ts')).describeLogDirectories));
 
   addBrokerOption(command('api-versions', 'show the API versions that brokers support')).action(
-    async (options: ApiVersionsOptions) => {
-      const { describeApiVersions } = await import('./api-versions.ts');
-      await describeApiVersions(options);
-    },
+    lazy(async () => (await import('./api-versions.ts')).describeApiVersions),
   );
 
   command('features', 'show the feature levels of the cluster, or change them')
@@ -156,17 +115,11 @@ function addBrokerCommands(command: AddCommand): void {
     .option('--disable <name>', 'disable a feature (repeatable)', collect, [])
     .option('--unsafe', 'downgrade even if metadata is lost', false)
     .option('--dry-run', 'check the change without applying it', false)
-    .action(async (options: FeaturesOptions) => {
-      const { updateFeatures } = await import('./features.ts');
-      await updateFeatures(options);
-    });
+    .action(lazy(async () => (await import('./features.ts')).updateFeatures));
 
   command('unregister <broker>', 'remove a stopped broker from the cluster')
     .option('--force', 'remove it even if it still has replicas; their partitions then stay under-replicated', false)
-    .action(async (broker: string, options: UnregisterOptions) => {
-      const { unregisterBroker } = await import('./unregister.ts');
-      await unregisterBroker(broker, options);
-    });
+    .action(lazy(async () => (await import('./unregister.ts')).unregisterBroker));
 }
 
 const RECOVERY_HELP = `
@@ -184,8 +137,5 @@ function addRecoverQuorumCommand(cluster: Command): void {
         .conflicts('from'),
     )
     .addHelpText('after', RECOVERY_HELP)
-    .action(async (options: RecoverQuorumOptions) => {
-      const { recoverQuorum } = await import('./recover-quorum.ts');
-      await recoverQuorum(options);
-    });
+    .action(lazy(async () => (await import('./recover-quorum.ts')).recoverQuorum));
 }

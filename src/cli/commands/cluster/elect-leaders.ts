@@ -8,7 +8,7 @@ import { parseTopicSelection, selectedPartitions } from '../../input/topic-selec
 import { printOutcomes } from '../../output/outcomes.ts';
 import { printMessage } from '../../output/output.ts';
 
-export interface ElectLeadersOptions extends ClientOptions {
+interface ElectLeadersOptions extends ClientOptions {
   readonly unclean: boolean;
   readonly topic: readonly string[];
 }

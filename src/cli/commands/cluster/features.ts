@@ -6,7 +6,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { keyAndValue, wholeNumber } from '../../input/arguments.ts';
 import { DRY_RUN_MESSAGE, printMessage, printRows, type Row } from '../../output/output.ts';
 
-export interface FeaturesOptions extends ClientOptions {
+interface FeaturesOptions extends ClientOptions {
   readonly upgrade: readonly string[];
   readonly downgrade: readonly string[];
   readonly disable: readonly string[];

@@ -15,7 +15,7 @@ import { AUTHORITY, BROKER, FOR_ALL, FOR_OWNER, validityOf } from '../certificat
 import { checkProfileName } from '../profile/create.ts';
 import { ADMIN, checkPorts, type NewNode, nodeProperties, planNodes, propertyValue } from './init-nodes.ts';
 
-export interface InitOptions extends JsonOptions {
+interface InitOptions extends JsonOptions {
   readonly host: readonly string[];
   readonly dir: string;
   readonly name: string;

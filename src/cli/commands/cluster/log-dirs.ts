@@ -8,7 +8,7 @@ import { printJson, printRows, type Row, reportError } from '../../output/output
 import { formatBytes } from '../../output/progress.ts';
 import { selectBrokers } from './select-brokers.ts';
 
-export interface LogDirsOptions extends ClientOptions {
+interface LogDirsOptions extends ClientOptions {
   readonly broker: readonly string[];
   readonly topic: readonly string[];
   readonly replicas: boolean;

@@ -14,7 +14,7 @@ import { reportFailures } from '../../output/outcomes.ts';
 import { PLAN_MESSAGE, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatBytes, formatCounted, startProgress } from '../../output/progress.ts';
 
-export interface MoveLogDirsOptions extends ClientOptions {
+interface MoveLogDirsOptions extends ClientOptions {
   readonly topic: readonly string[];
   readonly from?: string;
   readonly execute: boolean;

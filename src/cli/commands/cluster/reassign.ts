@@ -4,7 +4,7 @@ import { formatCounted } from '../../output/progress.ts';
 import { type MoveOptions, moveReplicas } from './move-replicas.ts';
 import { logDirectoriesOf, planOf, readReassignmentFile } from './reassignment-file.ts';
 
-export interface ReassignOptions extends MoveOptions {
+interface ReassignOptions extends MoveOptions {
   readonly fromFile: string;
 }
 

@@ -4,7 +4,7 @@ import { planRebalance } from '../../../client/admin/rebalance-plan.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { type MoveOptions, moveReplicas } from './move-replicas.ts';
 
-export interface RebalanceOptions extends MoveOptions {
+interface RebalanceOptions extends MoveOptions {
   readonly topic: readonly string[];
   readonly replicationFactor?: string;
 }

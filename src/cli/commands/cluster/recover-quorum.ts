@@ -13,7 +13,7 @@ import { type StoppedNode, withStoppedNode } from '../../../repair/stopped-node.
 import { formatTable, PLAN_MESSAGE, printJson, printLine, printMessage } from '../../output/output.ts';
 import { type ConfigurationOptions, loadConfiguration } from '../start/configuration.ts';
 
-export interface RecoverQuorumOptions extends ConfigurationOptions {
+interface RecoverQuorumOptions extends ConfigurationOptions {
   readonly from?: string;
   readonly rejoin: boolean;
   readonly execute: boolean;

@@ -7,7 +7,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { printRows } from '../../output/output.ts';
 
-export interface UnregisterOptions extends ClientOptions {
+interface UnregisterOptions extends ClientOptions {
   readonly force: boolean;
 }
 

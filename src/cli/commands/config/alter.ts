@@ -9,7 +9,7 @@ import { keyAndValue } from '../../input/arguments.ts';
 import { DRY_RUN_MESSAGE, printMessage, printRows, type Row, reportError } from '../../output/output.ts';
 import { rejectUnknownConfigs } from './unknown-configs.ts';
 
-export interface AlterConfigOptions extends ClientOptions {
+interface AlterConfigOptions extends ClientOptions {
   readonly set: readonly string[];
   readonly reset: readonly string[];
   readonly append: readonly string[];

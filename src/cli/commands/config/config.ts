@@ -3,11 +3,8 @@ import { type Command, Option } from 'commander';
 import { RESOURCE_TYPES, type ResourceType } from '../../../client/admin/configs.ts';
 import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
+import { lazy } from '../lazy-action.ts';
 import { addConfigurationOptions } from '../start/configuration-options.ts';
-import type { AlterConfigOptions } from './alter.ts';
-import type { DescribeConfigOptions } from './describe.ts';
-import type { ExplainConfigOptions } from './explain.ts';
-import type { ListConfigsOptions } from './list.ts';
 
 const TYPES = Object.keys(RESOURCE_TYPES) as ResourceType[];
 
@@ -31,10 +28,7 @@ export function addConfigCommand(program: Command): void {
       'after',
       `${NAME_HELP}\nWithout NAME, \`broker\` shows the cluster-wide defaults of all brokers, and other types show every resource.`,
     )
-    .action(async (type: ResourceType, name: string | undefined, options: DescribeConfigOptions) => {
-      const { describeConfig } = await import('./describe.ts');
-      await describeConfig(type, name, options);
-    });
+    .action(lazy(async () => (await import('./describe.ts')).describeConfig));
 
   addResourceArguments(config.command('alter'))
     .description('change dynamic configs, without a restart')
@@ -44,10 +38,7 @@ export function addConfigCommand(program: Command): void {
     .option('--subtract <key=value>', 'remove a value from a list (repeatable)', collect, [])
     .option('--dry-run', 'check the change without applying it', false)
     .addHelpText('after', `${NAME_HELP}\n\`broker\` without NAME changes the cluster-wide defaults of all brokers.`)
-    .action(async (type: ResourceType, name: string | undefined, options: AlterConfigOptions) => {
-      const { alterConfig } = await import('./alter.ts');
-      await alterConfig(type, name, options);
-    });
+    .action(lazy(async () => (await import('./alter.ts')).alterConfig));
 
   addClientOptions(config.command('list'))
     .description('list the topics, brokers, groups and client metrics that can have dynamic configs')
@@ -57,10 +48,7 @@ export function addConfigCommand(program: Command): void {
         .argParser(collect)
         .default([]),
     )
-    .action(async (options: ListConfigsOptions) => {
-      const { listConfigResources } = await import('./list.ts');
-      await listConfigResources(options);
-    });
+    .action(lazy(async () => (await import('./list.ts')).listConfigResources));
 
   addConfigurationOptions(config.command('explain', { isDefault: true }))
     .description('show the configuration that `sluice start` uses with these options, and where each value comes from')
@@ -70,8 +58,5 @@ export function addConfigCommand(program: Command): void {
       'after',
       '\nEFFECT is "not yet" for options that a later version of Sluice will support, and "none" for those that it ignores.',
     )
-    .action(async (options: ExplainConfigOptions) => {
-      const { explainConfig } = await import('./explain.ts');
-      explainConfig(options);
-    });
+    .action(lazy(async () => (await import('./explain.ts')).explainConfig));
 }

@@ -15,7 +15,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { reportFailures, reportMissing } from '../../output/outcomes.ts';
 import { formatTable, printJson, printLine, printMessage, type Row, reportError } from '../../output/output.ts';
 
-export interface DescribeConfigOptions extends ClientOptions {
+interface DescribeConfigOptions extends ClientOptions {
   readonly all: boolean;
   readonly option: readonly string[];
   readonly synonyms: boolean;

@@ -3,7 +3,7 @@ import type { JsonOptions } from '../../connection/connection-options.ts';
 import { printRows } from '../../output/output.ts';
 import { type ConfigurationOptions, loadConfiguration } from '../start/configuration.ts';
 
-export interface ExplainConfigOptions extends ConfigurationOptions, JsonOptions {
+interface ExplainConfigOptions extends ConfigurationOptions, JsonOptions {
   readonly changed: boolean;
 }
 

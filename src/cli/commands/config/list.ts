@@ -5,7 +5,7 @@ import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { printRows, type Row } from '../../output/output.ts';
 
-export interface ListConfigsOptions extends ClientOptions {
+interface ListConfigsOptions extends ClientOptions {
   readonly type: readonly ResourceType[];
 }
 

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { addClientOptions, registryOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { ConsoleOptions } from './run-console.ts';
+import { lazy } from '../lazy-action.ts';
 
 const HELP = `
 Brokers of Sluice serve the same console themselves, at http://localhost:8092 by default.
@@ -43,8 +43,5 @@ export function addConsoleCommand(program: Command): void {
     )
     .option('--key-schema-file <topic=file>', 'the same for keys (repeatable)', collect, [])
     .addHelpText('after', HELP)
-    .action(async (options: ConsoleOptions) => {
-      const { runConsole } = await import('./run-console.ts');
-      await runConsole(options);
-    });
+    .action(lazy(async () => (await import('./run-console.ts')).runConsole));
 }

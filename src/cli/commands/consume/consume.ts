@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { addClientOptions, registryOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { ConsumeOptions } from './consume-records.ts';
+import { lazy } from '../lazy-action.ts';
 
 const HELP = `
 Offsets:
@@ -93,8 +93,5 @@ export function addConsumeCommand(program: Command): void {
     .option('--instance-id <id>', 'group.instance.id of a static member')
     .option('--no-commit', 'do not commit offsets')
     .addHelpText('after', HELP)
-    .action(async (topics: readonly string[], options: ConsumeOptions) => {
-      const { consumeRecords } = await import('./consume-records.ts');
-      await consumeRecords(topics, options);
-    });
+    .action(lazy(async () => (await import('./consume-records.ts')).consumeRecords));
 }

@@ -1,6 +1,6 @@
 /** `sluice demo` */
 import type { Command } from 'commander';
-import type { DemoOptions } from './run-demo.ts';
+import { lazy } from '../lazy-action.ts';
 
 const HELP = `
 1. A producer sends the lines of the file, a consumer reads them back, and the demo compares them.
@@ -21,8 +21,5 @@ export function addDemoCommand(program: Command): void {
     .option('--exit', 'stop the broker at the end', false)
     .option('--speed <factor>', 'run faster, such as 3 for three times the speed', '1')
     .addHelpText('after', HELP)
-    .action(async (file: string | undefined, options: DemoOptions) => {
-      const { runDemo } = await import('./run-demo.ts');
-      await runDemo(file, options);
-    });
+    .action(lazy(async () => (await import('./run-demo.ts')).runDemo));
 }

@@ -14,7 +14,7 @@ import { PARTITIONS, recreateTopic, roundTripFile, TOPIC } from './file-round-tr
 import { runGroupsDemo } from './groups-demo.ts';
 import { ORDERS_TOPIC, runSchemaDemo } from './schema-demo.ts';
 
-export interface DemoOptions {
+interface DemoOptions {
   readonly host?: string;
   readonly port?: string;
   readonly dataDir?: string;

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { DoctorOptions } from './run-doctor.ts';
+import { lazy } from '../lazy-action.ts';
 
 const HELP = `
 Checks
@@ -35,8 +35,5 @@ export function addDoctorCommand(program: Command): void {
     .option('--stuck-after <duration>', 'report a group whose member has not moved its offset for so long', '5m')
     .option('-v, --verbose', 'also show the checks that passed', false)
     .addHelpText('after', HELP)
-    .action(async (options: DoctorOptions) => {
-      const { runDoctor } = await import('./run-doctor.ts');
-      await runDoctor(options);
-    });
+    .action(lazy(async () => (await import('./run-doctor.ts')).runDoctor));
 }

@@ -35,7 +35,7 @@ import { checkStore, compareStore, type StoreCheckOptions } from './store-checks
 import { StrayChecks } from './stray-checks.ts';
 import { checkWrites } from './write-check.ts';
 
-export interface DoctorOptions extends ClientOptions, UsedResources {
+interface DoctorOptions extends ClientOptions, UsedResources {
   readonly write: boolean;
   readonly verbose: boolean;
   readonly stuckAfter: string;

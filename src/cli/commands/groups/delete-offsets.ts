@@ -11,7 +11,7 @@ import { isSelected, parseTopicSelection } from '../../input/topic-selection.ts'
 import { reportFailures } from '../../output/outcomes.ts';
 import { PLAN_MESSAGE, printMessage, printRows, type Row } from '../../output/output.ts';
 
-export interface DeleteOffsetsOptions extends ClientOptions {
+interface DeleteOffsetsOptions extends ClientOptions {
   readonly topic: readonly string[];
   readonly execute: boolean;
 }

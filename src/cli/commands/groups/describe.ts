@@ -29,7 +29,7 @@ import {
   reportError,
 } from '../../output/output.ts';
 
-export interface DescribeGroupsOptions extends ClientOptions {
+interface DescribeGroupsOptions extends ClientOptions {
   readonly all: boolean;
   readonly members: boolean;
   readonly state: boolean;

@@ -1,14 +1,10 @@
 /** `sluice groups` */
 import type { Command } from 'commander';
-import { addClientOptions, type ClientOptions } from '../../connection/connection-options.ts';
+import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { addExecuteOption } from '../execute-option.ts';
-import type { DeleteOffsetsOptions } from './delete-offsets.ts';
-import type { DescribeGroupsOptions } from './describe.ts';
-import type { ListGroupsOptions } from './list.ts';
-import type { ResetOffsetsOptions } from './reset-offsets.ts';
-import type { SkipOptions } from './skip.ts';
+import { lazy } from '../lazy-action.ts';
 
 type AddCommand = (usage: string, description: string) => Command;
 
@@ -19,10 +15,7 @@ export function addGroupsCommand(program: Command): void {
   command('list', 'list groups')
     .option('--state <state>', 'only groups in this state: empty, stable, ... (repeatable)', collect, [])
     .option('--type <type>', 'only groups of this type: classic, consumer, ... (repeatable)', collect, [])
-    .action(async (options: ListGroupsOptions) => {
-      const { listGroups } = await import('./list.ts');
-      await listGroups(options);
-    });
+    .action(lazy(async () => (await import('./list.ts')).listGroups));
 
   command('describe [groups...]', 'show the committed offsets, lag and members of groups')
     .option('--all', 'describe all groups', false)
@@ -31,16 +24,10 @@ export function addGroupsCommand(program: Command): void {
     .option('--seconds', 'also show the lag in seconds, which needs the right to read the topics', false)
     .option('--watch [seconds]', 'repeat at this interval (default: 2)')
     .option('--stuck-after <duration>', 'report a group whose member has not moved its offset for so long', '5m')
-    .action(async (names: readonly string[], options: DescribeGroupsOptions) => {
-      const { describeGroups } = await import('./describe.ts');
-      await describeGroups(names, options);
-    });
+    .action(lazy(async () => (await import('./describe.ts')).describeGroups));
 
   command('delete <groups...>', 'delete groups without members, and their committed offsets').action(
-    async (names: readonly string[], options: ClientOptions) => {
-      const { deleteGroups } = await import('./delete.ts');
-      await deleteGroups(names, options);
-    },
+    lazy(async () => (await import('./delete.ts')).deleteGroups),
   );
 
   addOffsetCommands(command);
@@ -54,10 +41,7 @@ function addOffsetCommands(command: AddCommand): void {
     .requiredOption('--topic <name:partition>', 'the partition, such as orders:2')
     .option('--offset <offset>', 'skip the record only if it has this offset')
     .option('--wait <duration>', 'how long to wait until the consumers of the group have stopped', '5m')
-    .action(async (group: string, options: SkipOptions) => {
-      const { skipRecord } = await import('./skip.ts');
-      await skipRecord(group, options);
-    });
+    .action(lazy(async () => (await import('./skip.ts')).skipRecord));
 
   addTopicSelectionOption(
     addExecuteOption(
@@ -78,18 +62,12 @@ function addOffsetCommands(command: AddCommand): void {
       'to the offsets in a CSV file: lines of [GROUP,]TOPIC,PARTITION,OFFSET, or any columns that its first row names; - is standard input. With --topic, every row must be of those topics',
     )
     .option('--export', 'print the new offsets in the format of --from-file, and change nothing', false)
-    .action(async (group: string, options: ResetOffsetsOptions) => {
-      const { resetOffsets } = await import('./reset-offsets.ts');
-      await resetOffsets(group, options);
-    });
+    .action(lazy(async () => (await import('./reset-offsets.ts')).resetOffsets));
 
   addTopicSelectionOption(
     addExecuteOption(
       command('delete-offsets <group>', 'delete committed offsets of topics that a group no longer reads'),
       'delete the offsets',
     ),
-  ).action(async (group: string, options: DeleteOffsetsOptions) => {
-    const { deleteOffsets } = await import('./delete-offsets.ts');
-    await deleteOffsets(group, options);
-  });
+  ).action(lazy(async () => (await import('./delete-offsets.ts')).deleteOffsets));
 }

@@ -6,7 +6,7 @@ import { invalidArgument } from '../../input/arguments.ts';
 import { reportMissing } from '../../output/outcomes.ts';
 import { printRows } from '../../output/output.ts';
 
-export interface ListGroupsOptions extends ClientOptions {
+interface ListGroupsOptions extends ClientOptions {
   readonly state: readonly string[];
   readonly type: readonly string[];
 }

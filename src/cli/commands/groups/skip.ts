@@ -15,7 +15,7 @@ import { duration } from '../../input/times.ts';
 import { parseTopicSelection } from '../../input/topic-selection.ts';
 import { PLAN_MESSAGE, printMessage, printRows } from '../../output/output.ts';
 
-export interface SkipOptions extends ClientOptions {
+interface SkipOptions extends ClientOptions {
   readonly topic: string;
   readonly offset?: string;
   readonly wait: string;

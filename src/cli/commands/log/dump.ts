@@ -29,7 +29,7 @@ import { ExitCode } from '../../exit-codes.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { printLine } from '../../output/output.ts';
 
-export interface DumpOptions {
+interface DumpOptions {
   readonly json: boolean;
   readonly records: boolean;
   readonly max?: string;

@@ -2,10 +2,8 @@
 import type { Command } from 'commander';
 import { collect } from '../../input/arguments.ts';
 import { addExecuteOption } from '../execute-option.ts';
+import { lazy } from '../lazy-action.ts';
 import { addStoppedNodeOptions } from '../start/configuration-options.ts';
-import type { DumpOptions } from './dump.ts';
-import type { RestoreStraysOptions } from './restore-strays.ts';
-import type { VerifyOptions } from './verify.ts';
 
 export function addLogCommand(program: Command): void {
   const log = program.command('log').description('inspect, verify and restore the files of a data directory');
@@ -16,10 +14,7 @@ export function addLogCommand(program: Command): void {
     .option('--json', 'print one JSON object per problem, and a summary', false)
     .option('--force', 'check the directory even if a broker is using it', false)
     .addHelpText('after', '\nThe exit code is 1 if there are errors or warnings. Notes do not count.')
-    .action(async (directories: readonly string[], options: VerifyOptions) => {
-      const { verifyDirectories } = await import('./verify.ts');
-      await verifyDirectories(directories, options);
-    });
+    .action(lazy(async () => (await import('./verify.ts')).verifyDirectories));
   log
     .command('dump')
     .argument(
@@ -35,10 +30,7 @@ export function addLogCommand(program: Command): void {
       'after',
       '\nThe exit code is 1 if a batch has a wrong checksum or a segment has invalid bytes at its end.',
     )
-    .action(async (files: readonly string[], options: DumpOptions) => {
-      const { dumpFiles } = await import('./dump.ts');
-      await dumpFiles(files, options);
-    });
+    .action(lazy(async () => (await import('./dump.ts')).dumpFiles));
   const restore = log
     .command('restore-strays')
     .description('bring back logs that a stopped broker has renamed to -stray');
@@ -47,8 +39,5 @@ export function addLogCommand(program: Command): void {
     .option('--replace', 'also if the partition has records again; these become a stray log', false)
     .option('--rebuild-metadata', 'on a single node, create the topics again that the metadata lacks', false)
     .addHelpText('after', '\nThe command deletes no records and no metadata. See docs/operations.md, "Stray logs".')
-    .action(async (options: RestoreStraysOptions) => {
-      const { restoreStrayLogs } = await import('./restore-strays.ts');
-      await restoreStrayLogs(options);
-    });
+    .action(lazy(async () => (await import('./restore-strays.ts')).restoreStrayLogs));
 }

@@ -10,7 +10,7 @@ import { formatTable, PLAN_MESSAGE, printJson, printLine, printMessage } from '.
 import { formatCounted } from '../../output/progress.ts';
 import { type ConfigurationOptions, loadConfiguration } from '../start/configuration.ts';
 
-export interface RestoreStraysOptions extends ConfigurationOptions, RestoreOptions {
+interface RestoreStraysOptions extends ConfigurationOptions, RestoreOptions {
   readonly execute: boolean;
   readonly json: boolean;
 }

@@ -15,7 +15,7 @@ import { formatCount, startProgress } from '../../output/progress.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { CONSUMER_HEADING, type ConsumerTimes, consumerLine, MIB, ratesOf } from './kafka-report.ts';
 
-export interface PerfConsumeOptions extends ClientOptions {
+interface PerfConsumeOptions extends ClientOptions {
   readonly records?: string;
   readonly offset: string;
   readonly idle: string;

@@ -18,7 +18,7 @@ import { latencyLines, percentilesLine } from './kafka-report.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
 import { Pace } from './pace.ts';
 
-export interface PerfLatencyOptions extends ClientOptions {
+interface PerfLatencyOptions extends ClientOptions {
   readonly records: string;
   readonly size: string;
   readonly acks: string;

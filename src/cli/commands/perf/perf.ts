@@ -2,9 +2,7 @@
 import type { Command } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
 import { acksOption, addBatchOptions } from '../../input/producer-options.ts';
-import type { PerfConsumeOptions } from './consume.ts';
-import type { PerfLatencyOptions } from './latency.ts';
-import type { PerfProduceOptions } from './produce.ts';
+import { lazy } from '../lazy-action.ts';
 
 const PRODUCE_HELP = `
 The last line of the output has the format of kafka-producer-perf-test. The latency of a record is the time from when --rate
@@ -29,10 +27,7 @@ export function addPerfCommand(program: Command): void {
   addBatchOptions(produce)
     .option('-p, --partition <number>', 'send all records to this partition')
     .addHelpText('after', PRODUCE_HELP)
-    .action(async (topic: string, options: PerfProduceOptions) => {
-      const { perfProduce } = await import('./produce.ts');
-      await perfProduce(topic, options);
-    });
+    .action(lazy(async () => (await import('./produce.ts')).perfProduce));
   addClientOptions(perf.command('consume').argument('<topic>'))
     .description('measure how fast a consumer can read records')
     .option('-n, --records <count>', 'number of records (default: all up to the current end)')
@@ -40,10 +35,7 @@ export function addPerfCommand(program: Command): void {
     .option('--idle <duration>', 'stop if no record arrives for this time', '10s')
     .option('-g, --group <group>', 'read as a member of this consumer group')
     .addHelpText('after', CONSUME_HELP)
-    .action(async (topic: string, options: PerfConsumeOptions) => {
-      const { perfConsume } = await import('./consume.ts');
-      await perfConsume(topic, options);
-    });
+    .action(lazy(async () => (await import('./consume.ts')).perfConsume));
   addClientOptions(perf.command('latency').argument('<topic>'))
     .description('measure the time from sending a record until a consumer receives it')
     .option('-n, --records <count>', 'number of records', '10000')
@@ -51,8 +43,5 @@ export function addPerfCommand(program: Command): void {
     .option('--rate <count>', 'records per second (default: as many as possible)')
     .addOption(acksOption())
     .addHelpText('after', LATENCY_HELP)
-    .action(async (topic: string, options: PerfLatencyOptions) => {
-      const { perfLatency } = await import('./latency.ts');
-      await perfLatency(topic, options);
-    });
+    .action(lazy(async () => (await import('./latency.ts')).perfLatency));
 }

@@ -18,7 +18,7 @@ import { percentilesLine, producerIntervalLine, producerLine, ratesOf } from './
 import { LatencyHistogram } from './latency-histogram.ts';
 import { Pace } from './pace.ts';
 
-export interface PerfProduceOptions extends ClientOptions, BatchOptions {
+interface PerfProduceOptions extends ClientOptions, BatchOptions {
   readonly records?: string;
   readonly duration?: string;
   readonly size: string;

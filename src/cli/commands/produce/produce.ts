@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { addClientOptions, registryOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addBatchOptions } from '../../input/producer-options.ts';
-import type { ProduceOptions } from './produce-files.ts';
+import { lazy } from '../lazy-action.ts';
 
 const HELP = `
 By default, each line is the value of a record without a key. Other formats:
@@ -80,8 +80,5 @@ export function addProduceCommand(program: Command): void {
     )
     .addOption(registryOption())
     .addHelpText('after', HELP)
-    .action(async (topic: string, files: readonly string[], options: ProduceOptions) => {
-      const { produceFiles } = await import('./produce-files.ts');
-      await produceFiles(topic, files, options);
-    });
+    .action(lazy(async () => (await import('./produce-files.ts')).produceFiles));
 }

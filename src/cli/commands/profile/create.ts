@@ -9,7 +9,7 @@ import { securityOfProfile } from '../../connection/target-cluster.ts';
 import { readPassword } from '../../input/password-file.ts';
 import { printProfiles } from './list.ts';
 
-export interface CreateProfileOptions extends JsonOptions {
+interface CreateProfileOptions extends JsonOptions {
   readonly brokers?: string;
   readonly use: boolean;
   readonly commandConfig?: string;

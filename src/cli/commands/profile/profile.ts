@@ -1,9 +1,9 @@
 /** `sluice profile`: names for clusters, as a replacement for --brokers and --command-config. */
 import { type Command, Option } from 'commander';
 import { SCRAM_MECHANISMS } from '../../../security/sasl/scram-keys.ts';
-import { type JsonOptions, jsonOption } from '../../connection/connection-options.ts';
+import { jsonOption } from '../../connection/connection-options.ts';
 import { profilesPath } from '../../connection/profiles.ts';
-import type { CreateProfileOptions } from './create.ts';
+import { lazy } from '../lazy-action.ts';
 
 export function addProfileCommand(program: Command): void {
   const profile = program
@@ -30,23 +30,13 @@ export function addProfileCommand(program: Command): void {
         .default('SCRAM-SHA-256'),
     )
     .option('--plaintext', 'log in without TLS', false)
-    .action(async (name: string, options: CreateProfileOptions) => {
-      const { createProfile } = await import('./create.ts');
-      await createProfile(name, options);
-    });
+    .action(lazy(async () => (await import('./create.ts')).createProfile));
   command(
     'use [profile]',
     'set the current profile, which commands use without --brokers or --profile; without a name, unset it',
-  ).action(async (name: string | undefined, options: JsonOptions) => {
-    const { useProfile } = await import('./use.ts');
-    useProfile(name, options);
-  });
-  command('list', 'list profiles').action(async (options: JsonOptions) => {
-    const { listProfiles } = await import('./list.ts');
-    listProfiles(options);
-  });
-  command('delete <profiles...>', 'delete profiles').action(async (names: readonly string[], options: JsonOptions) => {
-    const { deleteProfiles } = await import('./delete.ts');
-    deleteProfiles(names, options);
-  });
+  ).action(lazy(async () => (await import('./use.ts')).useProfile));
+  command('list', 'list profiles').action(lazy(async () => (await import('./list.ts')).listProfiles));
+  command('delete <profiles...>', 'delete profiles').action(
+    lazy(async () => (await import('./delete.ts')).deleteProfiles),
+  );
 }

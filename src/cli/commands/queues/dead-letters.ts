@@ -12,13 +12,13 @@ import { reportUnavailable } from '../../output/outcomes.ts';
 import { printJson, printLine, printMessage, printRows } from '../../output/output.ts';
 import { formatSpan, shorten } from './cells.ts';
 
-export interface DeadLettersOptions extends ClientOptions {
+interface DeadLettersOptions extends ClientOptions {
   readonly limit: string;
   readonly all: boolean;
   readonly topic?: string;
 }
 
-export interface RedriveOptions extends ClientOptions {
+interface RedriveOptions extends ClientOptions {
   readonly id: readonly string[];
   readonly topic?: string;
 }

@@ -1,8 +1,8 @@
 /** `sluice queues` */
 import type { Command } from 'commander';
-import { addClientOptions, type ClientOptions } from '../../connection/connection-options.ts';
+import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { DeadLettersOptions, RedriveOptions } from './dead-letters.ts';
+import { lazy } from '../lazy-action.ts';
 
 const TOPIC_HELP = 'the topic of the dead letters (default: the one that the group names)';
 
@@ -11,32 +11,22 @@ export function addQueuesCommand(program: Command): void {
   const command = (usage: string, description: string): Command =>
     addClientOptions(queues.command(usage).description(description));
 
-  command('list', 'list queues with the counts of their jobs').action(async (options: ClientOptions) => {
-    const { listQueues } = await import('./describe.ts');
-    await listQueues(options);
-  });
+  command('list', 'list queues with the counts of their jobs').action(
+    lazy(async () => (await import('./describe.ts')).listQueues),
+  );
 
   command('describe <group>', 'show the partitions, workers and latest failures of a queue').action(
-    async (group: string, options: ClientOptions) => {
-      const { printQueue } = await import('./describe.ts');
-      await printQueue(group, options);
-    },
+    lazy(async () => (await import('./describe.ts')).printQueue),
   );
 
   command('dead-letters <group>', 'show the jobs that have failed for good, newest first')
     .option('--limit <count>', 'show at most this many, up to 1000', '20')
     .option('--all', 'also those that redrive has sent or skipped', false)
     .option('--topic <topic>', TOPIC_HELP)
-    .action(async (group: string, options: DeadLettersOptions) => {
-      const { printDeadLetters } = await import('./dead-letters.ts');
-      await printDeadLetters(group, options);
-    });
+    .action(lazy(async () => (await import('./dead-letters.ts')).printDeadLetters));
 
   command('redrive <group>', 'send dead letters to their queue again; every group that reads the topic gets them')
     .option('--id <partition:offset>', 'only this dead letter, even if it was sent before (repeatable)', collect, [])
     .option('--topic <topic>', TOPIC_HELP)
-    .action(async (group: string, options: RedriveOptions) => {
-      const { redrive } = await import('./dead-letters.ts');
-      await redrive(group, options);
-    });
+    .action(lazy(async () => (await import('./dead-letters.ts')).redrive));
 }

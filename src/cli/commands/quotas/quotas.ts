@@ -1,7 +1,7 @@
 /** `sluice quotas` */
 import { type Command, Option } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
-import type { EntityOptions } from './entity.ts';
+import { lazy } from '../lazy-action.ts';
 
 const NAMES_HELP = `
 Quotas of users and client ids: producer_byte_rate and consumer_byte_rate (bytes per second on each broker), request_percentage (of
@@ -19,20 +19,11 @@ export function addQuotasCommand(program: Command): void {
       .addOption(new Option('--default-client-id', 'all client ids without a quota of their own').default(false))
       .addOption(new Option('--default-ip', 'all IP addresses without a quota of their own').default(false));
 
-  command('list', 'list quotas').action(async (options: EntityOptions) => {
-    const { listQuotas } = await import('./list.ts');
-    await listQuotas(options);
-  });
+  command('list', 'list quotas').action(lazy(async () => (await import('./list.ts')).listQuotas));
   command('set <quota=value...>', 'set quotas, such as producer_byte_rate=10MiB')
     .addHelpText('after', NAMES_HELP)
-    .action(async (quotasToSet: readonly string[], options: EntityOptions) => {
-      const { setQuotas } = await import('./change.ts');
-      await setQuotas(quotasToSet, options);
-    });
+    .action(lazy(async () => (await import('./change.ts')).setQuotas));
   command('remove [quota...]', 'remove quotas of a user, client id or IP address (default: all of its quotas)')
     .addHelpText('after', NAMES_HELP)
-    .action(async (names: readonly string[], options: EntityOptions) => {
-      const { removeQuotas } = await import('./change.ts');
-      await removeQuotas(names, options);
-    });
+    .action(lazy(async () => (await import('./change.ts')).removeQuotas));
 }

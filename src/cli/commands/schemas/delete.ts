@@ -6,7 +6,7 @@ import { confirm } from '../../input/confirm.ts';
 import { printRows } from '../../output/output.ts';
 import { parseVersion } from './versions.ts';
 
-export interface DeleteOptions extends RegistryFlags {
+interface DeleteOptions extends RegistryFlags {
   readonly permanent: boolean;
   readonly yes: boolean;
 }

@@ -12,11 +12,11 @@ import { readSchemaFiles } from '../../input/schema-files.ts';
 import { printJson, printLine, printMessage } from '../../output/output.ts';
 import { parseVersion } from './versions.ts';
 
-export interface GetOptions extends RegistryFlags {
+interface GetOptions extends RegistryFlags {
   readonly id?: string;
 }
 
-export interface TypesOptions extends RegistryFlags {
+interface TypesOptions extends RegistryFlags {
   readonly name?: string;
   readonly schemaFile: readonly string[];
 }

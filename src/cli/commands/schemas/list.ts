@@ -8,7 +8,7 @@ import { withRegistry } from '../../connection/open-registry.ts';
 import { printRows, type Row } from '../../output/output.ts';
 import { VERSION_COLUMNS, versionRow } from './versions.ts';
 
-export interface VersionsOptions extends RegistryFlags {
+interface VersionsOptions extends RegistryFlags {
   readonly deleted: boolean;
 }
 

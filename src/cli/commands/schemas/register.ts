@@ -19,7 +19,7 @@ export interface ProposalOptions extends RegistryFlags {
   readonly normalize: boolean;
 }
 
-export interface CheckOptions extends ProposalOptions {
+interface CheckOptions extends ProposalOptions {
   readonly against?: string;
 }
 

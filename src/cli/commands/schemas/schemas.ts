@@ -2,13 +2,8 @@
 import { type Command, Option } from 'commander';
 import { addClientOptions, registryOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { DeleteOptions } from './delete.ts';
+import { lazy } from '../lazy-action.ts';
 import type { DiffOptions } from './diff.ts';
-import type { GetOptions, TypesOptions } from './get.ts';
-import type { ImportOptions } from './import.ts';
-import type { ListOptions, VersionsOptions } from './list.ts';
-import type { CheckOptions, ProposalOptions } from './register.ts';
-import type { ConfigOptions, ModeOptions } from './settings.ts';
 
 const HELP = `
 The registry is that of --registry, or of SLUICE_REGISTRY, or else the cluster's own, at which you log in as at the brokers.
@@ -36,30 +31,23 @@ export function addSchemasCommand(program: Command): void {
     .option('--prefix <text>', 'only subjects that begin with this text')
     .option('--context <name>', 'only the subjects of this context; . is the default one')
     .option('--deleted', 'also subjects that are deleted softly', false)
-    .action(async (options: ListOptions) => (await import('./list.ts')).listSubjects(options));
+    .action(lazy(async () => (await import('./list.ts')).listSubjects));
 
   command('versions <subject>', 'list the versions of a subject')
     .option('--deleted', 'also versions that are deleted softly', false)
-    .action(async (subject: string, options: VersionsOptions) =>
-      (await import('./list.ts')).listVersions(subject, options),
-    );
+    .action(lazy(async () => (await import('./list.ts')).listVersions));
 
   command('get [subject] [version]', 'print a schema, by default the latest version')
     .option('--id <id>', 'the schema with this id or GUID')
-    .action(async (subject: string | undefined, version: string | undefined, options: GetOptions) =>
-      (await import('./get.ts')).getSchema(subject, version, options),
-    );
+    .action(lazy(async () => (await import('./get.ts')).getSchema));
 
   withFile('register <subject> <file>', 'add the schema in a file as a new version, unless the subject has it').action(
-    async (subject: string, file: string, options: ProposalOptions) =>
-      (await import('./register.ts')).registerSchema(subject, file, options),
+    lazy(async () => (await import('./register.ts')).registerSchema),
   );
 
   withFile('check <subject> <file>', 'explain why a schema could not be registered, and then exit with 1')
     .option('--against <version>', 'compare with this version (default: as the compatibility level says)')
-    .action(async (subject: string, file: string, options: CheckOptions) =>
-      (await import('./register.ts')).checkSchema(subject, file, options),
-    );
+    .action(lazy(async () => (await import('./register.ts')).checkSchema));
 
   command('diff <subject> [from] [to]', 'show what has changed between two versions, by default the last two')
     .option('--schema-file <file>', 'compare a version, by default the latest, with this file')
@@ -75,37 +63,29 @@ export function addSchemasCommand(program: Command): void {
       collect,
       [],
     )
-    .action(async (subject: string | undefined, version: string | undefined, options: TypesOptions) =>
-      (await import('./get.ts')).printTypes(subject, version, options),
-    );
+    .action(lazy(async () => (await import('./get.ts')).printTypes));
 
   command('delete <subject> [version]', 'delete a subject or a version softly: its records stay readable')
     .option('--permanent', 'delete for good: records with this schema cannot be decoded any more', false)
     .option('-y, --yes', 'do not ask for confirmation', false)
-    .action(async (subject: string, version: string | undefined, options: DeleteOptions) =>
-      (await import('./delete.ts')).deleteSchemas(subject, version, options),
-    );
+    .action(lazy(async () => (await import('./delete.ts')).deleteSchemas));
 
   command('config [subject]', 'show or change the compatibility level of a subject, or the default one')
     .addOption(choice('--compatibility <level>', 'set the level', LEVELS))
     .addOption(new Option('--normalize <boolean>', 'set whether schemas are normalized').choices(['true', 'false']))
     .addOption(new Option('--reset', 'return to the default').default(false).conflicts(['compatibility', 'normalize']))
-    .action(async (subject: string | undefined, options: ConfigOptions) =>
-      (await import('./settings.ts')).configure(subject, options),
-    );
+    .action(lazy(async () => (await import('./settings.ts')).configure));
 
   command('mode [subject]', 'show or change the mode of a subject, or of the registry')
     .addOption(choice('--set <mode>', 'set the mode', ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT']))
     .option('--force', 'allow IMPORT although there are schemas', false)
     .addOption(new Option('--reset', 'return to the default').default(false).conflicts('set'))
-    .action(async (subject: string | undefined, options: ModeOptions) =>
-      (await import('./settings.ts')).changeMode(subject, options),
-    );
+    .action(lazy(async () => (await import('./settings.ts')).changeMode));
 
   command('import', 'copy all schemas of another registry with their ids and versions; can be repeated')
     .requiredOption('--from <url>', 'the registry to read; its variables begin with SLUICE_SOURCE_REGISTRY_')
     .option('--dry-run', 'only look for conflicts, and count what is missing', false)
-    .action(async (options: ImportOptions) => (await import('./import.ts')).importSchemas(options));
+    .action(lazy(async () => (await import('./import.ts')).importSchemas));
 }
 
 /** Accepts lower case too. */

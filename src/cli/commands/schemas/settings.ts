@@ -3,13 +3,13 @@ import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { withRegistry } from '../../connection/open-registry.ts';
 import { printRows } from '../../output/output.ts';
 
-export interface ConfigOptions extends RegistryFlags {
+interface ConfigOptions extends RegistryFlags {
   readonly compatibility?: string;
   readonly normalize?: 'true' | 'false';
   readonly reset: boolean;
 }
 
-export interface ModeOptions extends RegistryFlags {
+interface ModeOptions extends RegistryFlags {
   readonly set?: string;
   readonly force: boolean;
   readonly reset: boolean;

@@ -8,7 +8,7 @@ import { duration } from '../../input/times.ts';
 import { printJson, printLine } from '../../output/output.ts';
 import { type ConfigurationOptions, loadConfiguration } from '../start/configuration.ts';
 
-export interface StopOptions extends ConfigurationOptions {
+interface StopOptions extends ConfigurationOptions {
   readonly timeout: string;
   readonly json: boolean;
 }

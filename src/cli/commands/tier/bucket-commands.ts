@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { AttachOptions, ListOptions, RestoreOptions } from './bucket.ts';
+import { lazy } from '../lazy-action.ts';
 
 export function addBucketCommands(tier: Command): void {
   const command = (name: string, description: string): Command =>
@@ -15,10 +15,7 @@ export function addBucketCommands(tier: Command): void {
 
   command('list', 'list the topics in a bucket, without a cluster')
     .addOption(jsonOption())
-    .action(async (url: string, options: ListOptions) => {
-      const { list } = await import('./bucket.ts');
-      await list(url, options);
-    });
+    .action(lazy(async () => (await import('./bucket.ts')).list));
 
   addClientOptions(command('restore', 'copy topics from a bucket into a cluster, with all records at their offsets'))
     .option('--topic <name>', 'only the topic with this name or id (repeatable)', collect, [])
@@ -34,10 +31,7 @@ export function addBucketCommands(tier: Command): void {
       'after',
       '\nThe command only reads the bucket. If it is interrupted, run it again. See docs/tiered-storage.md.',
     )
-    .action(async (url: string, options: RestoreOptions) => {
-      const { restore } = await import('./bucket.ts');
-      await restore(url, options);
-    });
+    .action(lazy(async () => (await import('./bucket.ts')).restore));
 
   addClientOptions(command('attach', 'serve topics of a bucket read-only, at their offsets, without a copy'))
     .option('--topic <name>', 'only the topic with this name or id (repeatable)', collect, [])
@@ -47,8 +41,5 @@ export function addBucketCommands(tier: Command): void {
     .option('--allow-gaps', 'if segments are missing, attach the records after the last gap', false)
     .option('--dry-run', 'check the manifests and the cluster without changing anything', false)
     .addHelpText('after', '\nNothing changes the bucket. To detach a topic, delete it. See docs/tiered-storage.md.')
-    .action(async (url: string, options: AttachOptions) => {
-      const { attach } = await import('./bucket.ts');
-      await attach(url, options);
-    });
+    .action(lazy(async () => (await import('./bucket.ts')).attach));
 }

@@ -1,6 +1,7 @@
 /** `sluice tier` */
 import type { Command } from 'commander';
-import { addClientOptions, type ClientOptions } from '../../connection/connection-options.ts';
+import { addClientOptions } from '../../connection/connection-options.ts';
+import { lazy } from '../lazy-action.ts';
 import { addBucketCommands } from './bucket-commands.ts';
 
 export function addTierCommand(program: Command): void {
@@ -10,9 +11,6 @@ export function addTierCommand(program: Command): void {
     tier
       .command('status [topics...]')
       .description('show local and remote sizes, and what waits for upload; for named topics, of each partition'),
-  ).action(async (topics: string[], options: ClientOptions) => {
-    const { printTierStatus } = await import('./status.ts');
-    await printTierStatus(topics, options);
-  });
+  ).action(lazy(async () => (await import('./status.ts')).printTierStatus));
   addBucketCommands(tier);
 }

@@ -6,7 +6,7 @@ import { duration } from '../../input/times.ts';
 import { printRows } from '../../output/output.ts';
 import { TOKEN_COLUMNS, tokenRow, userNamed } from './list.ts';
 
-export interface CreateTokenOptions extends ClientOptions {
+interface CreateTokenOptions extends ClientOptions {
   readonly owner?: string;
   readonly renewer: readonly string[];
   readonly lifetime?: string;

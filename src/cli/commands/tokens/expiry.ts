@@ -6,11 +6,11 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { duration } from '../../input/times.ts';
 import { printRows } from '../../output/output.ts';
 
-export interface RenewTokenOptions extends ClientOptions {
+interface RenewTokenOptions extends ClientOptions {
   readonly for?: string;
 }
 
-export interface ExpireTokenOptions extends ClientOptions {
+interface ExpireTokenOptions extends ClientOptions {
   readonly in?: string;
 }
 

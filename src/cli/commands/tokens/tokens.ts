@@ -2,9 +2,7 @@
 import type { Command } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { CreateTokenOptions } from './create.ts';
-import type { ExpireTokenOptions, RenewTokenOptions } from './expiry.ts';
-import type { ListTokensOptions } from './list.ts';
+import { lazy } from '../lazy-action.ts';
 
 export function addTokensCommand(program: Command): void {
   const tokens = program
@@ -15,31 +13,19 @@ export function addTokensCommand(program: Command): void {
 
   command('list', 'list tokens that you own, can renew or may describe')
     .option('--owner <name>', 'only tokens of this user (repeatable)', collect, [])
-    .action(async (options: ListTokensOptions) => {
-      const { listTokens } = await import('./list.ts');
-      await listTokens(options);
-    });
+    .action(lazy(async () => (await import('./list.ts')).listTokens));
 
   command('create', 'create a token, and print its id and HMAC: the name and the password for SCRAM')
     .option('--owner <name>', 'the user that the token stands for (default: you)')
     .option('--renewer <name>', 'a user who can renew the token, too (repeatable)', collect, [])
     .option('--lifetime <duration>', 'how long the token can be renewed, such as 7d (default: as the brokers allow)')
-    .action(async (options: CreateTokenOptions) => {
-      const { createToken } = await import('./create.ts');
-      await createToken(options);
-    });
+    .action(lazy(async () => (await import('./create.ts')).createToken));
 
   command('renew <id>', 'extend the expiry time of a token')
     .option('--for <duration>', 'how long from now, such as 12h (default: as the brokers allow)')
-    .action(async (id: string, options: RenewTokenOptions) => {
-      const { renewToken } = await import('./expiry.ts');
-      await renewToken(id, options);
-    });
+    .action(lazy(async () => (await import('./expiry.ts')).renewToken));
 
   command('expire <id>', 'delete a token, or let it expire earlier')
     .option('--in <duration>', 'how long from now, such as 10m (default: at once)')
-    .action(async (id: string, options: ExpireTokenOptions) => {
-      const { expireToken } = await import('./expiry.ts');
-      await expireToken(id, options);
-    });
+    .action(lazy(async () => (await import('./expiry.ts')).expireToken));
 }

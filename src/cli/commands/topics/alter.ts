@@ -8,7 +8,7 @@ import { keyAndValue, wholeNumber } from '../../input/arguments.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
 import { rejectUnknownConfigs } from '../config/unknown-configs.ts';
 
-export interface AlterTopicOptions extends ClientOptions {
+interface AlterTopicOptions extends ClientOptions {
   readonly partitions?: string;
   readonly config: readonly string[];
   readonly reset: readonly string[];

@@ -16,7 +16,7 @@ import { printOutcomes } from '../../output/outcomes.ts';
 import { formatCounted } from '../../output/progress.ts';
 import { selectPartitions } from './partitions.ts';
 
-export interface DeleteRecordsOptions extends ClientOptions {
+interface DeleteRecordsOptions extends ClientOptions {
   readonly before?: string;
   readonly partition: readonly string[];
   readonly fromFile?: string;

@@ -5,7 +5,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { confirm } from '../../input/confirm.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
 
-export interface DeleteTopicsOptions extends ClientOptions {
+interface DeleteTopicsOptions extends ClientOptions {
   readonly yes: boolean;
   readonly ifExists: boolean;
 }

@@ -16,7 +16,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { formatTable, printJson, printLine, printMessage, printRows, type Row } from '../../output/output.ts';
 import { formatTieredPartitions } from '../tier/status.ts';
 
-export interface DescribeTopicsOptions extends ClientOptions {
+interface DescribeTopicsOptions extends ClientOptions {
   readonly allConfigs: boolean;
   readonly underReplicated: boolean;
   readonly unavailable: boolean;

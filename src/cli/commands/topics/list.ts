@@ -9,7 +9,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { regularExpression } from '../../input/arguments.ts';
 import { printRows } from '../../output/output.ts';
 
-export interface ListTopicsOptions extends ClientOptions {
+interface ListTopicsOptions extends ClientOptions {
   readonly internal: boolean;
   readonly match?: string;
 }

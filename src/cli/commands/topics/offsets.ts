@@ -12,7 +12,7 @@ import { reportUnavailable } from '../../output/outcomes.ts';
 import { printMessage, printRows, type Row } from '../../output/output.ts';
 import { selectPartitions } from './partitions.ts';
 
-export interface OffsetsOptions extends ClientOptions {
+interface OffsetsOptions extends ClientOptions {
   readonly at: string;
   readonly partition: readonly string[];
   readonly internal: boolean;

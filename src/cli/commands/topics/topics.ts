@@ -1,14 +1,8 @@
 /** `sluice topics` */
 import type { Command } from 'commander';
-import { addClientOptions, type ClientOptions } from '../../connection/connection-options.ts';
+import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { AlterTopicOptions } from './alter.ts';
-import type { CreateTopicsOptions } from './create.ts';
-import type { DeleteTopicsOptions } from './delete.ts';
-import type { DeleteRecordsOptions } from './delete-records.ts';
-import type { DescribeTopicsOptions } from './describe.ts';
-import type { ListTopicsOptions } from './list.ts';
-import type { OffsetsOptions } from './offsets.ts';
+import { lazy } from '../lazy-action.ts';
 
 type AddCommand = (usage: string, description: string) => Command;
 
@@ -37,26 +31,17 @@ function addWritingCommands(command: AddCommand): void {
     .option('--config <key=value>', 'topic config (repeatable)', collect, [])
     .option('--if-not-exists', 'skip topics that exist', false)
     .option('--dry-run', 'check the request without creating topics', false)
-    .action(async (names: readonly string[], options: CreateTopicsOptions) => {
-      const { createTopics } = await import('./create.ts');
-      await createTopics(names, options);
-    });
+    .action(lazy(async () => (await import('./create.ts')).createTopics));
 
   command('alter <topic>', 'change the configs of a topic or add partitions')
     .option('--partitions <count>', 'new number of partitions, higher than the current one')
     .option('--config <key=value>', 'topic config to set (repeatable)', collect, [])
     .option('--reset <key>', 'topic config to reset to its default (repeatable)', collect, [])
-    .action(async (name: string, options: AlterTopicOptions) => {
-      const { alterTopic } = await import('./alter.ts');
-      await alterTopic(name, options);
-    });
+    .action(lazy(async () => (await import('./alter.ts')).alterTopic));
 
   addYesOption(command('delete <topics...>', 'delete topics and all their records'))
     .option('--if-exists', 'skip topics that do not exist', false)
-    .action(async (names: readonly string[], options: DeleteTopicsOptions) => {
-      const { deleteTopics } = await import('./delete.ts');
-      await deleteTopics(names, options);
-    });
+    .action(lazy(async () => (await import('./delete.ts')).deleteTopics));
 
   addYesOption(command('delete-records [topics...]', 'delete all records before an offset'))
     .option('--before <offset>', 'first offset to keep: 42, end, -1000, @-7d, ... (see consume --help)')
@@ -65,20 +50,14 @@ function addWritingCommands(command: AddCommand): void {
       '--from-file <file>',
       'JSON in the format of kafka-delete-records: {"partitions": [{"topic", "partition", "offset"}]}',
     )
-    .action(async (names: readonly string[], options: DeleteRecordsOptions) => {
-      const { deleteRecords } = await import('./delete-records.ts');
-      await deleteRecords(names, options);
-    });
+    .action(lazy(async () => (await import('./delete-records.ts')).deleteRecords));
 }
 
 function addReadingCommands(command: AddCommand): void {
   command('list', 'list topics')
     .option('--internal', 'include internal topics such as __consumer_offsets', false)
     .option('--match <regex>', 'only topics whose name matches')
-    .action(async (options: ListTopicsOptions) => {
-      const { listTopics } = await import('./list.ts');
-      await listTopics(options);
-    });
+    .action(lazy(async () => (await import('./list.ts')).listTopics));
 
   command('describe [topics...]', 'show the partitions, leaders, replicas, offsets and configs of topics')
     .option('--all-configs', 'include configs that have their default value', false)
@@ -87,24 +66,15 @@ function addReadingCommands(command: AddCommand): void {
     .option('--under-min-isr', 'list only partitions with fewer in-sync replicas than min.insync.replicas', false)
     .option('--at-min-isr', 'list only partitions with exactly min.insync.replicas in-sync replicas', false)
     .addHelpText('after', '\nWith an option that lists only some partitions, the default is all topics.')
-    .action(async (names: readonly string[], options: DescribeTopicsOptions) => {
-      const { describeTopics } = await import('./describe.ts');
-      await describeTopics(names, options);
-    });
+    .action(lazy(async () => (await import('./describe.ts')).describeTopics));
 
   command('offsets [topics...]', 'show the offsets of partitions, of all topics unless you name some')
     .option('--at <offset>', 'start, end, max-timestamp, @TIME, -10, ... (see consume --help)', 'end')
     .option('-p, --partition <list>', 'partitions, such as 0,2 or 0-3 (repeatable; default: all)', collect, [])
     .option('--internal', 'include internal topics such as __consumer_offsets', false)
-    .action(async (names: readonly string[], options: OffsetsOptions) => {
-      const { listOffsets } = await import('./offsets.ts');
-      await listOffsets(names, options);
-    });
+    .action(lazy(async () => (await import('./offsets.ts')).listOffsets));
 
   command('producers <topics...>', 'show the idempotent producers of partitions and their open transactions').action(
-    async (names: readonly string[], options: ClientOptions) => {
-      const { describeProducers } = await import('./producers.ts');
-      await describeProducers(names, options);
-    },
+    lazy(async () => (await import('./producers.ts')).describeProducers),
   );
 }

@@ -5,7 +5,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { printRows } from '../../output/output.ts';
 
-export interface AbortTransactionOptions extends ClientOptions {
+interface AbortTransactionOptions extends ClientOptions {
   readonly startOffset: string;
 }
 

@@ -11,7 +11,7 @@ import { reportUnavailable } from '../../output/outcomes.ts';
 import { printRows } from '../../output/output.ts';
 import { selectPartitions } from '../topics/partitions.ts';
 
-export interface FindHangingOptions extends ClientOptions {
+interface FindHangingOptions extends ClientOptions {
   readonly topic: readonly string[];
   readonly minAge: string;
 }

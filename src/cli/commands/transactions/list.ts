@@ -7,7 +7,7 @@ import { invalidArgument } from '../../input/arguments.ts';
 import { reportMissing } from '../../output/outcomes.ts';
 import { printRows } from '../../output/output.ts';
 
-export interface ListTransactionsOptions extends ClientOptions {
+interface ListTransactionsOptions extends ClientOptions {
   readonly state: readonly string[];
 }
 

@@ -1,11 +1,9 @@
 /** `sluice transactions` */
 import type { Command } from 'commander';
-import { addClientOptions, type ClientOptions } from '../../connection/connection-options.ts';
+import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
-import type { AbortTransactionOptions } from './abort.ts';
-import type { FindHangingOptions } from './find-hanging.ts';
-import type { ListTransactionsOptions } from './list.ts';
+import { lazy } from '../lazy-action.ts';
 
 export function addTransactionsCommand(program: Command): void {
   const transactions = program
@@ -16,23 +14,14 @@ export function addTransactionsCommand(program: Command): void {
 
   command('list', 'list transactional ids')
     .option('--state <state>', 'only ids in this state: Empty, Ongoing, CompleteCommit, ... (repeatable)', collect, [])
-    .action(async (options: ListTransactionsOptions) => {
-      const { listTransactions } = await import('./list.ts');
-      await listTransactions(options);
-    });
+    .action(lazy(async () => (await import('./list.ts')).listTransactions));
 
   command('describe <ids...>', 'show the producer, state and partitions of transactional ids').action(
-    async (ids: readonly string[], options: ClientOptions) => {
-      const { describeTransactions } = await import('./describe.ts');
-      await describeTransactions(ids, options);
-    },
+    lazy(async () => (await import('./describe.ts')).describeTransactions),
   );
 
   command('terminate <id>', 'abort the open transaction of a transactional id and fence its producer').action(
-    async (id: string, options: ClientOptions) => {
-      const { terminateTransaction } = await import('./terminate.ts');
-      await terminateTransaction(id, options);
-    },
+    lazy(async () => (await import('./terminate.ts')).terminateTransaction),
   );
 
   addTopicSelectionOption(
@@ -42,15 +31,9 @@ export function addTransactionsCommand(program: Command): void {
     ),
   )
     .option('--min-age <duration>', 'ignore transactions whose last record is younger than this', '15m')
-    .action(async (options: FindHangingOptions) => {
-      const { findHangingTransactions } = await import('./find-hanging.ts');
-      await findHangingTransactions(options);
-    });
+    .action(lazy(async () => (await import('./find-hanging.ts')).findHangingTransactions));
 
   command('abort <topic> <partition>', 'abort a hanging transaction in a partition')
     .requiredOption('--start-offset <offset>', 'the first offset of the transaction, as find-hanging shows it')
-    .action(async (topic: string, partition: string, options: AbortTransactionOptions) => {
-      const { abortTransaction } = await import('./abort.ts');
-      await abortTransaction(topic, partition, options);
-    });
+    .action(lazy(async () => (await import('./abort.ts')).abortTransaction));
 }

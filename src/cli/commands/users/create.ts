@@ -10,7 +10,7 @@ import { readPassword } from '../../input/password-file.ts';
 import { printMessage, printRows } from '../../output/output.ts';
 import { scramMechanism } from './mechanism.ts';
 
-export interface CreateUserOptions extends ClientOptions {
+interface CreateUserOptions extends ClientOptions {
   readonly passwordFile?: string;
   readonly mechanism: string;
 }

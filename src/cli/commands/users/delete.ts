@@ -7,7 +7,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { printRows } from '../../output/output.ts';
 import { scramMechanism } from './mechanism.ts';
 
-export interface DeleteUserOptions extends ClientOptions {
+interface DeleteUserOptions extends ClientOptions {
   readonly mechanism?: string;
 }
 

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { WaitOptions } from './wait-until-ready.ts';
+import { lazy } from '../lazy-action.ts';
 
 const HELP = `
 --timeout is the time for the whole wait. After it, the exit code is 3 if no broker responds, and otherwise 1. A refused login
@@ -23,8 +23,5 @@ export function addWaitCommand(program: Command): void {
       ]),
     )
     .addHelpText('after', HELP)
-    .action(async (options: WaitOptions) => {
-      const { waitUntilReady } = await import('./wait-until-ready.ts');
-      await waitUntilReady(options);
-    });
+    .action(lazy(async () => (await import('./wait-until-ready.ts')).waitUntilReady));
 }
