@@ -5,6 +5,7 @@
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { unusedPort } from '../system/ports.ts';
 import { insideSandbox } from '../system/sandbox.ts';
 
 const run = promisify(execFile);
@@ -54,7 +55,10 @@ export async function createNetwork(): Promise<Network> {
   return network;
 }
 
-function loopbackNetwork(): Network {
+async function loopbackNetwork(): Promise<Network> {
+  // All clusters use the same ports. No other process gets this number, so clusters side by side have their own addresses.
+  const unique = await unusedPort();
+  const subnet = `127.${unique >> 8}.${unique & 0xff}`;
   let hosts = 0;
   const refuse = (): never => {
     throw new Error(
@@ -64,7 +68,7 @@ function loopbackNetwork(): Network {
   return {
     cuttable: false,
     hub: { name: 'hub', address: '127.0.0.1', prefix: [] },
-    addHost: async (name) => ({ name, address: `127.0.0.${10 + ++hosts}`, prefix: [] }),
+    addHost: async (name) => ({ name, address: `${subnet}.${10 + ++hosts}`, prefix: [] }),
     cut: async () => refuse(),
     restoreAll: async () => undefined,
     restore: async () => undefined,
