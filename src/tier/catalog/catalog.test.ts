@@ -237,6 +237,17 @@ test('repeated, late and invalid records change nothing, but one of a later rele
   assert.deepEqual(await catalog.ledPartitions(), []);
 });
 
+test('a topic that cannot be read is a problem until it can', async (t) => {
+  const topic = new MemoryTopic();
+  const catalog = memoryCatalog({ topic });
+  t.after(() => catalog.close());
+  const { mock } = t.mock.method(topic, 'committedOffset', () => Promise.reject(new Error('broken')));
+  catalog.follow(ORDERS);
+  await until(() => [...catalog.problems()][0]?.failure.message === 'broken');
+  mock.restore();
+  await until(() => [...catalog.problems()].length === 0);
+});
+
 test('look-ups follow the lineage after an unclean election', async (t) => {
   const { open, write } = setUp(t);
   write(segmentOf(0, 99), 0, 1);
