@@ -7,7 +7,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"net/http"
 	"os"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -67,7 +69,9 @@ func main() {
 	nextRegistry := func() *sr.Client {
 		turn++
 		url := j.Registries[turn%len(j.Registries)]
-		return must(sr.NewClient(sr.URLs(url), sr.DialTLSConfig(security), sr.BasicAuth(j.Username, j.Password)))
+		// The default of five seconds is too short on a busy machine.
+		patient := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: security}}
+		return must(sr.NewClient(sr.URLs(url), sr.HTTPClient(patient), sr.BasicAuth(j.Username, j.Password)))
 	}
 	if len(os.Args) > 1 && os.Args[1] == "manage" {
 		check(json.NewEncoder(os.Stdout).Encode(manage(nextRegistry)))
