@@ -1,12 +1,12 @@
 /** Finds the ends of logs, and the first record at or after a time, by asking the partitions' leaders. */
-import { type BrokerId, partitionName } from '../base/units.ts';
+import { type BrokerId, partitionName, type TopicPartition } from '../base/units.ts';
 import { listOffsets as api } from '../protocol/apis/list-offsets.ts';
 import { ErrorCode, isRetriable } from '../protocol/error-codes.ts';
 import type { Cluster } from './cluster.ts';
 import { brokerError } from './errors.ts';
 import { groupByTopic } from './group-by-topic.ts';
 import { searchHighestTimestamps } from './highest-timestamp.ts';
-import type { FoundOffset, OffsetRequest } from './offset-request.ts';
+import type { FoundOffset, OffsetRequest, OffsetSpec } from './offset-request.ts';
 
 /** Values of the protocol. `read_committed` hides the records of open and aborted transactions. */
 export const ISOLATION_LEVELS = { read_uncommitted: 0, read_committed: 1 } as const;
@@ -43,6 +43,17 @@ export async function listOffsets(
     throw failed.reason;
   });
   return requests.map((request) => results.get(request)!);
+}
+
+/** Looks up the same place in each partition. */
+export function listOffsetsAt(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  at: OffsetSpec,
+  settings?: TimedSettings,
+): Promise<FoundOffset[]> {
+  const requests = partitions.map(({ topic, partition }) => ({ topic, partition, at }));
+  return listOffsets(cluster, requests, settings);
 }
 
 interface LeaderRequests {

@@ -103,18 +103,20 @@ export class MetadataCache {
 /** Converts a topic of a metadata response. Partitions that the response leaves out get no leader. */
 export function topicInfo(topic: MetadataResponse['topics'][number], name: string): TopicInfo {
   const partitions: PartitionInfo[] = [];
-  for (const each of topic.partitions) {
-    partitions[each.partitionIndex] = {
-      partition: each.partitionIndex,
-      leader: each.leaderId,
-      leaderEpoch: each.leaderEpoch,
-      replicas: each.replicaNodes,
-      inSync: each.isrNodes,
-      offline: each.offlineReplicas,
-    };
-  }
+  for (const each of topic.partitions) partitions[each.partitionIndex] = partitionInfo(each);
   for (let partition = 0; partition < partitions.length; partition++) {
     partitions[partition] ??= { partition, leader: -1, leaderEpoch: -1, replicas: [], inSync: [], offline: [] };
   }
   return { name, id: topic.topicId ?? ZERO_UUID, internal: topic.isInternal, partitions };
+}
+
+export function partitionInfo(each: MetadataResponse['topics'][number]['partitions'][number]): PartitionInfo {
+  return {
+    partition: each.partitionIndex,
+    leader: each.leaderId,
+    leaderEpoch: each.leaderEpoch,
+    replicas: each.replicaNodes,
+    inSync: each.isrNodes,
+    offline: each.offlineReplicas,
+  };
 }

@@ -1,3 +1,4 @@
+import { percentDecoded } from '../base/text/percent-decoded.ts';
 import { storeMisconfigured } from './object-store.ts';
 
 /** `prefix` precedes every key. */
@@ -29,16 +30,8 @@ export function parseStoreUrl(url: string): StoreUrl {
   }
   if ((host !== '' && host !== 'localhost') || path === '') throw invalid('its path is not absolute');
   const end = path.endsWith('*') ? path.lastIndexOf('/') : path.length;
-  const directory = decodePath(path.slice(0, end)).replace(/^\/([A-Za-z]:)/, '$1');
-  return { kind: 'file', directory: directory || '/', prefix: decodePath(path.slice(end + 1, -1)) };
-}
-
-function decodePath(path: string): string {
-  try {
-    return decodeURIComponent(path);
-  } catch {
-    return path;
-  }
+  const directory = percentDecoded(path.slice(0, end)).replace(/^\/([A-Za-z]:)/, '$1');
+  return { kind: 'file', directory: directory || '/', prefix: percentDecoded(path.slice(end + 1, -1)) };
 }
 
 /** Whether every store can hold this key. URLs and file systems would resolve `.` and `..`. */

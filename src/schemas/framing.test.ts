@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { payloadOf, readFrame, schemaGuid, writeSchemaId } from './framing.ts';
+import { payloadOf, readFrame, writeSchemaId } from './framing.ts';
 
 const bytes = (hex: string) => Buffer.from(hex, 'hex');
 const GUID = '00112233-4455-6677-8899-aabbccddeeff';
@@ -33,9 +33,4 @@ test('other bytes name no schema, and damaged indexes are refused', () => {
       code: 'DESERIALIZATION_FAILED',
     });
   }
-});
-
-test('a GUID is the MD5 of the text and the references', () => {
-  assert.equal(schemaGuid('abc'), '90015098-3cd2-4fb0-d696-3f7d28e17f72');
-  assert.equal(schemaGuid('a', [{ name: 'b', subject: 'c', version: 1 }]), schemaGuid('abc\0\0\0\x01'));
 });

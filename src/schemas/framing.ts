@@ -3,7 +3,6 @@
  * Both hold the byte 0 and an id of 4 bytes, or the byte 1 and a GUID of 16. For Protobuf, message indexes follow.
  */
 
-import { createHash } from 'node:crypto';
 import { SluiceError } from '../base/errors.ts';
 
 export const SCHEMA_ID_HEADERS = { key: '__key_schema_id', value: '__value_schema_id' } as const;
@@ -97,20 +96,6 @@ function messageIndexBytes(indexes: readonly number[]): number[] {
     bytes.push(rest);
   }
   return bytes;
-}
-
-/** The GUID of a schema without metadata and rules: the MD5 of its stored text and its direct references. */
-export function schemaGuid(
-  text: string,
-  references: readonly { readonly name: string; readonly subject: string; readonly version: number }[] = [],
-): string {
-  const hash = createHash('md5').update(text);
-  for (const { name, subject, version } of references) {
-    const versionBytes = Buffer.alloc(4);
-    versionBytes.writeInt32BE(version);
-    hash.update(name).update(subject).update(versionBytes);
-  }
-  return formatGuid(hash.digest());
 }
 
 /** 16 bytes in the usual notation of UUIDs. */

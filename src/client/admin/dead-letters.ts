@@ -7,7 +7,7 @@ import { unlessAborted } from '../abort.ts';
 import type { Cluster } from '../cluster.ts';
 import { PartitionReader } from '../consumer/reader.ts';
 import { brokerError } from '../errors.ts';
-import { listOffsets } from '../list-offsets.ts';
+import { listOffsetsAt } from '../list-offsets.ts';
 import { fromLeaders, incompleteResult, type UnavailablePartition } from './availability.ts';
 import { fromCoordinator } from './coordinators.ts';
 import { groupOffsets } from './groups.ts';
@@ -122,12 +122,7 @@ async function extentsOf(cluster: Cluster, group: string, topic: string) {
   );
   const partitions = found.partitions.map(({ partitionIndex: partition }) => ({ topic, partition }));
   return fromLeaders(cluster, partitions, async (own, signal): Promise<Extent[]> => {
-    const offsetsAt = (at: 'earliest' | 'latest') =>
-      listOffsets(
-        cluster,
-        own.map((each) => ({ ...each, at })),
-        { signal },
-      );
+    const offsetsAt = (at: 'earliest' | 'latest') => listOffsetsAt(cluster, own, at, { signal });
     const [starts, ends] = await Promise.all([offsetsAt('earliest'), offsetsAt('latest')]);
     return own.map(({ partition }, index) => {
       const end = ends[index]!.offset;

@@ -8,7 +8,7 @@ import type { RecordView } from '../../records/reader.ts';
 import type { Cluster } from '../cluster.ts';
 import { PartitionReader } from '../consumer/reader.ts';
 import { aborted } from '../errors.ts';
-import { listOffsets } from '../list-offsets.ts';
+import { listOffsetsAt } from '../list-offsets.ts';
 import { Producer } from '../producer/producer.ts';
 import { describeConfigs } from './configs.ts';
 import { groupOffsets, shareGroupOffsets } from './groups.ts';
@@ -130,12 +130,7 @@ interface Bounds extends TopicPartition {
 
 /** The ends are fixed first, so that a record that fails again during the call is not sent again. */
 async function boundsOf(cluster: Cluster, partitions: TopicPartition[], signal?: AbortSignal): Promise<Bounds[]> {
-  const at = (place: 'earliest' | 'latest') =>
-    listOffsets(
-      cluster,
-      partitions.map((each) => ({ ...each, at: place })),
-      { signal },
-    );
+  const at = (place: 'earliest' | 'latest') => listOffsetsAt(cluster, partitions, place, { signal });
   const [starts, ends] = await Promise.all([at('earliest'), at('latest')]);
   return partitions.map((each, index) => ({ ...each, start: starts[index]!.offset, end: ends[index]!.offset }));
 }

@@ -2,7 +2,7 @@
 import { SluiceError } from '../../base/errors.ts';
 import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
 import type { Cluster } from '../cluster.ts';
-import { listOffsets } from '../list-offsets.ts';
+import { listOffsetsAt } from '../list-offsets.ts';
 import { describeGroup, type GroupDescription } from './describe-groups.ts';
 import { commitGroupOffsets, groupOffsets, shareGroupOffsets } from './groups.ts';
 import type { Outcome } from './outcome.ts';
@@ -92,11 +92,7 @@ export async function planOffsetReset(
   const currentOffsets = new Map(
     committed.map((each) => [partitionName(each.topic, each.partition), Number(each.offset)]),
   );
-  const offsetsAt = (at: 'earliest' | 'latest' | number) =>
-    listOffsets(
-      cluster,
-      partitions.map(({ topic, partition }) => ({ topic, partition, at })),
-    );
+  const offsetsAt = (at: 'earliest' | 'latest' | number) => listOffsetsAt(cluster, partitions, at);
   const [starts, ends, atTimestamp] = await Promise.all([
     offsetsAt('earliest'),
     offsetsAt('latest'),

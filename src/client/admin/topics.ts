@@ -1,5 +1,5 @@
 /** Creates, deletes, lists and describes topics. */
-import type { BrokerId, LeaderEpoch } from '../../base/units.ts';
+import type { BrokerId } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { createPartitions as createPartitionsApi } from '../../protocol/apis/create-partitions.ts';
 import { createTopics as createTopicsApi } from '../../protocol/apis/create-topics.ts';
@@ -9,7 +9,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { ResponseBody } from '../api-types.ts';
 import type { Cluster } from '../cluster.ts';
 import { permanentBrokerError } from '../errors.ts';
-import { type TopicInfo, topicInfo } from '../metadata-cache.ts';
+import { type PartitionInfo, partitionInfo, type TopicInfo, topicInfo } from '../metadata-cache.ts';
 import { type Outcome, throwIfNotController, toOutcome } from './outcome.ts';
 import { changeWithinQuota, type QuotaSettings } from './quota-retries.ts';
 import type { CallSettings } from './with-controller.ts';
@@ -138,14 +138,7 @@ export async function listTopics(cluster: Cluster, settings: CallSettings = {}):
     .sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
-export interface PartitionDescription {
-  readonly partition: number;
-  /** -1 if there is no leader. */
-  readonly leader: BrokerId;
-  readonly leaderEpoch: LeaderEpoch;
-  readonly replicas: readonly BrokerId[];
-  readonly inSync: readonly BrokerId[];
-  readonly offline: readonly BrokerId[];
+export interface PartitionDescription extends PartitionInfo {
   /**
    * Replicas that may become leader although they are not in sync (KIP-966); undefined if the broker does not return
    * them.
@@ -226,12 +219,7 @@ type DescribePage = ResponseBody<typeof describeApi>;
 
 function partitionDescription(each: DescribePage['topics'][number]['partitions'][number]): PartitionDescription {
   return {
-    partition: each.partitionIndex,
-    leader: each.leaderId,
-    leaderEpoch: each.leaderEpoch,
-    replicas: each.replicaNodes,
-    inSync: each.isrNodes,
-    offline: each.offlineReplicas,
+    ...partitionInfo(each),
     eligibleLeaders: each.eligibleLeaderReplicas ?? [],
     lastKnownEligibleLeaders: each.lastKnownElr ?? [],
   };

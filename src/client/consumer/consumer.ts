@@ -16,7 +16,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { CoordinatorLink } from '../coordinator-link.ts';
 import { aborted, asSluiceError, PartitionError, permanentBrokerError } from '../errors.ts';
-import { listOffsets } from '../list-offsets.ts';
+import { listOffsetsAt } from '../list-offsets.ts';
 import type { ConsumedOffsets } from '../producer/transaction-session.ts';
 import { AssignedPartitions, startAt } from './assigned-partitions.ts';
 import { AssignmentManager } from './assignment-manager.ts';
@@ -377,11 +377,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   async #seekBy(partitions: readonly TopicPartition[], at: 'earliest' | 'latest' | Timestamp): Promise<void> {
     const { isolation } = this.#options.fetch;
     const ask = (where: typeof at) =>
-      listOffsets(
-        this.#cluster,
-        partitions.map(({ topic, partition }) => ({ topic, partition, at: where })),
-        { isolation, signal: this.#stop.signal },
-      );
+      listOffsetsAt(this.#cluster, partitions, where, { isolation, signal: this.#stop.signal });
     const found = await ask(at);
     const ends = found.some(({ offset }) => offset < 0) ? await ask('latest') : found;
     for (const [index, topicPartition] of partitions.entries()) {

@@ -1,7 +1,7 @@
 /** Start positions and reset policies, and the offsets that they stand for at the moment. */
 import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
 import type { Cluster } from '../cluster.ts';
-import { type ListOffsetsSettings, listOffsets } from '../list-offsets.ts';
+import { type ListOffsetsSettings, listOffsets, listOffsetsAt } from '../list-offsets.ts';
 
 export type StartPosition =
   | 'earliest'
@@ -58,11 +58,7 @@ export async function resolveReset(
   options: ListOffsetsSettings,
 ): Promise<Offset[]> {
   const findOffsets = (at: 'earliest' | 'latest' | Timestamp): ReturnType<typeof listOffsets> =>
-    listOffsets(
-      cluster,
-      partitions.map(({ topic, partition }) => ({ topic, partition, at })),
-      options,
-    );
+    listOffsetsAt(cluster, partitions, at, options);
   if (typeof policy === 'string') return (await findOffsets(policy)).map(({ offset }) => offset);
   const since = cluster.dependencies.clock.wallMs() - policy.withinMs;
   const [found, ends] = await Promise.all([findOffsets(since), findOffsets('latest')]);

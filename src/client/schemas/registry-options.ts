@@ -1,5 +1,6 @@
 /** Where a schema registry is, and how to log in there. */
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
+import { percentDecoded } from '../../base/text/percent-decoded.ts';
 import { anObject, atLeast, callback, checkOptions, either, fields, listOf, text } from '../arguments.ts';
 import { invalidOption } from '../errors.ts';
 
@@ -64,18 +65,9 @@ function addressOf(written: string, auth: RegistryAuth | undefined): RegistryAdd
       'Begin it with http:// or https://, as in http://localhost:8081.',
     );
   }
-  const login = { username: unescaped(url.username), password: unescaped(url.password) };
+  const login = { username: percentDecoded(url.username), password: percentDecoded(url.password) };
   return {
     url: url.origin + url.pathname.replace(/\/+$/, ''),
     auth: auth ?? (url.username === '' ? undefined : login),
   };
-}
-
-/** A percent sign that begins no escape is a part of the password. */
-function unescaped(part: string): string {
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    return part;
-  }
 }

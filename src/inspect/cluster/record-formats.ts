@@ -2,7 +2,7 @@
 import { type BrokerId, partitionName, type TopicPartition } from '../../base/units.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { brokerError } from '../../client/errors.ts';
-import { ISOLATION_LEVELS, listOffsets } from '../../client/list-offsets.ts';
+import { ISOLATION_LEVELS, listOffsetsAt } from '../../client/list-offsets.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { MAGIC_V2, magic } from '../../records/batch.ts';
@@ -21,10 +21,7 @@ export async function partitionsWithOldFormats(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
 ): Promise<TopicPartition[]> {
-  const starts = await listOffsets(
-    cluster,
-    partitions.map(({ topic, partition }) => ({ topic, partition, at: 'earliest' })),
-  );
+  const starts = await listOffsetsAt(cluster, partitions, 'earliest');
   const byLeader = new Map<BrokerId, typeof starts>();
   for (const start of starts) {
     const { leader } = await cluster.leader(start.topic, start.partition);

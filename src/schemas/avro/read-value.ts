@@ -1,6 +1,7 @@
 /** Turns wire values into values for programs or JSON, in the shape of the reader's schema. */
 
 import { setProperty } from '../exact-json.ts';
+import { shortestFloat } from '../shortest-float.ts';
 import { ValueError } from '../value-error.ts';
 import { isPromotable, matchingFields, namesMatch } from './compare.ts';
 import { defaultOf } from './defaults.ts';
@@ -18,8 +19,6 @@ import {
 } from './types.ts';
 import { layoutOf } from './unions.ts';
 import { fieldKey, unwrapBranch, type WireEntry } from './wire.ts';
-
-const MAX_FLOAT_DIGITS = 9;
 
 /** Its methods throw a ValueError if the reader's schema has no place for a value. */
 export class ValueReader {
@@ -134,15 +133,6 @@ function promote({ kind }: AvroType, wire: unknown): unknown {
   if (kind === 'bytes') return Buffer.from(wire as string);
   if (kind === 'string') return (wire as Buffer).toString();
   return kind === 'float' ? Math.fround(Number(wire)) : Number(wire);
-}
-
-/** 0.1 instead of 0.10000000149011612. */
-function shortestFloat(float: number): number {
-  for (let digits = 1; digits <= MAX_FLOAT_DIGITS && float !== 0; digits++) {
-    const short = Number(float.toPrecision(digits));
-    if (Math.fround(short) === float) return short;
-  }
-  return float;
 }
 
 /** What follows from a reader's and a writer's type, computed once. */

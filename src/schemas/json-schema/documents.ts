@@ -1,5 +1,6 @@
 /** Finds the target of a `$ref` in a schema and its registered references. A URL is only a name; nothing is fetched. */
 import { clipText } from '../../base/text/clip-text.ts';
+import { percentDecoded } from '../../base/text/percent-decoded.ts';
 import { isJsonObject, type JsonObject, type JsonValue } from '../exact-json.ts';
 import { invalidSchema } from '../format.ts';
 
@@ -64,7 +65,7 @@ export class Documents {
         'Register that schema and add a reference with this name. Schemas are never fetched from a URL.',
       );
     }
-    const fragment = decoded(reference.slice(name.length + 1));
+    const fragment = percentDecoded(reference.slice(name.length + 1));
     const isPointer = fragment === '' || fragment.startsWith('/');
     const schema = isPointer ? follow(resource.root, fragment) : resource.anchors.get(fragment);
     if (schema === undefined) throw invalidSchema(`The $ref ${clipText(reference)} points to nothing`);
@@ -136,14 +137,6 @@ function absolute(reference: string, base: string): string {
   const uri = URL.canParse(name, base) ? new URL(name, base).href : name;
   if (uri.length > MAX_URI_LENGTH) throw invalidSchema(`An $id or $ref has more than ${MAX_URI_LENGTH} characters`);
   return uri;
-}
-
-function decoded(fragment: string): string {
-  try {
-    return decodeURIComponent(fragment);
-  } catch {
-    return fragment;
-  }
 }
 
 /** Follows a JSON Pointer (RFC 6901). */

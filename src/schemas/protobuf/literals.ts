@@ -1,6 +1,7 @@
 /** The values of options and defaults, from and to their spelling in a .proto text. */
 
 import { isUtf8 } from 'node:buffer';
+import { shortestFloat } from '../shortest-float.ts';
 import { type Field, is64Bit, type Literal, SCALARS } from './model.ts';
 import { escapeBytes, integerOf, quote } from './tokens.ts';
 
@@ -13,7 +14,6 @@ const TEXT_FORMAT_BOOLEANS = new Map([
   ...['true', 'True', 't', '1'].map((word) => [word, true] as const),
   ...['false', 'False', 'f', '0'].map((word) => [word, false] as const),
 ]);
-const FLOAT_DIGITS = 9;
 
 /** The value for a field that is not a message, or undefined if the literal does not fit its type. */
 export function valueOfLiteral(field: Field, literal: Literal, isTextFormat = false): unknown {
@@ -64,13 +64,4 @@ export function defaultText(field: Field): string {
   return field.enum && field.defaultLiteral?.kind === 'word'
     ? field.defaultLiteral.text
     : literalText(field, field.defaultValue);
-}
-
-/** The double with the fewest digits that rounds to the same 32-bit float: 0.1 rather than 0.10000000149011612. */
-export function shortestFloat(float: number): number {
-  for (let digits = 1; digits <= FLOAT_DIGITS && float !== 0; digits++) {
-    const shorter = Number(float.toPrecision(digits));
-    if (Math.fround(shorter) === float) return shorter;
-  }
-  return float;
 }

@@ -2,8 +2,8 @@
 
 import { setProperty } from '../exact-json.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
+import { shortestFloat } from '../shortest-float.ts';
 import { ValueError } from '../value-error.ts';
-import { shortestFloat } from './literals.ts';
 import { type Field, type FieldValues, is64Bit, isMap, type Message, valueNamed } from './model.ts';
 import type { Symbols } from './symbols.ts';
 import {

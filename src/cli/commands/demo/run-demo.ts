@@ -11,7 +11,7 @@ import { ownCommand } from '../../own-command.ts';
 import { packageFile } from '../../package-file.ts';
 import { type ForegroundBroker, type RunBrokerOptions, runBroker } from '../start/run-broker.ts';
 import { PARTITIONS, recreateTopic, roundTripFile, TOPIC } from './file-round-trip.ts';
-import { runGroupsDemo } from './groups-demo.ts';
+import { type GroupsDemoOptions, runGroupsDemo } from './groups-demo.ts';
 import { ORDERS_TOPIC, runSchemaDemo } from './schema-demo.ts';
 
 interface DemoOptions {
@@ -83,12 +83,8 @@ function isPortInUse(port: number): Promise<boolean> {
   });
 }
 
-interface DemoContext {
-  readonly file: string;
-  readonly addresses: string;
+interface DemoContext extends GroupsDemoOptions {
   readonly dataDirectory: string;
-  readonly speed: number;
-  readonly signal: AbortSignal;
 }
 
 async function runSteps({ file, addresses, dataDirectory, speed, signal }: DemoContext): Promise<void> {

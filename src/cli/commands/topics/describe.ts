@@ -7,7 +7,7 @@ import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { describeTieredStorage, type TieredPartitionDescription } from '../../../client/admin/tiered-storage.ts';
 import type { TopicDescription } from '../../../client/admin/topics.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { listOffsets } from '../../../client/list-offsets.ts';
+import { listOffsetsAt } from '../../../client/list-offsets.ts';
 import { silentBroker, silentBrokers } from '../../../client/silent-brokers.ts';
 import { readMinIsr } from '../../../inspect/cluster/min-isr.ts';
 import { partitionHealth, readAddingReplicas } from '../../../inspect/partition-health.ts';
@@ -142,12 +142,7 @@ async function readPartitions(
 ): Promise<DescribedPartition[]> {
   const wanted = partitions.map(({ partition }) => ({ topic, partition }));
   const { results, unavailable } = await fromLeaders(cluster, wanted, async (own, signal) => {
-    const find = (at: 'earliest' | 'latest') =>
-      listOffsets(
-        cluster,
-        own.map((each) => ({ ...each, at })),
-        { signal },
-      );
+    const find = (at: 'earliest' | 'latest') => listOffsetsAt(cluster, own, at, { signal });
     const [starts, ends] = await Promise.all([find('earliest'), find('latest')]);
     return own.map((each, index) => ({ ...each, start: starts[index]!.offset, end: ends[index]!.offset }));
   });

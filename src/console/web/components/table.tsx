@@ -32,6 +32,36 @@ export interface Column<Row> {
   readonly wraps?: boolean;
 }
 
+type Layout = Omit<Column<never>, 'id' | 'title' | 'render' | 'sortBy'> & { readonly id?: string };
+type SortField<Row> = { [Field in keyof Row]: Row[Field] extends SortValue ? Field : never }[keyof Row] & string;
+
+/** A column that is sorted by a field of the rows. The name of the field is its default id. */
+export function fieldColumn<Row>(
+  field: SortField<Row>,
+  title: string,
+  layout: Layout,
+  render: Column<Row>['render'],
+): Column<Row> {
+  return { id: field, title, ...layout, sortBy: (row) => row[field] as SortValue, render };
+}
+
+/** A column that shows a numeric field and is sorted by it. */
+export function numberColumn<Field extends string>(
+  field: Field,
+  title: string,
+  layout: Layout,
+  format: (value: number | null) => ComponentChildren,
+): NoInfer<Column<Record<Field, number | null>>> {
+  return {
+    id: field,
+    title,
+    isNumber: true,
+    ...layout,
+    sortBy: (row) => row[field],
+    render: (row) => format(row[field]),
+  };
+}
+
 interface TableProps<Row> {
   /** Describes the table to screen readers. */
   readonly label: string;

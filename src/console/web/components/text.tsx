@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { fullPath } from '../browser/base-path.ts';
 import { hasPage, navigate } from '../browser/location.ts';
 import { formatAge, formatTime, UNKNOWN } from '../model/format.ts';
+import { buildUrl } from '../model/url.ts';
 import { visibleLine } from '../model/visible-text.ts';
 
 /**
@@ -68,4 +69,13 @@ export function Badge({ tone, children }: { tone: Tone; children: ComponentChild
 
 export function Tag({ children }: { children: ComponentChildren }) {
   return <span class="tag">{children}</span>;
+}
+
+/** The name of a topic, a group or the like, as a link to its page. */
+export function NameLink({ section, name }: { section: string; name: string }) {
+  return (
+    <Link href={buildUrl([section, name])}>
+      <Name>{name}</Name>
+    </Link>
+  );
 }

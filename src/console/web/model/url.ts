@@ -47,3 +47,8 @@ export function matchPath(pattern: string, path: readonly string[]): Query | und
   }
   return parameters;
 }
+
+export function recordUrl(topic: string, partition: number, offset: string): string {
+  const query = { partition: `${partition}`, from: `offset:${offset}`, record: `${partition}:${offset}` };
+  return buildUrl(['topics', topic, 'records'], query);
+}

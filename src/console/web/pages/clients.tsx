@@ -4,21 +4,19 @@ import { commands } from '../browser/session.ts';
 import { CopyBox } from '../components/dialog.tsx';
 import { Empty, Loaded } from '../components/messages.tsx';
 import { Page, Section } from '../components/page.tsx';
-import { type Column, Table } from '../components/table.tsx';
+import { type Column, fieldColumn, Table } from '../components/table.tsx';
 import { Name } from '../components/text.tsx';
 import { busyRatio, consumerLimit, isConsumer, isProducer, producerLimit, sendTimeMs } from '../model/client-limits.ts';
 import { formatBytes, formatCount, formatMilliseconds, formatRate, UNKNOWN } from '../model/format.ts';
 
 type Columns = readonly Column<ClientSummary>[];
 
-const NAME: Column<ClientSummary> = {
-  id: 'client',
-  title: 'Client id',
-  width: '8rem',
-  wraps: true,
-  sortBy: ({ clientId }) => clientId,
-  render: ({ clientId, instanceId }) => <Name>{clientId || instanceId}</Name>,
-};
+const NAME: Column<ClientSummary> = fieldColumn(
+  'clientId',
+  'Client id',
+  { id: 'client', width: '8rem', wraps: true },
+  ({ clientId, instanceId }) => <Name>{clientId || instanceId}</Name>,
+);
 
 function limitColumn(limitOf: (client: ClientSummary) => string): Column<ClientSummary> {
   return { id: 'limit', title: 'What limits it', wraps: true, sortBy: limitOf, render: limitOf };

@@ -5,7 +5,7 @@ import { useResource } from '../browser/resource.ts';
 import { Check, SearchInput } from '../components/controls.tsx';
 import { Empty, Loaded } from '../components/messages.tsx';
 import { Toolbar } from '../components/page.tsx';
-import { type Column, Table } from '../components/table.tsx';
+import { type Column, fieldColumn, Table } from '../components/table.tsx';
 import { Name, Tag } from '../components/text.tsx';
 import { meaningOf } from '../model/config-meaning.ts';
 import { plural } from '../model/format.ts';
@@ -74,19 +74,14 @@ function ConfigTable({ entries, onOpen }: ConfigTableProps) {
 }
 
 const COLUMNS: readonly Column<ConfigEntry>[] = [
-  {
-    id: 'name',
-    title: 'Config',
-    sortBy: ({ name }) => name,
-    render: ({ name, withoutEffect }) => (
-      <>
-        <button type="button" class="text-button">
-          <Name>{name}</Name>
-        </button>{' '}
-        {withoutEffect !== null && <Tag>no effect</Tag>}
-      </>
-    ),
-  },
+  fieldColumn('name', 'Config', {}, ({ name, withoutEffect }) => (
+    <>
+      <button type="button" class="text-button">
+        <Name>{name}</Name>
+      </button>{' '}
+      {withoutEffect !== null && <Tag>no effect</Tag>}
+    </>
+  )),
   {
     id: 'value',
     title: 'Value',
@@ -101,12 +96,7 @@ const COLUMNS: readonly Column<ConfigEntry>[] = [
       );
     },
   },
-  {
-    id: 'source',
-    title: 'Set by',
-    width: '8rem',
-    from: 'tablet',
-    sortBy: ({ source }) => source,
-    render: ({ source, isDefault }) => <span class={isDefault ? 'quiet' : undefined}>{source}</span>,
-  },
+  fieldColumn('source', 'Set by', { width: '8rem', from: 'tablet' }, ({ source, isDefault }) => (
+    <span class={isDefault ? 'quiet' : undefined}>{source}</span>
+  )),
 ];

@@ -5,19 +5,14 @@ import { commands } from '../../browser/session.ts';
 import { Check, Segments, Select, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { type DeleteProps, EditableList, type FormProps } from '../../components/editable-list.tsx';
-import type { Column } from '../../components/table.tsx';
+import { type Column, fieldColumn } from '../../components/table.tsx';
 import { Badge, Name } from '../../components/text.tsx';
 import { CLUSTER_NAME, operationText, RESOURCE_TYPES, ruleText } from '../../model/acl-fields.ts';
 
 const COLUMNS: readonly Column<Acl>[] = [
-  {
-    id: 'permission',
-    title: 'Permission',
-    width: '7rem',
-    sortBy: ({ permission }) => permission,
-    render: ({ permission }) =>
-      permission === 'allow' ? <Badge tone="good">Allowed</Badge> : <Badge tone="bad">Denied</Badge>,
-  },
+  fieldColumn('permission', 'Permission', { width: '7rem' }, ({ permission }) =>
+    permission === 'allow' ? <Badge tone="good">Allowed</Badge> : <Badge tone="bad">Denied</Badge>,
+  ),
   {
     id: 'operation',
     title: 'Operation',
@@ -25,14 +20,9 @@ const COLUMNS: readonly Column<Acl>[] = [
     sortBy: ruleText,
     render: (acl) => <Name>{ruleText(acl)}</Name>,
   },
-  {
-    id: 'host',
-    title: 'From',
-    width: '10rem',
-    from: 'desktop',
-    sortBy: ({ host }) => host,
-    render: ({ host }) => (host === '*' ? <span class="quiet">any address</span> : <Name>{host}</Name>),
-  },
+  fieldColumn('host', 'From', { width: '10rem', from: 'desktop' }, ({ host }) =>
+    host === '*' ? <span class="quiet">any address</span> : <Name>{host}</Name>,
+  ),
 ];
 
 const NEW: Acl = {

@@ -6,26 +6,13 @@ import { commands } from '../../browser/session.ts';
 import { Select, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { type DeleteProps, EditableList, type FormProps } from '../../components/editable-list.tsx';
-import type { Column } from '../../components/table.tsx';
+import { type Column, fieldColumn } from '../../components/table.tsx';
 import { DEFAULT, entityText, IP_QUOTA, QUOTAS, quotaValueText } from '../../model/quota-fields.ts';
 import { visibleText } from '../../model/visible-text.ts';
 
 const COLUMNS: readonly Column<Quota>[] = [
-  {
-    id: 'quota',
-    title: 'Quota',
-    wraps: true,
-    sortBy: ({ quota }) => quota,
-    render: ({ quota }) => <span title={quota}>{QUOTAS[quota] ?? quota}</span>,
-  },
-  {
-    id: 'value',
-    title: 'Limit',
-    width: '6rem',
-    isNumber: true,
-    sortBy: ({ value }) => value,
-    render: quotaValueText,
-  },
+  fieldColumn('quota', 'Quota', { wraps: true }, ({ quota }) => <span title={quota}>{QUOTAS[quota] ?? quota}</span>),
+  fieldColumn('value', 'Limit', { width: '6rem', isNumber: true }, quotaValueText),
 ];
 
 export function QuotasPage() {

@@ -5,28 +5,14 @@ import { commands } from '../../browser/session.ts';
 import { Select, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { type DeleteProps, EditableList, type FormProps } from '../../components/editable-list.tsx';
-import type { Column } from '../../components/table.tsx';
+import { type Column, fieldColumn, numberColumn } from '../../components/table.tsx';
 import { formatCount } from '../../model/format.ts';
 
 const MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'];
 
 const COLUMNS: readonly Column<User>[] = [
-  {
-    id: 'mechanism',
-    title: 'Mechanism',
-    width: '9.5rem',
-    sortBy: ({ mechanism }) => mechanism,
-    render: ({ mechanism }) => mechanism,
-  },
-  {
-    id: 'iterations',
-    title: 'Iterations',
-    width: '8rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ iterations }) => iterations,
-    render: ({ iterations }) => formatCount(iterations),
-  },
+  fieldColumn('mechanism', 'Mechanism', { width: '9.5rem' }, ({ mechanism }) => mechanism),
+  numberColumn('iterations', 'Iterations', { width: '8rem', from: 'tablet' }, formatCount),
 ];
 
 export function UsersPage() {

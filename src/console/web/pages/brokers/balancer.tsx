@@ -5,7 +5,7 @@ import { Button } from '../../components/controls.tsx';
 import { Loaded } from '../../components/messages.tsx';
 import { Section } from '../../components/page.tsx';
 import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
-import { type Column, Table } from '../../components/table.tsx';
+import { type Column, fieldColumn, Table } from '../../components/table.tsx';
 import { formatBytes, formatCount } from '../../model/format.ts';
 
 const REFRESH_MS = 5000;
@@ -76,13 +76,9 @@ function loadColumn(id: keyof BrokerLoad, title: string, format: (value: number)
 }
 
 const LOAD_COLUMNS: Column<BalancedBroker>[] = [
-  {
-    id: 'broker',
-    title: 'Broker',
-    width: '7rem',
-    sortBy: ({ broker }) => broker,
-    render: ({ broker, state }) => (state === 'up' ? String(broker) : `${broker} (${state})`),
-  },
+  fieldColumn('broker', 'Broker', { width: '7rem' }, ({ broker, state }) =>
+    state === 'up' ? String(broker) : `${broker} (${state})`,
+  ),
   loadColumn('storedBytes', 'Stored', formatBytes),
   loadColumn('bytesPerSecond', 'Bytes/s', formatBytes),
   { ...loadColumn('requestsPerSecond', 'Requests/s', formatCount), from: 'tablet' },

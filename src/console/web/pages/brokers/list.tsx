@@ -5,7 +5,7 @@ import { allowsChanges } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { Loaded } from '../../components/messages.tsx';
 import { Page } from '../../components/page.tsx';
-import { type Column, Table } from '../../components/table.tsx';
+import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
 import { Badge, Link, Name, Tag } from '../../components/text.tsx';
 import { formatBytes, formatCount } from '../../model/format.ts';
 import { buildUrl } from '../../model/url.ts';
@@ -16,61 +16,20 @@ import { ReassignDialog } from './reassign.tsx';
 import { Reassignments } from './reassignments.tsx';
 
 const COLUMNS: readonly Column<Broker>[] = [
-  {
-    id: 'id',
-    title: 'Broker',
-    width: '10rem',
-    sortBy: ({ id }) => id,
-    render: ({ id, isController, isFenced, isSilent }) => (
-      <>
-        <Link href={buildUrl(['brokers', String(id)])}>{id}</Link> {isController && <Tag>Controller</Tag>}
-        {isFenced && <Badge tone="bad">Not serving</Badge>}
-        {isSilent && <Badge tone="bad">No response</Badge>}
-      </>
-    ),
-  },
-  {
-    id: 'address',
-    title: 'Advertised address',
-    from: 'tablet',
-    sortBy: ({ host }) => host,
-    render: ({ host, port }) => <Name>{`${host}:${port}`}</Name>,
-  },
-  {
-    id: 'rack',
-    title: 'Rack',
-    width: '8rem',
-    from: 'desktop',
-    sortBy: ({ rack }) => rack,
-    render: ({ rack }) => rack && <Name>{rack}</Name>,
-  },
-  {
-    id: 'leaders',
-    title: 'Leads',
-    width: '7rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ leaders }) => leaders,
-    render: ({ leaders }) => formatCount(leaders),
-  },
-  {
-    id: 'replicas',
-    title: 'Replicas',
-    width: '7rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ replicas }) => replicas,
-    render: ({ replicas }) => formatCount(replicas),
-  },
-  {
-    id: 'bytes',
-    title: 'Size',
-    width: '7rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ bytes }) => bytes,
-    render: ({ bytes }) => formatBytes(bytes),
-  },
+  fieldColumn('id', 'Broker', { width: '10rem' }, ({ id, isController, isFenced, isSilent }) => (
+    <>
+      <Link href={buildUrl(['brokers', String(id)])}>{id}</Link> {isController && <Tag>Controller</Tag>}
+      {isFenced && <Badge tone="bad">Not serving</Badge>}
+      {isSilent && <Badge tone="bad">No response</Badge>}
+    </>
+  )),
+  fieldColumn('host', 'Advertised address', { id: 'address', from: 'tablet' }, ({ host, port }) => (
+    <Name>{`${host}:${port}`}</Name>
+  )),
+  fieldColumn('rack', 'Rack', { width: '8rem', from: 'desktop' }, ({ rack }) => rack && <Name>{rack}</Name>),
+  numberColumn('leaders', 'Leads', { width: '7rem', from: 'tablet' }, formatCount),
+  numberColumn('replicas', 'Replicas', { width: '7rem', from: 'tablet' }, formatCount),
+  numberColumn('bytes', 'Size', { width: '7rem', from: 'tablet' }, formatBytes),
   { id: 'disk', title: 'Disk', width: '8rem', render: (broker) => <DiskUse broker={broker} /> },
 ];
 

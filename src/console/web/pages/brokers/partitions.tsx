@@ -5,7 +5,7 @@ import { Check, SearchInput } from '../../components/controls.tsx';
 import { Empty } from '../../components/messages.tsx';
 import { Toolbar } from '../../components/page.tsx';
 import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
-import { type Column, Table } from '../../components/table.tsx';
+import { type Column, numberColumn, Table } from '../../components/table.tsx';
 import { Badge } from '../../components/text.tsx';
 import { formatBytes, formatCount, plural } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
@@ -32,14 +32,7 @@ function columnsWith(onMove: (replica: BrokerReplica) => void): Column<BrokerRep
       render: ({ isInSync }) =>
         isInSync ? <Badge tone="good">In sync</Badge> : <Badge tone="warning">Not in sync</Badge>,
     },
-    {
-      id: 'bytes',
-      title: 'Size',
-      width: '6rem',
-      isNumber: true,
-      sortBy: ({ bytes }) => bytes,
-      render: ({ bytes }) => formatBytes(bytes),
-    },
+    numberColumn('bytes', 'Size', { width: '6rem' }, formatBytes),
     {
       id: 'move',
       isForChanges: true,

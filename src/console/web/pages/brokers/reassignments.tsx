@@ -8,7 +8,7 @@ import { ChangeDialog } from '../../components/dialog.tsx';
 import { Loaded, Progress } from '../../components/messages.tsx';
 import { Section } from '../../components/page.tsx';
 import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
-import { type Column, Table } from '../../components/table.tsx';
+import { type Column, numberColumn, Table } from '../../components/table.tsx';
 import { formatBytes, plural } from '../../model/format.ts';
 
 /** So that the progress is seen to move. */
@@ -82,15 +82,7 @@ function columnsWith(onCancel: (row: Reassignment) => void): Column<Reassignment
     topicColumn('partitions'),
     PARTITION_COLUMN,
     { id: 'direction', title: 'Brokers', width: '12rem', from: 'tablet', render: direction },
-    {
-      id: 'size',
-      title: 'To copy',
-      width: '7rem',
-      isNumber: true,
-      from: 'desktop',
-      sortBy: ({ totalBytes }) => totalBytes,
-      render: ({ totalBytes }) => formatBytes(totalBytes),
-    },
+    numberColumn('totalBytes', 'To copy', { id: 'size', width: '7rem', from: 'desktop' }, formatBytes),
     {
       id: 'progress',
       title: 'Copied',

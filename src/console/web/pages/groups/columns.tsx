@@ -1,5 +1,5 @@
 /** Columns of the tables that show groups. */
-import type { Column } from '../../components/table.tsx';
+import { type Column, numberColumn } from '../../components/table.tsx';
 import { Badge, type Tone } from '../../components/text.tsx';
 import { formatCount, formatDuration } from '../../model/format.ts';
 
@@ -26,21 +26,16 @@ export const STATE_COLUMN: Column<GroupState> = {
   render: ({ state, isStuck }) => <StateBadge state={state} isStuck={isStuck} />,
 };
 
-export const LAG_COLUMN: Column<{ readonly lag: number | null }> = {
-  id: 'lag',
-  title: 'Lag',
-  width: '7rem',
-  isNumber: true,
-  sortBy: ({ lag }) => lag,
-  render: ({ lag }) => formatCount(lag),
-};
+export const LAG_COLUMN: Column<{ readonly lag: number | null }> = numberColumn(
+  'lag',
+  'Lag',
+  { width: '7rem' },
+  formatCount,
+);
 
-export const LAG_TIME_COLUMN: Column<{ readonly lagSeconds: number | null }> = {
-  id: 'time',
-  title: 'Behind by',
-  width: '7rem',
-  isNumber: true,
-  from: 'tablet',
-  sortBy: ({ lagSeconds }) => lagSeconds,
-  render: ({ lagSeconds }) => formatDuration(lagSeconds),
-};
+export const LAG_TIME_COLUMN: Column<{ readonly lagSeconds: number | null }> = numberColumn(
+  'lagSeconds',
+  'Behind by',
+  { id: 'time', width: '7rem', from: 'tablet' },
+  formatDuration,
+);

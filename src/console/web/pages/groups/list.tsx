@@ -5,11 +5,10 @@ import { Check, SearchInput } from '../../components/controls.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { IncompleteList } from '../../components/outage.tsx';
 import { Page, Toolbar } from '../../components/page.tsx';
-import { type Column, Table } from '../../components/table.tsx';
-import { Link, Name } from '../../components/text.tsx';
+import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
+import { Name, NameLink } from '../../components/text.tsx';
 import { formatCount, plural } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
-import { buildUrl } from '../../model/url.ts';
 import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN } from './columns.tsx';
 
 const MAX_TOPIC_NAMES = 3;
@@ -26,26 +25,9 @@ function Topics({ names }: { names: readonly string[] }) {
 }
 
 const COLUMNS: readonly Column<GroupSummary>[] = [
-  {
-    id: 'id',
-    title: 'Group',
-    sortBy: ({ id }) => id,
-    render: ({ id }) => (
-      <Link href={buildUrl(['groups', id])}>
-        <Name>{id}</Name>
-      </Link>
-    ),
-  },
+  fieldColumn('id', 'Group', {}, ({ id }) => <NameLink section="groups" name={id} />),
   STATE_COLUMN,
-  {
-    id: 'members',
-    title: 'Members',
-    width: '6.5rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ members }) => members,
-    render: ({ members }) => formatCount(members),
-  },
+  numberColumn('members', 'Members', { width: '6.5rem', from: 'tablet' }, formatCount),
   {
     id: 'topics',
     title: 'Topics',

@@ -1,10 +1,9 @@
 import type { GroupDetails, GroupMember, TopicPartition } from '../../../api/api-types.ts';
 import { Empty } from '../../components/messages.tsx';
-import { type Column, Table } from '../../components/table.tsx';
-import { Link, Name } from '../../components/text.tsx';
+import { type Column, fieldColumn, Table } from '../../components/table.tsx';
+import { Name, NameLink } from '../../components/text.tsx';
 import { formatCount } from '../../model/format.ts';
 import { byTopic, formatNumbers } from '../../model/partitions.ts';
-import { buildUrl } from '../../model/url.ts';
 
 /** Rows of longer tables have one height, so their text cannot wrap. */
 const MAX_WRAPPED_ROWS = 200;
@@ -18,10 +17,7 @@ function Assignment({ partitions }: { partitions: readonly TopicPartition[] }) {
     <>
       {topics.slice(0, MAX_TOPICS).map(({ topic, partitions: numbers }) => (
         <div key={topic}>
-          <Link href={buildUrl(['topics', topic])}>
-            <Name>{topic}</Name>
-          </Link>{' '}
-          <span class="quiet">{formatNumbers(numbers)}</span>
+          <NameLink section="topics" name={topic} /> <span class="quiet">{formatNumbers(numbers)}</span>
         </div>
       ))}
       {topics.length > MAX_TOPICS && <div class="quiet">and {topics.length - MAX_TOPICS} more topics</div>}
@@ -53,14 +49,9 @@ function columnsOf({ memberList, partitionList }: GroupDetails): Column<GroupMem
       sortBy: ({ clientId, instanceId }) => instanceId ?? clientId,
       render: (member) => (wraps ? <Member member={member} /> : <Name>{member.instanceId ?? member.clientId}</Name>),
     },
-    {
-      id: 'host',
-      title: 'Host',
-      width: '10rem',
-      from: 'tablet',
-      sortBy: ({ host }) => host,
-      render: ({ host }) => <Name>{host.replace(/^\//, '')}</Name>,
-    },
+    fieldColumn('host', 'Host', { width: '10rem', from: 'tablet' }, ({ host }) => (
+      <Name>{host.replace(/^\//, '')}</Name>
+    )),
     {
       id: 'assignment',
       title: 'Partitions',

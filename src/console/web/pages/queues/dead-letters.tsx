@@ -12,7 +12,7 @@ import { Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Link, Name, Tag } from '../../components/text.tsx';
 import { formatCount, plural, UNKNOWN } from '../../model/format.ts';
-import { buildUrl } from '../../model/url.ts';
+import { buildUrl, recordUrl } from '../../model/url.ts';
 
 type Letter = DeadLetters['letters'][number];
 
@@ -104,13 +104,7 @@ function columnsOf(topic: string, choose: (body: RedriveRequest) => void): Colum
       title: 'ID',
       width: '5.5rem',
       render: ({ partition, offset }) => (
-        <Link
-          href={buildUrl(['topics', topic, 'records'], {
-            partition: `${partition}`,
-            from: `offset:${offset}`,
-            record: `${partition}:${offset}`,
-          })}
-        >
+        <Link href={recordUrl(topic, partition, offset)}>
           {partition}:{offset}
         </Link>
       ),

@@ -6,7 +6,7 @@ import { type Figure, Figures, Page, Section, Tabs } from '../../components/page
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Badge, Link, Name } from '../../components/text.tsx';
 import { formatCount, formatTime } from '../../model/format.ts';
-import { buildUrl, type Query } from '../../model/url.ts';
+import { buildUrl, type Query, recordUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 import { ConfigView } from '../config-view.tsx';
 import { countColumns, formatOldest, hasOnlyLag } from './columns.tsx';
@@ -64,13 +64,7 @@ const FAILURE_COLUMNS: readonly Column<Failure>[] = [
     title: 'Job',
     width: '7rem',
     render: ({ topic, partition, offset }) => (
-      <Link
-        href={buildUrl(['topics', topic, 'records'], {
-          partition: `${partition}`,
-          from: `offset:${offset}`,
-          record: `${partition}:${offset}`,
-        })}
-      >
+      <Link href={recordUrl(topic, partition, offset)}>
         {partition}-{offset}
       </Link>
     ),

@@ -4,48 +4,26 @@ import { useResource } from '../../browser/resource.ts';
 import { SearchInput } from '../../components/controls.tsx';
 import { Empty, Loaded, Message } from '../../components/messages.tsx';
 import { Page, Toolbar } from '../../components/page.tsx';
-import { type Column, Table } from '../../components/table.tsx';
-import { Badge, Link, Name } from '../../components/text.tsx';
+import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
+import { Badge, Link, NameLink } from '../../components/text.tsx';
 import { formatCount, plural } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { buildUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 import { countColumns, hasOnlyLag } from './columns.tsx';
 
-const NAME_COLUMN: Column<QueueSummary> = {
-  id: 'id',
-  title: 'Queue',
-  sortBy: ({ id }) => id,
-  render: ({ id, problems, unavailablePartitions }) => (
-    <>
-      <Link href={buildUrl(['queues', id])}>
-        <Name>{id}</Name>
-      </Link>{' '}
-      {problems.length > 0 && <Badge tone="bad">Problem</Badge>}
-      {unavailablePartitions > 0 && <Badge tone="bad">Incomplete</Badge>}
-    </>
-  ),
-};
+const NAME_COLUMN: Column<QueueSummary> = fieldColumn('id', 'Queue', {}, ({ id, problems, unavailablePartitions }) => (
+  <>
+    <NameLink section="queues" name={id} /> {problems.length > 0 && <Badge tone="bad">Problem</Badge>}
+    {unavailablePartitions > 0 && <Badge tone="bad">Incomplete</Badge>}
+  </>
+));
 
 const LAST_COLUMNS: readonly Column<QueueSummary>[] = [
-  {
-    id: 'dead',
-    title: 'Dead',
-    width: '5.5rem',
-    isNumber: true,
-    sortBy: ({ dead }) => dead,
-    render: ({ id, dead }) =>
-      dead ? <Link href={buildUrl(['queues', id, 'dead-letters'])}>{formatCount(dead)}</Link> : formatCount(dead),
-  },
-  {
-    id: 'workers',
-    title: 'Workers',
-    width: '6rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ workers }) => workers,
-    render: ({ workers }) => formatCount(workers),
-  },
+  fieldColumn('dead', 'Dead', { width: '5.5rem', isNumber: true }, ({ id, dead }) =>
+    dead ? <Link href={buildUrl(['queues', id, 'dead-letters'])}>{formatCount(dead)}</Link> : formatCount(dead),
+  ),
+  numberColumn('workers', 'Workers', { width: '6rem', from: 'tablet' }, formatCount),
 ];
 
 export function QueuesPage() {

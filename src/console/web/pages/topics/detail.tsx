@@ -4,8 +4,8 @@ import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx'
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
 import { Facts, Figures, Page, Tabs } from '../../components/page.tsx';
-import { type Column, Table } from '../../components/table.tsx';
-import { Age, Badge, Link, Name } from '../../components/text.tsx';
+import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
+import { Age, Badge, Link, NameLink } from '../../components/text.tsx';
 import { retentionText } from '../../model/config-meaning.ts';
 import { formatByteRate, formatBytes, formatCount, formatRate, UNKNOWN } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
@@ -133,22 +133,12 @@ function Replicas({ replicas, inSyncReplicas }: PartitionDetails) {
 
 function Partitions({ topic: { name, partitionList } }: { topic: TopicDetails }) {
   const columns: readonly Column<PartitionDetails>[] = [
-    {
-      id: 'partition',
-      title: 'Partition',
-      width: '7rem',
-      sortBy: ({ partition }) => partition,
-      render: ({ partition }) => (
-        <Link href={buildUrl(['topics', name, 'records'], { partition: String(partition) })}>{partition}</Link>
-      ),
-    },
-    {
-      id: 'leader',
-      title: 'Leader',
-      width: '6rem',
-      sortBy: ({ leader }) => leader,
-      render: ({ leader }) => (leader === null ? <Badge tone="bad">None</Badge> : leader),
-    },
+    fieldColumn('partition', 'Partition', { width: '7rem' }, ({ partition }) => (
+      <Link href={buildUrl(['topics', name, 'records'], { partition: String(partition) })}>{partition}</Link>
+    )),
+    fieldColumn('leader', 'Leader', { width: '6rem' }, ({ leader }) =>
+      leader === null ? <Badge tone="bad">None</Badge> : leader,
+    ),
     { id: 'replicas', title: 'Replicas', from: 'tablet', render: (partition) => <Replicas {...partition} /> },
     {
       id: 'start',
@@ -159,15 +149,7 @@ function Partitions({ topic: { name, partitionList } }: { topic: TopicDetails })
       render: ({ startOffset }) => startOffset,
     },
     { id: 'end', title: 'Next offset', width: '9rem', isNumber: true, render: ({ endOffset }) => endOffset },
-    {
-      id: 'bytes',
-      title: 'Size',
-      width: '6rem',
-      isNumber: true,
-      from: 'tablet',
-      sortBy: ({ bytes }) => bytes,
-      render: ({ bytes }) => formatBytes(bytes),
-    },
+    numberColumn('bytes', 'Size', { width: '6rem', from: 'tablet' }, formatBytes),
   ];
   return (
     <Table
@@ -181,16 +163,7 @@ function Partitions({ topic: { name, partitionList } }: { topic: TopicDetails })
 }
 
 const CONSUMER_COLUMNS: readonly Column<TopicConsumer>[] = [
-  {
-    id: 'group',
-    title: 'Group',
-    sortBy: ({ group }) => group,
-    render: ({ group }) => (
-      <Link href={buildUrl(['groups', group])}>
-        <Name>{group}</Name>
-      </Link>
-    ),
-  },
+  fieldColumn('group', 'Group', {}, ({ group }) => <NameLink section="groups" name={group} />),
   STATE_COLUMN,
   LAG_COLUMN,
   { ...LAG_TIME_COLUMN, from: undefined },

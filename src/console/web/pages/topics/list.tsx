@@ -6,40 +6,24 @@ import { allowsChanges } from '../../browser/session.ts';
 import { Button, Check, SearchInput } from '../../components/controls.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { Page, Toolbar } from '../../components/page.tsx';
-import { type Column, Table } from '../../components/table.tsx';
-import { Age, Badge, Link, Name } from '../../components/text.tsx';
+import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
+import { Age, Badge, NameLink } from '../../components/text.tsx';
 import { formatByteRate, formatBytes, formatCount, formatRate, plural } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
-import { buildUrl } from '../../model/url.ts';
 import { CreateTopicDialog } from './create.tsx';
 
 const COLUMNS: readonly Column<TopicSummary>[] = [
-  {
-    id: 'name',
-    title: 'Topic',
-    sortBy: ({ name }) => name,
-    render: ({ name, partitions, unavailable }) => (
-      <>
-        {unavailable !== undefined && (
-          <>
-            <Badge tone="bad">{unavailable === partitions ? 'Offline' : `${unavailable} offline`}</Badge>{' '}
-          </>
-        )}
-        <Link href={buildUrl(['topics', name])}>
-          <Name>{name}</Name>
-        </Link>
-      </>
-    ),
-  },
-  {
-    id: 'partitions',
-    title: 'Partitions',
-    width: '7rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ partitions }) => partitions,
-    render: ({ partitions }) => formatCount(partitions),
-  },
+  fieldColumn('name', 'Topic', {}, ({ name, partitions, unavailable }) => (
+    <>
+      {unavailable !== undefined && (
+        <>
+          <Badge tone="bad">{unavailable === partitions ? 'Offline' : `${unavailable} offline`}</Badge>{' '}
+        </>
+      )}
+      <NameLink section="topics" name={name} />
+    </>
+  )),
+  numberColumn('partitions', 'Partitions', { width: '7rem', from: 'tablet' }, formatCount),
   {
     id: 'replicas',
     title: 'Replicas',
@@ -59,42 +43,22 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
     sortBy: ({ records }) => records,
     render: ({ records }) => formatCount(records),
   },
-  {
-    id: 'bytes',
-    title: 'Size',
-    width: '6rem',
-    isNumber: true,
-    sortBy: ({ bytes }) => bytes,
-    render: ({ bytes }) => formatBytes(bytes),
-  },
-  {
-    id: 'rate',
-    title: 'Written',
-    width: '7rem',
-    isNumber: true,
-    sortBy: ({ recordsPerSecond }) => recordsPerSecond,
-    render: ({ recordsPerSecond, bytesPerSecond }) => (
+  numberColumn('bytes', 'Size', { width: '6rem' }, formatBytes),
+  fieldColumn(
+    'recordsPerSecond',
+    'Written',
+    { id: 'rate', width: '7rem', isNumber: true },
+    ({ recordsPerSecond, bytesPerSecond }) => (
       <span title={formatByteRate(bytesPerSecond)}>{formatRate(recordsPerSecond)}</span>
     ),
-  },
-  {
-    id: 'last',
-    title: 'Last record',
-    width: '8rem',
-    isNumber: true,
-    from: 'desktop',
-    sortBy: ({ lastRecordAt }) => lastRecordAt,
-    render: ({ lastRecordAt }) => <Age time={lastRecordAt} />,
-  },
-  {
-    id: 'groups',
-    title: 'Groups',
-    width: '6rem',
-    isNumber: true,
-    from: 'desktop',
-    sortBy: ({ groups }) => groups,
-    render: ({ groups }) => formatCount(groups),
-  },
+  ),
+  fieldColumn(
+    'lastRecordAt',
+    'Last record',
+    { id: 'last', width: '8rem', isNumber: true, from: 'desktop' },
+    ({ lastRecordAt }) => <Age time={lastRecordAt} />,
+  ),
+  numberColumn('groups', 'Groups', { width: '6rem', from: 'desktop' }, formatCount),
 ];
 
 export function TopicsPage() {

@@ -7,7 +7,7 @@ import { ChangeDialog } from '../../components/dialog.tsx';
 import { Message } from '../../components/messages.tsx';
 import { Section } from '../../components/page.tsx';
 import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
-import { type Column, Table } from '../../components/table.tsx';
+import { type Column, fieldColumn, Table } from '../../components/table.tsx';
 import { Age } from '../../components/text.tsx';
 import { visibleLine, visibleText } from '../../model/visible-text.ts';
 
@@ -62,24 +62,18 @@ function columnsOf(onAbort: (transaction: HangingTransaction) => void): Column<H
       sortBy: ({ startOffset }) => Number(startOffset),
       render: ({ startOffset }) => startOffset,
     },
-    {
-      id: 'producer',
-      title: 'Producer id',
-      width: '8rem',
-      isNumber: true,
-      from: 'desktop',
-      sortBy: ({ producerId }) => producerId,
-      render: ({ producerId }) => producerId,
-    },
-    {
-      id: 'last',
-      title: 'Last record',
-      width: '9rem',
-      isNumber: true,
-      from: 'tablet',
-      sortBy: ({ lastRecordAt }) => lastRecordAt,
-      render: ({ lastRecordAt }) => <Age time={lastRecordAt} />,
-    },
+    fieldColumn(
+      'producerId',
+      'Producer id',
+      { id: 'producer', width: '8rem', isNumber: true, from: 'desktop' },
+      ({ producerId }) => producerId,
+    ),
+    fieldColumn(
+      'lastRecordAt',
+      'Last record',
+      { id: 'last', width: '9rem', isNumber: true, from: 'tablet' },
+      ({ lastRecordAt }) => <Age time={lastRecordAt} />,
+    ),
     {
       id: 'abort',
       isForChanges: true,

@@ -6,8 +6,8 @@ import { Feature } from '../../components/feature.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { IncompleteList } from '../../components/outage.tsx';
 import { Page, Toolbar } from '../../components/page.tsx';
-import { type Column, Table } from '../../components/table.tsx';
-import { Link, Name } from '../../components/text.tsx';
+import { type Column, fieldColumn, Table } from '../../components/table.tsx';
+import { Link, NameLink } from '../../components/text.tsx';
 import { formatCount, plural } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { buildUrl } from '../../model/url.ts';
@@ -15,41 +15,19 @@ import { HangingTransactions } from './hanging.tsx';
 import { isOpen, TransactionState } from './state.tsx';
 
 const COLUMNS: readonly Column<TransactionSummary>[] = [
-  {
-    id: 'id',
-    title: 'Transactional id',
-    sortBy: ({ transactionalId }) => transactionalId,
-    render: ({ transactionalId }) => (
-      <Link href={buildUrl(['transactions', transactionalId])}>
-        <Name>{transactionalId}</Name>
-      </Link>
-    ),
-  },
-  {
-    id: 'state',
-    title: 'State',
-    width: '10rem',
-    sortBy: ({ state }) => state,
-    render: ({ state }) => <TransactionState state={state} />,
-  },
-  {
-    id: 'producer',
-    title: 'Producer id',
-    width: '8rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ producerId }) => producerId,
-    render: ({ producerId }) => producerId,
-  },
-  {
-    id: 'coordinator',
-    title: 'Coordinator',
-    width: '8rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ coordinator }) => coordinator,
-    render: ({ coordinator }) => <Link href={buildUrl(['brokers', String(coordinator)])}>{coordinator}</Link>,
-  },
+  fieldColumn('transactionalId', 'Transactional id', { id: 'id' }, ({ transactionalId }) => (
+    <NameLink section="transactions" name={transactionalId} />
+  )),
+  fieldColumn('state', 'State', { width: '10rem' }, ({ state }) => <TransactionState state={state} />),
+  fieldColumn(
+    'producerId',
+    'Producer id',
+    { id: 'producer', width: '8rem', isNumber: true, from: 'tablet' },
+    ({ producerId }) => producerId,
+  ),
+  fieldColumn('coordinator', 'Coordinator', { width: '8rem', isNumber: true, from: 'tablet' }, ({ coordinator }) => (
+    <Link href={buildUrl(['brokers', String(coordinator)])}>{coordinator}</Link>
+  )),
 ];
 
 export function TransactionsPage() {
