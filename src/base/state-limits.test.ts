@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from './logging/logger.ts';
 import { SimulatedClock } from './simulated-clock.test-support.ts';
-import { StateLimit } from './state-limits.ts';
+import { createStateLimits, StateLimit } from './state-limits.ts';
 
 test('the last quarter of a limit is for high priority', () => {
   const limit = new StateLimit(100, { clock: new SimulatedClock(), logger: silentLogger });
@@ -29,4 +29,21 @@ test('a recount runs in slices, and keeps what is taken meanwhile', () => {
   assert.equal(limit.usedBytes, 25_003);
   clock.advance(1000);
   assert.equal(limit.usedBytes, 10);
+});
+
+test('a kind gets what the others and the replicas leave of the total, but at least a quarter of its share', () => {
+  const clock = new SimulatedClock();
+  const { metadata, groups, producers } = createStateLimits(1e6, { clock, logger: silentLogger }, () => 40);
+  const roomLater = (): number => {
+    clock.advance(1000);
+    return producers.freeBytes('high');
+  };
+  metadata.countWith(() => 200_000);
+  assert.equal(roomLater(), 100_000);
+  groups.take(80_000);
+  assert.equal(roomLater(), 60_000);
+  groups.take(60_000);
+  assert.equal(roomLater(), 25_000);
+  groups.recountWith(() => [0].values());
+  assert.equal(roomLater(), 100_000);
 });

@@ -27,6 +27,11 @@ export type StateLimits = Readonly<Record<keyof typeof HEAP_PERCENT, StateLimit>
 /** The last quarter of a limit is for what has high priority, such as followers and groups that exist already. */
 export type Priority = 'low' | 'high';
 
+/** Of the heap, for all kinds and the replicas together. */
+const TOTAL_SHARE = 0.7;
+/** Of its own limit, which a kind keeps however much the others use. */
+const GUARANTEED_SHARE = 0.25;
+const REPLICA_BYTES = 9000;
 const LOW_PRIORITY_SHARE = 0.75;
 const RECOUNT_MS = 1000;
 /** A recount takes at most a twentieth of the time. */
@@ -40,10 +45,16 @@ interface Dependencies {
   readonly logger: Logger;
 }
 
-export function createStateLimits(heapBytes: number, { clock, logger }: Dependencies): StateLimits {
+interface Total {
+  readonly kinds: StateLimit[];
+  limitBytes(): number;
+}
+
+export function createStateLimits(heapBytes: number, { clock, logger }: Dependencies, replicas = () => 0): StateLimits {
+  const total: Total = { kinds: [], limitBytes: () => heapBytes * TOTAL_SHARE - replicas() * REPLICA_BYTES };
   const limits = Object.entries(HEAP_PERCENT).map(([kind, percent]) => {
     const dependencies = { clock, logger: suppressRepeats(logger.with({ kind }), clock) };
-    return [kind, new StateLimit(Math.floor((heapBytes * percent) / 100), dependencies)];
+    return [kind, new StateLimit(Math.floor((heapBytes * percent) / 100), dependencies, total)];
   });
   return Object.fromEntries(limits);
 }
@@ -59,15 +70,20 @@ export class StateLimit {
   shortages = 0;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #total: Total | undefined;
+  #leftBytes = Number.POSITIVE_INFINITY;
+  #nextTotalMs = Number.NEGATIVE_INFINITY;
   #usedBytes = 0;
   #count: (() => number) | undefined;
   #parts: (() => Iterator<number>) | undefined;
   #nextRecountMs = Number.NEGATIVE_INFINITY;
 
-  constructor(limitBytes: number, { clock, logger }: Dependencies) {
+  constructor(limitBytes: number, { clock, logger }: Dependencies, total?: Total) {
     this.limitBytes = limitBytes;
     this.#clock = clock;
     this.#logger = logger;
+    this.#total = total;
+    total?.kinds.push(this);
   }
 
   get usedBytes(): number {
@@ -76,7 +92,19 @@ export class StateLimit {
   }
 
   limitFor(priority: Priority): number {
-    return this.limitBytes * (priority === 'high' ? 1 : LOW_PRIORITY_SHARE);
+    const bytes = Math.min(this.limitBytes, Math.max(this.limitBytes * GUARANTEED_SHARE, this.#leftByOthers()));
+    return bytes * (priority === 'high' ? 1 : LOW_PRIORITY_SHARE);
+  }
+
+  #leftByOthers(): number {
+    if (this.#total === undefined || this.#clock.monotonicMs() < this.#nextTotalMs) return this.#leftBytes;
+    this.#nextTotalMs = this.#clock.monotonicMs() + RECOUNT_MS;
+    // Recounts take time, so the last counts are enough while they leave room.
+    const isShort = this.#leftBytes < this.limitBytes;
+    this.#leftBytes = this.#total.limitBytes();
+    for (const kind of this.#total.kinds)
+      if (kind !== this) this.#leftBytes -= isShort ? kind.usedBytes : kind.#usedBytes + (kind.#count?.() ?? 0);
+    return this.#leftBytes;
   }
 
   hasRoom(bytes: number, priority: Priority): boolean {
@@ -107,7 +135,7 @@ export class StateLimit {
   reportShortage(): void {
     this.shortages++;
     this.#logger.warn('The state of clients has reached its share of the heap', {
-      limitBytes: this.limitBytes,
+      limitBytes: Math.floor(this.limitFor('high')),
       remedy: 'Find the clients that create it, or raise --max-old-space-size in NODE_OPTIONS.',
     });
   }

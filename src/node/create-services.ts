@@ -85,7 +85,8 @@ export function createServices(
     internalTopics,
   });
   const servingGate = new ServingGate({ clock });
-  const stateLimits = createStateLimits(heapLimitBytes(), { clock, logger });
+  const replicaCount = () => image().replicaCounts.get(brokerId) ?? 0;
+  const stateLimits = createStateLimits(heapLimitBytes(), { clock, logger }, replicaCount);
   const core: Omit<BrokerServices, keyof FeatureServices> = {
     brokerId,
     clock,

@@ -2,8 +2,10 @@ import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 
 /** The process ends if its objects need more than this. `--max-old-space-size` sets it. */
-export function heapLimitBytes(): number {
-  return getHeapStatistics().heap_size_limit;
+export function heapLimitBytes(flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ')): number {
+  // V8's limit includes the young generation, which keeps nothing for long: 192 MiB in Node 24.
+  const oldMiB = Number(/.*--max[-_]old[-_]space[-_]size=(\d+)/.exec(flags)?.[1]) || Number.POSITIVE_INFINITY;
+  return Math.min(getHeapStatistics().heap_size_limit, oldMiB * 2 ** 20);
 }
 
 /** The memory available to this process: that of the machine, or the limit of its container (cgroup) if that is lower. */
