@@ -88,6 +88,7 @@ test('the order holds for more refused batches than a broker remembers', () => {
 test('a forgotten producer with the Produce version of KafkaJS continues without an error', () => {
   const early = new EarlyBatches(new SimulatedClock(), () => true);
   assert.equal(early.wouldOvertake('a', target, sent(41), 7), false);
+  assert.equal(early.wouldOvertake('a', { ...target, hasForgottenRefusals: true }, sent(41), 7), false);
   assert.equal(early.wouldOvertake('a', target, sent(41), 8), true);
   early.recordRefusal('a', 0, sent(40), ErrorCode.NOT_LEADER_OR_FOLLOWER);
   assert.equal(early.wouldOvertake('a', target, sent(41), 7), true);

@@ -82,8 +82,8 @@ export class EarlyBatches {
     const sequence = batch.baseSequence(records, 0);
     if (sequence === 0) return false;
     if (early?.epoch === batch.producerEpoch(records, 0)) return early.sequence !== sequence;
-    if (this.#hasForgotten || target.hasForgottenRefusals === true) return true;
-    return version >= MIN_VERSION_FOR_RETRY && this.#hasOtherBrokers();
+    if (version < MIN_VERSION_FOR_RETRY) return false;
+    return this.#hasForgotten || target.hasForgottenRefusals === true || this.#hasOtherBrokers();
   }
 
   /** Forgets the early batch unless `records` must wait for it. */
