@@ -12,3 +12,8 @@ export function groupByTopic<T extends TopicPartition, P>(
   }
   return [...topics].map(([name, partitions]) => ({ name, partitions }));
 }
+
+export function indexesByTopic(list: readonly TopicPartition[]): { name: string; partitionIndexes: number[] }[] {
+  const topics = groupByTopic(list, ({ partition }) => partition);
+  return topics.map(({ name, partitions }) => ({ name, partitionIndexes: partitions }));
+}

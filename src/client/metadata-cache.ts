@@ -1,5 +1,5 @@
 /** Caches the metadata of brokers and requested topics. It does no I/O. */
-import type { BrokerId, LeaderEpoch } from '../base/units.ts';
+import type { BrokerId, LeaderEpoch, TopicPartition } from '../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import type { metadata } from '../protocol/apis/metadata.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
@@ -31,9 +31,7 @@ export interface TopicInfo {
 }
 
 /** The present leader of a partition, as an error response reports it. */
-export interface LeaderHint {
-  readonly topic: string;
-  readonly partition: number;
+export interface LeaderHint extends TopicPartition {
   readonly leader: BrokerId;
   readonly leaderEpoch: LeaderEpoch;
 }

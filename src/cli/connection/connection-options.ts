@@ -55,3 +55,10 @@ export function clusterOptionsOf(options: ConnectionOptions, clientId: string): 
     operationTimeoutMs: timeoutMs,
   };
 }
+
+export type AddCommand = (usage: string, description: string) => Command;
+
+/** Returns a function that adds subcommands with the client options. */
+export function clientCommands(parent: Command): AddCommand {
+  return (usage, description) => addClientOptions(parent.command(usage).description(description));
+}

@@ -40,6 +40,8 @@ export interface JsonOutput {
 const value = (shape: Shape): JsonOutput => ({ kind: 'value', shape });
 const lines = (shape: Shape): JsonOutput => ({ kind: 'lines', shape });
 
+const PARTITION = { topic: 'string', partition: 'number' } as const;
+const PARTITION_OFFSET = { ...PARTITION, offset: 'number' } as const;
 const BROKER_LOAD = { storedBytes: 'number', bytesPerSecond: 'number', requestsPerSecond: 'number' } as const;
 
 const SCHEMA_VERSION = { subject: 'string', version: 'number', id: 'number', guid: 'string?', type: 'string' } as const;
@@ -77,8 +79,7 @@ const QUEUE = {
 } as const;
 
 const TIERED_PARTITION = {
-  topic: 'string',
-  partition: 'number',
+  ...PARTITION,
   leader: 'number',
   startOffset: 'number',
   localStartOffset: 'number',
@@ -114,13 +115,12 @@ const TIERED_BROKER = {
   corruptObject: 'string?',
   corruptObjectAgeMs: 'number?',
   foreignObject: 'string?',
-  lostLogs: [{ topic: 'string', partition: 'number' }],
+  lostLogs: [PARTITION],
 } as const;
 
 const GROUP_LAG = {
   group: 'string',
-  topic: 'string',
-  partition: 'number',
+  ...PARTITION,
   currentOffset: 'number?',
   logEndOffset: 'number?',
   lag: 'number?',
@@ -187,7 +187,7 @@ const THROUGHPUT = {
 } as const;
 
 const MOVES = {
-  moves: [{ topic: 'string', partition: 'number', replicas: ['number'], target: ['number'], bytes: 'number' }],
+  moves: [{ ...PARTITION, replicas: ['number'], target: ['number'], bytes: 'number' }],
   bytes: 'number',
 } as const;
 
@@ -197,20 +197,10 @@ const CONFIG = { name: 'string', value: 'string?', source: 'string' } as const;
 const FILTERED_PARTITIONS = Object.fromEntries(
   ['under-replicated', 'unavailable', 'under-min-isr', 'at-min-isr'].map((flag) => [
     `topics describe --${flag}`,
-    value([
-      {
-        topic: 'string',
-        partition: 'number',
-        leader: 'number',
-        replicas: ['number'],
-        inSync: ['number'],
-        'unavailable?': 'string',
-      },
-    ]),
+    value([{ ...PARTITION, leader: 'number', replicas: ['number'], inSync: ['number'], 'unavailable?': 'string' }]),
   ]),
 );
 
-const PARTITION_OFFSET = { topic: 'string', partition: 'number', offset: 'number' } as const;
 const QUORUM_REPLICA = {
   id: 'number',
   host: 'string?',
@@ -345,11 +335,9 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     seconds: 'number',
     recordsPerSecond: 'number',
   }),
-  'produce --report': lines({ topic: 'string', partition: 'number', offset: 'number', timestamp: 'number' }),
+  'produce --report': lines({ ...PARTITION_OFFSET, timestamp: 'number' }),
   consume: lines({
-    topic: 'string',
-    partition: 'number',
-    offset: 'number',
+    ...PARTITION_OFFSET,
     timestamp: 'number',
     key: 'text',
     value: 'text',
@@ -386,13 +374,10 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     unavailableBrokers: ['number'],
     brokersWithoutStore: ['number'],
   }),
-  'topics offsets': value([
-    { topic: 'string', partition: 'number', offset: 'number?', timestamp: 'number?', 'unavailable?': 'string' },
-  ]),
+  'topics offsets': value([{ ...PARTITION, offset: 'number?', timestamp: 'number?', 'unavailable?': 'string' }]),
   'topics producers': value([
     {
-      topic: 'string',
-      partition: 'number',
+      ...PARTITION,
       producerId: 'number',
       producerEpoch: 'number',
       lastSequence: 'number',
@@ -401,7 +386,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
       transactionStart: 'number?',
     },
   ]),
-  'topics delete-records': value([{ topic: 'string', partition: 'number', startOffset: 'number' }]),
+  'topics delete-records': value([{ ...PARTITION, startOffset: 'number' }]),
   'topics alter': value([{ name: 'string', change: 'string', value: 'scalar' }]),
   'topics delete': value([{ name: 'string', deleted: 'boolean' }]),
   'transactions list': value([
@@ -421,25 +406,14 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   ]),
   'transactions terminate': value([{ transactionalId: 'string', terminated: 'boolean' }]),
   'transactions find-hanging': value([
-    {
-      topic: 'string',
-      partition: 'number',
-      startOffset: 'number',
-      producerId: 'number',
-      producerEpoch: 'number',
-      lastTimestamp: 'number',
-    },
+    { ...PARTITION, startOffset: 'number', producerId: 'number', producerEpoch: 'number', lastTimestamp: 'number' },
   ]),
-  'transactions abort': value([
-    { topic: 'string', partition: 'number', startOffset: 'number', producerId: 'number', aborted: 'boolean' },
-  ]),
+  'transactions abort': value([{ ...PARTITION, startOffset: 'number', producerId: 'number', aborted: 'boolean' }]),
   'users list': value([{ name: 'string', mechanism: 'string', iterations: 'number' }]),
   'users create': value([{ name: 'string', mechanism: 'string', password: 'string?' }]),
   'users delete': value([{ name: 'string', mechanism: 'string', deleted: 'boolean' }]),
   'consume --decode': lines({
-    topic: 'string',
-    partition: 'number',
-    offset: 'number',
+    ...PARTITION_OFFSET,
     timestamp: 'number',
     key: 'json',
     value: 'json',
@@ -501,9 +475,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   'quotas set': value([{ ...QUOTA, value: 'number' }]),
   'quotas remove': value([{ ...QUOTA, removed: 'boolean' }]),
   'groups list': value([{ group: 'string', type: 'string', state: 'string', protocolType: 'string' }]),
-  'groups skip': value([
-    { group: 'string', topic: 'string', partition: 'number', currentOffset: 'number', newOffset: 'number' },
-  ]),
+  'groups skip': value([{ group: 'string', ...PARTITION, currentOffset: 'number', newOffset: 'number' }]),
   'groups describe': value([GROUP_LAG]),
   'groups describe --watch': lines({ time: 'number', groups: [GROUP_LAG] }),
   'groups describe --members': value([
@@ -528,28 +500,15 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
       protocolType: 'string',
     },
   ]),
-  'groups reset-offsets': value([
-    { group: 'string', topic: 'string', partition: 'number', currentOffset: 'number?', newOffset: 'number' },
-  ]),
+  'groups reset-offsets': value([{ group: 'string', ...PARTITION, currentOffset: 'number?', newOffset: 'number' }]),
   'groups delete': value([{ group: 'string', deleted: 'boolean' }]),
-  'groups delete-offsets': value([{ group: 'string', topic: 'string', partition: 'number', currentOffset: 'number' }]),
+  'groups delete-offsets': value([{ group: 'string', ...PARTITION, currentOffset: 'number' }]),
   'queues list': value([QUEUE]),
   'queues describe': value({
     ...QUEUE,
-    partitions: [
-      { topic: 'string', partition: 'number', startOffset: 'number?', ...JOB_COUNTS, unavailable: 'string?' },
-    ],
+    partitions: [{ ...PARTITION, startOffset: 'number?', ...JOB_COUNTS, unavailable: 'string?' }],
     workerList: [{ memberId: 'string', clientId: 'string', host: 'string', partitions: 'number' }],
-    failures: [
-      {
-        topic: 'string',
-        partition: 'number',
-        offset: 'number',
-        attempt: 'number',
-        timestamp: 'number',
-        reason: 'string?',
-      },
-    ],
+    failures: [{ ...PARTITION_OFFSET, attempt: 'number', timestamp: 'number', reason: 'string?' }],
   }),
   'queues dead-letters': value([
     {
@@ -557,7 +516,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
       partition: 'number',
       offset: 'number',
       timestamp: 'number',
-      source: { topic: 'string', partition: 'number', offset: 'number' },
+      source: { ...PARTITION, offset: 'number' },
       deliveryCount: 'number?',
       reason: 'string?',
       content: 'string?',
@@ -655,7 +614,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     setAside: 'string?',
   }),
   'cluster rebalance': value(MOVES),
-  'cluster rebalance --cancel': value([{ topic: 'string', partition: 'number', cancelled: 'boolean' }]),
+  'cluster rebalance --cancel': value([{ ...PARTITION, cancelled: 'boolean' }]),
   'cluster drain': value(MOVES),
   'cluster reassign': value(MOVES),
   'cluster balancer': value({
@@ -667,8 +626,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     brokers: [{ broker: 'number', state: 'string', now: BROKER_LOAD, planned: BROKER_LOAD }],
     moves: [
       {
-        topic: 'string',
-        partition: 'number',
+        ...PARTITION,
         kind: 'string',
         from: 'number',
         to: 'number',
@@ -678,12 +636,8 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
       },
     ],
   }),
-  'cluster reassignments': value([
-    { topic: 'string', partition: 'number', replicas: ['number'], adding: ['number'], removing: ['number'] },
-  ]),
-  'cluster move-log-dirs': value([
-    { broker: 'number', topic: 'string', partition: 'number', from: 'string', to: 'string', bytes: 'number' },
-  ]),
+  'cluster reassignments': value([{ ...PARTITION, replicas: ['number'], adding: ['number'], removing: ['number'] }]),
+  'cluster move-log-dirs': value([{ broker: 'number', ...PARTITION, from: 'string', to: 'string', bytes: 'number' }]),
   'cluster log-dirs': value([
     {
       broker: 'number',
@@ -691,12 +645,12 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
       totalBytes: 'number?',
       usableBytes: 'number?',
       cordoned: 'boolean',
-      replicas: [{ topic: 'string', partition: 'number', bytes: 'number', offsetLag: 'number', future: 'boolean' }],
+      replicas: [{ ...PARTITION, bytes: 'number', offsetLag: 'number', future: 'boolean' }],
     },
   ]),
   'cluster api-versions': value([{ broker: 'number', key: 'number', api: 'string', from: 'number', to: 'number' }]),
   'cluster features': value([{ feature: 'string', level: 'number', supportedFrom: 'number', supportedTo: 'number' }]),
-  'cluster elect-leaders': value([{ topic: 'string', partition: 'number', elected: 'boolean' }]),
+  'cluster elect-leaders': value([{ ...PARTITION, elected: 'boolean' }]),
   'cluster unregister': value([{ broker: 'number', unregistered: 'boolean' }]),
   'perf produce': value({ ...THROUGHPUT, latencyMs: LATENCY }),
   'perf consume': value({ ...THROUGHPUT, mib: 'number', joinMs: 'number' }),
@@ -743,9 +697,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     metadataLog: 'string?',
     otherMetadataLogs: ['string'],
     rebuiltTopics: [{ name: 'string', partitions: 'number' }],
-    logs: [
-      { action: 'string', topic: 'string', partition: 'number', bytes: 'number', reason: 'string?', path: 'string' },
-    ],
+    logs: [{ action: 'string', ...PARTITION, bytes: 'number', reason: 'string?', path: 'string' }],
     executed: 'boolean',
   }),
   'log verify': lines(new Alternatives(VERIFIED)),

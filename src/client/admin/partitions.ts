@@ -7,7 +7,7 @@ import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
-import { groupByTopic } from '../group-by-topic.ts';
+import { groupByTopic, indexesByTopic } from '../group-by-topic.ts';
 import { type Outcome, toOutcome } from './outcome.ts';
 import type { CallSettings } from './topics.ts';
 
@@ -121,10 +121,7 @@ export async function describeProducers(
   settings: CallSettings = {},
 ): Promise<Outcome<PartitionProducers>[]> {
   return requestFromLeaders(cluster, partitions, settings, async (connection, group) => {
-    const topics = groupByTopic(group, ({ partition }) => partition);
-    const response = await connection.request(describeProducersApi, {
-      topics: topics.map(({ name, partitions: partitionIndexes }) => ({ name, partitionIndexes })),
-    });
+    const response = await connection.request(describeProducersApi, { topics: indexesByTopic(group) });
     return response.topics.flatMap(({ name: topic, partitions: each }) =>
       each.map((partition) => ({
         topic,

@@ -7,7 +7,7 @@ import { unregisterBroker as unregisterApi } from '../../protocol/apis/unregiste
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
-import { groupByTopic } from '../group-by-topic.ts';
+import { groupByTopic, indexesByTopic } from '../group-by-topic.ts';
 import { type Outcome, toOutcome } from './outcome.ts';
 import type { CallSettings } from './topics.ts';
 import { withController } from './with-controller.ts';
@@ -53,13 +53,7 @@ export function ongoingReassignments(
   partitions?: readonly TopicPartition[],
   settings: CallSettings = {},
 ): Promise<OngoingReassignment[]> {
-  const topics =
-    partitions === undefined
-      ? null
-      : groupByTopic(partitions, ({ partition }) => partition).map(({ name, partitions: partitionIndexes }) => ({
-          name,
-          partitionIndexes,
-        }));
+  const topics = partitions === undefined ? null : indexesByTopic(partitions);
   const body = { timeoutMs: cluster.options.connection.requestTimeoutMs, topics };
   return withController(cluster, settings, async (connection) => {
     const response = await connection.request(listApi, body);
@@ -96,10 +90,7 @@ export function electLeaders(
   const topicPartitions =
     partitions === undefined
       ? null
-      : groupByTopic(partitions, ({ partition }) => partition).map(({ name: topic, partitions: list }) => ({
-          topic,
-          partitions: list,
-        }));
+      : indexesByTopic(partitions).map(({ name, partitionIndexes }) => ({ topic: name, partitions: partitionIndexes }));
   const timeoutMs = cluster.options.connection.requestTimeoutMs;
   const body = { electionType: ELECTION_TYPES[kind], topicPartitions, timeoutMs };
   return withController(cluster, settings, async (connection) => {

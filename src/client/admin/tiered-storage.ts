@@ -1,5 +1,5 @@
 /** Reads what the brokers keep in object storage, and what waits for upload. Only brokers of Sluice report it. */
-import type { BrokerId } from '../../base/units.ts';
+import type { BrokerId, TopicPartition } from '../../base/units.ts';
 import { sluiceQuery, type TierReport } from '../../protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
@@ -15,9 +15,7 @@ export interface TieredStorageSettings extends CallSettings {
 }
 
 /** A partition of a topic with `remote.storage.enable`, as its leader sees it. */
-export interface TieredPartitionDescription {
-  readonly topic: string;
-  readonly partition: number;
+export interface TieredPartitionDescription extends TopicPartition {
   readonly leader: BrokerId;
   readonly startOffset: bigint;
   /** Earlier records are only in object storage. */

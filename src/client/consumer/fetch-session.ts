@@ -4,17 +4,15 @@
  */
 
 import { getOrCreate } from '../../base/collections/maps.ts';
-import { partitionName } from '../../base/units.ts';
+import { partitionName, type TopicPartition } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { FetchBody, FetchTarget, SessionFields } from './fetch-request.ts';
 
 type Partition = FetchBody['topics'][number]['partitions'][number];
 
-interface SessionPartition {
-  readonly topic: string;
+interface SessionPartition extends TopicPartition {
   readonly topicId: Uuid;
-  readonly partition: number;
   readonly fields: Partition;
 }
 

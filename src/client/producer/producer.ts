@@ -5,7 +5,7 @@
 
 import { SluiceError } from '../../base/errors.ts';
 import { onAbort } from '../../base/scheduling/waiting.ts';
-import type { Offset, Timestamp } from '../../base/units.ts';
+import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { NewHeader } from '../../records/builder.ts';
@@ -26,9 +26,7 @@ import type { SenderCounters } from './sender-counters.ts';
 import { Transactions } from './transactions.ts';
 
 /** Where an acknowledged record is. */
-export interface Receipt {
-  readonly topic: string;
-  readonly partition: number;
+export interface Receipt extends TopicPartition {
   /** -1 if the broker did not return it, with acks 0 or for a duplicate. */
   readonly offset: Offset;
   readonly timestamp: Timestamp;
@@ -533,9 +531,7 @@ function callSafely(
   }
 }
 
-interface SentRecord {
-  readonly topic: string;
-  readonly partition: number;
+interface SentRecord extends TopicPartition {
   readonly index: number;
   readonly timestamp: Timestamp;
 }

@@ -1,16 +1,14 @@
 /** The locks that a member holds in one partition at one broker, and its acknowledgements that are not sent yet. */
 import type { SluiceError } from '../../base/errors.ts';
-import { type Offset, partitionName } from '../../base/units.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import { brokerError } from '../errors.ts';
 import { type AcknowledgedRange, AcknowledgeType, type Failure, type OnAcknowledged } from './acknowledgements.ts';
 import type { LockOwner, RecordLock } from './record-lock.ts';
 
-export interface SharedPartition {
-  readonly topic: string;
+export interface SharedPartition extends TopicPartition {
   readonly topicId: Uuid;
-  readonly partition: number;
 }
 
 export interface Acknowledgement extends AcknowledgedRange {

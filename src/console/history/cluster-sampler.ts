@@ -4,11 +4,11 @@ import { recoverWith } from '../../base/errors.ts';
 import type { Admin } from '../../client/admin/admin.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
-import { unlessSilent } from '../../client/silent-brokers.ts';
 import { allGroups } from '../../inspect/cluster/all-groups.ts';
 import { allOffsets } from '../../inspect/cluster/all-offsets.ts';
 import { LagTimes } from '../../inspect/lag/lag-times.ts';
 import { type GroupState, groupStates } from '../api/snapshot/cluster-snapshot.ts';
+import { leaderBytes, readDisks } from '../api/snapshot/snapshot-reader.ts';
 import { CLUSTER, emptyRow, groupSeries, type Row, type Sample, SERIES, topicSeries } from './frames.ts';
 
 interface TopicCounts {
@@ -70,21 +70,8 @@ export class ClusterSampler {
 
   /** The sizes of the leaders' logs. */
   async #leaderBytes(topics: readonly TopicInfo[]): Promise<ReadonlyMap<string, (number | undefined)[]>> {
-    const bytes = new Map(
-      topics.map(({ name, partitions }) => [name, partitions.map((): number | undefined => undefined)]),
-    );
-    const infos = new Map(topics.map((info) => [info.name, info]));
-    await Promise.all(
-      this.#cluster.brokers.map(async ({ id }) => {
-        const directories = await unlessSilent(this.#cluster, id, (signal) =>
-          this.#admin.describeLogDirectories({ brokers: [id], signal }),
-        ).catch(recoverWith([]));
-        for (const { topic, partition, bytes: size, future } of directories.flatMap(({ replicas }) => replicas)) {
-          if (!future && infos.get(topic)?.partitions[partition]?.leader === id) bytes.get(topic)![partition] = size;
-        }
-      }),
-    );
-    return bytes;
+    const brokers = this.#cluster.brokers.map(({ id }) => id);
+    return leaderBytes(topics, await readDisks(this.#cluster, this.#admin, brokers));
   }
 }
 

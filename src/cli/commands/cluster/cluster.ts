@@ -1,19 +1,17 @@
 /** `sluice cluster`: the commands about brokers and replicas. */
 import { type Command, Option } from 'commander';
-import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
+import { type AddCommand, clientCommands, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { addExecuteOption } from '../execute-option.ts';
 import { lazy } from '../lazy-action.ts';
 import { addStoppedNodeOptions } from '../start/configuration-options.ts';
 
-type AddCommand = (usage: string, description: string) => Command;
-
 export function addClusterCommand(program: Command): void {
   const cluster = program
     .command('cluster')
     .description('create a cluster, describe brokers, move replicas, elect leaders');
-  const command: AddCommand = (usage, description) => addClientOptions(cluster.command(usage).description(description));
+  const command = clientCommands(cluster);
 
   addInitCommand(cluster);
   command('describe', 'show the brokers, the controller and the health of the partitions').action(

@@ -1,16 +1,14 @@
 /** `sluice groups` */
 import type { Command } from 'commander';
-import { addClientOptions } from '../../connection/connection-options.ts';
+import { type AddCommand, clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { addExecuteOption } from '../execute-option.ts';
 import { lazy } from '../lazy-action.ts';
 
-type AddCommand = (usage: string, description: string) => Command;
-
 export function addGroupsCommand(program: Command): void {
   const groups = program.command('groups').description('list and describe consumer groups, reset their offsets');
-  const command: AddCommand = (usage, description) => addClientOptions(groups.command(usage).description(description));
+  const command = clientCommands(groups);
 
   command('list', 'list groups')
     .option('--state <state>', 'only groups in this state: empty, stable, ... (repeatable)', collect, [])

@@ -1,6 +1,6 @@
 /** `sluice queues` */
 import type { Command } from 'commander';
-import { addClientOptions } from '../../connection/connection-options.ts';
+import { clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
 
@@ -8,8 +8,7 @@ const TOPIC_HELP = 'the topic of the dead letters (default: the one that the gro
 
 export function addQueuesCommand(program: Command): void {
   const queues = program.command('queues').description('show the jobs of share groups, send dead letters again');
-  const command = (usage: string, description: string): Command =>
-    addClientOptions(queues.command(usage).description(description));
+  const command = clientCommands(queues);
 
   command('list', 'list queues with the counts of their jobs').action(
     lazy(async () => (await import('./describe.ts')).listQueues),

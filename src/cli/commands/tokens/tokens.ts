@@ -1,6 +1,6 @@
 /** `sluice tokens` */
 import type { Command } from 'commander';
-import { addClientOptions } from '../../connection/connection-options.ts';
+import { clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
 
@@ -8,8 +8,7 @@ export function addTokensCommand(program: Command): void {
   const tokens = program
     .command('tokens')
     .description('manage delegation tokens, with which programs log in for a user');
-  const command = (usage: string, description: string): Command =>
-    addClientOptions(tokens.command(usage).description(description));
+  const command = clientCommands(tokens);
 
   command('list', 'list tokens that you own, can renew or may describe')
     .option('--owner <name>', 'only tokens of this user (repeatable)', collect, [])

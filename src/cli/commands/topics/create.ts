@@ -36,14 +36,7 @@ export async function createTopics(names: readonly string[], options: CreateTopi
   printOutcomes(
     outcomes.filter((each) => each.ok || !(options.ifNotExists && each.error.code === 'TOPIC_ALREADY_EXISTS')),
     { json: options.json, columns: ['name', 'id', 'partitions', 'replicationFactor'] },
-    (topic) => {
-      return {
-        name: topic.name,
-        id: topic.id,
-        partitions: topic.partitions,
-        replicationFactor: topic.replicationFactor,
-      };
-    },
+    ({ name, id, partitions, replicationFactor }) => ({ name, id, partitions, replicationFactor }),
   );
 }
 

@@ -1,14 +1,12 @@
 /** `sluice topics` */
 import type { Command } from 'commander';
-import { addClientOptions } from '../../connection/connection-options.ts';
+import { type AddCommand, clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
 
-type AddCommand = (usage: string, description: string) => Command;
-
 export function addTopicsCommand(program: Command): void {
   const topics = program.command('topics').description('create, list, describe, alter and delete topics');
-  const command: AddCommand = (usage, description) => addClientOptions(topics.command(usage).description(description));
+  const command = clientCommands(topics);
   addWritingCommands(command);
   addReadingCommands(command);
 }

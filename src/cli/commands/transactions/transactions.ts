@@ -1,6 +1,6 @@
 /** `sluice transactions` */
 import type { Command } from 'commander';
-import { addClientOptions } from '../../connection/connection-options.ts';
+import { clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { lazy } from '../lazy-action.ts';
@@ -9,8 +9,7 @@ export function addTransactionsCommand(program: Command): void {
   const transactions = program
     .command('transactions')
     .description('list and describe transactions, and abort hanging ones');
-  const command = (usage: string, description: string): Command =>
-    addClientOptions(transactions.command(usage).description(description));
+  const command = clientCommands(transactions);
 
   command('list', 'list transactional ids')
     .option('--state <state>', 'only ids in this state: Empty, Ongoing, CompleteCommit, ... (repeatable)', collect, [])

@@ -1,12 +1,11 @@
 /** `sluice users` */
 import type { Command } from 'commander';
-import { addClientOptions } from '../../connection/connection-options.ts';
+import { clientCommands } from '../../connection/connection-options.ts';
 import { lazy } from '../lazy-action.ts';
 
 export function addUsersCommand(program: Command): void {
   const users = program.command('users').description('manage users that log in with a password (SCRAM)');
-  const command = (usage: string, description: string): Command =>
-    addClientOptions(users.command(usage).description(description));
+  const command = clientCommands(users);
 
   command('list', 'list users').action(lazy(async () => (await import('./list.ts')).listUsers));
 

@@ -5,16 +5,12 @@ import { formatEndpoint } from '../../../base/endpoint.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import { sharedHttpClient } from '../../../base/http-client/http-client.ts';
 import { endpointsOf } from '../../../broker/served-endpoints.ts';
+import type { Endpoint } from '../../../client/bootstrap.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { isWildcard, parseListeners } from '../../../config/listeners.ts';
 import { httpAddress } from '../../../node/http/http-address.ts';
 
 const MAX_RESPONSE_BYTES = 2 ** 20;
-
-interface Address {
-  readonly host: string;
-  readonly port: number;
-}
 
 /** Rejects with a retriable SluiceError unless the node is ready. Without an HTTP listener, open ports are enough. */
 export async function checkOwnNode(config: BrokerConfig, signal: AbortSignal): Promise<void> {
@@ -31,7 +27,7 @@ export async function checkOwnNode(config: BrokerConfig, signal: AbortSignal): P
   }
 }
 
-async function askIfReady(config: BrokerConfig, address: Address, signal: AbortSignal): Promise<void> {
+async function askIfReady(config: BrokerConfig, address: Endpoint, signal: AbortSignal): Promise<void> {
   const scheme = config.get('sluice.http.ssl.keystore.location') === null ? 'http' : 'https';
   const url = new URL(`${scheme}://${formatEndpoint(reachable(address))}/health/ready`);
   // The certificate is for the name that others use. The request has no secret, and stays in the container.
@@ -40,6 +36,6 @@ async function askIfReady(config: BrokerConfig, address: Address, signal: AbortS
   if (status !== 200) throw new SluiceError('NOT_READY', text.trim(), { retriable: true });
 }
 
-function reachable({ host, port }: Address): Address {
+function reachable({ host, port }: Endpoint): Endpoint {
   return { host: isWildcard(host) ? 'localhost' : host, port };
 }

@@ -6,7 +6,7 @@ import { offsetFetch } from '../../../protocol/apis/offset-fetch.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { CoordinatorLink } from '../../coordinator-link.ts';
 import { brokerError } from '../../errors.ts';
-import { groupByTopic } from '../../group-by-topic.ts';
+import { groupByTopic, indexesByTopic } from '../../group-by-topic.ts';
 import type { MemberIdentity } from './membership.ts';
 
 /** An offset to commit, or a committed one, as programs see it. */
@@ -65,13 +65,7 @@ export async function fetchCommitted(
   partitions: readonly TopicPartition[],
 ): Promise<CommittedOffset[]> {
   const { key: groupId } = link;
-  const topics = groupByTopic(partitions, ({ partition }) => partition).map(
-    ({ name, partitions: partitionIndexes }) => ({
-      name,
-      topicId: ZERO_UUID,
-      partitionIndexes,
-    }),
-  );
+  const topics = indexesByTopic(partitions).map((topic) => ({ ...topic, topicId: ZERO_UUID }));
   const identity = { memberId: member?.memberId ?? null, memberEpoch: member?.epoch ?? -1 };
   const response = await link.request(
     'offsets',

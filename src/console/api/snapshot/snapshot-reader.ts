@@ -117,13 +117,7 @@ export class SnapshotReader {
 
   async #readDisks({ brokers }: ClusterDescription): Promise<ClusterSnapshot['disks']> {
     const available = brokers.filter(({ fenced }) => !fenced).map(({ id }) => id);
-    const described = available.map(async (id) => {
-      const directories = await unlessSilent(this.#cluster, id, (signal) =>
-        this.#admin.describeLogDirectories({ brokers: [id], signal }),
-      ).catch(recoverWith(undefined));
-      return directories === undefined ? [] : [[id, directories] as const];
-    });
-    return new Map((await Promise.all(described)).flat());
+    return readDisks(this.#cluster, this.#admin, available);
   }
 }
 
@@ -137,7 +131,19 @@ function offsetsOf(offsets: OffsetsByTopic, { name }: TopicInfo): (Offset | unde
   return offsets.get(name)!.map((found) => found?.offset);
 }
 
-function leaderBytes(
+/** Leaves out the brokers that do not respond. */
+export async function readDisks(cluster: Cluster, admin: Admin, brokers: number[]): Promise<ClusterSnapshot['disks']> {
+  const described = brokers.map(async (id) => {
+    const directories = await unlessSilent(cluster, id, (signal) =>
+      admin.describeLogDirectories({ brokers: [id], signal }),
+    ).catch(recoverWith(undefined));
+    return directories === undefined ? [] : [[id, directories] as const];
+  });
+  return new Map((await Promise.all(described)).flat());
+}
+
+/** The sizes of the leaders' logs. */
+export function leaderBytes(
   topics: readonly TopicInfo[],
   disks: ClusterSnapshot['disks'],
 ): Map<string, (number | undefined)[]> {

@@ -26,14 +26,9 @@ export const STATE_COLUMN: Column<GroupState> = {
   render: ({ state, isStuck }) => <StateBadge state={state} isStuck={isStuck} />,
 };
 
-export const LAG_COLUMN: Column<{ readonly lag: number | null }> = numberColumn(
-  'lag',
-  'Lag',
-  { width: '7rem' },
-  formatCount,
-);
+export const LAG_COLUMN = numberColumn('lag', 'Lag', { width: '7rem' }, formatCount);
 
-export const LAG_TIME_COLUMN: Column<{ readonly lagSeconds: number | null }> = numberColumn(
+export const LAG_TIME_COLUMN = numberColumn(
   'lagSeconds',
   'Behind by',
   { id: 'time', width: '7rem', from: 'tablet' },

@@ -33,16 +33,8 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
     render: ({ replicationFactor, underReplicated }) =>
       underReplicated === 0 ? replicationFactor : <Badge tone="warning">{underReplicated} behind</Badge>,
   },
-  {
-    id: 'records',
-    // Compaction and transactions leave fewer records, and brokers do not know how many.
-    title: 'Offsets',
-    width: '8.5rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ records }) => records,
-    render: ({ records }) => formatCount(records),
-  },
+  // Compaction and transactions leave fewer records, and brokers do not know how many.
+  numberColumn('records', 'Offsets', { width: '8.5rem', from: 'tablet' }, formatCount),
   numberColumn('bytes', 'Size', { width: '6rem' }, formatBytes),
   fieldColumn(
     'recordsPerSecond',

@@ -7,7 +7,7 @@ import { ChangeDialog } from '../../components/dialog.tsx';
 import { Message } from '../../components/messages.tsx';
 import { Section } from '../../components/page.tsx';
 import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
-import { type Column, fieldColumn, Table } from '../../components/table.tsx';
+import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
 import { Age } from '../../components/text.tsx';
 import { visibleLine, visibleText } from '../../model/visible-text.ts';
 
@@ -62,12 +62,7 @@ function columnsOf(onAbort: (transaction: HangingTransaction) => void): Column<H
       sortBy: ({ startOffset }) => Number(startOffset),
       render: ({ startOffset }) => startOffset,
     },
-    fieldColumn(
-      'producerId',
-      'Producer id',
-      { id: 'producer', width: '8rem', isNumber: true, from: 'desktop' },
-      ({ producerId }) => producerId,
-    ),
+    numberColumn('producerId', 'Producer id', { id: 'producer', width: '8rem', from: 'desktop' }, String),
     fieldColumn(
       'lastRecordAt',
       'Last record',

@@ -6,7 +6,7 @@ import { Feature } from '../../components/feature.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { IncompleteList } from '../../components/outage.tsx';
 import { Page, Toolbar } from '../../components/page.tsx';
-import { type Column, fieldColumn, Table } from '../../components/table.tsx';
+import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
 import { Link, NameLink } from '../../components/text.tsx';
 import { formatCount, plural } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
@@ -19,12 +19,7 @@ const COLUMNS: readonly Column<TransactionSummary>[] = [
     <NameLink section="transactions" name={transactionalId} />
   )),
   fieldColumn('state', 'State', { width: '10rem' }, ({ state }) => <TransactionState state={state} />),
-  fieldColumn(
-    'producerId',
-    'Producer id',
-    { id: 'producer', width: '8rem', isNumber: true, from: 'tablet' },
-    ({ producerId }) => producerId,
-  ),
+  numberColumn('producerId', 'Producer id', { id: 'producer', width: '8rem', from: 'tablet' }, String),
   fieldColumn('coordinator', 'Coordinator', { width: '8rem', isNumber: true, from: 'tablet' }, ({ coordinator }) => (
     <Link href={buildUrl(['brokers', String(coordinator)])}>{coordinator}</Link>
   )),
