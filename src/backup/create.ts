@@ -220,10 +220,7 @@ async function findTopics(job: Job, wanted: readonly string[]): Promise<Topic[]>
     });
   }
   const topics = wanted.length === 0 ? all : all.filter(({ name }) => wanted.includes(name));
-  const described = await describeAll(
-    job,
-    topics.map(({ name }) => ({ type: 'topic', name })),
-  );
+  const described = await describeAll(job, 'topic', topics);
   return topics.flatMap(({ name, id, partitions }, at) => {
     const configs = ownConfigs(job, described[at]!, 'topic');
     if (configs[RESTORE_ID_CONFIG]) {

@@ -123,10 +123,7 @@ async function checkBrokers({ cluster, signal }: ClusterJob): Promise<void> {
 
 /** The topics that do not come from an interrupted restore of this backup. */
 async function foreignTopics(job: ClusterJob, topics: readonly SavedTopic[], id: string): Promise<string[]> {
-  const described = await describeAll(
-    job,
-    topics.map(({ name }) => ({ type: 'topic', name })),
-  );
+  const described = await describeAll(job, 'topic', topics);
   return described.flatMap(({ name, entries }) => {
     const restoreId = entries.find((entry) => entry.name === RESTORE_ID_CONFIG)?.value;
     if (!restoreId) return [name];
@@ -231,6 +228,7 @@ export function topicsExist(names: readonly string[]): SluiceError {
   );
 }
 
-function cannotRestore(reason: string, remedy: string): SluiceError {
+/** For what a restore or an attach finds before it changes the cluster. */
+export function cannotRestore(reason: string, remedy: string): SluiceError {
   return new SluiceError('CANNOT_RESTORE', `${reason}; nothing was changed`, { remedy });
 }

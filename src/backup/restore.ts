@@ -119,8 +119,7 @@ async function changeContinuedTopics(
 /** Waits until the brokers know the topics, and sets the configs in which their defaults differ from those of the old cluster. */
 async function preparePartitions(job: ClusterJob, { id: restoreId, topics }: Manifest): Promise<RestorePlan[]> {
   const { cluster, signal } = job;
-  const resources = topics.map(({ name }) => ({ type: 'topic', name }) as const);
-  const described = await cluster.retrying(signal, () => describeAll(job, resources));
+  const described = await cluster.retrying(signal, () => describeAll(job, 'topic', topics));
   const changes = topics.flatMap(({ name, effectiveConfigs }, at) => {
     const differing = described[at]!.entries.filter(
       (entry) => entry.source !== 'topic' && (effectiveConfigs[entry.name] ?? entry.value) !== entry.value,

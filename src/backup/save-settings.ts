@@ -54,7 +54,12 @@ async function unlessRefused<T>(job: Job, what: string, read: () => Promise<T[]>
   }
 }
 
-export async function describeAll({ cluster, signal }: ClusterJob, resources: readonly ConfigResource[]) {
+export async function describeAll(
+  { cluster, signal }: ClusterJob,
+  type: ConfigResource['type'],
+  named: readonly { name: string }[],
+) {
+  const resources = named.map(({ name }) => ({ type, name }));
   const described: ConfigDescription[] = [];
   for (const chunk of inChunks(resources, MAX_RESOURCES_PER_REQUEST)) {
     described.push(...allOrThrow(await describeConfigs(cluster, chunk, { signal })));
@@ -78,7 +83,7 @@ async function saveBrokerConfigs(job: Job): Promise<SavedConfigs[]> {
   const ids = job.cluster.brokers.map(({ id }) => id);
   // These configs are only for a note, so a broker that hangs is no reason to fail.
   const { results } = await fromBrokers(job.cluster, ids, (id, signal) =>
-    describeAll({ ...job, signal: AbortSignal.any([signal, job.signal]) }, [{ type: 'broker', name: String(id) }]),
+    describeAll({ ...job, signal: AbortSignal.any([signal, job.signal]) }, 'broker', [{ name: String(id) }]),
   );
   for (const { name, entries } of results) {
     const own = entries.filter(({ source }) => source === 'broker').map((entry) => entry.name);
@@ -99,7 +104,8 @@ async function saveListedConfigs(job: Job, type: 'group' | 'client-metrics'): Pr
 async function saveConfigs(job: Job, type: keyof typeof SOURCES, names: readonly string[]): Promise<SavedConfigs[]> {
   const described = await describeAll(
     job,
-    names.map((name) => ({ type, name })),
+    type,
+    names.map((name) => ({ name })),
   );
   return described
     .map((each) => ({ type, name: each.name, set: ownConfigs(job, each, SOURCES[type]) }))

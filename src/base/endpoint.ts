@@ -2,3 +2,8 @@
 export function formatEndpoint({ host, port }: { readonly host: string; readonly port: number | string }): string {
   return host.includes(':') && !host.startsWith('[') ? `[${host}]:${port}` : `${host}:${port}`;
 }
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}

@@ -2,28 +2,25 @@
  * Determines the controllers of a cluster without ZooKeeper: this node, another one, or several. Ambiguous options are
  * errors, because a node with the wrong controllers would start a cluster of its own.
  */
+
+import type { Address } from '../base/endpoint.ts';
 import type { BrokerConfig } from './broker-config.ts';
 
-export interface ControllerAddress {
-  readonly host: string;
-  readonly port: number;
-}
-
 /** An entry of `controller.quorum.voters`. */
-export interface ConfiguredVoter extends ControllerAddress {
+export interface ConfiguredVoter extends Address {
   readonly id: number;
 }
 
 export type ControllerChoice =
   /** This node. `named` is its address in the configuration, to be compared with the addresses of this machine. */
-  | { readonly kind: 'self'; readonly named?: ControllerAddress }
+  | { readonly kind: 'self'; readonly named?: Address }
   /** Another node. Its id is known only if `controller.quorum.voters` is set. */
-  | { readonly kind: 'other'; readonly id: number | undefined; readonly address: ControllerAddress }
+  | { readonly kind: 'other'; readonly id: number | undefined; readonly address: Address }
   /** A quorum. If `voters` is empty, the metadata log lists the voters, and this node asks `servers` first. */
   | {
       readonly kind: 'quorum';
       readonly voters: readonly ConfiguredVoter[];
-      readonly servers: readonly ControllerAddress[];
+      readonly servers: readonly Address[];
       readonly isController: boolean;
     };
 
@@ -120,7 +117,7 @@ function quorumAt(config: BrokerConfig, entries: readonly string[], shown: strin
     );
   }
   const isController = role === 'yes';
-  return withListener(config, { kind: 'quorum', voters: [], servers: servers as ControllerAddress[], isController });
+  return withListener(config, { kind: 'quorum', voters: [], servers: servers as Address[], isController });
 }
 
 /** The other controllers must reach this one before it serves clients, so it needs a listener for them. */
@@ -177,7 +174,7 @@ function refused(error: string): ControllerResult {
   return { ok: false, error };
 }
 
-function addressIn(text: string): ControllerAddress | undefined {
+function addressIn(text: string): Address | undefined {
   const match = ADDRESS.exec(text.trim());
   const port = Number(match?.[2]);
   return match === null || port < 1 || port > 65535 ? undefined : { host: match[1]!, port };

@@ -1,13 +1,10 @@
 /** Parses `zookeeper.connect`: `host:port,host:port/root`. */
+
+import type { Address } from '../base/endpoint.ts';
 import { SluiceError } from '../base/errors.ts';
 
-export interface ServerAddress {
-  readonly host: string;
-  readonly port: number;
-}
-
 export interface EnsembleAddress {
-  readonly servers: readonly ServerAddress[];
+  readonly servers: readonly Address[];
   /** The chroot path after the list of servers, without a slash at the end. Empty if there is none. */
   readonly root: string;
 }
@@ -31,7 +28,7 @@ export function parseConnectString(text: string): EnsembleAddress {
 }
 
 /** `host`, `host:port`, `[v6]:port`. */
-function parseServer(part: string, text: string): ServerAddress {
+function parseServer(part: string, text: string): Address {
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d+))?$/.exec(part);
   if (match === null) throw invalid(text, `${part} is not of the form host:port`);
   const port = match[3] === undefined ? DEFAULT_PORT : Number(match[3]);

@@ -3,11 +3,11 @@
  * and replies. It does not reconnect and does not match replies to requests.
  */
 import type { Clock } from '../base/clock.ts';
+import type { Address } from '../base/endpoint.ts';
 import { messageOf } from '../base/errors.ts';
 import { FRAME_PREFIX_BYTES, FrameReader } from '../network/frame-reader.ts';
 import { MemoryBudget } from '../network/memory-budget.ts';
 import type { Transport, TransportSocket } from '../network/transport.ts';
-import type { ServerAddress } from './connect-string.ts';
 import { JuteReader } from './jute.ts';
 import {
   type ConnectRequest,
@@ -31,7 +31,7 @@ export interface ConnectionOwner {
 const MAX_REPLY_BYTES = 64 * 2 ** 20;
 
 export class Connection {
-  readonly server: ServerAddress;
+  readonly server: Address;
   readonly #owner: ConnectionOwner;
   readonly #clock: Clock;
   readonly #socket: TransportSocket;
@@ -45,7 +45,7 @@ export class Connection {
   #isCorked = false;
 
   constructor(
-    options: { readonly server: ServerAddress; readonly session: ConnectRequest },
+    options: { readonly server: Address; readonly session: ConnectRequest },
     dependencies: { readonly transport: Transport; readonly clock: Clock },
     owner: ConnectionOwner,
   ) {

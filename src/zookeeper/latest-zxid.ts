@@ -3,8 +3,8 @@
  * newer data, and gives no reason. This request finds out whether that is the case.
  */
 import type { Clock } from '../base/clock.ts';
+import type { Address } from '../base/endpoint.ts';
 import type { Transport } from '../network/transport.ts';
-import type { ServerAddress } from './connect-string.ts';
 import { Connection } from './connection.ts';
 import { JuteWriter } from './jute.ts';
 import { OP, PASSWORD_BYTES, writeHeader } from './messages.ts';
@@ -16,7 +16,7 @@ const CLOSE_XID = 2;
  * Resolves with the latest zxid of the server, or undefined if it does not serve requests. Closes the session again.
  */
 export function fetchLatestZxid(
-  server: ServerAddress,
+  server: Address,
   timeoutMs: number,
   dependencies: { readonly clock: Clock; readonly transport: Transport },
 ): Promise<number | undefined> {

@@ -9,11 +9,11 @@
 
 import { assert } from '../base/assert.ts';
 import type { Clock, Timer } from '../base/clock.ts';
-import { formatEndpoint } from '../base/endpoint.ts';
+import { type Address, formatEndpoint } from '../base/endpoint.ts';
 import type { Logger } from '../base/logging/logger.ts';
 import type { Random } from '../base/random.ts';
 import type { Transport } from '../network/transport.ts';
-import { type EnsembleAddress, isPath, parseConnectString, type ServerAddress } from './connect-string.ts';
+import { type EnsembleAddress, isPath, parseConnectString } from './connect-string.ts';
 import { Connection } from './connection.ts';
 import { type DigestUser, digestResponse } from './digest-login.ts';
 import { failedWith, reasonOf, ZooKeeperError, type ZooKeeperReason } from './errors.ts';
@@ -125,7 +125,7 @@ class Session implements ZooKeeper {
   readonly #dependencies: SessionDependencies;
   readonly #clock: Clock;
   readonly #address: EnsembleAddress;
-  readonly #servers: readonly ServerAddress[];
+  readonly #servers: readonly Address[];
   readonly #watches = new Watches();
   readonly #listeners = new Set<(state: SessionState) => void>();
   readonly #ticker: Timer;

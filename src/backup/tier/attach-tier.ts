@@ -12,8 +12,8 @@ import type { ResolvedLog } from '../../storage/remote/resolve-segments.ts';
 import { endOf } from '../../storage/remote/scan-partition.ts';
 import { loadManifest, loadOpenTransactions } from '../../storage/remote/segment-objects.ts';
 import { type ClusterJob, inChunks, MAX_PARALLEL, someOf } from '../job.ts';
-import { MAX_TOPICS_PER_REQUEST } from '../restore-plan.ts';
-import { listTopicNames, readStoredTopic, refusal, type StoredTopic, selectTopics } from './stored-topics.ts';
+import { cannotRestore, MAX_TOPICS_PER_REQUEST } from '../restore-plan.ts';
+import { listTopicNames, readStoredTopic, type StoredTopic, selectTopics } from './stored-topics.ts';
 
 export interface AttachOptions {
   /** Names or ids; empty for all. */
@@ -39,13 +39,13 @@ export async function attachTier(job: ClusterJob, store: ObjectStore, options: A
   const selected = selectTopics(store, await listTopicNames(store, signal), options.topics);
   if (options.name !== undefined && selected.length > 1) {
     const names = someOf(selected.map(({ topic }) => topic));
-    throw refusal(`--as is one name for several topics: ${names}`, 'Choose one of them with --topic.');
+    throw cannotRestore(`--as is one name for several topics: ${names}`, 'Choose one of them with --topic.');
   }
   await checkBrokers(job, store.location);
   const existing = new Set((await listTopics(cluster, { signal })).map(({ name }) => name));
   const taken = selected.map(({ topic }) => options.name ?? topic).filter((name) => existing.has(name));
   if (taken.length > 0 && !options.skipExisting) {
-    throw refusal(
+    throw cannotRestore(
       `these topics exist already: ${someOf(taken)}`,
       'Choose another name with --as, or leave them as they are with --skip-existing.',
     );
@@ -74,17 +74,17 @@ async function checkBrokers({ cluster, signal }: ClusterJob, url: string): Promi
     const others = described!.entries.find(({ name }) => name === OTHER_STORES)?.value;
     // Kafka lists the options that it does not know without a value.
     if (others === undefined || others === null) {
-      throw refusal(`broker ${id} cannot serve attached topics`, 'All brokers must run this release of Sluice.');
+      throw cannotRestore(`broker ${id} cannot serve attached topics`, 'All brokers must run this release of Sluice.');
     }
     const own = brokers.find(({ broker }) => broker === id)?.url;
     if (own === undefined) {
-      throw refusal(
+      throw cannotRestore(
         `broker ${id} has no store`,
         `Set sluice.remote.storage.url=${url} on all brokers and controllers, and restart them.`,
       );
     }
     if ([own, ...others.split(',')].some((each) => each !== '' && isSameStore(url, each.trim()))) continue;
-    throw refusal(
+    throw cannotRestore(
       `broker ${id} may not read ${url}: its store is ${own}`,
       `Add the URL to ${OTHER_STORES} on all brokers, and restart them.`,
     );
@@ -100,7 +100,7 @@ async function readAttachable(
 ): Promise<StoredTopic> {
   if (topic.problems.length > 0 && !allowGaps) {
     const remedy = 'Put the objects back, or attach the records after the last gap with --allow-gaps.';
-    throw refusal(someOf(topic.problems), remedy);
+    throw cannotRestore(someOf(topic.problems), remedy);
   }
   for (const problem of topic.problems) job.note(problem);
   if (topic.description === undefined && topic.partitions.length > 0) {
@@ -134,7 +134,7 @@ function newTopic(store: ObjectStore, stored: StoredTopic, name: string, replica
   const partitions = stored.partitions.map((log) => [log.startOffset, log.endOffset, endOf(log).lastEpoch] as const);
   const value = JSON.stringify({ url: store.location, topic, topicId, partitions } satisfies Attachment);
   if (value.length > MAX_CONFIG_LENGTH) {
-    throw refusal(
+    throw cannotRestore(
       `the offsets of the ${partitions.length} partitions of ${topic} do not fit into a topic config`,
       'Copy the topic with sluice tier restore.',
     );

@@ -8,17 +8,10 @@ import { endOf, type LogEnd } from '../../storage/remote/scan-partition.ts';
 import { type ClusterJob, someOf } from '../job.ts';
 import { type Configs, type Manifest, type RecordFile, recordFilesOf } from '../manifest.ts';
 import { type RecordSource, restoreFrom } from '../restore.ts';
-import { type RestoreOptions, topicsExist } from '../restore-plan.ts';
+import { cannotRestore, type RestoreOptions, topicsExist } from '../restore-plan.ts';
 import { describeAll, NO_SETTINGS } from '../save-settings.ts';
 import { readSegmentPart } from './read-segment.ts';
-import {
-  listTopicNames,
-  readStoredTopic,
-  refusal,
-  type StoredTopic,
-  selectTopics,
-  type TopicName,
-} from './stored-topics.ts';
+import { listTopicNames, readStoredTopic, type StoredTopic, selectTopics, type TopicName } from './stored-topics.ts';
 import { UploadWait } from './upload-wait.ts';
 
 export interface TierRestoreOptions extends Omit<RestoreOptions, 'groups' | 'acls' | 'settings'> {
@@ -70,7 +63,7 @@ export async function restoreTier(
   if (foreign.length > 0 && !options.skipExisting) throw topicsExist(foreign);
   const problems = topics.flatMap((topic) => topic.problems);
   if (problems.length > 0 && !options.allowGaps)
-    throw refusal(someOf(problems), 'Put the objects back, or restore the other records with --allow-gaps.');
+    throw cannotRestore(someOf(problems), 'Put the objects back, or restore the other records with --allow-gaps.');
   for (const problem of problems) job.note(problem);
 
   const uploads = new UploadWait(
@@ -106,7 +99,7 @@ export async function restoreTier(
 }
 
 async function restoreIdIn(job: ClusterJob, name: string): Promise<string> {
-  const [described] = await describeAll(job, [{ type: 'topic', name }]);
+  const [described] = await describeAll(job, 'topic', [{ name }]);
   return described!.entries.find((entry) => entry.name === RESTORE_ID_CONFIG)?.value ?? '';
 }
 

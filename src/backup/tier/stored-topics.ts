@@ -1,5 +1,4 @@
 /** Finds the tiered topics in a store, by the names of their objects and their manifests. */
-import { SluiceError } from '../../base/errors.ts';
 import { inParallel } from '../../base/scheduling/semaphore.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { listFolders, listObjects, type ObjectStore } from '../../object-store/object-store.ts';
@@ -8,6 +7,7 @@ import { MAX_PARTITIONS, type PartitionDescription } from '../../storage/remote/
 import { type ResolvedLog, resolveSegments } from '../../storage/remote/resolve-segments.ts';
 import { type LogEnd, scanPartition } from '../../storage/remote/scan-partition.ts';
 import { MAX_PARALLEL, someOf } from '../job.ts';
+import { cannotRestore } from '../restore-plan.ts';
 
 export interface TopicName {
   readonly topic: string;
@@ -50,14 +50,14 @@ export function selectTopics(
   const unknown = wanted.filter((text) => !all.some((name) => isNamed(name, text)));
   if (all.length === 0 || unknown.length > 0) {
     const reason = all.length === 0 ? 'has no tiered topics' : `lacks these topics: ${someOf(unknown)}`;
-    throw refusal(`${store.location} ${reason}`, 'Check the URL and the names with sluice tier list.');
+    throw cannotRestore(`${store.location} ${reason}`, 'Check the URL and the names with sluice tier list.');
   }
   const selected = all.filter((name) => wanted.length === 0 || wanted.some((text) => isNamed(name, text)));
   const names = selected.map(({ topic }) => topic);
   const twice = names.find((topic, at) => names.indexOf(topic) !== at);
   if (twice === undefined) return selected;
   const ids = someOf(selected.filter(({ topic }) => topic === twice).map(({ topicId }) => topicId));
-  throw refusal(
+  throw cannotRestore(
     `${store.location} has several topics with the name ${twice}`,
     `Give --topic with one of their ids: ${ids}.`,
   );
@@ -97,9 +97,4 @@ export async function readStoredTopic(
     ];
   });
   return { ...name, description, partitions, problems };
-}
-
-/** For what a restore or an attach finds before it changes the cluster. */
-export function refusal(reason: string, remedy: string): SluiceError {
-  return new SluiceError('CANNOT_RESTORE', `${reason}; nothing was changed`, { remedy });
 }

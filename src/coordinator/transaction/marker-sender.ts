@@ -9,20 +9,17 @@ import { getOrCreate } from '../../base/collections/maps.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
-import type { BrokerId, ProducerId } from '../../base/units.ts';
+import type { BrokerId } from '../../base/units.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { LANES } from '../../network/nodes/lanes.ts';
 import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../../protocol/apis/write-txn-markers.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../../protocol/error-codes.ts';
+import type { TransactionMarker } from '../../records/transaction-marker.ts';
 import type { PartitionsByTopic } from './partitions-by-topic.ts';
 
 /** The marker of one transaction. */
-export interface Marker {
+export interface Marker extends TransactionMarker {
   readonly transactionalId: string;
-  readonly producerId: ProducerId;
-  readonly producerEpoch: number;
-  readonly committed: boolean;
-  readonly coordinatorEpoch: number;
   readonly transactionVersion: number;
 }
 

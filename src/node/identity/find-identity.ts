@@ -1,11 +1,11 @@
 /** Asks the other controllers until their answers decide who this node is. */
 import type { Clock } from '../../base/clock.ts';
-import { formatEndpoint } from '../../base/endpoint.ts';
+import { type Address, formatEndpoint } from '../../base/endpoint.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
 import type { NodeAnswer } from '../../metadata/quorums/raft/ask-node.ts';
-import type { Address, Peer } from '../../metadata/quorums/raft/messages.ts';
+import type { Peer } from '../../metadata/quorums/raft/messages.ts';
 import type { Answer, Identity, WaitReason } from './identity.ts';
 
 export type DecidedIdentity = Exclude<Identity, { readonly kind: 'ask' | 'refuse' }>;

@@ -1,14 +1,14 @@
 /** What the configuration says about the place of a node in a KRaft quorum. */
 
 import { hostname } from 'node:os';
-import { formatEndpoint } from '../../base/endpoint.ts';
+import { type Address, formatEndpoint } from '../../base/endpoint.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { isOwnHost } from '../../broker/own-address.ts';
 import { endpointsOf } from '../../broker/served-endpoints.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { type ConfiguredVoter, type ControllerAddress, controllerChoice } from '../../config/controller-quorum.ts';
+import { type ConfiguredVoter, controllerChoice } from '../../config/controller-quorum.ts';
 import { advertisedControllerListeners, controllerListeners } from '../../config/listeners.ts';
 import type { Endpoint, Voter, VoterSet } from '../../metadata/quorums/raft/voters.ts';
 import type { NodeSettings } from './identity.ts';
@@ -17,13 +17,13 @@ export interface QuorumSettings {
   readonly node: NodeSettings;
   /** In the order of their ids. */
   readonly voters: VoterSet;
-  readonly bootstrapServers: readonly ControllerAddress[];
+  readonly bootstrapServers: readonly Address[];
   /** The name of the listener that controllers connect to. */
   readonly listener: string;
   /** This node as a voter. It has no endpoints without a controller listener. */
   readonly self: Voter;
   /** The address of the only controller, for a node that is not that controller. */
-  readonly onlyController: ControllerAddress | undefined;
+  readonly onlyController: Address | undefined;
 }
 
 const DEFAULT_LISTENER = 'CONTROLLER';
@@ -67,7 +67,7 @@ function refuseForeignAddress(config: BrokerConfig, voters: readonly ConfiguredV
 
 interface NamedControllers {
   readonly voters: readonly ConfiguredVoter[];
-  readonly servers: readonly ControllerAddress[];
+  readonly servers: readonly Address[];
   readonly isController: boolean;
 }
 
@@ -104,7 +104,7 @@ function voterAt(id: BrokerId, endpoints: readonly Endpoint[]): Voter {
   return { id, directoryId: ZERO_UUID, endpoints, kraftVersions: { min: 0, max: 0 } };
 }
 
-async function isOwnAddress(config: BrokerConfig, { host, port }: ControllerAddress): Promise<boolean> {
+async function isOwnAddress(config: BrokerConfig, { host, port }: Address): Promise<boolean> {
   // With NAT or a port mapping, other nodes use the advertised address.
   const listeners = [...config.get('listeners'), ...(config.get('advertised.listeners') ?? [])];
   if (listeners.some((listener) => listener.endsWith(`//${formatEndpoint({ host, port })}`))) return true;

@@ -1,5 +1,6 @@
 /** The `metadata` and `ruleSet` of a version. The registry keeps them, and Confluent's serializers act on them. */
 import { isDeepStrictEqual } from 'node:util';
+import { isObject } from '../../base/collections/values.ts';
 import type { OtherFields, SchemaContent } from '../store/registry-state.ts';
 import type { RegistryConfig } from './settings.ts';
 
@@ -39,10 +40,6 @@ export function metadataProperty({ otherFields }: SchemaContent, name: string): 
   const metadata = otherFields?.metadata;
   const properties = isObject(metadata) ? metadata.properties : undefined;
   return isObject(properties) && Object.hasOwn(properties, name) ? properties[name] : undefined;
-}
-
-export function isObject(value: unknown): value is OtherFields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** A rule replaces the one with its name. Other lists are sets. */

@@ -1,10 +1,10 @@
 /** Reads and checks the bodies of requests. Unknown fields are ignored, because newer clients send more. */
 import type { IncomingMessage } from 'node:http';
+import { isObject } from '../../base/collections/values.ts';
 import { clipText } from '../../base/text/clip-text.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
 import { Operation } from '../../security/operations.ts';
 import { badRequest, invalidSchema, RegistryCode, RegistryError } from '../errors.ts';
-import { isObject } from '../operations/data-contracts.ts';
 import { LATEST_VERSION, referencedSubject } from '../operations/references.ts';
 import { LEVELS, MODES } from '../operations/settings.ts';
 import { MAX_SCHEMA_ID, type OtherFields, type SchemaContent, type SchemaReference } from '../store/registry-state.ts';

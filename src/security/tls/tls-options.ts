@@ -2,6 +2,7 @@
 import { constants } from 'node:crypto';
 import type { ConnectionOptions, SecureContextOptions } from 'node:tls';
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { splitList } from '../../config/option.ts';
 import {
   type KeyMaterial,
   readKeyStore,
@@ -45,7 +46,7 @@ export function clientTlsOptions(settings: TlsSettings): ConnectionOptions {
 
 /** Versions, cipher suites and trusted certificates. Throws like `clientTlsOptions`. */
 export function secureContextOptions(settings: TlsSettings): SecureContextOptions {
-  const ciphers = elements(settings.get('ssl.cipher.suites') ?? '');
+  const ciphers = splitList(settings.get('ssl.cipher.suites') ?? '');
   const versions = usableVersions(settings.get('ssl.enabled.protocols') ?? VERSIONS.join(','), ciphers);
   const ca = trustedCertificates(settings);
   return {
@@ -60,7 +61,7 @@ export function secureContextOptions(settings: TlsSettings): SecureContextOption
 
 /** OpenSSL has a list of suites for each version, and keeps its defaults for a version of which none is named. */
 function usableVersions(enabled: string, ciphers: readonly string[]): TlsVersion[] {
-  const versions = VERSIONS.filter((version) => elements(enabled).includes(version));
+  const versions = VERSIONS.filter((version) => splitList(enabled).includes(version));
   if (versions.length === 0) {
     throw new SluiceError('INVALID_CONFIG', `ssl.enabled.protocols=${enabled}: allowed: ${VERSIONS.join(', ')}`);
   }
@@ -74,13 +75,6 @@ function usableVersions(enabled: string, ciphers: readonly string[]): TlsVersion
 
 function versionOf(suite: string): TlsVersion {
   return /^TLS_(AES|CHACHA20)_/.test(suite) ? 'TLSv1.3' : 'TLSv1.2';
-}
-
-function elements(list: string): string[] {
-  return list
-    .split(',')
-    .map((each) => each.trim())
-    .filter((each) => each !== '');
 }
 
 /** Converts Java's name of a cipher suite to OpenSSL's. TLS 1.3 suites have the same name in both. */

@@ -1,5 +1,6 @@
 /** Where retention puts the start of a tiered log, and which segments may then leave the store. */
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
+import type { SegmentSummary } from '../../storage/log/segment-copies.ts';
 import { type RemoteSegment, RemoteSegmentState } from '../../storage/remote/remote-segment.ts';
 import type { Lineage } from '../catalog/catalog.ts';
 import { sharedEndOffset } from '../catalog/lineage.ts';
@@ -10,16 +11,9 @@ export interface TieredLog {
   readonly lineage: Lineage;
   /** The segments in the catalog that end at or after `from`, by start offset. */
   remoteSegments(from: Offset): Iterable<RemoteSegment>;
-  readonly localSegments: readonly LocalSegment[];
+  readonly localSegments: readonly SegmentSummary[];
   /** The segments that end in an earlier epoch are from before a loss of all disks, and the only copy of their records. */
   readonly lostBeforeEpoch?: LeaderEpoch | undefined;
-}
-
-export interface LocalSegment {
-  readonly baseOffset: Offset;
-  readonly nextOffset: Offset;
-  readonly sizeBytes: number;
-  readonly maxTimestamp: Timestamp;
 }
 
 export interface Retention {
@@ -49,7 +43,7 @@ export function retainedStart(log: TieredLog, retention: Retention, nowMs: Times
 }
 
 /** The log from its start, with each offset once, although segments of different leaders and of the disk overlap. */
-function* partsOf(log: TieredLog): Generator<LocalSegment> {
+function* partsOf(log: TieredLog): Generator<SegmentSummary> {
   let position = log.startOffset;
   for (const segment of log.remoteSegments(position)) {
     if (segment.startOffset >= log.localStartOffset) break;

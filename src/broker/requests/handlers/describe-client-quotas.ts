@@ -1,4 +1,6 @@
 /** DescribeClientQuotas (48), versions 0-1: the quotas of entities that match a filter. */
+
+import type { ApiError } from '../../../controller/api-error.ts';
 import type { ClientQuota } from '../../../metadata/security-image.ts';
 import {
   type DescribeClientQuotasRequest,
@@ -46,12 +48,7 @@ function matches(entity: Entity, { entityType, matchType, match }: Component): b
   return part !== undefined && (matchType === Match.any || part.entityName === match);
 }
 
-interface Problem {
-  readonly errorCode: ErrorCode;
-  readonly errorMessage: string;
-}
-
-function problemOf(components: readonly Component[]): Problem | undefined {
+function problemOf(components: readonly Component[]): ApiError | undefined {
   const seen = new Set<string>();
   for (const component of components) {
     const problem = componentProblem(component, seen);
@@ -62,7 +59,10 @@ function problemOf(components: readonly Component[]): Problem | undefined {
   return invalid('An IP address cannot be combined with a user or client id.');
 }
 
-function componentProblem({ entityType, matchType, match }: Component, seen: ReadonlySet<string>): Problem | undefined {
+function componentProblem(
+  { entityType, matchType, match }: Component,
+  seen: ReadonlySet<string>,
+): ApiError | undefined {
   if (entityType === '') return invalid('Invalid empty entity type.');
   if (seen.has(entityType)) return invalid(`Entity type ${entityType} cannot appear more than once in the filter.`);
   if (!ENTITY_TYPES.has(entityType)) {
@@ -78,6 +78,6 @@ function componentProblem({ entityType, matchType, match }: Component, seen: Rea
 
 const ENTITY_TYPES: ReadonlySet<string> = new Set(Object.values(EntityType));
 
-function invalid(errorMessage: string): Problem {
+function invalid(errorMessage: string): ApiError {
   return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
 }

@@ -1,5 +1,6 @@
 /** Asks another node which cluster it belongs to, before this node has joined one. */
 
+import type { Address } from '../../../base/endpoint.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { BrokerId, LeaderEpoch } from '../../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../../base/uuid.ts';
@@ -10,7 +11,6 @@ import { fetch } from '../../../protocol/apis/fetch.ts';
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts';
 import { requirementOf } from '../../metadata-version.ts';
 import { METADATA_TOPIC } from '../metadata-log.ts';
-import type { Address } from './messages.ts';
 
 export type NodeAnswer =
   | { readonly kind: 'unreachable'; readonly reason: string }

@@ -2,17 +2,14 @@
  * What the nodes of a metadata quorum send each other. The fields do not depend on API versions; `peer-client.ts` and
  * `peer-server.ts` convert them from and to Kafka's messages.
  */
+
+import type { Address } from '../../../base/endpoint.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import type { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { SnapshotId } from '../snapshot-file.ts';
 import type { LogBatch } from './log-batch.ts';
 import type { EpochEnd, FetchPosition } from './log-summary.ts';
 import type { Endpoint, ReplicaKey, Voter } from './voters.ts';
-
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
 
 /** The receiver of a request. The id of a bootstrap server is unknown. */
 export interface Peer extends Address {

@@ -306,7 +306,7 @@ export class PeerClient {
   }
 }
 
-function onMetadata<Partition>(
+export function onMetadata<Partition>(
   partition: Partition,
 ): { readonly topicName: string; readonly partitions: Partition[] }[] {
   return [{ topicName: METADATA_TOPIC, partitions: [partition] }];

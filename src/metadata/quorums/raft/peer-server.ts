@@ -15,6 +15,7 @@ import { METADATA_TOPIC } from '../metadata-log.ts';
 import type { SnapshotId } from '../snapshot-file.ts';
 import { describeQuorum } from './describe-quorum.ts';
 import type { FetchReply, Leader, PeerReply, PeerRequest } from './messages.ts';
+import { onMetadata } from './peer-client.ts';
 import { latestKraftVersion, latestVoters } from './quorum-history.ts';
 import type { RaftNode } from './raft-node.ts';
 import type { RaftState } from './raft-state.ts';
@@ -305,12 +306,6 @@ export class PeerServer {
       ? { partition, errorCode: ErrorCode.NONE }
       : { partition: undefined, errorCode: ErrorCode.INVALID_REQUEST };
   }
-}
-
-function onMetadata<Partition>(
-  partition: Partition,
-): { readonly topicName: string; readonly partitions: Partition[] }[] {
-  return [{ topicName: METADATA_TOPIC, partitions: [partition] }];
 }
 
 function fetchError(errorCode: ErrorCode): FetchResponse {

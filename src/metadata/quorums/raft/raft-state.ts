@@ -1,10 +1,12 @@
 /** The state of a node in the metadata quorum. It is immutable: `advance` in `raft-core.ts` returns the next one. */
+
+import type { Address } from '../../../base/endpoint.ts';
 import type { BrokerId, LeaderEpoch, Offset, Timestamp } from '../../../base/units.ts';
 import type { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { SnapshotId } from '../snapshot-file.ts';
 import type { LogBatch } from './log-batch.ts';
 import type { LogSummary } from './log-summary.ts';
-import type { Address, Leader, Peer, PeerReply, PeerRequest, PeerResponse } from './messages.ts';
+import type { Leader, Peer, PeerReply, PeerRequest, PeerResponse } from './messages.ts';
 import type { QuorumHistory } from './quorum-history.ts';
 import type { Endpoint, ReplicaKey, VoterSet } from './voters.ts';
 

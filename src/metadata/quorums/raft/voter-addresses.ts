@@ -3,9 +3,11 @@
  * most controllers have moved, the configuration alone knows where they are. So a node that fails to reach a voter tries the
  * other addresses that may be right, in turns.
  */
+
+import type { Address } from '../../../base/endpoint.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
-import type { Address, Peer } from './messages.ts';
+import type { Peer } from './messages.ts';
 import type { Outcome } from './raft-node.ts';
 import type { VoterSet } from './voters.ts';
 

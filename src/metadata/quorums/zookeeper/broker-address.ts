@@ -1,15 +1,12 @@
 /** The address of another broker, from its registration in ZooKeeper. */
+
+import type { Address } from '../../../base/endpoint.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import { failedWith } from '../../../zookeeper/errors.ts';
 import type { Watcher, ZooKeeper } from '../../../zookeeper/zookeeper.ts';
 import type { BrokerEndpoint } from '../../image.ts';
 import { brokerIdPath, readRegistration } from './store/znodes.ts';
-
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
 
 export interface AddressOptions {
   /** Name of the inter-broker listener. */

@@ -5,7 +5,7 @@
  */
 
 import type { Clock } from '../../../base/clock.ts';
-import { formatEndpoint } from '../../../base/endpoint.ts';
+import { type Address, formatEndpoint } from '../../../base/endpoint.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { suppressRepeats } from '../../../base/logging/limited-logger.ts';
 import type { Logger } from '../../../base/logging/logger.ts';
@@ -16,7 +16,7 @@ import { failedWith } from '../../../zookeeper/errors.ts';
 import type { SessionId, Stat, Watcher, ZooKeeper } from '../../../zookeeper/zookeeper.ts';
 import type { BrokerRegistration } from '../../broker-registration.ts';
 import { subscribeTo } from '../subscriptions.ts';
-import { type Address, findAddress } from './broker-address.ts';
+import { findAddress } from './broker-address.ts';
 import { brokerIdPath, readRegistration, registrationData } from './store/znodes.ts';
 
 /** A registration that was asked for, whether or not it has succeeded yet. */

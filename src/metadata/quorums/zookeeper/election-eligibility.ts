@@ -4,12 +4,13 @@
  * it reaches half of the registered brokers.
  */
 
+import type { Address } from '../../../base/endpoint.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import type { ConnectOptions } from '../../../network/nodes/node-client.ts';
 import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import { probe } from '../../../network/probe.ts';
 import type { ZooKeeper } from '../../../zookeeper/zookeeper.ts';
-import { type Address, addressOf } from './broker-address.ts';
+import { addressOf } from './broker-address.ts';
 import { BROKER_IDS } from './store/znodes.ts';
 
 export interface ElectionEligibilityOptions {

@@ -1,8 +1,9 @@
 /** Checks each ZooKeeper server with the four-letter command `srvr`. */
 import type { Clock } from '../../../base/clock.ts';
+import type { Address } from '../../../base/endpoint.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { Transport } from '../../../network/transport.ts';
-import { parseConnectString, type ServerAddress } from '../../../zookeeper/connect-string.ts';
+import { parseConnectString } from '../../../zookeeper/connect-string.ts';
 
 export interface ServerHealth {
   readonly host: string;
@@ -38,7 +39,7 @@ export function probeEnsemble(
 }
 
 function probeServer(
-  server: ServerAddress,
+  server: Address,
   { transport, clock, timeoutMs = TIMEOUT_MS }: Parameters<typeof probeEnsemble>[1],
 ): Promise<ServerHealth> {
   const startedMs = clock.monotonicMs();

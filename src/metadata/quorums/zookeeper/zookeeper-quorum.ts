@@ -6,18 +6,18 @@
  * what the znodes hold, so an unknown outcome is never treated as a known one.
  */
 
-import type { Clock, Timer } from '../../../base/clock.ts';
+import type { Timer } from '../../../base/clock.ts';
+import type { Address } from '../../../base/endpoint.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import { suppressRepeats } from '../../../base/logging/limited-logger.ts';
 import type { Logger } from '../../../base/logging/logger.ts';
-import type { Random } from '../../../base/random.ts';
 import { type Backoff, backoffMs, Sleeper } from '../../../base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import { newUuid } from '../../../base/uuid.ts';
 import type { ConnectOptions } from '../../../network/nodes/node-client.ts';
 import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
-import type { Transport } from '../../../network/transport.ts';
 import { ZooKeeperError } from '../../../zookeeper/errors.ts';
+import type { SessionDependencies } from '../../../zookeeper/session.ts';
 import { openSession } from '../../../zookeeper/session.ts';
 import type { SessionId, SessionState, ZooKeeper } from '../../../zookeeper/zookeeper.ts';
 import { defaultBootstrapRecords } from '../../bootstrap-records.ts';
@@ -30,7 +30,7 @@ import { METADATA_VERSION_FEATURE, type MetadataRecord } from '../../records.ts'
 import { RecordStream } from '../../stream/record-stream.ts';
 import { StreamFollower } from '../../stream/stream-follower.ts';
 import { subscribeTo } from '../subscriptions.ts';
-import { type Address, addressOf } from './broker-address.ts';
+import { addressOf } from './broker-address.ts';
 import { BrokerRegistrar } from './broker-registrar.ts';
 import {
   checkNoKafkaMembers,
@@ -60,12 +60,7 @@ import { loadImage } from './store/load-image.ts';
 import { DEFAULT_LIMITS } from './store/plan-writes.ts';
 import { CONTROLLER, MOVED, movedData } from './store/znodes.ts';
 
-export interface ZooKeeperQuorumDependencies {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-  /** Connects to ZooKeeper. */
-  readonly transport: Transport;
+export interface ZooKeeperQuorumDependencies extends SessionDependencies {
   /** Connects to the inter-broker listener of another broker. */
   readonly connectController: (address: Address, options?: ConnectOptions) => Promise<NodeConnection>;
 }

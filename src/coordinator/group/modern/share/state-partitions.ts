@@ -7,6 +7,7 @@
  * A partition whose start offset is being altered is both initializing and initialized.
  */
 import type { Uuid } from '../../../../base/uuid.ts';
+import { union } from '../../../transaction/partitions-by-topic.ts';
 import type { TopicPartitions } from '../../assignors/assignor.ts';
 
 export interface StatePartitions {
@@ -58,10 +59,4 @@ export function withoutTopics(state: StatePartitions, topicIds: readonly Uuid[])
 /** All topics that may have a state. */
 export function topicsWithState({ initializing, initialized, deleting }: StatePartitions): Set<Uuid> {
   return new Set([...initializing.keys(), ...initialized.keys(), ...deleting]);
-}
-
-function union(left: TopicPartitions, right: TopicPartitions): TopicPartitions {
-  const all = new Map(left);
-  for (const [topicId, partitions] of right) all.set(topicId, new Set([...(left.get(topicId) ?? []), ...partitions]));
-  return all;
 }
