@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { parseDeadLetter } from '../../src/records/dead-letter.ts';
 import type { Cluster } from '../harness/cluster/cluster.ts';
@@ -68,9 +69,12 @@ test('delayed jobs come once and on time, and dead letters outlast their leader'
   const leader = await leaderOf(cluster, topic);
   await cluster.waitUntil('dead letters wait', TIMEOUT_MS, async () => leader.output().includes('Dead letters wait'));
   await leader.kill();
-  await admin.alterConfigs([
-    { type: 'topic', name: deadTopic, set: { 'errors.deadletterqueue.group.enable': 'true' } },
-  ]);
+  // The leader may have been the controller too.
+  await eventually(async () => {
+    const set = { 'errors.deadletterqueue.group.enable': 'true' };
+    const [outcome] = await admin.alterConfigs([{ type: 'topic', name: deadTopic, set }]);
+    if (!outcome!.ok) throw outcome!.error;
+  });
   await cluster.startBroker(leader);
   await cluster.waitUntilInSync(deadTopic, TIMEOUT_MS);
   await cluster.waitUntilInSync(topic, TIMEOUT_MS);
