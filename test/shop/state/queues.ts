@@ -104,13 +104,16 @@ async function work(
 /** Compares the jobs that do not run now. */
 function assertRest(visit: Visit, name: string, { unfinished, dead }: QueueNotes): Promise<void> {
   const count = (kind: Kind) => unfinished.filter(({ value }) => value.startsWith(kind)).length;
-  return eventually(async () => {
-    const { retrying, delayed, deadLetterTopic } = await visit.admin.describeQueue(name);
-    assert.equal(retrying, count('paused'), `${retrying} jobs are paused`);
-    assert.equal(delayed, count('delayed'), `${delayed} jobs are delayed`);
-    assert.ok(deadLetterTopic, 'the queue has no topic for dead letters');
-    const { letters } = await visit.admin.listDeadLetters(name);
-    const values = letters.map(({ value }): string => JSON.parse(value!));
-    assertSame('dead letters', values, dead);
-  }, visit);
+  return eventually(
+    async () => {
+      const { retrying, delayed, deadLetterTopic } = await visit.admin.describeQueue(name);
+      assert.equal(retrying, count('paused'), `${retrying} jobs are paused`);
+      assert.equal(delayed, count('delayed'), `${delayed} jobs are delayed`);
+      assert.ok(deadLetterTopic, 'the queue has no topic for dead letters');
+      const { letters } = await visit.admin.listDeadLetters(name);
+      const values = letters.map(({ value }): string => JSON.parse(value!));
+      assertSame('dead letters', values, dead);
+    },
+    { ...visit, pauseMs: 500 },
+  );
 }
