@@ -223,6 +223,7 @@ async function readAhead({ health }: LogState, segment: Segment, offset: Offset)
   try {
     file = segment.borrow();
     await segment.offsetIndex.file.loadAsync();
+    if (segment.file.isRetired) return;
     segment.check();
     const position = segment.offsetIndex.positionFor(offset);
     if (segment.isCached(position)) return;

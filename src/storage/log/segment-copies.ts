@@ -64,7 +64,8 @@ export async function readClosedSegment(
   const isUnchanged = (): boolean => log.offsets.truncations === truncations && !segment.file.isRetired;
   try {
     await checkBatches(segment, signal, checker);
-    const indexes = await readIndexes(segment);
+    const indexes = isUnchanged() ? await readIndexes(segment) : undefined;
+    if (indexes === undefined || !isUnchanged()) return undefined;
     const producerSnapshot = encodeSnapshot((await producersAt(log, nextOffset)).entries);
     if (!isUnchanged()) return undefined;
     const lineage = log.epochs.entries.filter(({ startOffset }) => startOffset < nextOffset);
@@ -100,6 +101,7 @@ async function checkBatches(segment: Segment, signal?: AbortSignal, checker?: Se
 async function readIndexes(segment: Segment) {
   await segment.loadLargest();
   await Promise.all([segment.offsetIndex.file.readAll(), segment.timeIndex.file.readAll()]);
+  if (segment.file.isRetired) return undefined;
   // Nothing can repair an index in the bucket.
   if (!segment.offsetIndex.isPlausible(segment.size) || !segment.timeIndex.isPlausible()) segment.rebuildIndexes();
   return {

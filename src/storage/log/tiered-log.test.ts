@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { AssertionError } from '../../base/assert.ts';
 import { appendEach, FIRST_TIMESTAMP, newLog, testDependencies, withDirectory } from './log.test-support.ts';
 import type { Log } from './log.ts';
 import { openLog } from './open-log.ts';
@@ -101,4 +102,17 @@ test('a segment that is damaged or truncated is not fit for a copy', () =>
     log.updateHighWatermark(0);
     log.truncateTo(3);
     assert.ok(!second.isUnchanged());
+  }));
+
+test('a segment that is deleted while it is prepared for a copy breaks no invariant', (context) =>
+  withLog(async (log) => {
+    const broken: string[] = [];
+    AssertionError.onCreated = ({ message }) => broken.push(message);
+    context.after(() => {
+      AssertionError.onCreated = undefined;
+    });
+    const prepared = log.closedSegment(0);
+    freeDisk(log, 4);
+    assert.equal(await prepared, undefined);
+    assert.deepEqual(broken, []);
   }));

@@ -8,6 +8,7 @@
 import { assert } from '../../base/assert.ts';
 import { readExactInt64, readInt64 } from '../../base/bytes/big-endian.ts';
 import type { Int64 } from '../../base/bytes/int64.ts';
+import { SluiceError } from '../../base/errors.ts';
 import type { IndexMemory } from './index-memory.ts';
 import type { FileSlot } from './open-files.ts';
 
@@ -71,7 +72,7 @@ export class EntryFile {
 
   /** The same on the thread pool. */
   async loadAsync(): Promise<void> {
-    if (this.#content !== undefined) return;
+    if (this.#content !== undefined || this.slot.isRetired) return;
     const content = Buffer.allocUnsafe(this.#written);
     const file = this.slot.borrow();
     try {
@@ -86,6 +87,7 @@ export class EntryFile {
   /** A copy of all entries, read on the thread pool. For the index of a closed segment. */
   async readAll(): Promise<Buffer> {
     if (!this.inMemory) await this.loadAsync();
+    if (this.slot.isRetired) throw new SluiceError('STORAGE_FAILED', `${this.slot.path} was closed or deleted`);
     this.load();
     return Buffer.concat([this.#content!.subarray(0, this.#written), this.#tail.subarray(0, this.#tailBytes)]);
   }
