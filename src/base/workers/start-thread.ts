@@ -6,7 +6,7 @@ import type { WorkerEvents, WorkerHandle } from './worker-pool.ts';
 export interface ThreadOptions extends WorkerEvents {
   readonly file: string;
   readonly workerData?: unknown;
-  /** `stop` only aborts the jobs. The thread ends when they have cleaned up, and nobody waits for that. */
+  /** `stop` only aborts the jobs. The thread ends when they have cleaned up; `stop` does not wait for that. */
   readonly cleansUp?: boolean;
 }
 

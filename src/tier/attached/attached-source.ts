@@ -132,7 +132,7 @@ export class AttachedSource implements SegmentSource {
     return { message: this.#store, remedy: 'Correct sluice.remote.storage.attach.urls, and restart the broker.' };
   }
 
-  /** Lets a failure end although nobody reads. */
+  /** Lets a failure end even if no client reads. */
   retryScan(): void {
     if (this.#scanFailure !== undefined) this.#scanSoon();
   }
