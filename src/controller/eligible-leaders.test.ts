@@ -25,6 +25,7 @@ function alter(resourceType: number, resourceName: string, value: string | null,
 test('a change of min.insync.replicas clears the eligible leader replicas', () => {
   const ofTopic = alter(RESOURCE_TYPE.TOPIC, TOPIC, '3');
   assert.equal(ofTopic.code, ErrorCode.NONE);
+  assert.equal(partitionOf(ofTopic.image).partitionEpoch, partitionOf(imageOf(SPEC)).partitionEpoch + 1);
   assert.deepEqual(partitionOf(ofTopic.image).eligibleLeaderReplicas, []);
   assert.deepEqual(partitionOf(alter(RESOURCE_TYPE.BROKER, '', '3').image).eligibleLeaderReplicas, []);
   assert.deepEqual(partitionOf(alter(RESOURCE_TYPE.TOPIC, TOPIC, '3', true).image).eligibleLeaderReplicas, [2, 3]);

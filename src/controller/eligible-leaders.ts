@@ -57,8 +57,10 @@ export function checkMinInSync(
 }
 
 /**
- * A partition without a leader gets its eligible replicas back. Nothing is committed there before one of them leads, so they stay
+ * A partition without a leader keeps its eligible replicas. Nothing is committed there before one of them leads, so they stay
  * complete. Without them, only an unclean election could give it a leader again.
+ *
+ * Writes no ClearElrRecord, because Kafka's nodes raise the partition epoch for it, and Sluice's do not.
  */
 export function clearElrRecords(image: MetadataImage, changes: readonly MetadataRecord[]): MetadataRecord[] {
   if (!keepsEligibleLeaders(image)) return [];
@@ -67,14 +69,15 @@ export function clearElrRecords(image: MetadataImage, changes: readonly Metadata
     return [change.value.resourceType === RESOURCE_TYPE.TOPIC ? change.value.resourceName : ''];
   });
   if (topicNames.length === 0) return [];
-  const records: MetadataRecord[] = topicNames.map((topicName) => newRecord('clearElr', { topicName }));
+  const records: MetadataRecord[] = [];
   const cleared = new Set(topicNames);
   for (const { id: topicId, name, partitions } of image.topics.byName.values()) {
     if (!cleared.has('') && !cleared.has(name)) continue;
     for (const [partitionId, { leader, eligibleLeaderReplicas, lastKnownElr }] of partitions.entries()) {
-      if (leader !== NO_LEADER || eligibleLeaderReplicas.length + lastKnownElr.length === 0) continue;
-      const kept = { eligibleLeaderReplicas: [...eligibleLeaderReplicas], lastKnownElr: [...lastKnownElr] };
-      records.push(newRecord('partitionChange', { topicId, partitionId, ...kept }));
+      if (leader === NO_LEADER || eligibleLeaderReplicas.length + lastKnownElr.length === 0) continue;
+      records.push(
+        newRecord('partitionChange', { topicId, partitionId, eligibleLeaderReplicas: [], lastKnownElr: [] }),
+      );
     }
   }
   return records;
