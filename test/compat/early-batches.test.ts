@@ -1,6 +1,7 @@
 /** The first batch of a producer reaches a broker that does not lead the partition yet, and the next ones a broker that does. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Client } from 'sluice';
 import { disk } from '../../src/base/files/disk.ts';
 import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { silentLogger } from '../../src/base/logging/logger.ts';
@@ -24,7 +25,7 @@ const records = Array.from({ length: 60 }, () => ({
   headers: [],
 }));
 
-for (const name of ['java', 'confluent-kafka', 'franz-go', 'kafkajs', 'sluice'] as const) {
+for (const name of ['java', 'confluent-kafka', 'kcat', 'franz-go', 'kafkajs', 'sluice'] as const) {
   for (const error of ERRORS)
     test(`${name} writes each record once and in order after ${error}`, async (context) => {
       const factory = requireToolchain(context, await findClient(name));
@@ -37,15 +38,17 @@ for (const name of ['java', 'confluent-kafka', 'franz-go', 'kafkajs', 'sluice'] 
       appends.mockImplementationOnce(() => refuseAppend(ErrorCode[error], 'not yet'));
       context.mock.getter(Partition.prototype, 'hasForgottenRefusals', () => error === 'REQUEST_TIMED_OUT');
       const checks = context.mock.method(EarlyBatches.prototype, 'wouldOvertake').mock;
-      const settings = name === 'java' || name === 'confluent-kafka' ? { 'batch.size': '16384' } : undefined;
-      const [, { written }, end] = await runAll(factory(`127.0.0.1:${node.advertised[0]!.port}`, settings), [
-        { op: 'createTopics', topics: [{ name: topic, partitions: 1 }] },
+      const settings = ['java', 'confluent-kafka', 'kcat'].includes(name) ? { 'batch.size': '16384' } : undefined;
+      const address = `127.0.0.1:${node.advertised[0]!.port}`;
+      await using client = new Client({ brokers: address });
+      await client.admin().createTopics([{ name: topic, partitions: 1 }]);
+      const [{ written }, end] = await runAll(factory(address, settings), [
         { op: 'produce', topic, records, codec: 'none', acks: -1, idempotent: true },
         { op: 'listOffsets', topic, partition: 0, at: 'latest' },
       ]);
       context.diagnostic(`${checks.calls.filter(({ result }) => result).length} batches were held back`);
-      // KafkaJS does not report the offsets of records.
-      if (name !== 'kafkajs')
+      // KafkaJS and kcat do not report the offsets of records.
+      if (name !== 'kafkajs' && name !== 'kcat')
         assert.deepEqual(
           written,
           records.map((_, offset) => [0, offset]),

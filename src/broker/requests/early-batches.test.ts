@@ -85,11 +85,13 @@ test('the order holds for more refused batches than a broker remembers', () => {
   assert.deepEqual(send([41, 41], 8), [41]);
 });
 
-test('a forgotten producer with the Produce version of KafkaJS continues without an error', () => {
+test('a forgotten producer of KafkaJS, but of no other client, continues without an error', () => {
   const early = new EarlyBatches(new SimulatedClock(), () => true);
-  assert.equal(early.wouldOvertake('a', target, sent(41), 7), false);
-  assert.equal(early.wouldOvertake('a', { ...target, hasForgottenRefusals: true }, sent(41), 7), false);
-  assert.equal(early.wouldOvertake('a', target, sent(41), 8), true);
+  const ofKafkajs = sent(41).fill(0, 12, 16);
+  assert.equal(early.wouldOvertake('a', target, ofKafkajs, true), false);
+  assert.equal(early.wouldOvertake('a', { ...target, hasForgottenRefusals: true }, ofKafkajs, true), false);
+  assert.equal(early.wouldOvertake('a', target, ofKafkajs, false), true);
+  assert.equal(early.wouldOvertake('a', target, sent(41), true), true);
   early.recordRefusal('a', 0, sent(40), ErrorCode.NOT_LEADER_OR_FOLLOWER);
-  assert.equal(early.wouldOvertake('a', target, sent(41), 7), true);
+  assert.equal(early.wouldOvertake('a', target, ofKafkajs, true), true);
 });

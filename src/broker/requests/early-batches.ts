@@ -34,8 +34,6 @@ const MIN_AGE_MS = 5000;
 /** The producer may have given the batch up. Its requests that were in flight have timed out by then. */
 const MAX_AGE_MS = 30_000;
 const MAX_TOPIC_LENGTH = 249;
-/** KafkaJS stops at Produce 7. After an error of one partition, it reuses the sequences of the others, and loses records. */
-const MIN_VERSION_FOR_RETRY = 8;
 
 /** `topic` is the name or the id, whichever the request has. */
 export class EarlyBatches {
@@ -73,7 +71,7 @@ export class EarlyBatches {
       wouldAddProducer(producerId: ProducerId): boolean;
     },
     records: Buffer | null,
-    version = MIN_VERSION_FOR_RETRY,
+    isOldUnnamedClient = false,
   ): boolean {
     if (!hasProducer(records) || !target.wouldAddProducer(batch.producerId(records, 0))) return false;
     const key = keyOf(topic, target.partition, records);
@@ -82,7 +80,8 @@ export class EarlyBatches {
     const sequence = batch.baseSequence(records, 0);
     if (sequence === 0) return false;
     if (early?.epoch === batch.producerEpoch(records, 0)) return early.sequence !== sequence;
-    if (version < MIN_VERSION_FOR_RETRY) return false;
+    // A needless retry makes KafkaJS lose records. Its batches have leader epoch 0, those of old Java clients -1.
+    if (isOldUnnamedClient && batch.leaderEpoch(records, 0) === 0) return false;
     return this.#hasForgotten || target.hasForgottenRefusals === true || this.#hasOtherBrokers();
   }
 

@@ -25,6 +25,7 @@ import type { AppendRefused } from '../../../storage/log/log.ts';
 import { areMetadataRecords } from '../../../tier/catalog/check-records.ts';
 import { producerRefusal } from '../../admission/producer-refusal.ts';
 import { beginWait, WAITING_REQUEST_BYTES } from '../../admission/waiting-memory.ts';
+import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
 import type { BrokerServices } from '../../services.ts';
 import type { TransactionalWrite, Verification } from '../../transactions/transaction-verifier.ts';
 import { appendInOrder, hasWaitingAppend } from '../append-order.ts';
@@ -60,6 +61,7 @@ const ADMIN_CLIENT_ID = '__admin_client';
 /** A smaller request never waits for room: its connection pauses afterwards, which limits the memory well enough. */
 const MIN_WAITING_BYTES = 16 * 1024;
 const WAITING_PARTITION_BYTES = 400;
+const MAX_KAFKAJS_VERSION = 7;
 const NO_ERRORS = [] as const;
 const NO_LEADER = {};
 
@@ -241,9 +243,7 @@ function verifyTransaction(
     addsPartitions: apiVersion >= produce.since.addsPartitions,
     knowsAbortable: apiVersion >= produce.since.abortable,
   });
-  const byData = (all: readonly Verification[]): Verifications =>
-    new Map(writes.map(({ data }, at) => [data, all[at]]));
-  return verifications instanceof Promise ? verifications.then(byData) : byData(verifications);
+  return andThen(verifications, (all) => new Map(writes.map(({ data }, at) => [data, all[at]])));
 }
 
 function findPartition(
@@ -288,6 +288,7 @@ class Produced implements SettledListener {
     this.#version = header.apiVersion;
     this.#correlationId = header.correlationId;
     this.#responses = new Array(topicData.length);
+    const isOldUnnamed = this.#version <= MAX_KAFKAJS_VERSION && connection.state.get(CLIENT_SOFTWARE) === undefined;
     const requestError = checkRequest(request);
     for (let topicAt = 0; topicAt < topicData.length; topicAt++) {
       const topic = topicData[topicAt]!;
@@ -299,7 +300,7 @@ class Produced implements SettledListener {
       for (let at = 0; at < partitionData.length; at++) {
         const data = partitionData[at]!;
         let found = requestError ?? findPartition(services, topic, data.index, this.#version);
-        if (typeof found !== 'number' && early.wouldOvertake(topicKey, found, data.records, this.#version)) {
+        if (typeof found !== 'number' && early.wouldOvertake(topicKey, found, data.records, isOldUnnamed)) {
           found = ErrorCode.NOT_LEADER_OR_FOLLOWER;
         }
         const response = this.#appendTo(found, data, header, verifications?.get(data));
