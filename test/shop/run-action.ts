@@ -25,6 +25,8 @@ export function testAction(action: Action, wantedLayout?: string): void {
       // Some versions of Node print errors only after the last test.
       context.diagnostic((error as Error).message);
       for (const id of shop.site.nodes) {
+        const end = shop.site.endOf(id);
+        if (end !== undefined) context.diagnostic(`node ${id} has ended with ${end}`);
         // A crash prints lines that are not JSON.
         const lines = shop.site.log(id).match(/^.*"level":"(warn|error)".*$|^[^{\n].*(\n[^{\n].*)*/gm) ?? [];
         for (const line of lines.filter((each) => !USUAL_WARNINGS.test(each)).slice(-MAX_LOG_LINES))

@@ -229,6 +229,12 @@ export class Site {
     return this.#processes.get(id)?.output() ?? '';
   }
 
+  /** The signal or the exit code; undefined while the node runs. A crash in native code may print nothing. */
+  endOf(id: number): string | number | undefined {
+    const child = this.#processes.get(id)?.child;
+    return child?.signalCode ?? child?.exitCode ?? undefined;
+  }
+
   get admin(): Admin {
     this.#admin ??= this.connect('admin').admin();
     return this.#admin;
