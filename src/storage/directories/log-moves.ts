@@ -169,7 +169,7 @@ export class LogMoves {
     await pending;
     while (durability.pendingFlushes() !== undefined) await durability.pendingFlushes();
     try {
-      if (health.isUsable) this.#renameCopy(future, destination);
+      if (health.isOnline) this.#renameCopy(future, destination);
     } catch (error) {
       destination.fail(error as Error, `complete the move of ${name}`);
     }

@@ -9,7 +9,7 @@ import { readEntries } from '../cleaner/compaction.test-support.ts';
 import { defaultCleanerSettings, LogCleaner } from '../cleaner/log-cleaner.ts';
 import { LogManager } from '../directories/log-manager.ts';
 import { FIRST_TIMESTAMP, ManualClock, newLog, testDependencies } from './log.test-support.ts';
-import type { Log } from './log.ts';
+import { Log } from './log.ts';
 import { defaultLogConfig } from './log-config.ts';
 
 const NEEDS_DESCRIPTOR = /^(open|readFile|replaceFile|list|syncDirectory)/;
@@ -102,29 +102,27 @@ for (const [name, truncate, endOffset] of [
   test(`${name} ends although others take all free descriptors in its middle`, async () => {
     for (let failure = 0, calls = 1; failure < calls; failure++) {
       const { state, repeat, dependencies } = shortage(-1);
-      const { fileSystem } = dependencies;
-      const openReadOnly = (path: string) => {
-        const file = fileSystem.openReadOnly(path);
-        const close = file.close.bind(file);
-        file.close = () => {
-          state.isShort = false;
-          close();
-        };
-        return file;
-      };
-      const log = newLog(
-        '/t-0',
-        {},
-        { ...dependencies, fileSystem: Object.create(fileSystem, { openReadOnly: { value: openReadOnly } }) },
-      );
+      const log = newLog('/t-0', {}, dependencies);
       for (let offset = 0; offset < 4; offset++) {
         assert.ok(log.appendAsLeader(batchOf('a'), { leaderEpoch: offset, origin: 'client' }).ok);
         if (offset > 0) log.roll();
       }
       Object.assign(state, { calls: 0, firstFailure: failure });
-      await repeat(() => truncate(log));
+      const append = () => log.appendAsLeader(batchOf('b'), { leaderEpoch: 5, origin: 'client' }).ok;
+      await repeat(() => {
+        truncate(log);
+        if (state.isShort) assert.equal(append(), false);
+      });
       assert.deepEqual([log.failure, log.endOffset], [undefined, endOffset]);
+      await repeat(async () => Log.partsOf(log).durability.pendingFlushes());
       calls = state.calls;
+      state.firstFailure = -1;
+      assert.ok(append());
+      const kept = name === 'a truncation' ? 1 : 0;
+      const { fileSystem } = dependencies;
+      const files = fileSystem.list('/t-0').filter((file) => file.name.endsWith('.log'));
+      const sizes = files.map((file) => fileSystem.openExisting(`/t-0/${file.name}`).size());
+      assert.deepEqual(sizes, [(kept + 1) * batchOf('a').length]);
     }
   });
 }

@@ -7,8 +7,6 @@ import { sleep } from '../../base/scheduling/waiting.ts';
 const RETRY_MS = 100;
 /** For a truncation: the last segments with their indexes, a producer snapshot and the directory. */
 const DESCRIPTORS_FOR_CHANGE = 24;
-/** Kept open during the change, because other threads and processes can take the free ones. */
-const SPARE_DESCRIPTORS = 12;
 
 export function isOutOfDescriptors(error: unknown): boolean {
   const code = systemErrorCode(error);
@@ -32,27 +30,12 @@ export async function retryForDescriptors(
   }
 }
 
-/** Runs a step, and again with one more spare descriptor as long as it lacks some. */
-export type Repeat = <Value>(step: () => Value) => Value;
-
-/** Runs a change that cannot stop halfway. Throws the system's error before it if descriptors are short. `path` is any file. */
-export function withSpareDescriptors(fileSystem: FileSystem, path: string, change: (repeat: Repeat) => void): void {
-  const spares: FileHandle[] = [];
-  const repeat: Repeat = (step) => {
-    try {
-      return step();
-    } catch (error) {
-      if (!isOutOfDescriptors(error) || spares.length === 0) throw error;
-      spares.pop()!.close();
-      return repeat(step);
-    }
-  };
+/** Throws the system's error if descriptors are too short to begin a truncation. `path` is any file. */
+export function requireDescriptors(fileSystem: FileSystem, path: string): void {
+  const files: FileHandle[] = [];
   try {
-    while (spares.length < DESCRIPTORS_FOR_CHANGE && fileSystem.exists(path))
-      spares.push(fileSystem.openReadOnly(path));
-    for (const file of spares.splice(SPARE_DESCRIPTORS)) file.close();
-    change(repeat);
+    while (files.length < DESCRIPTORS_FOR_CHANGE && fileSystem.exists(path)) files.push(fileSystem.openReadOnly(path));
   } finally {
-    for (const file of spares) file.close();
+    for (const file of files) file.close();
   }
 }

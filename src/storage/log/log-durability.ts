@@ -168,11 +168,11 @@ export class LogDurability {
     const { writes, health } = this.#parts;
     // If records were dropped, those that take their offsets need a flush of their own.
     this.#requestedTo = Math.min(this.#requestedTo, writes.end);
-    if (this.#isRetryScheduled || !health.isUsable) return;
+    if (this.#isRetryScheduled || !health.isOnline) return;
     this.#isRetryScheduled = true;
     const retry = (): void => {
       this.#isRetryScheduled = false;
-      if (health.isUsable && !this.#isClosing) void this.#flushRequested();
+      if (health.isOnline && !this.#isClosing) void this.#flushRequested();
     };
     this.#clock.after(FLUSH_RETRY_MS, retry, { keepsProcessAlive: false });
   };
@@ -213,7 +213,7 @@ export class LogDurability {
   #mayRetry(error: unknown): boolean {
     const { health } = this.#parts;
     health.noteError(error, 'make the log durable');
-    return health.isUsable && !this.#isClosing;
+    return health.isOnline && !this.#isClosing;
   }
 
   /** The recovery point stays, and the next flush tries again. */
@@ -236,6 +236,7 @@ export class LogDurability {
 
   async #syncFiles(): Promise<void> {
     const { segments, offsets, partitionDirectory, snapshots, checkpoints, epochs, health } = this.#parts;
+    health.runDeferred();
     for (const segment of segments.all.slice(Math.max(0, segments.indexOf(offsets.recoveryPoint)))) {
       // Deleted or truncated away while another file was synced.
       if (segment.file.isRetired) continue;
@@ -251,6 +252,7 @@ export class LogDurability {
     while (checkpoints.isStartDirty) {
       if (!(await checkpoints.writeStart())) throw new NotWritten('the start offset could not be written');
     }
+    health.runDeferred();
     await epochs.persist(offsets.end).catch(throwNotWritten);
     if (health.isClosed) throw health.unusableError();
     await partitionDirectory.syncNames();
@@ -258,6 +260,7 @@ export class LogDurability {
 
   /** Makes the batches durable before it returns. The recovery point stays. Throws the system's error. */
   flushNow(): void {
+    this.#parts.health.runDeferred();
     for (const segment of this.#parts.segments.all) segment.syncNow();
     this.#fileSystem.syncDirectory(this.#parts.partitionDirectory.path);
   }
@@ -297,6 +300,7 @@ export class LogDurability {
   beginClose(): void {
     const { checkpoints, segments, offsets, snapshots, producers } = this.#parts;
     this.#isClosing = true;
+    this.#parts.health.runDeferred();
     // Recovery trusts a snapshot at or below the recovery point, so that point must not be too high.
     checkpoints.correctRecoveryPoint();
     segments.active.finishIndexes();

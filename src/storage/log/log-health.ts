@@ -39,6 +39,7 @@ export class LogHealth {
   readonly #logger: Logger;
   /** Time of the last report, by damage. */
   readonly #reportedMs = new Map<string, number>();
+  readonly #deferredSteps: (() => void)[] = [];
   #failure: Error | undefined;
   #isClosed = false;
   #isSuperseded = false;
@@ -67,10 +68,35 @@ export class LogHealth {
 
   /** Whether the log serves appends and reads. */
   get isUsable(): boolean {
+    return this.isOnline && this.#deferredSteps.length === 0;
+  }
+
+  /** Whether the log is usable, or only waits for descriptors. */
+  get isOnline(): boolean {
     return this.#failure === undefined && !this.#isClosed && !this.#isSuperseded;
   }
 
+  /** For a repeatable step of a truncation. Without descriptors, it and the later steps wait for `runDeferred`. */
+  runOrDefer(step: () => void): void {
+    try {
+      if (this.#deferredSteps.push(step) === 1) this.runDeferred();
+    } catch (error) {
+      if (!isOutOfDescriptors(error)) throw error;
+    }
+  }
+
+  /** Throws the system's error. */
+  runDeferred(): void {
+    try {
+      for (const steps = this.#deferredSteps; steps.length > 0 && this.isOnline; steps.shift()) steps[0]!();
+    } catch (error) {
+      if (!isOutOfDescriptors(error)) this.fail(error, 'truncate the log');
+      throw error;
+    }
+  }
+
   get unusableReason(): string {
+    if (this.isOnline) return 'a truncation waits for file descriptors';
     if (this.#isSuperseded) return 'the log has moved to another directory';
     return this.#failure === undefined ? 'the log is closed' : `the log failed: ${this.#failure.message}`;
   }

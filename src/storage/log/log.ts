@@ -20,7 +20,7 @@ import { rebuildProducers } from '../producers/producer-replay.ts';
 import type { ActiveProducer } from '../producers/producer-state.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
 import type { VerificationGuard, VerificationRequest } from '../producers/transaction-verification.ts';
-import { isOutOfDescriptors, type Repeat, withSpareDescriptors } from './descriptor-shortage.ts';
+import { isOutOfDescriptors, requireDescriptors } from './descriptor-shortage.ts';
 import { keepRecords } from './keep-records.ts';
 import { ATTACHED_EPOCH, type EpochEnd } from './leader-epochs.ts';
 import type { LogConfig } from './log-config.ts';
@@ -445,7 +445,7 @@ export class Log {
     assert(offset >= 0, 'a log is not truncated to a negative offset');
     this.#requireWritten();
     const isTruncated = offset < this.endOffset;
-    if (isTruncated) this.#truncate((repeat) => this.#truncateTo(offset, repeat));
+    if (isTruncated) this.#truncate(() => this.#truncateTo(offset));
     // A leader that appended nothing may have left an epoch at the log's end that the next leader does not know.
     else this.#parts.epochs.truncateFromEnd(this.endOffset);
     return isTruncated;
@@ -453,7 +453,7 @@ export class Log {
 
   /** Deletes every record. The local files begin again at `offset`, and the partition starts at `startOffset`. */
   truncateFullyAndStartAt(offset: Offset, startOffset: Offset = offset): void {
-    this.#truncate((repeat) => this.#truncateFullyAndStartAt(offset, startOffset, repeat));
+    this.#truncate(() => this.#truncateFullyAndStartAt(offset, startOffset));
   }
 
   /**
@@ -462,24 +462,26 @@ export class Log {
    */
   startFromRemote(start: RemoteStart): void {
     this.truncateFullyAndStartAt(start.startOffset);
-    this.#truncate((repeat) => {
-      skipTieredRecords(this.#parts, start, repeat);
+    this.#truncate(() => {
+      skipTieredRecords(this.#parts, start);
       this.#afterTruncation();
       this.#parts.listeners.onTruncated?.();
     });
   }
 
   #requireWritten(): void {
+    this.#parts.health.runDeferred();
     this.writeNow();
     if (!this.#parts.health.isUsable) throw this.#parts.health.unusableError();
   }
 
-  #truncate(change: (repeat: Repeat) => void): void {
+  #truncate(change: () => void): void {
     const { health, segments } = this.#parts;
     this.#requireWritten();
     const { all, active } = segments;
     try {
-      withSpareDescriptors(this.#parts.fileSystem, active.file.path, change);
+      requireDescriptors(this.#parts.fileSystem, active.file.path);
+      change();
     } catch (error) {
       const isUnchanged = segments.all === all && !active.file.isRetired;
       if (isUnchanged && isTransient(error)) throw error;
@@ -487,39 +489,39 @@ export class Log {
       health.fail(error, 'truncate the log');
       throw health.unusableError();
     }
-    // An append must wait until the truncation is durable, so begin with that now.
+    // An append must wait until the truncation is durable, so begin with that now. The flush repeats deferred steps.
     void this.#parts.durability.flush();
   }
 
-  #truncateTo(offset: Offset, repeat: Repeat): void {
-    const { segments, offsets, producers } = this.#parts;
+  #truncateTo(offset: Offset): void {
+    const { segments, offsets, producers, health } = this.#parts;
     this.#parts.compaction.settleSwap?.();
     if (offset < offsets.highWatermark) keepRecords(this.#parts, offset);
     if (segments.firstOffset > offset) {
       // The producers at `offset` are unknown. From its start, a tiered replica gets them from tiered storage.
       const start = this.config.tier === undefined ? offset : Math.min(offset, offsets.start);
-      this.#truncateFullyAndStartAt(start, start, repeat);
+      this.#truncateFullyAndStartAt(start, start);
       return;
     }
     const kept = segments.indexOf(offset) + 1;
-    const end = repeat(() => segments.all[kept - 1]!.batchStartAt(offset));
+    const end = segments.all[kept - 1]!.batchStartAt(offset);
     this.#parts.epochs.truncateFromEnd(offset);
     const removed = segments.all.slice(kept);
     segments.set(segments.all.slice(0, kept));
     // Delete the newest segment first: a crash in between leaves a log that is too long, but never one with a gap.
     segments.delete(removed.reverse());
     // If a later segment came back after a crash, recovery could begin there and miss that this one was truncated.
-    if (removed.length > 0) repeat(() => this.#parts.fileSystem.syncDirectory(this.directory));
-    repeat(() => segments.active.truncateTo(end, this.#parts.clock.monotonicMs()));
+    if (removed.length > 0) health.runOrDefer(() => this.#parts.fileSystem.syncDirectory(this.directory));
+    health.runOrDefer(() => segments.active.truncateTo(end, this.#parts.clock.monotonicMs()));
     offsets.truncateTo(end);
     this.#afterTruncation();
-    repeat(() => rebuildProducers(this.#parts, end));
-    producers.replicatedUpTo(offsets.highWatermark);
+    health.runOrDefer(() => rebuildProducers(this.#parts, end));
+    health.runOrDefer(() => producers.replicatedUpTo(offsets.highWatermark));
     this.#parts.listeners.onTruncated?.();
   }
 
-  #truncateFullyAndStartAt(offset: Offset, startOffset: Offset, repeat: Repeat): void {
-    const { segments, offsets, durability } = this.#parts;
+  #truncateFullyAndStartAt(offset: Offset, startOffset: Offset): void {
+    const { segments, offsets, durability, health } = this.#parts;
     this.#parts.compaction.settleSwap?.();
     const old = segments.all;
     const reused = old.find((segment) => segment.baseOffset === offset);
@@ -534,11 +536,12 @@ export class Log {
     if (reused !== undefined) {
       // The last one first, for the same reason as in `#truncateTo`.
       segments.delete(old.filter((segment) => segment.baseOffset > offset).reverse());
-      repeat(() => this.#parts.fileSystem.syncDirectory(this.directory));
-      repeat(() => reused.truncateTo(offset, this.#parts.clock.monotonicMs()));
+      health.runOrDefer(() => this.#parts.fileSystem.syncDirectory(this.directory));
+      health.runOrDefer(() => reused.truncateTo(offset, this.#parts.clock.monotonicMs()));
     }
     this.#parts.snapshots.removeWhere(() => true);
-    segments.set([reused ?? created ?? repeat(() => segments.create(offset))]);
+    if ((reused ?? created) === undefined) health.runOrDefer(() => segments.create(offset));
+    segments.set([reused ?? created ?? segments.open(offset)]);
     offsets.startAgain(offset, startOffset);
     this.#afterTruncation();
     this.#parts.epochs.clear();

@@ -3,7 +3,6 @@ import { assert } from '../../base/assert.ts';
 import type { Offset } from '../../base/units.ts';
 import type { EpochStart } from '../directories/checkpoint-file.ts';
 import type { ProducerEntry } from '../producers/producer-entry.ts';
-import type { Repeat } from './descriptor-shortage.ts';
 import type { LogState } from './log-state.ts';
 
 /** What a replica would know if it had copied the records from `startOffset` up to `offset`. */
@@ -19,11 +18,7 @@ export interface RemoteStart {
  * The log must be empty, at `startOffset`. The new segment is created last: until then, recovery finds a log that ends at its
  * start, and discards the snapshot and the epochs above that end. Throws the system's error.
  */
-export function skipTieredRecords(
-  log: LogState,
-  { startOffset, offset, epochs, producers }: RemoteStart,
-  repeat: Repeat,
-): void {
+export function skipTieredRecords(log: LogState, { startOffset, offset, epochs, producers }: RemoteStart): void {
   const { segments, snapshots, offsets, fileSystem, partitionDirectory } = log;
   assert(offsets.end === startOffset && startOffset < offset, 'only an empty log skips records');
   log.durability.syncTruncation();
@@ -36,8 +31,9 @@ export function skipTieredRecords(
   }
   segments.delete(segments.all);
   // Recovery must never find both segments: in a log that was once compacted, it would take the gap for a normal one.
-  repeat(() => fileSystem.syncDirectory(partitionDirectory.path));
-  segments.set([repeat(() => segments.create(offset))]);
+  log.health.runOrDefer(() => fileSystem.syncDirectory(partitionDirectory.path));
+  log.health.runOrDefer(() => segments.create(offset));
+  segments.set([segments.open(offset)]);
   offsets.startAgain(offset, startOffset);
   log.producers.reset(offset, producers);
   // Only committed records are uploaded.
