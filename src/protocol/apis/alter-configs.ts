@@ -12,7 +12,7 @@ const request = message('AlterConfigsRequest', '0-2', '2+', {
   validateOnly: bool('0+'),
 });
 
-const response = message('AlterConfigsResponse', '0-2', '2+', {
+export const ALTERED_RESOURCES = {
   throttleTimeMs: int32('0+'),
   responses: array('0+', {
     errorCode: int16('0+'),
@@ -20,7 +20,8 @@ const response = message('AlterConfigsResponse', '0-2', '2+', {
     resourceType: int8('0+'),
     resourceName: string('0+'),
   }),
-});
+};
+const response = message('AlterConfigsResponse', '0-2', '2+', ALTERED_RESOURCES);
 
 export const alterConfigs = api({ key: 33, name: 'AlterConfigs', request, response });
 

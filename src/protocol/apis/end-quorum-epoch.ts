@@ -1,4 +1,5 @@
-import { api, array, type Decoded, type Encodable, int16, int32, message, string, uint16, uuid } from '../schema.ts';
+import { api, array, type Decoded, type Encodable, int32, message, string, uuid } from '../schema.ts';
+import { EPOCH_RESPONSE, leaderEndpoints } from './begin-quorum-epoch.ts';
 
 const request = message('EndQuorumEpochRequest', '0-1', '1+', {
   clusterId: string('0+', { nullable: '0+', default: null }),
@@ -19,38 +20,10 @@ const request = message('EndQuorumEpochRequest', '0-1', '1+', {
       ),
     }),
   }),
-  leaderEndpoints: array(
-    '1+',
-    {
-      name: string('1+'),
-      host: string('1+'),
-      port: uint16('1+'),
-    },
-    { ignorable: true },
-  ),
+  leaderEndpoints,
 });
 
-const response = message('EndQuorumEpochResponse', '0-1', '1+', {
-  errorCode: int16('0+'),
-  topics: array('0+', {
-    topicName: string('0+'),
-    partitions: array('0+', {
-      partitionIndex: int32('0+'),
-      errorCode: int16('0+'),
-      leaderId: int32('0+'),
-      leaderEpoch: int32('0+'),
-    }),
-  }),
-  nodeEndpoints: array(
-    '1+',
-    {
-      nodeId: int32('1+'),
-      host: string('1+'),
-      port: uint16('1+'),
-    },
-    { tag: 0 },
-  ),
-});
+const response = message('EndQuorumEpochResponse', '0-1', '1+', EPOCH_RESPONSE);
 
 export const endQuorumEpoch = api({ key: 54, name: 'EndQuorumEpoch', request, response });
 

@@ -1,4 +1,5 @@
-import { api, array, bool, type Decoded, type Encodable, int8, int16, int32, message, string } from '../schema.ts';
+import { api, array, bool, type Decoded, type Encodable, int8, message, string } from '../schema.ts';
+import { ALTERED_RESOURCES } from './alter-configs.ts';
 
 const request = message('IncrementalAlterConfigsRequest', '0-1', '1+', {
   resources: array('0+', {
@@ -13,15 +14,7 @@ const request = message('IncrementalAlterConfigsRequest', '0-1', '1+', {
   validateOnly: bool('0+'),
 });
 
-const response = message('IncrementalAlterConfigsResponse', '0-1', '1+', {
-  throttleTimeMs: int32('0+'),
-  responses: array('0+', {
-    errorCode: int16('0+'),
-    errorMessage: string('0+', { nullable: '0+' }),
-    resourceType: int8('0+'),
-    resourceName: string('0+'),
-  }),
-});
+const response = message('IncrementalAlterConfigsResponse', '0-1', '1+', ALTERED_RESOURCES);
 
 export const incrementalAlterConfigs = api({ key: 44, name: 'IncrementalAlterConfigs', request, response });
 

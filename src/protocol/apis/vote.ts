@@ -9,9 +9,9 @@ import {
   int64,
   message,
   string,
-  uint16,
   uuid,
 } from '../schema.ts';
+import { nodeEndpoints } from './begin-quorum-epoch.ts';
 
 const request = message('VoteRequest', '0-2', '0+', {
   clusterId: string('0+', { nullable: '0+', default: null }),
@@ -43,15 +43,7 @@ const response = message('VoteResponse', '0-2', '0+', {
       voteGranted: bool('0+'),
     }),
   }),
-  nodeEndpoints: array(
-    '1+',
-    {
-      nodeId: int32('1+'),
-      host: string('1+'),
-      port: uint16('1+'),
-    },
-    { tag: 0 },
-  ),
+  nodeEndpoints,
 });
 
 export const vote = api({ key: 52, name: 'Vote', request, response });
