@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { seededRandom } from '../base/random.ts';
 import { loadBrokerConfig } from '../config/load-broker-config.ts';
-import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
-import { newRecord } from '../metadata/records.ts';
+import { isCreatedAfter } from '../metadata/coordinator-epochs.ts';
+import { emptyImage, type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
+import { recordsOf } from '../metadata/image-records.ts';
+import { decodeRecord, encodeRecord, newRecord } from '../metadata/records.ts';
 import { errorName } from '../protocol/error-codes.ts';
 import { creation, type NewTopic } from './controller.test-support.ts';
 import { after, type ImageSpec, imageOf, TOPIC_ID } from './image.test-support.ts';
@@ -176,4 +178,21 @@ describe('the topic of the schema registry', () => {
     const allows = (name: string) => partitionRules(image, image.topics.byName.get(name)!, unclean).uncleanElection;
     assert.deepEqual(['orders', '_schemas'].map(allows), [true, false]);
   });
+});
+
+it('a new topic keeps the leader epochs of the offsets topic, also in a snapshot', () => {
+  const election = newRecord('partitionChange', { topicId: TOPIC_ID, partitionId: 1, leader: 1 });
+  const created = create(after(withOrdinaryTopic({ brokers: [1] }, 2), [election]), { name: 'new' });
+  const topicId = created.topics.byName.get('new')!.id;
+  const changed = after(created, [election, newRecord('partitionChange', { topicId, partitionId: 0, leader: 1 })]);
+  const image = after(emptyImage('test'), [...recordsOf(changed)].map(encodeRecord).map(decodeRecord));
+  const topic = image.topics.byName.get('new')!;
+  const endedEpochs = (of: MetadataImage) =>
+    [0, 1, 2].map((partition) => [-1, 0, 1].filter((epoch) => isCreatedAfter(of, topic, partition, epoch)));
+  assert.deepEqual(endedEpochs(image), [[], [0], []]);
+  const replaced = create(after(image, [newRecord('removeTopic', { topicId: TOPIC_ID })]), {
+    name: OFFSETS,
+    replicationFactor: 1,
+  });
+  assert.deepEqual(endedEpochs(replaced), [[], [], []]);
 });

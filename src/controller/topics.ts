@@ -10,6 +10,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { describeTopicConfigs } from '../config/describe.ts';
 import { SYSTEM_TOPICS } from '../config/system-topics.ts';
 import { deletionProblem } from '../config/topic-policy.ts';
+import { coordinatorEpochsOf } from '../metadata/coordinator-epochs.ts';
 import { type MetadataImage, RESOURCE_TYPE, type TopicImage, topicConfigsOf } from '../metadata/image.ts';
 import { metricName } from '../metadata/metric-name.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
@@ -131,7 +132,7 @@ function createTopic(
   const described = describeTopicConfigs(config, overrides).sort((left, right) => (left.name < right.name ? -1 : 1));
   return {
     records: [
-      newRecord('topic', { name: topic.name, topicId }),
+      newRecord('topic', { name: topic.name, topicId, coordinatorEpochs: coordinatorEpochsOf(image) }),
       ...configs.changes.map(({ name, value }) =>
         newRecord('config', { resourceType: RESOURCE_TYPE.TOPIC, resourceName: topic.name, name, value }),
       ),

@@ -26,9 +26,7 @@ const SAME_LEADER = -2;
 const SAME_RECOVERY_STATE = -1;
 
 /** A topic that has changed. `partitions` may be modified until the image is finished. */
-interface ChangedTopic {
-  readonly id: Uuid;
-  readonly name: string;
+interface ChangedTopic extends TopicImage {
   readonly previous: TopicImage | undefined;
   readonly partitions: PartitionImage[];
   readonly changed: Set<number>;
@@ -87,7 +85,7 @@ class ImageBuilder {
     }
     switch (record.kind) {
       case 'topic':
-        this.#createTopic(record.value.name, record.value.topicId);
+        this.#createTopic(record.value.name, record.value.topicId, record.value.coordinatorEpochs);
         break;
       case 'partition':
         this.#putPartition(record.value);
@@ -140,10 +138,10 @@ class ImageBuilder {
     }
   }
 
-  #createTopic(name: string, id: Uuid): void {
+  #createTopic(name: string, id: Uuid, coordinatorEpochs: string): void {
     assert(this.#idOf(name) === undefined, `there is no other topic ${name}`);
     assert(this.#topicOf(id) === undefined, `topic id ${id} is new`);
-    this.#topics.set(id, { id, name, previous: undefined, partitions: [], changed: new Set() });
+    this.#topics.set(id, { id, name, coordinatorEpochs, previous: undefined, partitions: [], changed: new Set() });
     this.#names.set(name, id);
   }
 
@@ -265,13 +263,7 @@ class ImageBuilder {
     if (draft !== undefined) return draft;
     const previous = this.#from.topics.byId.get(id);
     assert(previous !== undefined, `topic ${id} is there`);
-    const made = {
-      id,
-      name: previous.name,
-      previous,
-      partitions: [...previous.partitions],
-      changed: new Set<number>(),
-    };
+    const made = { ...previous, previous, partitions: [...previous.partitions], changed: new Set<number>() };
     this.#topics.set(id, made);
     return made;
   }
@@ -287,12 +279,14 @@ class ImageBuilder {
     const created: TopicImage[] = [];
     const changed: TopicChange[] = [];
     const byId = new Map<Uuid, TopicImage | undefined>();
-    for (const { id, name, previous, partitions, changed: numbers } of this.#topics.values()) {
+    for (const { id, name, coordinatorEpochs, previous, partitions, changed: numbers } of this.#topics.values()) {
       if (numbers === DELETED) {
         byId.set(id, undefined);
         continue;
       }
-      const topic: TopicImage = { id, name, partitions };
+      const topic: TopicImage = coordinatorEpochs
+        ? { id, name, partitions, coordinatorEpochs }
+        : { id, name, partitions };
       byId.set(id, topic);
       if (previous === undefined) created.push(topic);
       else changed.push({ previous, topic, partitions: [...numbers].sort((left, right) => left - right) });

@@ -52,7 +52,7 @@ export function brokerRecord(broker: BrokerImage): MetadataRecord {
 }
 
 function* topicRecords(topic: TopicImage): Generator<MetadataRecord> {
-  yield newRecord('topic', { name: topic.name, topicId: topic.id });
+  yield newRecord('topic', { name: topic.name, topicId: topic.id, coordinatorEpochs: topic.coordinatorEpochs });
   for (const [partitionId, partition] of topic.partitions.entries()) {
     yield partitionRecord(topic.id, partitionId, partition);
   }

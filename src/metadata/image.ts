@@ -46,6 +46,8 @@ export interface TopicImage {
   readonly name: string;
   /** By partition number. */
   readonly partitions: readonly PartitionImage[];
+  /** See coordinator-epochs.ts. */
+  readonly coordinatorEpochs?: string;
 }
 
 export interface BrokerEndpoint {

@@ -2,11 +2,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ZERO_UUID } from '../../base/uuid.ts';
+import { coordinatorEpochsOf } from '../../metadata/coordinator-epochs.ts';
 import { applyRecords } from '../../metadata/image-builder.ts';
 import { type MetadataRecord, newRecord } from '../../metadata/records.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
+import { buildBatch } from '../../records/builder.ts';
+import { groupFormat } from './group-shard.ts';
 import { ShareGroupService } from './modern/share/share-group-service.ts';
 import { streamsJoin, wordCountTopology } from './modern/streams/requests.test-support.ts';
+import { OFFSET_COMMIT } from './offsets/committed-offsets.ts';
 import {
   CLIENT,
   commitRequest,
@@ -153,6 +157,31 @@ describe('a topic that is deleted while too few replicas are in sync', () => {
     assert.equal(await broker.offset(), 3);
     await broker.reload();
     assert.deepEqual([await broker.offset(), await broker.offset({ groupId: 'old' })], [3, -1]);
+  });
+
+  it('leaves no offset of an earlier leader to its successor, although the topic id was never stored', async () => {
+    const broker = await Broker.start();
+    const appendWithoutId = (group: string, leaderEpoch: number, timestamp: number): void => {
+      const offset = { offset: 100, metadata: '', commitTimestamp: timestamp, topicId: ZERO_UUID };
+      const { key, value } = groupFormat().encode(
+        OFFSET_COMMIT.record({ group, topic: TEST_TOPIC, partition: 0 }, offset),
+      );
+      const bytes = buildBatch({ records: [{ key, value, timestamp }] });
+      assert.ok(broker.log.appendAsLeader(bytes, { leaderEpoch, origin: 'coordinator' }).ok);
+    };
+    // The clocks say the opposite of the epochs.
+    appendWithoutId('g', 0, broker.clock.wallMs() + 60_000);
+    const topicId = broker.image.topics.byName.get('__consumer_offsets')!.id;
+    broker.change(newRecord('partitionChange', { topicId, partitionId: 0, leader: 1 }), DELETE);
+    const coordinatorEpochs = coordinatorEpochsOf(broker.image);
+    broker.change(newRecord('topic', { name: TEST_TOPIC, topicId: NEW_ID, coordinatorEpochs }));
+    appendWithoutId('later', 1, 1);
+    broker.partition.update({ ...broker.partition.state, leaderEpoch: 2, partitionEpoch: 2 });
+    for (let load = 0; load < 2; load++) {
+      await broker.reload();
+      assert.deepEqual([await broker.offset(), await broker.offset({ groupId: 'later' })], [-1, 100]);
+      await broker.advance(1000);
+    }
   });
 
   it('is forgotten by share groups at the next coordinator', async () => {

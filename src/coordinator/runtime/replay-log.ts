@@ -56,7 +56,7 @@ export async function replayLog(
           await options.budget.nextTurn();
           if (!options.shouldContinue()) return undefined;
         }
-        visit(visitor, record, chunk, at);
+        visit(visitor, log.partition, record, chunk, at);
         records++;
       }
       offset = Math.max(offset, batch.lastOffset(chunk, at) + 1);
@@ -69,11 +69,12 @@ export async function replayLog(
 }
 
 /** Passes a record of the batch at `at` to `visitor`. */
-function visit(visitor: LogVisitor, { offset, key, value, headers }: RecordView, bytes: Buffer, at: number): void {
+function visit(visitor: LogVisitor, partition: number, record: RecordView, bytes: Buffer, at: number): void {
+  const { offset, key, value, headers } = record;
   const bits = batch.attributes(bytes, at);
   if (!batch.isControl(bits)) {
     const producerId = batch.isTransactional(bits) ? batch.producerId(bytes, at) : batch.NO_PRODUCER_ID;
-    visitor.record(key, value, { offset, producerId }, headers);
+    visitor.record(key, value, { offset, producerId, partition, leaderEpoch: batch.leaderEpoch(bytes, at) }, headers);
     return;
   }
   const type = controlTypeOf(key);

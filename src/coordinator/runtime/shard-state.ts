@@ -22,6 +22,9 @@ export interface RecordPosition {
   readonly offset: Offset;
   /** NO_PRODUCER_ID if the record belongs to no transaction. */
   readonly producerId: ProducerId;
+  /** Only during a load: the partition of the log, and the leader epoch of the batch. */
+  readonly partition?: number;
+  readonly leaderEpoch?: number;
 }
 
 /** State of one shard. Every method runs synchronously. */

@@ -1,4 +1,5 @@
 /** Schemas of the records in the cluster metadata log (Kafka 4.4). */
+import { OWN_TAG } from '../own-tag.ts';
 import {
   array,
   bool,
@@ -48,6 +49,7 @@ export type UnregisterBrokerRecord = Decoded<typeof unregisterBrokerRecord>;
 export const topicRecord = storedRecord(2, 'TopicRecord', '0', '0+', {
   name: string('0+'),
   topicId: uuid('0+'),
+  coordinatorEpochs: string('0+', { tag: OWN_TAG, default: '' }),
 });
 export type TopicRecord = Decoded<typeof topicRecord>;
 

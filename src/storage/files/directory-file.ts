@@ -115,7 +115,7 @@ export class DirectoryFile implements FileHandle {
     const { direct, known } = this;
     const { usesThreads, background } = this.#owner;
     const release = (): void => this.#owner.known.release(known);
-    // Only the last close of a file has work to do, and a spare descriptor must be free at once.
+    // Only the last close of a file has work to do, and `requireDescriptors` must free its own at once.
     const isDeferred = usesThreads && !(this.#isReadOnly && known.users > 1 && known.edits.length === 0);
     if (this.#pendingCalls > 0 || (isDeferred && direct !== undefined && !known.isRemoved)) {
       this.#change({ kind: 'close' }, release);

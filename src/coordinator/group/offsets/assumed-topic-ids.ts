@@ -1,13 +1,15 @@
 /**
  * Old record versions have no topic id, so the shard assumes one. It then writes the offset again with that id, because a later
- * load would assume the id of a topic that has taken the name since.
+ * load cannot always tell that another topic has taken the name since.
  *
  * The metadata is recent enough for that: it has made this broker the leader, so it has all that earlier leaders had seen.
  */
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
+import { isCreatedAfter } from '../../../metadata/coordinator-epochs.ts';
 import type { MetadataDelta } from '../../../metadata/delta.ts';
 import { EPOCH_GAP, type TopicImage } from '../../../metadata/image.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
+import type { RecordPosition } from '../../runtime/shard-state.ts';
 import type { GroupContext, GroupResult, GroupServices } from '../group-type.ts';
 import { offsetRecord } from './committed-offsets.ts';
 
@@ -19,10 +21,12 @@ const WRITE_INTERVAL_MS = 50;
 const OPEN_TRANSACTION_RETRY_MS = 1000;
 
 /** The id of the topic to which a record with `storedId` belongs. */
-export function topicIdOf({ image }: GroupServices, name: string, storedId: Uuid): Uuid {
+export function topicIdOf({ image }: GroupServices, name: string, storedId: Uuid, position: RecordPosition): Uuid {
   if (storedId !== ZERO_UUID && storedId !== ID_OF_NO_TOPIC) return storedId;
   const topic = image().topics.byName.get(name);
-  return topic !== undefined && (storedId === ZERO_UUID || mayBeRepaired(topic)) ? topic.id : ID_OF_NO_TOPIC;
+  const { partition = 0, leaderEpoch = -1 } = position;
+  if (topic === undefined || isCreatedAfter(image(), topic, partition, leaderEpoch)) return ID_OF_NO_TOPIC;
+  return storedId === ZERO_UUID || mayBeRepaired(topic) ? topic.id : ID_OF_NO_TOPIC;
 }
 
 function mayBeRepaired({ partitions }: TopicImage): boolean {

@@ -70,6 +70,17 @@ describe('ZooKeeperQuorum', () => {
     assert.equal(leader.quorum.image().features.get('group.version'), 1);
   });
 
+  it('keeps the coordinator epochs of a topic in its znode, also when it gets more partitions', async () => {
+    const world = new QuorumWorld();
+    const { quorum } = await startCluster(world);
+    const [, first, second] = topicRecords('one', 2);
+    const topic = newRecord('topic', { name: 'one', topicId: idOf('one'), coordinatorEpochs: 'id 1 2' });
+    for (const records of [[topic, first!], [second!]]) {
+      await world.value(quorum.append(records));
+      assert.equal((await world.stored()).topics.byName.get('one')!.coordinatorEpochs, 'id 1 2');
+    }
+  });
+
   it('logs no warning when all brokers stop, one after the other or at once', async () => {
     for (const atOnce of [false, true]) {
       const warnings: string[] = [];

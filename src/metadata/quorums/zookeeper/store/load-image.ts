@@ -296,7 +296,7 @@ class ImageLoader {
       await this.#watchForRepair(path);
       return undefined;
     }
-    const { topicId, partitions } = stored;
+    const { topicId, partitions, coordinatorEpochs } = stored;
     const id = topicId ?? this.#options.newId();
     if (topicId === undefined) this.#restore(path, topicData(id, partitions));
     const states = await Promise.all(
@@ -304,7 +304,7 @@ class ImageLoader {
     );
     if (states.includes(undefined)) await this.#completePartitions({ id, name }, partitions, states, brokers);
     const topicRecords = [
-      newRecord('topic', { name, topicId: id }),
+      newRecord('topic', { name, topicId: id, coordinatorEpochs }),
       ...states.map((state, partition) => partitionRecord(id, partition, state!)),
     ];
     return { id, name, topicRecords, znode };
@@ -318,8 +318,8 @@ class ImageLoader {
       return undefined;
     }
     this.#recovery.report(error, data, { znode: path, consequence: RESTORED });
-    this.#restore(path, topicData(known.id, known.partitions));
-    return { topicId: known.id, partitions: known.partitions };
+    this.#restore(path, topicData(known.id, known.partitions, known.coordinatorEpochs));
+    return { topicId: known.id, partitions: known.partitions, coordinatorEpochs: known.coordinatorEpochs };
   }
 
   /** Undefined if the partition has no state. */

@@ -156,7 +156,7 @@ function* changeConfig(
 function* createTopic(topic: TopicImage, after: MetadataImage, epoch: LeaderEpoch): Generator<OperationGroup> {
   const { name, id, partitions } = topic;
   const head: Operation[] = [
-    { kind: 'create', path: topicPath(name), data: topicData(id, partitions) },
+    { kind: 'create', path: topicPath(name), data: topicData(id, partitions, topic.coordinatorEpochs) },
     { kind: 'create', path: partitionsPath(name), data: NO_DATA },
   ];
   const configs = configsOf(after, RESOURCE_TYPE.TOPIC, name);
@@ -218,7 +218,8 @@ function* changeTopic({ previous, topic, partitions }: TopicChange, epoch: Leade
     yield* states;
     return;
   }
-  const head: Operation = { kind: 'setData', path: topicPath(topic.name), data: topicData(topic.id, topic.partitions) };
+  const data = topicData(topic.id, topic.partitions, topic.coordinatorEpochs);
+  const head: Operation = { kind: 'setData', path: topicPath(topic.name), data };
   if (partitions.length <= MAX_ATOMIC_PARTITIONS) yield [head, ...states.flat()];
   else if (partitions.some((partition) => gainsReplicas(previous, topic, partition))) {
     yield [head];

@@ -191,7 +191,7 @@ export function deletedTopicPath(topic: string): string {
 /** The replicas of a partition. Its state has the leader. */
 export type Assignment = Pick<PartitionImage, 'replicas' | 'addingReplicas' | 'removingReplicas'>;
 
-export function topicData(topicId: Uuid, partitions: readonly Assignment[]): Buffer {
+export function topicData(topicId: Uuid, partitions: readonly Assignment[], coordinatorEpochs?: string): Buffer {
   const listed = (
     pick: (partition: Assignment) => readonly BrokerId[],
     all: boolean,
@@ -204,6 +204,7 @@ export function topicData(topicId: Uuid, partitions: readonly Assignment[]): Buf
   return json({
     version: 3,
     topic_id: topicId,
+    coordinator_epochs: coordinatorEpochs,
     partitions: listed(({ replicas }) => replicas, true),
     adding_replicas: listed(({ addingReplicas }) => addingReplicas, false),
     removing_replicas: listed(({ removingReplicas }) => removingReplicas, false),
@@ -223,7 +224,7 @@ export function checkTopicName(topic: string): void {
 export function readTopic(
   topic: string,
   data: Buffer,
-): { readonly topicId: Uuid | undefined; readonly partitions: readonly Assignment[] } {
+): { topicId: Uuid | undefined; partitions: readonly Assignment[]; coordinatorEpochs: string | undefined } {
   const path = topicPath(topic);
   const fields = JsonFields.parse(path, data);
   const replicas = fields.object('partitions');
@@ -243,7 +244,8 @@ export function readTopic(
       removingReplicas: removing.numbers(name),
     });
   }
-  return { topicId: fields.textOr('topic_id', undefined), partitions };
+  const coordinatorEpochs = fields.textOr('coordinator_epochs', undefined);
+  return { topicId: fields.textOr('topic_id', undefined), partitions, coordinatorEpochs };
 }
 
 /**
