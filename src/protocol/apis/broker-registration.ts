@@ -13,21 +13,24 @@ import {
   uuid,
 } from '../schema.ts';
 
+export const listeners = array('0+', {
+  name: string('0+'),
+  host: string('0+'),
+  port: uint16('0+'),
+  securityProtocol: int16('0+'),
+});
+export const features = array('0+', {
+  name: string('0+'),
+  minSupportedVersion: int16('0+'),
+  maxSupportedVersion: int16('0+'),
+});
+
 const request = message('BrokerRegistrationRequest', '0-4', '0+', {
   brokerId: int32('0+'),
   clusterId: string('0+'),
   incarnationId: uuid('0+'),
-  listeners: array('0+', {
-    name: string('0+'),
-    host: string('0+'),
-    port: uint16('0+'),
-    securityProtocol: int16('0+'),
-  }),
-  features: array('0+', {
-    name: string('0+'),
-    minSupportedVersion: int16('0+'),
-    maxSupportedVersion: int16('0+'),
-  }),
+  listeners,
+  features,
   rack: string('0+', { nullable: '0+' }),
   isMigratingZkBroker: bool('1+', { default: false }),
   logDirs: array('2+', uuid('2+'), { ignorable: true }),

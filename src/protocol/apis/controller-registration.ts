@@ -1,32 +1,12 @@
-import {
-  api,
-  array,
-  bool,
-  type Decoded,
-  type Encodable,
-  int16,
-  int32,
-  message,
-  string,
-  uint16,
-  uuid,
-} from '../schema.ts';
+import { api, bool, type Decoded, type Encodable, int16, int32, message, string, uuid } from '../schema.ts';
+import { features, listeners } from './broker-registration.ts';
 
 const request = message('ControllerRegistrationRequest', '0', '0+', {
   controllerId: int32('0+'),
   incarnationId: uuid('0+'),
   zkMigrationReady: bool('0+'),
-  listeners: array('0+', {
-    name: string('0+'),
-    host: string('0+'),
-    port: uint16('0+'),
-    securityProtocol: int16('0+'),
-  }),
-  features: array('0+', {
-    name: string('0+'),
-    minSupportedVersion: int16('0+'),
-    maxSupportedVersion: int16('0+'),
-  }),
+  listeners,
+  features,
 });
 
 const response = message('ControllerRegistrationResponse', '0', '0+', {
