@@ -1,7 +1,6 @@
 /** Estimates what the parts of an image take of every node's heap, including the indexes that nodes derive from them. */
 
 import { heapBytesOf } from '../base/bytes/heap-bytes.ts';
-import type { TopicImage } from './image.ts';
 
 const TOPIC_BYTES = 400;
 const PARTITION_BYTES = 600;
@@ -11,7 +10,9 @@ const CONFIG_BYTES = 100;
 const SHORT_VALUE_LENGTH = 32;
 const SECURITY_ENTRY_BYTES = 500;
 
-export function topicBytes(topic: TopicImage | undefined): number {
+export function topicBytes(
+  topic: { name: string; partitions: readonly unknown[]; coordinatorEpochs?: string } | undefined,
+): number {
   if (topic === undefined) return 0;
   const textBytes = 2 * topic.name.length + (topic.coordinatorEpochs?.length ?? 0);
   return TOPIC_BYTES + textBytes + PARTITION_BYTES * topic.partitions.length;
