@@ -201,6 +201,9 @@ function page(): string {
   return [
     HEAD,
     `## Tested clients\n\n\`npm run test:compat\` runs these clients, unmodified, against a broker:\n\n${clients()}`,
+    'An idempotent KafkaJS producer can lose records if its first calls of `send` to a partition overlap while the leader changes.',
+    'Await the first call, or use [`sluice/kafkajs`](kafkajs.md).',
+    '',
     `These use the [schema registry](schemas.md) with Avro, Protobuf and JSON Schema, together with Sluice's client:\n\n${serializers()}`,
     `## Tested programs\n\n\`npm run test:ecosystem\` runs these programs, unmodified, and compares their results:\n\n${programs()}`,
     PROGRAMS,
