@@ -95,12 +95,13 @@ async function assertCompacts(client: Client, compression: (typeof CODECS)[numbe
 
 for (const [name, change] of Object.entries(CHANGES)) {
   it(`the console, codecs and threads work after the package is ${name}`, async (t) => {
-    const { sluice, root, cache, port, url } = await start(t, [], (port) => ({
+    const { sluice, root, cache, port, url, logs } = await start(t, [], (port) => ({
       ...plaintext(port),
       'log.cleaner.backoff.ms': '100',
       'group.initial.rebalance.delay.ms': '0',
       'sluice.record.validation.enable': 'true',
     }));
+    await logs(/kept open/);
     await using client = new Client({ brokers: `localhost:${port}` });
     // In one case, compaction and a codec are in use already.
     if (name === 'replaced') await assertCompacts(client, 'snappy');

@@ -32,6 +32,8 @@ import { messageOf } from '../errors.ts';
 import { type Logger, silentLogger } from '../logging/logger.ts';
 import { dependenciesOf, filesIn, type InstalledPackage, loadableFilesIn } from './installed-files.ts';
 
+/** The start of a process does not pay for the opening, and neither does a process that ends soon. */
+const OPEN_DELAY_MS = 1000;
 const THREAD_DATA = 'sluice.installation';
 /** A copy has each file under its absolute path, below a directory of this form. */
 const OWN_COPY = new RegExp(`^.*?/running-${process.pid}-\\w{6}(?=/)`);
@@ -59,6 +61,7 @@ export interface KeepOptions extends KeptPackage {
 
 let kept: OpenFiles | undefined;
 let location: KeptPackage | undefined;
+let pending: KeepOptions | undefined;
 let logger: Logger | undefined;
 let isChecked = false;
 
@@ -66,6 +69,15 @@ let isChecked = false;
 export function keepInstallation(options: KeepOptions): void {
   if (logger !== undefined) return;
   logger = options.logger;
+  pending = options;
+  setTimeout(openInstallation, OPEN_DELAY_MS).unref();
+}
+
+/** Opens the files now, if that is still to do. A thread gets only those that are open when it starts. */
+export function openInstallation(): void {
+  const options = pending;
+  pending = undefined;
+  if (options === undefined) return;
   try {
     kept = openFiles(options);
   } catch (error) {
@@ -79,7 +91,7 @@ export function keepInstallation(options: KeepOptions): void {
   options.logger.debug('The files of the package are kept open for an upgrade', { files: kept.descriptors.size });
 }
 
-/** A thread that loads code late calls this first. */
+/** A thread that loads code late calls this first. Its creator calls `openInstallation` before. */
 export function keepInstallationInThread(): void {
   kept = getEnvironmentData(THREAD_DATA) as OpenFiles | undefined;
   if (kept !== undefined) redirectRequire(kept);
@@ -93,6 +105,7 @@ export function keptPackage(): KeptPackage | undefined {
 /** A child process that loads code late calls this first. Its parent has checked the limit of open files. */
 export function keepInstallationInChild(ofParent: KeptPackage): void {
   keepInstallation({ ...ofParent, maxOpenFiles: () => Number.POSITIVE_INFINITY, logger: silentLogger });
+  openInstallation();
 }
 
 /** Where a file or folder of the package is now, with the content that it had at the start. Use the result at once. */

@@ -7,7 +7,7 @@ import { accessSync, constants } from 'node:fs';
 import type { Socket } from 'node:net';
 import { parse } from 'node:path';
 import { messageOf } from '../errors.ts';
-import { installedPath, keptPackage, runningNode } from '../process/installation.ts';
+import { installedPath, keptPackage, openInstallation, runningNode } from '../process/installation.ts';
 import type { FromWorker, ToWorker } from './messages.ts';
 import type { ChildSettings } from './serve-jobs.ts';
 import type { Failure, WorkerEvents, WorkerHandle } from './worker-pool.ts';
@@ -77,6 +77,7 @@ export class LimitedProcess implements WorkerHandle {
 }
 
 function startChild({ file, maxHeapMiB }: { readonly file: string; readonly maxHeapMiB: number }): ChildProcess {
+  openInstallation();
   const settings: ChildSettings = { parentPid: process.pid, kept: keptPackage() };
   const [command, ...args] = withoutCoreDump(runningNode(), [
     `--max-old-space-size=${maxHeapMiB}`,

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { messageOf } from '../errors.ts';
-import { installedPath } from '../process/installation.ts';
+import { installedPath, openInstallation } from '../process/installation.ts';
 import type { WorkerEvents, WorkerHandle } from './worker-pool.ts';
 
 export interface ThreadOptions extends WorkerEvents {
@@ -12,6 +12,7 @@ export interface ThreadOptions extends WorkerEvents {
 
 /** A worker for jobs whose memory no client controls. Throws if it cannot start. */
 export function startThread({ file, workerData, cleansUp, onReady, onMessage, onEnd }: ThreadOptions): WorkerHandle {
+  openInstallation();
   const worker = new Worker(installedPath(file), { workerData });
   let isStopped = false;
   worker.on('online', () => isStopped || onReady?.());
