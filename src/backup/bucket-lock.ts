@@ -33,11 +33,15 @@ export class BucketLock implements AsyncDisposable {
     this.#renewedAt = this.#now();
   }
 
-  static async acquire(objects: ObjectStore, { clock, random }: { clock: Clock; random: Random }): Promise<BucketLock> {
-    const lock = new BucketLock(objects, clock, FOLDER + random.bytes(12).toString('hex'));
+  static async acquire(
+    objects: ObjectStore,
+    { clock, random }: { clock: Clock; random: Random },
+    parent = '',
+  ): Promise<BucketLock> {
+    const lock = new BucketLock(objects, clock, parent + FOLDER + random.bytes(12).toString('hex'));
     try {
       await objects.put(lock.#key, NOTHING);
-      await lock.#checkOthers();
+      await lock.#checkOthers(parent + FOLDER);
     } catch (error) {
       await lock[Symbol.asyncDispose]();
       throw error;
@@ -66,10 +70,10 @@ export class BucketLock implements AsyncDisposable {
     await this.#objects.delete(this.#key).catch(() => undefined);
   }
 
-  async #checkOthers(): Promise<void> {
+  async #checkOthers(folder: string): Promise<void> {
     const { location } = this.#objects;
     const locks: ObjectInfo[] = [];
-    for await (const lock of listObjects(this.#objects, FOLDER)) locks.push(lock);
+    for await (const lock of listObjects(this.#objects, folder)) locks.push(lock);
     const own = locks.find(({ key }) => key === this.#key);
     if (own === undefined) {
       throw new SluiceError('BACKUP_FAILED', `cannot lock ${location}, because it does not list new objects at once`, {

@@ -10,22 +10,27 @@ const MAX_FILE_BYTES = 512 * 1024 * 1024;
 
 export class BucketStore implements BackupStore {
   readonly location: string;
+  readonly tier: ObjectStore | undefined;
   readonly #objects: ObjectStore;
+  readonly #folder: string;
   readonly #dependencies: { readonly clock: Clock; readonly random: Random };
   #lock: BucketLock | undefined;
 
-  constructor(objects: ObjectStore, dependencies: { readonly clock: Clock; readonly random: Random }) {
-    this.location = objects.location;
+  /** With `folder`, which ends with `/`, the backups are in that folder of the store of a tier. */
+  constructor(objects: ObjectStore, dependencies: { readonly clock: Clock; readonly random: Random }, folder = '') {
+    this.location = folder === '' ? objects.location : urlOfFolder(objects.location, folder);
+    this.tier = folder === '' ? undefined : objects;
+    this.#folder = folder;
     this.#objects = objects;
     this.#dependencies = dependencies;
   }
 
   put(name: string, content: Uint8Array): Promise<void> {
-    return this.#change((signal) => this.#objects.put(name, content, { signal }));
+    return this.#change((signal) => this.#objects.put(this.#folder + name, content, { signal }));
   }
 
   get(name: string): Promise<Buffer | undefined> {
-    return this.#objects.get(name, MAX_FILE_BYTES).catch((error: unknown) => {
+    return this.#objects.get(this.#folder + name, MAX_FILE_BYTES).catch((error: unknown) => {
       if (!isObjectNotFound(error)) throw error;
       return undefined;
     });
@@ -33,20 +38,25 @@ export class BucketStore implements BackupStore {
 
   async list(folder: string): Promise<Map<string, number>> {
     const sizes = new Map<string, number>();
-    for await (const { key, size } of listObjects(this.#objects, `${folder}/`)) sizes.set(key, size);
+    for await (const { key, size } of listObjects(this.#objects, `${this.#folder}${folder}/`))
+      sizes.set(key.slice(this.#folder.length), size);
     return sizes;
   }
 
   remove(name: string): Promise<void> {
-    return this.#change((signal) => this.#objects.delete(name, signal));
+    return this.#change((signal) => this.#objects.delete(this.#folder + name, signal));
   }
 
   async lock(): Promise<AsyncDisposable> {
-    this.#lock = await BucketLock.acquire(this.#objects, this.#dependencies);
+    this.#lock = await BucketLock.acquire(this.#objects, this.#dependencies, this.#folder);
     return this.#lock;
   }
 
   #change(action: (signal?: AbortSignal) => Promise<void>): Promise<void> {
     return this.#lock?.whileHeld(action) ?? action();
   }
+}
+
+function urlOfFolder(url: string, folder: string): string {
+  return (url.endsWith('*') ? url.slice(0, -1) : url.replace(/\/?$/, '/')) + folder.slice(0, -1);
 }

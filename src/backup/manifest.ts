@@ -7,7 +7,19 @@ import type { Acl } from '../client/admin/acls.ts';
 import * as admin from '../client/admin/admin-arguments.ts';
 import type { ConfigResource } from '../client/admin/configs.ts';
 import type { EntityQuotas } from '../client/admin/quotas.ts';
-import { checked, either, fields, listOf, mapOf, must, oneOf, text, wholeNumber } from '../client/arguments.ts';
+import {
+  anObject,
+  checked,
+  either,
+  fields,
+  listOf,
+  mapOf,
+  must,
+  oneOf,
+  text,
+  wholeNumber,
+} from '../client/arguments.ts';
+import { objectName } from '../storage/remote/object-names.ts';
 import type { BackupStore } from './store.ts';
 
 export type Configs = Readonly<Record<string, string>>;
@@ -24,6 +36,14 @@ export interface Manifest {
   readonly acls: readonly Acl[];
   /** What the backup lacks, for people. */
   readonly notes: readonly string[];
+  /** When the ends of the logs were read. Release a6113bd7 has written none of the optional fields. */
+  readonly cutAt?: Timestamp;
+  /** What each `BackupPart` has saved, by its name. */
+  readonly parts?: Readonly<Record<string, unknown>>;
+  /** The notes about what was asked for and could not be saved. */
+  readonly missing?: readonly string[];
+  /** They tell the cluster from a new one with the same id. */
+  readonly internalTopicIds?: readonly Uuid[];
 }
 
 export interface SavedTopic {
@@ -31,7 +51,7 @@ export interface SavedTopic {
   readonly id: Uuid;
   readonly replicationFactor: number;
   readonly configs: Configs;
-  /** The values of `KEEPING_CONFIGS`, also if they are defaults of the brokers. */
+  /** The values of `EFFECTIVE_CONFIGS`, also if they are defaults of the brokers. */
   readonly effectiveConfigs: Configs;
   readonly partitions: readonly SavedPartition[];
 }
@@ -42,6 +62,16 @@ export interface SavedPartition {
   /** The partition had no committed records after `endOffset` at this time. */
   readonly completeAt: Timestamp;
   readonly files: readonly RecordFile[];
+  /** Shows whether the log still has the saved records. */
+  readonly lastBatch?: BatchMark;
+  /** The size of a compacted partition when it was last copied whole. */
+  readonly wholeBytes?: number;
+}
+
+export interface BatchMark {
+  readonly baseOffset: Offset;
+  readonly endOffset: Offset;
+  readonly checksum: number;
 }
 
 export interface RecordFile {
@@ -54,6 +84,15 @@ export interface RecordFile {
   readonly sha256: string;
   /** Records before it are lost. Only the tier has such files. */
   readonly followsLoss?: boolean;
+  /** The batches are in this segment of tiered storage, which may have more. `bytes` is its size, and `sha256` is empty. */
+  readonly segment?: SegmentReference;
+}
+
+export interface SegmentReference {
+  readonly segmentId: Uuid;
+  readonly startOffset: Offset;
+  /** Inclusive, as in the catalog. */
+  readonly endOffset: Offset;
 }
 
 export interface SavedGroup {
@@ -88,6 +127,13 @@ export const KEEPING_CONFIGS = [
   'delete.retention.ms',
   'min.compaction.lag.ms',
 ];
+export const EFFECTIVE_CONFIGS = [
+  ...KEEPING_CONFIGS,
+  'min.insync.replicas',
+  'unclean.leader.election.enable',
+  'max.message.bytes',
+  'message.timestamp.type',
+];
 export const RECORDS_FOLDER = 'records';
 /** What an interrupted backup has copied, in the format of a manifest. Only the next backup uses it. */
 export const UNFINISHED_NAME = 'unfinished.jsonl';
@@ -105,6 +151,11 @@ export function timeOfBackup(id: string): Timestamp {
   return Date.parse(id.replace(/^(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));
 }
 
+/** The time of the state that the manifest describes. */
+export function timeOfCut({ id, cutAt }: Manifest): Timestamp {
+  return cutAt ?? timeOfBackup(id);
+}
+
 export function manifestName(id: string): string {
   return `${MANIFESTS_FOLDER}/${id}.jsonl`;
 }
@@ -118,10 +169,16 @@ export function isRecordFileName(name: string): boolean {
   return /^records\/[^/]+\/\d+\/\d{20}-[0-9a-f]{16}\.log$/.test(name);
 }
 
+/** The name of a file with a `segment` is its key in the tier. */
 export function recordFilesOf(topics: readonly SavedTopic[]): [name: string, file: RecordFile][] {
-  return topics.flatMap(({ name: topic, partitions }) =>
+  return topics.flatMap(({ name: topic, id: topicId, partitions }) =>
     partitions.flatMap(({ files }, partition) =>
-      files.map((file): [string, RecordFile] => [recordFileName({ topic, partition }, file), file]),
+      files.map((file): [string, RecordFile] => [
+        file.segment === undefined
+          ? recordFileName({ topic, partition }, file)
+          : objectName({ ...file.segment, topic, topicId, partition }, 'log'),
+        file,
+      ]),
     ),
   );
 }
@@ -198,6 +255,7 @@ const matching = (expected: string, pattern: RegExp) =>
   must(expected, (value) => typeof value === 'string' && pattern.test(value));
 const count = wholeNumber(0);
 const number = must('a number', (value) => typeof value === 'number');
+const uuid = matching('an id', /^[\w-]{22}$/);
 const configs = mapOf(text);
 
 const PARTITION = fields<SavedPartition>(
@@ -213,13 +271,13 @@ const PARTITION = fields<SavedPartition>(
           leaderEpoch: wholeNumber(),
           maxTimestamp: number,
           bytes: count,
-          sha256: matching('a checksum', /^[0-9a-f]{64}$/),
+          sha256: matching('a checksum', /^([0-9a-f]{64})?$/),
         },
-        {},
+        { segment: fields<SegmentReference>({ segmentId: uuid, startOffset: count, endOffset: count }, {}) },
       ),
     ),
   },
-  {},
+  { lastBatch: fields<BatchMark>({ baseOffset: count, endOffset: count, checksum: number }, {}), wholeBytes: count },
 );
 
 const TOPIC = fields<SavedTopic>(
@@ -256,5 +314,5 @@ const MANIFEST = fields<Manifest>(
     acls: admin.acls,
     notes: listOf(text),
   },
-  {},
+  { cutAt: number, parts: anObject, missing: listOf(text), internalTopicIds: listOf(text) },
 );

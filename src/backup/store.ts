@@ -1,8 +1,11 @@
 /** Where backups are kept. Names are paths with `/`, and a file is written and read as a whole, as in a bucket. */
+import type { ObjectStore } from '../object-store/object-store.ts';
 
 export interface BackupStore {
   /** For messages. */
   readonly location: string;
+  /** Only for automatic backups: the store with the segments that they refer to. */
+  readonly tier?: ObjectStore | undefined;
   /** Creates or replaces a file, atomically and durably. */
   put(name: string, content: Uint8Array): Promise<void>;
   /** Undefined if there is no such file. */
