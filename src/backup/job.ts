@@ -37,3 +37,8 @@ export function someOf(names: readonly string[]): string {
   const shown = names.slice(0, MAX_NAMES).join(', ');
   return names.length > MAX_NAMES ? `${shown} and ${names.length - MAX_NAMES} more` : shown;
 }
+
+/** A pattern is a name, or a prefix that ends with `*`. */
+export function matchesAny(patterns: readonly string[], name: string): boolean {
+  return patterns.some((each) => (each.endsWith('*') ? name.startsWith(each.slice(0, -1)) : name === each));
+}

@@ -62,16 +62,8 @@ export interface SavedPartition {
   /** The partition had no committed records after `endOffset` at this time. */
   readonly completeAt: Timestamp;
   readonly files: readonly RecordFile[];
-  /** Shows whether the log still has the saved records. */
-  readonly lastBatch?: BatchMark;
   /** The size of a compacted partition when it was last copied whole. */
   readonly wholeBytes?: number;
-}
-
-export interface BatchMark {
-  readonly baseOffset: Offset;
-  readonly endOffset: Offset;
-  readonly checksum: number;
 }
 
 export interface RecordFile {
@@ -84,6 +76,12 @@ export interface RecordFile {
   readonly sha256: string;
   /** Records before it are lost. Only the tier has such files. */
   readonly followsLoss?: boolean;
+  /** That of the last batch. It shows whether the log still has the saved records. */
+  readonly lastChecksum?: number;
+  /** The file before this one has the batches up to this offset. */
+  readonly skipTo?: Offset;
+  /** The offsets of commit markers that a restore turns into aborts, because their transactions lie after the cut. */
+  readonly undoneCommits?: readonly Offset[];
   /** The batches are in this segment of tiered storage, which may have more. `bytes` is its size, and `sha256` is empty. */
   readonly segment?: SegmentReference;
 }
@@ -183,6 +181,20 @@ export function recordFilesOf(topics: readonly SavedTopic[]): [name: string, fil
   );
 }
 
+/** A group can be ahead of a log that was truncated, and would then skip the records that come after a restore. */
+export function withinSavedRecords(groups: readonly SavedGroup[], topics: readonly SavedTopic[]): SavedGroup[] {
+  const partitionsOf = new Map(topics.map(({ name, partitions }) => [name, partitions]));
+  return groups
+    .map(({ id, offsets }) => ({
+      id,
+      offsets: offsets.flatMap((each) => {
+        const saved = partitionsOf.get(each.topic)?.[each.partition];
+        return saved === undefined ? [] : [{ ...each, offset: Math.min(each.offset, saved.endOffset) }];
+      }),
+    }))
+    .filter(({ offsets }) => offsets.length > 0);
+}
+
 export function sha256Of(content: Uint8Array): string {
   return createHash('sha256').update(content).digest('hex');
 }
@@ -273,11 +285,16 @@ const PARTITION = fields<SavedPartition>(
           bytes: count,
           sha256: matching('a checksum', /^([0-9a-f]{64})?$/),
         },
-        { segment: fields<SegmentReference>({ segmentId: uuid, startOffset: count, endOffset: count }, {}) },
+        {
+          lastChecksum: count,
+          skipTo: count,
+          undoneCommits: listOf(count),
+          segment: fields<SegmentReference>({ segmentId: uuid, startOffset: count, endOffset: count }, {}),
+        },
       ),
     ),
   },
-  { lastBatch: fields<BatchMark>({ baseOffset: count, endOffset: count, checksum: number }, {}), wholeBytes: count },
+  { wholeBytes: count },
 );
 
 const TOPIC = fields<SavedTopic>(

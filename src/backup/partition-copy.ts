@@ -6,13 +6,16 @@ import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import type { PartitionResponse } from '../client/consumer/fetch-request.ts';
 import { brokerError, permanentBrokerError } from '../client/errors.ts';
 import { listOffsets } from '../client/list-offsets.ts';
+import type { FoundOffset } from '../client/offset-request.ts';
 import { fetch } from '../protocol/apis/fetch.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import * as batch from '../records/batch.ts';
 import { BROKEN, matchesChecksum, PARTIAL, wholeBatchBytes } from '../records/bounds.ts';
 import { headerTimestamp } from '../records/max-timestamp.ts';
+import { type Commit, CommitFinder } from './cut/commits.ts';
 import type { Job } from './job.ts';
 import { type RecordFile, recordFileName, type SavedPartition, sha256Of } from './manifest.ts';
+import { withSegments } from './tier-references.ts';
 import { readRecordFile } from './verify.ts';
 
 const FILE_BYTES = 16 * 2 ** 20;
@@ -22,24 +25,26 @@ const FETCH_WAIT_MS = 500;
 const DIVERGENCE_VERSION = 12;
 /** How often a partition may lose records while it is copied. */
 const MAX_RESTARTS = 20;
-/** How often the producers of a compacted partition may get further ahead of the copy. */
-const MAX_SETBACKS = 5;
+/** The files of a compacted partition also have the replaced records. It is copied whole when they have grown by this factor. */
+const MAX_GROWTH = 2;
 
 export interface CopyPlan extends TopicPartition {
   readonly topicId: Uuid;
   readonly startOffset: Offset;
-  readonly endOffset: Offset;
-  /** The present one. */
-  readonly leaderEpoch: LeaderEpoch;
   readonly plannedAt: Timestamp;
   readonly isCompacted: boolean;
+  readonly isTiered: boolean;
   /** The usable part of an earlier backup. */
   readonly earlier?: SavedPartition;
   /** From then on, compaction may have removed the tombstones and markers that follow `earlier`. */
   readonly earlierUsableUntil?: Timestamp;
 }
 
-type FetchListener = (offsets: number, bytes: number) => void;
+interface CopyRun {
+  readonly signal: AbortSignal;
+  onFetched(offsets: number, bytes: number): void;
+  onCommit(commit: Commit): void;
+}
 
 export class PartitionCopy {
   copiedBytes = 0;
@@ -52,19 +57,23 @@ export class PartitionCopy {
   /** Whole batches that are in no file yet. */
   #pending: Buffer[] = [];
   #pendingFile: Omit<RecordFile, 'sha256'> | undefined;
-  #isComplete = false;
+  #leaderEpoch: LeaderEpoch = -1;
+  #endReadAt: Timestamp = 0;
+  /** Undefined before the first run has ended. */
+  #completeAt: Timestamp | undefined;
+  #usesEarlier = true;
+  #isExact = true;
   /** Offsets without records were fetched, whatever the topic's policy is now. */
   #hasSeenCompaction = false;
-  /** Of the latest fetch. */
-  #highWatermark: Offset = 0;
+  readonly #commits = new CommitFinder();
 
   constructor(job: Job, plan: CopyPlan) {
     this.#job = job;
     this.#plan = plan;
     this.#name = partitionName(plan.topic, plan.partition);
     this.#startOffset = plan.startOffset;
-    this.#endOffset = plan.endOffset;
-    this.#files = [...(plan.earlier?.files ?? [])];
+    this.#endOffset = plan.startOffset;
+    this.#files = (plan.earlier?.files ?? []).map(({ undoneCommits: _, ...file }) => file);
     this.#dropDeleted(plan.earlier?.endOffset);
   }
 
@@ -74,7 +83,10 @@ export class PartitionCopy {
     return {
       startOffset: this.#startOffset,
       endOffset: this.#files.at(-1)?.endOffset ?? this.#startOffset,
-      completeAt: this.#isComplete ? plannedAt : (earlier?.completeAt ?? plannedAt),
+      completeAt: this.#completeAt ?? (this.#usesEarlier ? earlier?.completeAt : undefined) ?? plannedAt,
+      ...(this.#plan.isCompacted && {
+        wholeBytes: (this.#usesEarlier ? earlier?.wholeBytes : undefined) ?? bytesOf(this.#files),
+      }),
       files: [...this.#files],
     };
   }
@@ -91,55 +103,102 @@ export class PartitionCopy {
     return this.#last?.endOffset ?? this.#startOffset;
   }
 
-  /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic is deleted meanwhile. */
-  async run(signal: AbortSignal, onFetched: FetchListener): Promise<void> {
-    await this.#copy(signal, onFetched);
-    if (this.#mayLackTombstones()) {
+  /** `end` has the present leader epoch. A broker with older metadata may have left the partition out. */
+  aimAt(end: FoundOffset | undefined, readAt: Timestamp): void {
+    this.#isExact = end !== undefined;
+    if (end === undefined) return;
+    this.#endOffset = end.offset;
+    this.#leaderEpoch = end.leaderEpoch;
+    this.#endReadAt = readAt;
+  }
+
+  /**
+   * Resolves with false if the log may have changed since its end was read: compaction removes a record if its key has a newer
+   * one, also after that end. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic is deleted meanwhile.
+   */
+  async run(run: CopyRun): Promise<boolean> {
+    if (this.#completeAt === undefined) await this.#begin(run.signal);
+    await this.#copy(run);
+    if (this.#usesEarlier && this.#mayLackTombstones()) {
       this.#dropPending();
       this.#files = [];
-      await this.#copy(signal, onFetched);
+      this.#usesEarlier = false;
+      await this.#copy(run);
     }
-    if (this.#plan.isCompacted || this.#hasSeenCompaction) await this.#catchUp(signal, onFetched);
     await this.#writeFile();
-    this.#isComplete = true;
+    this.#completeAt = this.#endReadAt;
+    return this.#isExact;
   }
 
   /** Whether compaction may have removed tombstones or markers for the records of the earlier backup. */
   #mayLackTombstones(): boolean {
-    const { earlier, earlierUsableUntil = Infinity } = this.#plan;
+    const { earlierUsableUntil = Infinity } = this.#plan;
     if (earlierUsableUntil < Infinity) return this.#job.cluster.dependencies.clock.wallMs() >= earlierUsableUntil;
     // The topic was compacted only between the two backups, with an unknown delete.retention.ms.
-    return this.#hasSeenCompaction && earlier !== undefined && earlier.files.length > 0;
+    return this.#hasSeenCompaction && !this.#files[0]?.segment;
   }
 
-  /**
-   * Compaction may have removed a record before it was copied, because its key has a newer one after the planned end. Only a
-   * copy that reaches the high watermark of its last fetch has all keys.
-   */
-  async #catchUp(signal: AbortSignal, onFetched: FetchListener): Promise<void> {
-    for (let setbacks = 0, earlierLag = Infinity; this.#position < this.#highWatermark; ) {
-      const lag = this.#highWatermark - this.#position;
-      if (lag >= earlierLag && ++setbacks > MAX_SETBACKS) {
-        this.#job.note(`${this.#name} grows faster than it can be copied. Keys that changed meanwhile may be missing.`);
-        return;
-      }
-      earlierLag = lag;
-      this.#endOffset = this.#highWatermark;
-      await this.#copy(signal, onFetched);
+  /** Keeps the earlier files that the log still has, and replaces those that the tier has too. */
+  async #begin(signal: AbortSignal): Promise<void> {
+    const { isCompacted, isTiered, earlier } = this.#plan;
+    const { tier } = this.#job.store;
+    const hasOutgrown =
+      isCompacted && bytesOf(this.#files) > MAX_GROWTH * (earlier?.wholeBytes ?? Infinity) + FILE_BYTES;
+    if (hasOutgrown || (!isTiered && this.#files[0]?.segment)) this.#files = [];
+    await this.#dropUndone(signal);
+    this.#usesEarlier = this.#files.length > 0;
+    if (tier === undefined || !isTiered) return;
+    const log = {
+      ...this.#plan,
+      endOffset: this.#endOffset,
+      batchAt: (offset: Offset) => this.#batchAt(offset, signal),
+    };
+    this.#files = await withSegments(tier, log, this.#files, signal);
+  }
+
+  /** After a rollback of the disks, other records have the same offsets and even the same leader epochs. */
+  async #dropUndone(signal: AbortSignal): Promise<void> {
+    const files = this.#files;
+    if (files.length === 0 || (await this.#isInLog(files.at(-1)!, signal))) return;
+    // Compaction changes batches too, and not only the last ones.
+    let [kept, firstUndone] = [0, this.#plan.isCompacted ? 0 : files.length - 1];
+    while (kept < firstUndone) {
+      const middle = (kept + firstUndone) >> 1;
+      if (await this.#isInLog(files[middle]!, signal)) kept = middle + 1;
+      else firstUndone = middle;
     }
+    if (!this.#plan.isCompacted) this.#noteLoss();
+    this.#files = files.slice(0, kept);
   }
 
-  async #copy(signal: AbortSignal, onFetched: FetchListener): Promise<void> {
+  async #isInLog(file: RecordFile, signal: AbortSignal): Promise<boolean> {
+    const found = file.endOffset > this.#endOffset ? undefined : await this.#batchAt(file.endOffset - 1, signal);
+    if (found === undefined || batch.lastOffset(found, 0) !== file.endOffset - 1) return false;
+    if (file.lastChecksum !== undefined) return batch.storedCrc(found, 0) === file.lastChecksum;
+    const content = await readRecordFile(this.#job.store, recordFileName(this.#plan, file), file);
+    return typeof content !== 'string' && content.subarray(-found.length).equals(found);
+  }
+
+  async #batchAt(fetchOffset: Offset, signal: AbortSignal): Promise<Buffer | undefined> {
+    const { records } = await this.#fetch({ fetchOffset, lastEpoch: -1, maxBytes: 1 }, signal);
+    const size = records === null ? 0 : wholeBatchBytes(records, 0);
+    return size > 0 ? records!.subarray(0, size) : undefined;
+  }
+
+  async #copy({ signal, onFetched, onCommit }: CopyRun): Promise<void> {
     const last = this.#last;
     // After an election, the log may have other records at the saved offsets, although it has not grown.
-    let isChecked =
-      last === undefined || (last.leaderEpoch === this.#plan.leaderEpoch && last.endOffset <= this.#endOffset);
+    let isChecked = last === undefined || (last.leaderEpoch === this.#leaderEpoch && last.endOffset <= this.#endOffset);
     for (let restarts = 0; !isChecked || this.#position < this.#endOffset; ) {
       const { remainingOffsets, copiedBytes } = this;
-      const response = await this.#fetch(signal);
-      this.#highWatermark = response.highWatermark;
+      const response = await this.#fetch(
+        { fetchOffset: this.#position, lastEpoch: this.#last?.leaderEpoch ?? -1, maxBytes: FETCH_BYTES },
+        signal,
+      );
       isChecked =
-        response.errorCode === ErrorCode.NONE && response.divergingEpoch.endOffset < 0 && this.#add(response.records);
+        response.errorCode === ErrorCode.NONE &&
+        response.divergingEpoch.endOffset < 0 &&
+        this.#add(response.records, onCommit);
       if (!isChecked) {
         if (++restarts > MAX_RESTARTS) throw this.#failure('it loses records faster than they can be copied');
         await this.#restart(response.divergingEpoch.endOffset, signal);
@@ -151,12 +210,13 @@ export class PartitionCopy {
   }
 
   /** Reads like a `read_uncommitted` consumer, which gets the markers too. */
-  #fetch(signal: AbortSignal): Promise<PartitionResponse> {
+  #fetch(
+    { fetchOffset, lastEpoch, maxBytes }: { fetchOffset: Offset; lastEpoch: LeaderEpoch; maxBytes: number },
+    signal: AbortSignal,
+  ): Promise<PartitionResponse> {
     const { cluster } = this.#job;
     const { topic, topicId, partition } = this.#plan;
-    const fetchOffset = this.#position;
     const expectsRecords = fetchOffset < this.#endOffset;
-    const lastEpoch = this.#last?.leaderEpoch ?? -1;
     const attempt = async (): Promise<PartitionResponse> => {
       if ((await cluster.topic(topic, { signal })).id !== topicId) {
         throw permanentBrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${topic}`);
@@ -166,9 +226,9 @@ export class PartitionCopy {
       const atMostVersion = topicId === ZERO_UUID ? fetch.before.topicIds : Infinity;
       const lastFetchedEpoch = connection.versions.choose(fetch, atMostVersion) >= DIVERGENCE_VERSION ? lastEpoch : -1;
       const partitions = [
-        { partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes: FETCH_BYTES },
+        { partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes: maxBytes },
       ];
-      const limits = { maxWaitMs: expectsRecords ? FETCH_WAIT_MS : 0, minBytes: 1, maxBytes: FETCH_BYTES };
+      const limits = { maxWaitMs: expectsRecords ? FETCH_WAIT_MS : 0, minBytes: 1, maxBytes };
       const body = { ...limits, topics: [{ topic, topicId, partitions }], forgottenTopicsData: [] };
       const { errorCode, responses, throttleTimeMs } = await connection.request(fetch, body, { atMostVersion });
       if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, this.#name);
@@ -190,10 +250,10 @@ export class PartitionCopy {
   }
 
   /** Returns false if the batches overlap the saved ones, which shows that the log has changed. */
-  #add(records: Buffer | null): boolean {
+  #add(records: Buffer | null, onCommit: CopyRun['onCommit']): boolean {
     if (records === null) return true;
     let at = 0;
-    while (this.#position < this.#endOffset || this.#plan.isCompacted) {
+    while (this.#position < this.#endOffset) {
       const size = wholeBatchBytes(records, at);
       if (size === PARTIAL) break;
       if (size !== BROKEN && batch.magic(records, at) !== batch.MAGIC_V2) {
@@ -203,7 +263,12 @@ export class PartitionCopy {
         throw this.#failure(`the batch at offset ${this.#position} is damaged`);
       const baseOffset = batch.baseOffset(records, at);
       if (baseOffset < (this.#last?.endOffset ?? 0)) return false;
-      this.#hasSeenCompaction ||= batch.showsCompaction(records, at, this.#position);
+      if (batch.showsCompaction(records, at, this.#position)) {
+        this.#hasSeenCompaction = true;
+        this.#isExact = false;
+      }
+      const commit = this.#commits.next(records, at);
+      if (commit !== undefined) onCommit(commit);
       const before = this.#pendingFile;
       this.#pendingFile = {
         baseOffset: before?.baseOffset ?? baseOffset,
@@ -211,6 +276,7 @@ export class PartitionCopy {
         leaderEpoch: batch.leaderEpoch(records, at),
         maxTimestamp: Math.max(before?.maxTimestamp ?? batch.NO_TIMESTAMP, headerTimestamp(records, at)),
         bytes: (before?.bytes ?? 0) + size,
+        lastChecksum: batch.storedCrc(records, at),
       };
       at += size;
     }
@@ -231,9 +297,14 @@ export class PartitionCopy {
       this.#dropDeleted(position);
       return;
     }
-    this.#job.note(`${this.#name} has lost records that were saved before. This backup has the log as it is now.`);
+    this.#noteLoss();
+    this.#isExact = false;
     this.#files = this.#files.filter(({ endOffset }) => endOffset <= divergingOffset && endOffset > start!.offset);
     this.#endOffset = end!.offset;
+  }
+
+  #noteLoss(): void {
+    this.#job.note(`${this.#name} has lost records that were saved before. This backup has the log as it is now.`);
   }
 
   #dropPending(): void {
@@ -253,17 +324,50 @@ export class PartitionCopy {
 
   async #writeFile(): Promise<void> {
     if (this.#pendingFile === undefined) return;
-    const content = Buffer.concat(this.#pending.splice(0));
-    const file = { ...this.#pendingFile, sha256: sha256Of(content) };
+    const joined = await this.#readSmallFiles(this.#pendingFile.bytes);
+    const content = Buffer.concat([...joined.map((each) => each.content), ...this.#pending.splice(0)]);
+    const file = {
+      ...this.#pendingFile,
+      baseOffset: batch.baseOffset(content, 0),
+      maxTimestamp: Math.max(this.#pendingFile.maxTimestamp, ...joined.map((each) => each.maxTimestamp)),
+      bytes: content.length,
+      sha256: sha256Of(content),
+    };
     const name = recordFileName(this.#plan, file);
     await this.#job.store.put(name, content);
     const stored = await readRecordFile(this.#job.store, name, file);
     if (typeof stored === 'string') throw this.#failure(`${name} was written, but ${stored}`);
-    this.#files.push(file);
+    this.#files.splice(this.#files.length - joined.length, joined.length, file);
     this.#pendingFile = undefined;
+  }
+
+  /**
+   * The last files, which an automatic backup joins with its new batches. Each small file that stays has more than twice the
+   * size of the next, so a partition has few of them however many backups are made.
+   */
+  async #readSmallFiles(newBytes: number): Promise<{ content: Buffer; maxTimestamp: Timestamp }[]> {
+    const { store } = this.#job;
+    const joined = [];
+    let bytes = newBytes;
+    for (const file of store.tier === undefined ? [] : this.#files.toReversed()) {
+      // A file with deleted records is to go, not to grow.
+      const isWhole = file.segment === undefined && file.skipTo === undefined && file.baseOffset >= this.#startOffset;
+      if (!isWhole || file.bytes > 2 * bytes || file.bytes + bytes > FILE_BYTES) break;
+      const name = recordFileName(this.#plan, file);
+      const content = await readRecordFile(store, name, file);
+      if (typeof content === 'string')
+        throw this.#failure(`${name}: ${content}. Without that file, its records are copied again`);
+      joined.unshift({ content, maxTimestamp: file.maxTimestamp });
+      bytes += file.bytes;
+    }
+    return joined;
   }
 
   #failure(reason: string): SluiceError {
     return new SluiceError('BACKUP_FAILED', `cannot save ${this.#name}: ${reason}`);
   }
+}
+
+function bytesOf(files: readonly RecordFile[]): number {
+  return files.reduce((sum, { bytes }) => sum + bytes, 0);
 }

@@ -20,10 +20,13 @@ export interface Pruned {
   readonly bytes: number;
 }
 
-/** Keeps the newest `keep` backups. Removes nothing if one of their manifests is damaged, or the newest lacks a file. */
+/**
+ * Keeps the newest `keep` backups, or those that it chooses, and the newest one that is complete and has topics. Removes nothing
+ * if one of their manifests is damaged, or the newest lacks a file.
+ */
 export async function pruneBackups(
   store: BackupStore,
-  { keep, dryRun }: { readonly keep: number; readonly dryRun: boolean },
+  { keep, dryRun }: { readonly keep: number | ((ids: readonly string[]) => string[]); readonly dryRun: boolean },
 ): Promise<Pruned> {
   // The lock would create a directory whose name is mistyped.
   await requireBackupIds(store);
@@ -31,13 +34,17 @@ export async function pruneBackups(
   const ids = await requireBackupIds(store);
   const unused = await store.list(RECORDS_FOLDER);
   await requireFiles(store, ids.at(-1)!, unused);
-  for (const name of [...ids.slice(-keep).map(manifestName), UNFINISHED_NAME]) {
+  const kept = new Set([
+    ...(typeof keep === 'number' ? ids.slice(-keep) : keep(ids)),
+    ...(await newestComplete(store, ids)),
+  ]);
+  for (const name of [...[...kept].map(manifestName), UNFINISHED_NAME]) {
     const manifest = await readManifest(store, name).catch((error: unknown) => {
       if (name !== UNFINISHED_NAME || !isDamage(error)) throw error;
     });
     for (const [used] of recordFilesOf(manifest?.topics ?? [])) unused.delete(used);
   }
-  const backups = ids.slice(0, -keep);
+  const backups = ids.filter((id) => !kept.has(id));
   const files = [...unused].filter(([name]) =>
     isRecordFileName(name.endsWith(TEMPORARY_SUFFIX) ? name.slice(0, -TEMPORARY_SUFFIX.length) : name),
   );
@@ -47,10 +54,19 @@ export async function pruneBackups(
   return { backups, files: files.length, bytes: files.reduce((sum, [, bytes]) => sum + bytes, 0) };
 }
 
+async function newestComplete(store: BackupStore, ids: readonly string[]): Promise<string[]> {
+  for (const id of ids.toReversed()) {
+    const { topics, missing = [] } = await readManifest(store, manifestName(id));
+    if (topics.length > 0 && missing.length === 0) return [id];
+  }
+  return [];
+}
+
 /** Otherwise an older backup may be the only one that can be restored. */
 async function requireFiles(store: BackupStore, id: string, sizes: ReadonlyMap<string, number>): Promise<void> {
   const { topics } = await readManifest(store, manifestName(id));
-  const [damaged] = recordFilesOf(topics).find(([name, { bytes }]) => sizes.get(name) !== bytes) ?? [];
+  const [damaged] =
+    recordFilesOf(topics).find(([name, { bytes, segment }]) => !segment && sizes.get(name) !== bytes) ?? [];
   if (damaged === undefined) return;
   throw new SluiceError(
     'BACKUP_DAMAGED',

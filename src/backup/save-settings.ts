@@ -1,4 +1,4 @@
-/** Reads all that a backup contains besides records. What the cluster or the user's rights do not offer becomes a note. */
+/** Reads all that a backup contains besides records. What the cluster does not offer becomes a note. */
 import { SluiceError } from '../base/errors.ts';
 import { inParallel } from '../base/scheduling/semaphore.ts';
 import { describeAcls } from '../client/admin/acls.ts';
@@ -17,18 +17,26 @@ import { listUsers } from '../client/admin/scram-users.ts';
 import { brokerError } from '../client/errors.ts';
 import { sluiceExportUsers } from '../protocol/apis/sluice-export-users.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { type ClusterJob, inChunks, type Job, MAX_PARALLEL, someOf } from './job.ts';
+import { type ClusterJob, inChunks, someOf } from './job.ts';
 import type { Configs, Manifest, SavedConfigs, SavedCredential, SavedGroup } from './manifest.ts';
+import type { SavingJob } from './parts.ts';
 
 export type Settings = Pick<Manifest, 'configs' | 'quotas' | 'credentials' | 'acls'>;
 
 export const NO_SETTINGS: Settings = { configs: [], quotas: [], credentials: [], acls: [] };
 const MAX_RESOURCES_PER_REQUEST = 200;
+/** Commits wait while the offsets are read. */
+const MAX_PARALLEL_GROUPS = 64;
+const KEPT_BY_BROKERS = ['sluice.schema.registry.highest.ids', 'sluice.balancer.running.copies'];
 const SOURCES = { broker: 'all brokers', group: 'group', 'client-metrics': 'client metrics' } as const;
 /** They name the brokers, files, objects and secrets of the old cluster, or belong to a reassignment. */
 const OF_ONE_CLUSTER = /^(listeners?|advertised|ssl|sasl)\b|\.throttled\.|^sluice\.(attachment$|system\.topic\.)/;
 
-export async function saveSettings(job: Job): Promise<Settings> {
+export async function saveSettings(
+  job: SavingJob,
+  last: Manifest | undefined,
+  credentials?: readonly SavedCredential[],
+): Promise<Settings> {
   const { cluster, signal } = job;
   return {
     configs: [
@@ -37,19 +45,19 @@ export async function saveSettings(job: Job): Promise<Settings> {
       ...(await unlessRefused(job, 'The configs of client metrics', () => saveListedConfigs(job, 'client-metrics'))),
     ],
     quotas: await unlessRefused(job, 'Quotas', () => describeQuotas(cluster, undefined, { signal })),
-    credentials: await unlessRefused(job, 'Users', () => saveCredentials(job)),
+    credentials: credentials ?? (await unlessRefused(job, 'Users', () => saveCredentials(job, last))),
     acls: await unlessRefused(job, 'ACLs', () => describeAcls(cluster, {}, { signal })),
   };
 }
 
-async function unlessRefused<T>(job: Job, what: string, read: () => Promise<T[]>): Promise<T[]> {
+async function unlessRefused<T>(job: SavingJob, what: string, read: () => Promise<T[]>): Promise<T[]> {
   try {
     return await read();
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;
     if (error.code === 'SECURITY_DISABLED') return [];
     if (error.code !== 'UNSUPPORTED_VERSION' && !error.code.endsWith('_AUTHORIZATION_FAILED')) throw error;
-    job.note(`${what} are not saved: ${error.message}`);
+    (error.code === 'UNSUPPORTED_VERSION' ? job.note : job.missing)(`${what} are not saved: ${error.message}`);
     return [];
   }
 }
@@ -68,8 +76,8 @@ export async function describeAll(
 }
 
 /** The configs that are set at `source` and can apply to another cluster. */
-export function ownConfigs(job: Job, { type, name, entries }: ConfigDescription, source: ConfigSource): Configs {
-  const own = entries.filter((entry) => entry.source === source);
+export function ownConfigs(job: ClusterJob, { type, name, entries }: ConfigDescription, source: ConfigSource): Configs {
+  const own = entries.filter((entry) => entry.source === source && !KEPT_BY_BROKERS.includes(entry.name));
   const saved = own.filter((entry) => entry.value !== null && !OF_ONE_CLUSTER.test(entry.name));
   const left = own.filter((entry) => !saved.includes(entry)).map((entry) => entry.name);
   if (left.length > 0) {
@@ -79,7 +87,7 @@ export function ownConfigs(job: Job, { type, name, entries }: ConfigDescription,
   return Object.fromEntries(saved.map((entry) => [entry.name, entry.value!]));
 }
 
-async function saveBrokerConfigs(job: Job): Promise<SavedConfigs[]> {
+async function saveBrokerConfigs(job: SavingJob): Promise<SavedConfigs[]> {
   const ids = job.cluster.brokers.map(({ id }) => id);
   // These configs are only for a note, so a broker that hangs is no reason to fail.
   const { results } = await fromBrokers(job.cluster, ids, (id, signal) =>
@@ -92,7 +100,7 @@ async function saveBrokerConfigs(job: Job): Promise<SavedConfigs[]> {
   return saveConfigs(job, 'broker', ['']);
 }
 
-async function saveListedConfigs(job: Job, type: 'group' | 'client-metrics'): Promise<SavedConfigs[]> {
+async function saveListedConfigs(job: SavingJob, type: 'group' | 'client-metrics'): Promise<SavedConfigs[]> {
   const listed = await listConfigResources(job.cluster, [type], { signal: job.signal });
   return saveConfigs(
     job,
@@ -101,7 +109,11 @@ async function saveListedConfigs(job: Job, type: 'group' | 'client-metrics'): Pr
   );
 }
 
-async function saveConfigs(job: Job, type: keyof typeof SOURCES, names: readonly string[]): Promise<SavedConfigs[]> {
+async function saveConfigs(
+  job: SavingJob,
+  type: keyof typeof SOURCES,
+  names: readonly string[],
+): Promise<SavedConfigs[]> {
   const described = await describeAll(
     job,
     type,
@@ -112,7 +124,10 @@ async function saveConfigs(job: Job, type: keyof typeof SOURCES, names: readonly
     .filter(({ set }) => Object.keys(set).length > 0);
 }
 
-async function saveCredentials({ cluster, signal, note }: Job): Promise<SavedCredential[]> {
+async function saveCredentials(
+  { cluster, signal, note, missing }: SavingJob,
+  last: Manifest | undefined,
+): Promise<SavedCredential[]> {
   const users = [...new Set((await listUsers(cluster, { signal })).map(({ name }) => name))];
   if (users.length === 0) return [];
   const response = await cluster.retrying(signal, async () => {
@@ -122,11 +137,20 @@ async function saveCredentials({ cluster, signal, note }: Job): Promise<SavedCre
   if (response === undefined || response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
     const reason =
       response === undefined ? 'the brokers do not give out credentials' : 'only those in super.users get credentials';
-    note(`Users are not saved, because ${reason}: ${someOf(users)}`);
+    // Credentials are saved only on request, which is to use a super user.
+    (last?.credentials.length ? missing : note)(`Users are not saved, because ${reason}: ${someOf(users)}`);
     return [];
   }
   if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, 'the users');
-  return response.credentials.map(({ salt, storedKey, serverKey, ...credential }) => ({
+  return savedCredentials(response.credentials);
+}
+
+type Keys = 'salt' | 'storedKey' | 'serverKey';
+
+export function savedCredentials(
+  credentials: readonly (Omit<SavedCredential, Keys> & Record<Keys, Buffer>)[],
+): SavedCredential[] {
+  return credentials.map(({ salt, storedKey, serverKey, ...credential }) => ({
     ...credential,
     salt: salt.toString('base64'),
     storedKey: storedKey.toString('base64'),
@@ -135,7 +159,7 @@ async function saveCredentials({ cluster, signal, note }: Job): Promise<SavedCre
 }
 
 /** No broker lists the groups whose coordinator is down, so this waits for all coordinators. */
-function listAllGroups({ cluster, signal }: Job): Promise<ListedGroup[]> {
+function listAllGroups({ cluster, signal }: SavingJob): Promise<ListedGroup[]> {
   return cluster.retrying(signal, async () => {
     const { results, errors, uncoordinated } = await listAvailableGroups(cluster);
     if (uncoordinated !== undefined)
@@ -149,14 +173,13 @@ function listAllGroups({ cluster, signal }: Job): Promise<ListedGroup[]> {
  * Also asks for the groups of the last backup. A list lacks a group without any sign if its coordinator changes at that moment,
  * or if the user has lost the right to see it.
  */
-export async function saveGroups(job: Job, earlier: readonly SavedGroup[]): Promise<SavedGroup[]> {
+export async function saveGroups(job: SavingJob, earlier: readonly SavedGroup[]): Promise<SavedGroup[]> {
   const groups: SavedGroup[] = [];
   const listed = await listAllGroups(job);
   const shareGroups = listed.filter(({ type }) => type.toLowerCase() === 'share');
-  if (shareGroups.length > 0) job.note(`Share groups are not saved: ${someOf(shareGroups.map(({ id }) => id))}`);
   const ids = new Set([...listed, ...earlier].map(({ id }) => id));
   for (const { id } of shareGroups) ids.delete(id);
-  await inParallel([...ids], { limit: MAX_PARALLEL, signal: job.signal }, async (id, signal) => {
+  await inParallel([...ids], { limit: MAX_PARALLEL_GROUPS, signal: job.signal }, async (id, signal) => {
     const found = await unlessRefused(job, `The offsets of group ${id}`, () =>
       groupOffsets(job.cluster, id, { signal }),
     );

@@ -4,7 +4,7 @@ import { SluiceError } from '../base/errors.ts';
 import { type Random, systemRandom } from '../base/random.ts';
 import { listFolders, type ObjectStore } from '../object-store/object-store.ts';
 import { BucketStore } from './bucket-store.ts';
-import { listBackupIds } from './manifest.ts';
+import { isDamage, listBackupIds, manifestName, readManifest, recordFilesOf } from './manifest.ts';
 import type { BackupStore } from './store.ts';
 
 export const SERIES_FOLDER = 'sluice-backups/';
@@ -56,4 +56,19 @@ export async function onlySeries(tier: ObjectStore, wantedId?: string): Promise<
   throw new SluiceError('INVALID_ARGUMENT', `${tier.location} has the backups of ${found.length} clusters`, {
     remedy: `Give one of these URLs instead: ${choices.join(', ')}`,
   });
+}
+
+/** The keys of the `.log` objects that automatic backups refer to. */
+export async function neededSegments(tier: ObjectStore): Promise<Set<string>> {
+  const keys = new Set<string>();
+  for (const { store } of await listSeries(tier)) {
+    for (const id of await listBackupIds(store)) {
+      // It may have been pruned since the list.
+      const manifest = await readManifest(store, manifestName(id)).catch((error: unknown) => {
+        if (!isDamage(error)) throw error;
+      });
+      for (const [key, { segment }] of recordFilesOf(manifest?.topics ?? [])) if (segment) keys.add(key);
+    }
+  }
+  return keys;
 }

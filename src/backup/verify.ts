@@ -1,9 +1,27 @@
-/** Checks the files of backups against their manifests. It needs no cluster. */
-import { messageOf } from '../base/errors.ts';
+/** Reads the files of backups, and checks them against their manifests. It needs no cluster. */
+import { messageOf, SluiceError } from '../base/errors.ts';
 import { inParallel } from '../base/scheduling/semaphore.ts';
-import { type Job, MAX_PARALLEL } from './job.ts';
-import { isDamage, manifestName, type RecordFile, readManifest, recordFilesOf, sha256Of } from './manifest.ts';
+import { partitionName } from '../base/units.ts';
+import * as batch from '../records/batch.ts';
+import { wholeBatchBytes } from '../records/bounds.ts';
+import { objectName } from '../storage/remote/object-names.ts';
+import { loadDescription } from '../storage/remote/partition-description.ts';
+import type { TopicIdPartition } from '../storage/remote/remote-segment.ts';
+import { abortInsteadOf } from './cut/commits.ts';
+import { type Job, MAX_PARALLEL, someOf } from './job.ts';
+import {
+  isDamage,
+  type Manifest,
+  manifestName,
+  type RecordFile,
+  readManifest,
+  recordFileName,
+  recordFilesOf,
+  type SavedTopic,
+  sha256Of,
+} from './manifest.ts';
 import type { BackupStore } from './store.ts';
+import { readSegmentPart } from './tier/read-segment.ts';
 
 export interface Verification {
   readonly files: number;
@@ -19,7 +37,10 @@ export async function verifyBackups(job: Reading, ids: readonly string[]): Promi
   const problems: Verification['problems'][number][] = [];
   for (const id of ids) {
     try {
-      const { topics } = await readManifest(job.store, manifestName(id));
+      const { topics } = await withoutExpired(
+        { ...job, note: () => undefined },
+        await readManifest(job.store, manifestName(id)),
+      );
       for (const [name, file] of recordFilesOf(topics)) files.set(name, file);
     } catch (error) {
       if (!isDamage(error)) throw error;
@@ -38,7 +59,7 @@ export async function verifyFiles(
   const problems: Verification['problems'][number][] = [];
   let done = 0;
   await inParallel(files, { limit: MAX_PARALLEL, signal }, async ([name, file]) => {
-    const content = await readRecordFile(store, name, file).catch(messageOf);
+    const content = await (file.segment ? checkSegment : readRecordFile)(store, name, file).catch(messageOf);
     if (typeof content === 'string') problems.push({ file: name, problem: content });
     done += file.bytes;
     onProgress({ step: 'verifying', done, total, bytes: done });
@@ -53,4 +74,79 @@ export async function readRecordFile(store: BackupStore, name: string, file: Rec
   if (content === undefined) return 'the file is missing';
   if (content.length !== file.bytes) return `it has ${content.length} bytes instead of ${file.bytes}`;
   return sha256Of(content) === file.sha256 ? content : 'the checksum is wrong';
+}
+
+/** Returns what is wrong with it. The checksums of its batches are compared when it is read. */
+async function checkSegment({ tier }: BackupStore, key: string, file: RecordFile): Promise<string | undefined> {
+  const size = (await tier?.head(key))?.size;
+  if (size === undefined) return 'the segment is missing';
+  return size === file.bytes ? undefined : `it has ${size} bytes instead of ${file.bytes}`;
+}
+
+/** The batches of a file or segment as they are to be restored. `saved` has the name and id in the manifest. */
+export async function* readBatches(
+  store: BackupStore,
+  saved: TopicIdPartition,
+  file: RecordFile,
+  signal: AbortSignal,
+): AsyncGenerator<Buffer> {
+  if (file.segment !== undefined && store.tier !== undefined) {
+    const segment = { ...saved, ...file.segment, sizeBytes: file.bytes };
+    for await (const piece of readSegmentPart(store.tier, { ...file, segment }, signal))
+      yield* wantedBatches(piece, file);
+    return;
+  }
+  const name = recordFileName(saved, file);
+  const content = await readRecordFile(store, name, file);
+  if (typeof content === 'string') throw new SluiceError('BACKUP_DAMAGED', `${name}: ${content}`);
+  yield* wantedBatches(content, file);
+}
+
+function wantedBatches(content: Buffer, { skipTo = 0, endOffset, undoneCommits }: RecordFile): Buffer[] {
+  const undone = new Set(undoneCommits);
+  const pieces: Buffer[] = [];
+  let [from, at] = [0, 0];
+  for (let size = 0; at < content.length; at += size) {
+    size = wholeBatchBytes(content, at);
+    if (size <= 0) throw new SluiceError('BACKUP_DAMAGED', `a file of the backup has no batch at byte ${at}`);
+    const offset = batch.lastOffset(content, at);
+    if (offset >= endOffset) break;
+    if (offset >= skipTo && !undone.has(offset)) continue;
+    if (offset >= skipTo) pieces.push(content.subarray(from, at), abortInsteadOf(content, at));
+    from = at + size;
+  }
+  const rest = content.subarray(from, at);
+  return pieces.length > 0 ? [Buffer.concat([...pieces, rest])] : rest.length > 0 ? [rest] : [];
+}
+
+/** Leaves out the segments that are gone because the log's start has passed them since. Other missing segments are damage. */
+export async function withoutExpired(
+  { store, signal, note }: Pick<Job, 'store' | 'signal' | 'note'>,
+  manifest: Manifest,
+): Promise<Manifest> {
+  const { tier } = store;
+  if (tier === undefined) return manifest;
+  const shortened: string[] = [];
+  const topics: SavedTopic[] = [];
+  for (const topic of manifest.topics) {
+    const partitions = await inParallel(
+      [...topic.partitions.entries()],
+      { limit: MAX_PARALLEL, signal },
+      async ([partition, saved]) => {
+        const name = { topic: topic.name, topicId: topic.id, partition };
+        const start = (saved.files[0]?.segment && (await loadDescription(tier, name, signal))?.startOffset) ?? 0;
+        for (const { segment, endOffset } of saved.files.toReversed()) {
+          if (!segment || endOffset > start || (await tier.head(objectName({ ...name, ...segment }, 'log'), signal)))
+            continue;
+          shortened.push(`${partitionName(topic.name, partition)} before offset ${endOffset}`);
+          return { ...saved, startOffset: endOffset, files: saved.files.filter((file) => file.endOffset > endOffset) };
+        }
+        return saved;
+      },
+    );
+    topics.push({ ...topic, partitions });
+  }
+  if (shortened.length > 0)
+    note(`Retention or DeleteRecords has removed tiered records since the backup: ${someOf(shortened)}`);
+  return { ...manifest, topics };
 }

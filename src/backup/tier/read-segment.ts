@@ -4,7 +4,8 @@ import * as batch from '../../records/batch.ts';
 import { matchesChecksum, PARTIAL, wholeBatchBytes } from '../../records/bounds.ts';
 import { corruptObject } from '../../storage/remote/manifest.ts';
 import { objectName } from '../../storage/remote/object-names.ts';
-import type { SegmentPart } from '../../storage/remote/resolve-segments.ts';
+import type { RemoteSegment, RemoteSegmentName } from '../../storage/remote/remote-segment.ts';
+import type { OffsetRange } from '../../storage/remote/resolve-segments.ts';
 
 const PIECE_BYTES = 8 * 2 ** 20;
 /** A damaged length must not fill the memory. */
@@ -13,7 +14,7 @@ const MAX_BATCH_BYTES = 2 ** 30;
 /** Yields whole batches. Rejects with OBJECT_DAMAGED. */
 export async function* readSegmentPart(
   store: ObjectStore,
-  part: SegmentPart,
+  part: OffsetRange & { readonly segment: RemoteSegmentName & Pick<RemoteSegment, 'endOffset' | 'sizeBytes'> },
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
   const { segment } = part;

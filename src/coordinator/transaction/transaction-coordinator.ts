@@ -15,6 +15,7 @@ import { TRANSACTION_VERSION_FEATURE } from '../../metadata/records.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
 import { Coordinator, type CoordinatorContext } from '../runtime/coordinator.ts';
 import type { Shard, ShardOptions } from '../runtime/shard.ts';
+import { CommitHolds } from './commit-holds.ts';
 import { MarkerSender, type MarkerSenderDependencies } from './marker-sender.ts';
 import type { PartitionsByTopic } from './partitions-by-topic.ts';
 import { type TransactionRecord, transactionFormat } from './records.ts';
@@ -78,6 +79,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     loadChunkBytes: () => this.context.config().get('transaction.state.log.load.buffer.size'),
     commitTimeoutMs: () => this.context.config().get('request.timeout.ms'),
   };
+  readonly holds: CommitHolds;
   readonly #allocateProducerId: () => Promise<ProducerId>;
   readonly #markers: MarkerSender;
   readonly #unchangedSinceMs = new WeakMap<Transaction, number>();
@@ -87,6 +89,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
 
   constructor(context: TransactionContext) {
     super(context);
+    this.holds = new CommitHolds(context.clock);
     this.#allocateProducerId = context.nextProducerId;
     this.#markers = new MarkerSender(context);
   }
@@ -116,6 +119,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
   override close(): void {
     for (const timer of this.#timers) timer.cancel();
     super.close();
+    this.holds.end();
   }
 
   #shardOf(transactionalId: string): TransactionsShard | undefined {
@@ -193,12 +197,24 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
   ): Promise<ProducerResult> {
     const { producerId, producerEpoch } = producer;
     const { committed, clientVersion } = options;
-    const { errorCode, transaction } = await this.#change(transactionalId, (current, newProducerId) => {
-      const request = { producerId, producerEpoch, committed, clientVersion, newProducerId, nowMs: this.#nowMs };
-      return endTransaction(current, request);
-    });
+    const end = () =>
+      this.#change(transactionalId, (current, newProducerId) => {
+        const request = { producerId, producerEpoch, committed, clientVersion, newProducerId, nowMs: this.#nowMs };
+        return endTransaction(current, request);
+      });
+    const { errorCode, transaction } = await (committed ? this.holds.run(end) : end());
     if (transaction === undefined) return { errorCode, ...NO_PRODUCER };
     return resultOf(isPrepared(transaction) ? complete(transaction, transaction.updateMs) : transaction);
+  }
+
+  /** The partitions of this coordinator in which every commit has all its markers. */
+  settledPartitions(): { partition: number; leaderEpoch: number }[] {
+    if (this.holds.hasRunningCommits) return [];
+    const isSettled = ({ phase, state }: TransactionsShard): boolean =>
+      phase === 'active' && ![...state.transactions.values()].some(({ status }) => status === 'PrepareCommit');
+    return this.shards()
+      .filter(isSettled)
+      .map(({ partition: { partition, state } }) => ({ partition, leaderEpoch: state.leaderEpoch }));
   }
 
   /** Undefined if there is no such transactional id. */
