@@ -19,7 +19,7 @@ export interface Selection {
 const ANY_TOPIC = 'sluice-backup-any-topic';
 
 export function isInternal({ name, internal }: TopicInfo): boolean {
-  return internal || topicPolicy(name).isOfOneCluster;
+  return internal || topicPolicy(name).isOfOneCluster === true;
 }
 
 /** Topics take their schemas along. */

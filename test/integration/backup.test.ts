@@ -509,7 +509,8 @@ test('a backup loses no topic or group of the last one unnoticed', async (contex
     { ...rule, resourceType: 'topic', resourceName: 'prices' },
     { ...rule, resourceType: 'group', resourceName: 'billing' },
   ]);
-  const notes = (await source.backup('create', directory)).notes.join();
+  await source.refuses(['create', directory], /would be incomplete/);
+  const notes = (await source.backup('create', directory, '--allow-incomplete')).notes.join();
   assert.match(notes, /now deleted or hidden from this user: prices/);
   assert.match(notes, /offsets of group billing are not saved/);
   await source.admin.createAcls([

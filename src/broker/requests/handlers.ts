@@ -88,6 +88,7 @@ import {
 } from './handlers/share-group-state.ts';
 import { handleSluiceDescribeCompaction } from './handlers/sluice-describe-compaction.ts';
 import { handleSluiceDescribeQueues } from './handlers/sluice-describe-queues.ts';
+import { handleSluiceHoldCommits } from './handlers/sluice-hold-commits.ts';
 import { handleSluiceMove } from './handlers/sluice-move.ts';
 import { handleSluiceQuery } from './handlers/sluice-query.ts';
 import { handleSluiceReplicate } from './handlers/sluice-replicate.ts';
@@ -202,6 +203,7 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleSluiceMove,
   handleSluiceDescribeQueues,
   handleSluiceRestoreRecords,
+  handleSluiceHoldCommits,
   handleSluiceExportUsers,
   handleSluiceImportUsers,
   handleSluiceReadSchemas,

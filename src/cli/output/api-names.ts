@@ -1,6 +1,7 @@
 import { sluiceDescribeCompaction } from '../../protocol/apis/sluice-describe-compaction.ts';
 import { sluiceDescribeQueues } from '../../protocol/apis/sluice-describe-queues.ts';
 import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
+import { sluiceHoldCommits } from '../../protocol/apis/sluice-hold-commits.ts';
 import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
 import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
 import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
@@ -113,6 +114,7 @@ const OWN_APIS = [
   sluiceMove,
   sluiceReplicate,
   sluiceRestoreRecords,
+  sluiceHoldCommits,
   sluiceExportUsers,
   sluiceImportUsers,
   sluiceDescribeQueues,

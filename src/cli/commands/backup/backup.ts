@@ -14,6 +14,8 @@ export function addBackupCommand(program: Command): void {
 
   addClientOptions(command('create', 'save topics, records, group offsets, configs, users, ACLs and quotas'))
     .option('--topic <name>', 'only this topic and its group offsets (repeatable)', collect, [])
+    .option('--exclude <name>', 'leave out this topic, or all with a prefix that ends with * (repeatable)', collect, [])
+    .option('--allow-incomplete', 'save the rest if rights are missing or no consistent cut is found', false)
     .option('--full', 'copy all records, and not only the new ones', false)
     .option('--verify', 'read the files of the last backup, and copy damaged ones again', false)
     .action(lazy(async () => (await import('./transfer.ts')).create));

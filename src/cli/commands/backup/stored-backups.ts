@@ -1,6 +1,6 @@
 /** `sluice backup list`, `verify` and `prune`, which need no cluster. */
 import { isDamage, manifestName, readManifest, requireBackupIds } from '../../../backup/manifest.ts';
-import { openBackupStore } from '../../../backup/open-backup-store.ts';
+import { findBackupStore, openBackupStore } from '../../../backup/open-backup-store.ts';
 import { pruneBackups } from '../../../backup/prune.ts';
 import { verifyBackups } from '../../../backup/verify.ts';
 import type { JsonOptions } from '../../connection/connection-options.ts';
@@ -20,7 +20,7 @@ interface PruneOptions extends JsonOptions {
 }
 
 export async function list(directory: string, { json }: JsonOptions): Promise<void> {
-  const store = openBackupStore(directory);
+  const store = await findBackupStore(directory);
   const summaries = [];
   for (const id of await requireBackupIds(store)) {
     try {
@@ -35,7 +35,7 @@ export async function list(directory: string, { json }: JsonOptions): Promise<vo
 }
 
 export async function verify(directory: string, options: VerifyOptions): Promise<void> {
-  const store = openBackupStore(directory);
+  const store = await findBackupStore(directory, options.backup);
   const backups = await requireBackupIds(store, options.backup);
   const display = new BackupDisplay(options);
   const job = { store, signal: new AbortController().signal, onProgress: display.onProgress };

@@ -17,6 +17,8 @@ import { BackupDisplay, SUMMARY_COLUMNS, summaryOf } from './display.ts';
 
 interface CreateCommandOptions extends ClientOptions {
   readonly topic: readonly string[];
+  readonly exclude: readonly string[];
+  readonly allowIncomplete: boolean;
   readonly full: boolean;
   readonly verify: boolean;
 }
