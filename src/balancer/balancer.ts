@@ -26,6 +26,7 @@ import { nextMoves, reasonToCancel } from './next-moves.ts';
 import { type Plan, planMoves } from './plan.ts';
 import { reportedBrokers, reportedMoves } from './report.ts';
 import { type BalancerSettings, balancerSettings } from './settings.ts';
+import { StalledCopies } from './stalled-copies.ts';
 
 export interface BalancerDependencies {
   readonly clock: Clock;
@@ -53,6 +54,7 @@ interface Action extends Pick<Move, 'from' | 'to' | 'reason'> {
 /** What a broker knows while it runs the balancer. */
 interface Term {
   readonly meter: LoadMeter;
+  readonly stalled: StalledCopies;
   /** The last move or cancellation of the partitions that rest, by name. */
   readonly moved: Map<string, { atMs: number; readonly move: Move | undefined }>;
   plan?: Plan;
@@ -80,6 +82,13 @@ const UNMEASURED: ProblemKind = {
   severity: 'warning',
   summary: 'The balancer does not know the load of a broker',
   remedy: 'Check the disks and the release of that broker.',
+};
+const STALLED: ProblemKind = {
+  check: 'balancer',
+  severity: 'warning',
+  summary: 'The balancer has given up a copy',
+  remedy:
+    'See the log of that broker. The balancer tries other brokers and partitions first, and this copy again later.',
 };
 
 export class Balancer {
@@ -124,6 +133,9 @@ export class Balancer {
     const { problem: message, unmeasured = [] } = this.#term ?? {};
     if (message !== undefined) yield { kind: STUCK, subject: 'all partitions', failure: { message } };
     yield* unmeasured;
+    for (const { name, to, isRecent } of this.#term?.stalled.all() ?? []) {
+      if (isRecent) yield { kind: STALLED, subject: name, failure: { message: `broker ${to} made no progress` } };
+    }
   }
 
   /** Null if a disk fails or hangs. */
@@ -182,7 +194,12 @@ export class Balancer {
   }
 
   #beginTerm(): Term {
-    const term: Term = { meter: new LoadMeter(), moved: new Map(), lastRoundMs: -Infinity };
+    const term: Term = {
+      meter: new LoadMeter(),
+      stalled: new StalledCopies(),
+      moved: new Map(),
+      lastRoundMs: -Infinity,
+    };
     this.#dependencies.logger.info('This broker runs the balancer');
     this.#schedule(term);
     return term;
@@ -215,6 +232,7 @@ export class Balancer {
     term.lastRoundMs = this.#dependencies.clock.monotonicMs();
     term.unmeasured = this.#settings().isEnabled ? await this.#measure(term.meter) : [];
     if (this.#term !== term) return;
+    term.stalled.observe(runningCopies(this.#dependencies.image()), term.meter, term.lastRoundMs, this.#settings());
     // Nothing is awaited from here to the request, so the plan and the epochs in the request are of the same image.
     const actions = [...this.#cancellations(term), ...this.#plan(term)];
     try {
@@ -258,11 +276,12 @@ export class Balancer {
     const nowMs = clock.monotonicMs();
     const awayMs = (id: BrokerId): number =>
       nowMs - (this.#presence?.leftMs.get(id) ?? this.#presence?.sinceMs ?? nowMs);
-    return { image: image(), config: config(), settings: this.#settings(), meter, awayMs, isResting };
+    const stalls = this.#term?.stalled.all() ?? [];
+    return { image: image(), config: config(), settings: this.#settings(), meter, stalls, awayMs, isResting };
   }
 
-  #cancellations({ meter }: Term): Action[] {
-    const state = { image: this.#dependencies.image(), settings: this.#settings(), meter };
+  #cancellations({ meter, stalled }: Term): Action[] {
+    const state = { image: this.#dependencies.image(), settings: this.#settings(), meter, stalled };
     return runningCopies(state.image).flatMap((copy) => {
       const reason = reasonToCancel(copy, state);
       return reason === undefined ? [] : [{ ...copy, reason }];

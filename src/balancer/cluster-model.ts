@@ -18,6 +18,8 @@ export interface BrokerState {
   readonly awayMs: number | undefined;
   /** Undefined if the broker has not reported its load. */
   readonly disks: readonly DiskState[] | undefined;
+  /** How many copies to it have just been given up for lack of progress. */
+  readonly recentStalls?: number;
 }
 
 export interface DiskState {
@@ -39,6 +41,10 @@ export interface PartitionState extends TopicPartition {
   readonly removing: readonly BrokerId[];
   /** `never` if its topic is excluded, `for repairs` if it has moved a short time ago. */
   readonly moves: 'freely' | 'for repairs' | 'never';
+  /** Brokers that lack the store that it needs, or on which its copy has just stalled. */
+  readonly unfitTargets?: readonly BrokerId[];
+  /** 1 if the copy of a similar partition has stalled, and more if its own has. */
+  readonly stallRisk?: number;
   /** Undefined if no in-sync replica has reported its size. */
   readonly bytes: number | undefined;
   readonly bytesInPerSecond: number;
@@ -150,7 +156,7 @@ export class ClusterModel {
   /** The target must be one of `open`. */
   mayCopy({ partition, from, to }: Step): boolean {
     const { state, roomBytes, replicas } = this.#brokers.get(to)!;
-    if (partition.replicas.includes(to)) return false;
+    if (partition.replicas.includes(to) || partition.unfitTargets?.includes(to)) return false;
     if (roomBytes < partition.bytes! || replicas >= this.#settings.maxReplicasPerBroker) return false;
     return (
       !state.isHostExclusive || partition.replicas.every((id) => id === from || this.broker(id).host !== state.host)

@@ -1,30 +1,39 @@
 /** Joins the metadata and the measurements to the input of the planner. */
 import { type BrokerId, partitionName } from '../base/units.ts';
+import { ATTACHMENT_CONFIG } from '../config/attachment.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { TIER_FEATURE } from '../config/remote-log-topic.ts';
 import { isReassigning } from '../controller/reassignments.ts';
 import { withHost } from '../controller/replica-hosts.ts';
 import { runningCopies } from '../metadata/balancer-copies.ts';
-import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
+import { isActiveBroker, type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
 import type { BrokerState, ClusterState, PartitionState } from './cluster-model.ts';
 import type { LoadMeter } from './load-meter.ts';
 import type { BalancerSettings } from './settings.ts';
+import type { Stall } from './stalled-copies.ts';
 
 export interface Observations {
   readonly image: MetadataImage;
   readonly config: BrokerConfig;
   readonly settings: BalancerSettings;
   readonly meter: LoadMeter;
+  readonly stalls: readonly Stall[];
   /** For how long a broker that is not active has been away. */
   readonly awayMs: (id: BrokerId) => number;
   readonly isResting: (partition: string) => boolean;
 }
 
 export function clusterStateOf(observations: Observations): ClusterState {
-  const { image, settings, meter, isResting } = observations;
+  const { image, settings, meter, stalls, isResting } = observations;
   const partitions: PartitionState[] = [];
   const ids = new Set([...image.brokers.keys()].filter((id) => isActiveBroker(image, id)));
+  const storeless = [...ids].filter((id) => !hasStore(image, id));
+  const hasTierStalled = stalls.some(({ topic }) => needsStore(image, topic));
   let reassignments = 0;
   for (const { name: topic, partitions: states } of image.topics.byName.values()) {
+    const isTiered = needsStore(image, topic);
+    const ofTopic = stalls.filter((stall) => stall.topic === topic);
+    const hasSimilarStalled = isTiered ? hasTierStalled : ofTopic.length > 0;
     for (const [partition, state] of states.entries()) {
       const { isr, leader, addingReplicas: adding, removingReplicas: removing } = state;
       const name = partitionName(topic, partition);
@@ -32,6 +41,9 @@ export function clusterStateOf(observations: Observations): ClusterState {
       const rates = meter.perSecond(name);
       for (const id of state.replicas) ids.add(id);
       if (isReassigning(state)) reassignments++;
+      const own = ofTopic.filter((stall) => stall.name === name);
+      // If not even the leader reports a store, the registrations say nothing about stores.
+      const unfit = isTiered && hasStore(image, leader) ? storeless : [];
       partitions.push({
         topic,
         partition,
@@ -42,6 +54,8 @@ export function clusterStateOf(observations: Observations): ClusterState {
         adding,
         removing,
         moves: settings.excludedTopics.has(topic) ? 'never' : isResting(name) ? 'for repairs' : 'freely',
+        unfitTargets: [...unfit, ...own.filter(({ isRecent }) => isRecent).map(({ to }) => to)],
+        stallRisk: Number(hasSimilarStalled) + own.length,
         bytes: sizes.length === 0 ? undefined : Math.max(...sizes),
         bytesInPerSecond: rates.bytesIn,
         bytesOutPerSecond: rates.bytesOut,
@@ -54,7 +68,16 @@ export function clusterStateOf(observations: Observations): ClusterState {
   return { brokers, partitions, wait };
 }
 
-function brokerStateOf(id: BrokerId, { image, config, settings, meter, awayMs }: Observations): BrokerState {
+function needsStore(image: MetadataImage, topic: string): boolean {
+  const configs = topicConfigsOf(image, topic);
+  return configs.get('remote.storage.enable')?.trim().toLowerCase() === 'true' || configs.has(ATTACHMENT_CONFIG);
+}
+
+function hasStore(image: MetadataImage, id: BrokerId): boolean {
+  return image.brokers.get(id)?.features.some(({ name }) => name === TIER_FEATURE.name) === true;
+}
+
+function brokerStateOf(id: BrokerId, { image, config, settings, meter, stalls, awayMs }: Observations): BrokerState {
   const broker = image.brokers.get(id);
   const isActive = isActiveBroker(image, id);
   const disks = (isActive ? meter.brokers.get(id) : undefined)?.disks.map((disk) => ({
@@ -71,5 +94,6 @@ function brokerStateOf(id: BrokerId, { image, config, settings, meter, awayMs }:
     isExcluded: settings.excludedBrokers.has(id) || disks?.every(({ isCordoned }) => isCordoned) === true,
     awayMs: isActive ? undefined : awayMs(id),
     disks,
+    recentStalls: stalls.filter(({ to, isRecent }) => to === id && isRecent).length,
   };
 }

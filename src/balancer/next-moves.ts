@@ -5,6 +5,7 @@ import { isActiveBroker, type MetadataImage, NO_LEADER } from '../metadata/image
 import type { Move } from './cluster-model.ts';
 import type { LoadMeter } from './load-meter.ts';
 import type { BalancerSettings } from './settings.ts';
+import type { StalledCopies } from './stalled-copies.ts';
 
 /** The clients of each partition pause for a moment when its leader changes. */
 const MAX_LEADER_MOVES_PER_ROUND = 20;
@@ -17,11 +18,19 @@ export function nextMoves(planned: readonly Move[], freeCopies: number): Move[] 
   return [...copies.slice(0, Math.max(0, freeCopies)), ...leaders.slice(0, MAX_LEADER_MOVES_PER_ROUND)];
 }
 
+interface CopyObservations {
+  readonly image: MetadataImage;
+  readonly settings: BalancerSettings;
+  readonly meter: LoadMeter;
+  readonly stalled: StalledCopies;
+}
+
 /** Undefined if the copy can go on. */
 export function reasonToCancel(
-  { topic, partition, to }: BalancerCopy,
-  { image, settings, meter }: { image: MetadataImage; settings: BalancerSettings; meter: LoadMeter },
+  copy: BalancerCopy,
+  { image, settings, meter, stalled }: CopyObservations,
 ): string | undefined {
+  const { topic, partition, to } = copy;
   const state = image.topics.byName.get(topic)!.partitions[partition]!;
   if (!settings.isEnabled) return 'the balancer was turned off';
   if (settings.excludedTopics.has(topic)) return 'its topic is excluded';
@@ -29,6 +38,9 @@ export function reasonToCancel(
   if (!isActiveBroker(image, to)) return `broker ${to} is away`;
   if (state.leader === NO_LEADER) return 'it has no leader to copy from';
   if (!isOnlineDirectory(image, to, directoryOf(state, to))) return `its directory on broker ${to} has failed`;
+  if (stalled.has(copy) && !state.isr.includes(to)) {
+    return `broker ${to} has copied nothing for ${Math.round(settings.stallMs / 1000)} s`;
+  }
   const disk = meter.brokers
     .get(to)
     ?.disks.find(({ replicas }) => replicas.some((each) => each.topic === topic && each.partition === partition));

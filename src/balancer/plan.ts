@@ -78,7 +78,8 @@ function replaceAwayBrokers(
   const affected = partitions.filter(({ replicas, adding }) => adding.length === 0 && replicas.some(isGone));
   const stuck: PartitionState[] = [];
   // Those with the fewest in-sync replicas are closest to refusing writes, or to losing records.
-  for (const partition of affected.sort((a, b) => a.isr.length - b.isr.length)) {
+  affected.sort((a, b) => (a.stallRisk ?? 0) - (b.stallRisk ?? 0) || a.isr.length - b.isr.length);
+  for (const partition of affected) {
     if (isFull(model)) break;
     const from = partition.replicas.find(isGone)!;
     const step = model.mayRepair(partition) ? bestCopy(model, partition, from, () => true) : undefined;
@@ -93,11 +94,13 @@ function replaceAwayBrokers(
   return notes;
 }
 
-function whyStuck({ moves, leader, bytes, removing }: PartitionState): string {
+function whyStuck({ moves, leader, bytes, removing, unfitTargets = [] }: PartitionState): string {
   if (moves === 'never') return 'its topic is excluded';
   if (leader < 0) return 'it has no leader';
   if (removing.length > 0) return 'it is being reassigned';
-  return bytes === undefined ? 'its size is unknown' : 'no other broker can take it';
+  if (bytes === undefined) return 'its size is unknown';
+  const unfit = unfitTargets.length > 0 ? ` (broker ${unfitTargets[0]} has no store, or its copy has stalled)` : '';
+  return `no other broker can take it${unfit}`;
 }
 
 function relieveDisks(model: ClusterModel, { partitions }: ClusterState, { maxDiskPercent }: PlanSettings): string[] {
@@ -140,7 +143,7 @@ function spreadOverRacks(model: ClusterModel, { partitions }: ClusterState): voi
   }
 }
 
-/** The target that spreads the replicas best, then the one with the least load, then the one with the fewest replicas. */
+/** Prefers the target with the fewest stalls, then the best spread, the least load and the fewest replicas. */
 function bestCopy(
   model: ClusterModel,
   partition: PartitionState,
@@ -149,6 +152,7 @@ function bestCopy(
 ): Step | undefined {
   const steps = model.open.map(({ id }): Step => ({ kind: 'copy', partition, from, to: id }));
   const byPreference = (a: Step, b: Step): number =>
+    (model.broker(a.to).recentStalls ?? 0) - (model.broker(b.to).recentStalls ?? 0) ||
     model.spreadChange(b, 'rack') - model.spreadChange(a, 'rack') ||
     model.spreadChange(b, 'host') - model.spreadChange(a, 'host') ||
     sumOf(model.gain(b)) - sumOf(model.gain(a)) ||

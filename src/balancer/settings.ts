@@ -10,6 +10,8 @@ export interface BalancerSettings extends PlanSettings {
   readonly windowMs: number;
   /** For so long after its move, a partition moves only to replace a replica. */
   readonly restMs: number;
+  /** A copy whose size stays the same for so long is given up. */
+  readonly stallMs: number;
   readonly maxCopies: number;
   readonly throttleBytesPerSecond: number;
   readonly excludedTopics: ReadonlySet<string>;
@@ -18,16 +20,22 @@ export interface BalancerSettings extends PlanSettings {
 
 const INTERVALS_PER_WINDOW = 10;
 const INTERVALS_OF_REST = 30;
+/** Longer than the pauses of a fetcher after errors. */
+const MIN_STALL_MS = 10_000;
 
 export function balancerSettings(config: BrokerConfig): BalancerSettings {
   const intervalMs = config.get('sluice.balancer.interval.ms');
+  const maxCopies = config.get('sluice.balancer.copies.max');
+  const throttleBytesPerSecond = config.get('sluice.balancer.throttle.bytes.per.second');
+  const throttledFetchMs = (1000 * maxCopies * config.get('replica.fetch.max.bytes')) / throttleBytesPerSecond;
   return {
     isEnabled: config.get('sluice.balancer.enable'),
     intervalMs,
     windowMs: INTERVALS_PER_WINDOW * intervalMs,
     restMs: INTERVALS_OF_REST * intervalMs,
-    maxCopies: config.get('sluice.balancer.copies.max'),
-    throttleBytesPerSecond: config.get('sluice.balancer.throttle.bytes.per.second'),
+    stallMs: Math.max(INTERVALS_PER_WINDOW * intervalMs, 2 * throttledFetchMs, MIN_STALL_MS),
+    maxCopies,
+    throttleBytesPerSecond,
     excludedTopics: new Set(config.get('sluice.balancer.excluded.topics')),
     excludedBrokers: new Set(config.get('sluice.balancer.excluded.brokers').map(Number)),
     tolerancePercent: config.get('sluice.balancer.tolerance.percent'),

@@ -6,6 +6,9 @@ import { balancerReport } from '../../src/client/admin/balancer.ts';
 import { allOrThrow } from '../../src/client/admin/outcome.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
 import { recordedCopies, runningCopies } from '../../src/metadata/balancer-copies.ts';
+import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import type { Replicas } from '../../src/replication/replicas.ts';
+import { refuseAppend } from '../../src/storage/log/prepare-append.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';
@@ -145,6 +148,31 @@ test('a preview moves nothing, a copy is throttled, and what an operator has set
       .flatMap((values) => [...values])
       .filter(([name]) => name.includes('.throttled.'));
     assert.deepEqual(Object.fromEntries(configs), { ...slowly, ...throttles[1].set });
+  }));
+
+test('a copy without progress is given up, and the other partitions are repaired first', () =>
+  simulate(LAYOUTS[2]!, 3, async ({ run, world, lines, image, configure, bulk, createBulk }) => {
+    await createBulk();
+    for (const { brokerId, services } of world.brokers) {
+      (services!.replicas as Replicas).addListener({
+        onPartitionChanged({ topic, partition }) {
+          if (topic !== 'bulk' || partition !== 0 || brokerId !== 4) return;
+          const log = services!.logs.get({ topic, partition })!;
+          log.appendAsFollower = () => refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'this replica takes nothing');
+        },
+      });
+    }
+    await run.stopNodes([world.brokers[2]!], () => true);
+    const fast = { 'sluice.balancer.throttle.bytes.per.second': NEVER };
+    await configure({ ...SLOW, ...fast, 'sluice.balancer.excluded.brokers': '1,5' });
+    await run.expectSoon('the others are repaired', () => bulk().filter(({ isr }) => isr.includes(4)).length === 2);
+    assert.match(lines.join('\n'), /gives up the move of a replica.*broker 4 has copied nothing for 10 s/);
+    assert.equal(world.brokers[0]!.services!.problems.current()[0]!.affects, 'bulk-0');
+    await configure({ 'sluice.balancer.excluded.brokers': '1' });
+    await run.expectSoon('another broker takes it', () => bulk()[0]!.isr.includes(5));
+    await configure({ 'sluice.balancer.enable': 'false' });
+    run.startNode(world.brokers[2]!);
+    await run.expectSoon('no copy is recorded', () => recordedCopies(image()) === '');
   }));
 
 test('an eager balancer loses no acknowledged record under random faults', async () => {
