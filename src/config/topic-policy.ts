@@ -25,6 +25,8 @@ export interface TopicPolicy {
   readonly refusesTrimming?: boolean;
   /** What removes records instead of retention, whatever the configs say. */
   readonly cleanup?: 'compaction' | 'owner';
+  /** A full disk still takes its records, because no tiered segment can leave the disk without them. */
+  readonly usesDiskReserve?: boolean;
   /** Why no partitions can be added. */
   readonly fixedPartitions?: string;
   /** Retention deletes only below the offsets that all of these have given to `Log.retainFrom`. */
@@ -75,7 +77,7 @@ function systemPolicy(name: string, configs: Configs): TopicPolicy {
   // Without the list of remote segments, records of other topics are lost.
   if (is(configs.get(PROTECTION_CONFIG), 'false') && name !== REMOTE_LOG_METADATA_TOPIC) return policy;
   const cleanup = topic.configs['cleanup.policy'] === 'compact' ? 'compaction' : 'owner';
-  return { ...policy, refusesTrimming: true, cleanup };
+  return { ...policy, refusesTrimming: true, cleanup, usesDiskReserve: name === REMOTE_LOG_METADATA_TOPIC };
 }
 
 /** Only a deletion takes partitions back, so a `_schemas` that may be another registry's gets none either while it `isNeeded`. */

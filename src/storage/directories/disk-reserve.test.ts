@@ -23,6 +23,16 @@ test('the reserve is released when the disk is full, and records are accepted wh
   reserve.noteFull();
   assert.equal(fileSystem.sizeOf(`/d/${RESERVE_FILE}`), undefined);
   assert.equal(reserve.isAvailable(), false, 'the released reserve is not for records');
+  for (const expected of [
+    [true, true],
+    [false, true],
+    [false, false],
+  ]) {
+    assert.deepEqual([reserve.hasReserveFor('roll'), reserve.hasReserveFor('append')], expected);
+    if (!expected[1]) break;
+    reserve.take(400_000);
+    fill(400_000);
+  }
   other.truncateSync(6 * MIB);
   assert.equal(reserve.isAvailable(), true);
   assert.equal(fileSystem.sizeOf(`/d/${RESERVE_FILE}`), MIB);

@@ -1,8 +1,8 @@
 /**
  * Keeps a reserve of disk space in a log directory: a file that is removed when the disk is full. From then on the logs
  * refuse records, and the released space is kept for the operations that free more space: the metadata log accepts
- * deletions of topics, checkpoints are written, and a broker can start. When the disk has enough space again, the file
- * is created again and the logs accept records.
+ * deletions of topics, segments are uploaded, checkpoints are written, and a broker can start. When the disk has enough
+ * space again, the file is created again and the logs accept records.
  */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -10,12 +10,14 @@ import { type PathCall, performCall } from '../../base/file-threads/file-call.ts
 import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import type { DirectoryFiles } from '../files/directory-files.ts';
-import { type DiskSpace, isFullDisk } from '../files/disk-space.ts';
+import { type DiskSpace, isFullDisk, type ReserveUse } from '../files/disk-space.ts';
 import type { DirectoryWriter } from './directory-writer.ts';
 
 export const RESERVE_FILE = '.sluice-reserve';
 /** Enough for a start, which writes several files of one block each, and for deletions, which need some hundred bytes. */
 const RESERVE_BYTES = 2 ** 20;
+/** Rolls leave room for the records about their uploads, and those leave room for the metadata log. */
+const KEPT_BYTES: Readonly<Record<ReserveUse, number>> = { roll: 0.75 * RESERVE_BYTES, append: 0.25 * RESERVE_BYTES };
 /**
  * Must be free in addition to the reserve before records are accepted again. Otherwise the next appends would fill the
  * disk again.
@@ -51,6 +53,7 @@ export class DiskReserve implements DiskSpace {
   #takenBytes = 0;
   #certainBytes = 0;
   #usableWhenFull = 0;
+  #takenWhenFull = 0;
   #triedMs = Number.NEGATIVE_INFINITY;
 
   constructor(directory: string, dependencies: DiskReserveDependencies) {
@@ -114,11 +117,18 @@ export class DiskReserve implements DiskSpace {
     return this.#takenBytes <= this.#certainBytes;
   }
 
+  hasReserveFor(use: ReserveUse): boolean {
+    // The system's number includes what was freed since, but can be too low for this process.
+    const countedBytes = RESERVE_BYTES - (this.#takenBytes - this.#takenWhenFull);
+    return countedBytes > KEPT_BYTES[use] || this.#usableBytes() > KEPT_BYTES[use];
+  }
+
   noteFull(): void {
     this.#certainBytes = 0;
     if (this.#isFull) return;
     this.#isFull = true;
     this.#usableWhenFull = this.#usableBytes();
+    this.#takenWhenFull = this.#takenBytes;
     this.#isReserved = false;
     this.#triedMs = this.#clock.monotonicMs();
     // Records that the writer thread already has would take the released space.

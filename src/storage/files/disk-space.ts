@@ -8,9 +8,13 @@ export interface DiskSpace {
   isAvailable(): boolean;
   /** Counts bytes that are about to be written. Returns whether the disk is known to have room for them. */
   take(bytes: number): boolean;
+  /** Whether a full disk has enough of its reserve left for this step towards free space. */
+  hasReserveFor?(use: ReserveUse): boolean;
   /** A write failed because the disk is full. */
   noteFull(): void;
 }
+
+export type ReserveUse = 'roll' | 'append';
 
 export function isFullDisk(error: unknown): boolean {
   return ['ENOSPC', 'EDQUOT'].includes(systemErrorCode(error) ?? '');

@@ -131,7 +131,13 @@ export class LogWrites implements WritePressure {
 
   /** Then staged batches are dropped too: the space that a full disk has released is not for records. */
   get #isDiskFull(): boolean {
-    return this.#log.diskSpace?.isAvailable() === false;
+    return !this.usesReserve && this.#log.diskSpace?.isAvailable() === false;
+  }
+
+  /** Whether the disk is full, and this log may write all the same. */
+  get usesReserve(): boolean {
+    const { diskSpace, config } = this.#log;
+    return Boolean(diskSpace?.isFull && config.policy.usesDiskReserve && diskSpace.hasReserveFor?.('append'));
   }
 
   /** Call before an append is checked, because it may finish earlier writes. */

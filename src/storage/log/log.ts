@@ -39,7 +39,14 @@ import {
   type LeaderAppendOptions,
   refuseAppend,
 } from './prepare-append.ts';
-import { countExpired, locallyExpiredTo, type RetentionRule, retainedFrom, retentionRules } from './retention.ts';
+import {
+  countExpired,
+  locallyExpiredTo,
+  type RetentionRule,
+  retainedFrom,
+  retentionRules,
+  takeSpaceForRoll,
+} from './retention.ts';
 import {
   type ClosedSegment,
   readClosedSegment,
@@ -181,7 +188,7 @@ export class Log {
 
   /** Whether the log's disk was full at the last check or write. */
   get isDiskFull(): boolean {
-    return this.#parts.diskSpace?.isFull === true;
+    return this.#parts.diskSpace?.isFull === true && !this.#parts.writes.usesReserve;
   }
 
   /** Like `writeNow`, but does not wait for a writer thread. */
@@ -621,7 +628,7 @@ export class Log {
   #rollIfLocallyExpired(nowMs: Timestamp): void {
     const { segments, writes } = this.#parts;
     if (writes.hasJob || locallyExpiredTo(this.#parts, nowMs) <= segments.active.baseOffset) return;
-    writes.roll(this.endOffset);
+    if (takeSpaceForRoll(this.#parts)) writes.roll(this.endOffset);
   }
 
   /** The local segments, oldest first. The last one is active. */

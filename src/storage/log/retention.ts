@@ -18,6 +18,11 @@ export interface RetentionRule {
   readonly isExpired: (log: LogState, nowMs: Timestamp) => IsExpired;
 }
 
+/** A roll writes two indexes and a producer snapshot, and extends the directory. */
+const ROLL_BYTES = 16 * 1024;
+/** The rolls that the reserve allows must together free enough for the disk to take records again. */
+const MIN_FREED_BYTES = 128 * 1024;
+
 const BELOW_START: RetentionRule = {
   reason: 'below the log start offset',
   isExpired:
@@ -42,11 +47,10 @@ const LOCAL_LIMITS: RetentionRule = {
   isExpired(log, nowMs) {
     const { localRetentionBytes = -1, localRetentionMs = -1 } = log.config.tier ?? {};
     const isTooLarge = exceedsSize(log, localRetentionBytes);
-    const isTooOld = exceedsAge(nowMs, localRetentionMs);
     let isOverSize = true;
     return (segment, next) => {
       isOverSize &&= isTooLarge(segment, next);
-      return isOverSize || isTooOld(segment, next);
+      return isOverSize || (localRetentionMs >= 0 && localAgeMs(segment, nowMs) > localRetentionMs);
     };
   },
 };
@@ -72,6 +76,24 @@ function exceedsSize({ segments }: LogState, limitBytes: number): IsExpired {
 
 function exceedsAge(nowMs: Timestamp, limitMs: number): IsExpired {
   return (segment) => limitMs >= 0 && nowMs - segment.retentionTimestamp() > limitMs;
+}
+
+/** One timestamp in the future must not keep this segment and all later ones on the disk (KAFKA-20609). */
+function localAgeMs(segment: Segment, nowMs: Timestamp): number {
+  const timestamp = segment.retentionTimestamp();
+  return nowMs - (timestamp > nowMs ? segment.modifiedMs() : timestamp);
+}
+
+/**
+ * Whether a tiered log may close its active segment for the upload. On a full disk all active segments expire, and their rolls
+ * would use up the reserve that the uploads need.
+ */
+export function takeSpaceForRoll({ diskSpace, segments }: LogState): boolean {
+  if (diskSpace?.isFull !== true) return true;
+  const isUseful = segments.all.length === 1 && segments.active.size >= MIN_FREED_BYTES;
+  if (!isUseful || !diskSpace.hasReserveFor?.('roll')) return false;
+  diskSpace.take(ROLL_BYTES);
+  return true;
 }
 
 export function retentionRules({ config }: LogState): readonly RetentionRule[] {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { AssertionError } from '../../base/assert.ts';
 import { appendEach, FIRST_TIMESTAMP, newLog, testDependencies, withDirectory } from './log.test-support.ts';
@@ -115,4 +115,17 @@ test('a segment that is deleted while it is prepared for a copy breaks no invari
     freeDisk(log, 4);
     assert.equal(await prepared, undefined);
     assert.deepEqual(broken, []);
+  }));
+
+test('a timestamp in the future keeps an uploaded segment only for the local retention after its last write', () =>
+  withLog((log) => {
+    appendEach(log, ['future'], { timestamp: LATER + 1_000_000 });
+    appendEach(log, ['h', 'i']);
+    log.markTiered(8);
+    const path = `${log.directory}/${'6'.padStart(20, '0')}.log`;
+    utimesSync(path, LATER / 1000, LATER / 1000);
+    log.applyRetention(LATER);
+    assert.deepEqual(startsOf(log), [0, 6]);
+    log.applyRetention(LATER + 2);
+    assert.deepEqual(startsOf(log), [0, 8]);
   }));

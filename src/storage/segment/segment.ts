@@ -251,10 +251,10 @@ export class Segment {
   /** Largest timestamp. The modification time of the file counts if no record has one, or not all are known. */
   retentionTimestamp(): Timestamp {
     const timestamp = Number(this.largestTimestamp().timestamp);
-    return timestamp >= 0 && !this.#lacksTimes ? timestamp : Math.max(timestamp, this.#modifiedMs());
+    return timestamp >= 0 && !this.#lacksTimes ? timestamp : Math.max(timestamp, this.modifiedMs());
   }
 
-  #modifiedMs(): Timestamp {
+  modifiedMs(): Timestamp {
     try {
       return Math.floor(this.#fileSystem.modifiedMs(this.file.path));
     } catch (error) {
