@@ -7,6 +7,8 @@ export const OFFSETS_TOPIC = '__consumer_offsets';
 export const TRANSACTION_STATE_TOPIC = '__transaction_state';
 export const SHARE_GROUP_STATE_TOPIC = '__share_group_state';
 export const SCHEMAS_TOPIC = '_schemas';
+/** Has the highest ids of `_schemas`. */
+export const SCHEMA_IDS_OPTION = 'sluice.schema.registry.highest.ids';
 
 export interface SystemTopic {
   /** For messages. */

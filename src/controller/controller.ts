@@ -18,6 +18,7 @@ import { supports } from '../metadata/metadata-version.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import { KRAFT_VERSION_FEATURE } from '../metadata/quorums/raft/leadership.ts';
 import { newRecord } from '../metadata/records.ts';
+import { schemaIdRecords } from '../metadata/schema-ids.ts';
 import type { AllocateProducerIdsResponse } from '../protocol/apis/allocate-producer-ids.ts';
 import type { AlterClientQuotasRequest, AlterClientQuotasResponse } from '../protocol/apis/alter-client-quotas.ts';
 import type { AlterConfigsRequest, AlterConfigsResponse } from '../protocol/apis/alter-configs.ts';
@@ -62,6 +63,10 @@ import type {
 import type { RenewDelegationTokenRequest } from '../protocol/apis/renew-delegation-token.ts';
 import type { SluiceImportUsersRequest, SluiceImportUsersResponse } from '../protocol/apis/sluice-import-users.ts';
 import type { SluiceMoveRequest, SluiceMoveResponse } from '../protocol/apis/sluice-move.ts';
+import type {
+  SluiceRecordSchemaIdsRequest,
+  SluiceRecordSchemaIdsResponse,
+} from '../protocol/apis/sluice-record-schema-ids.ts';
 import type { UnregisterBrokerRequest, UnregisterBrokerResponse } from '../protocol/apis/unregister-broker.ts';
 import type {
   UnregisterControllerRequest,
@@ -385,6 +390,13 @@ export class Controller {
   applyBalancerMoves(request: SluiceMoveRequest): Promise<SluiceMoveResponse> {
     const config = this.#config();
     return this.#respond((image) => applyBalancerMoves(image, request, config), balancerMovesErrorResponse);
+  }
+
+  recordSchemaIds({ contexts }: SluiceRecordSchemaIdsRequest): Promise<SluiceRecordSchemaIdsResponse> {
+    return this.#respond<SluiceRecordSchemaIdsResponse>(
+      (image) => ({ records: schemaIdRecords(image, contexts), result: { errorCode: ErrorCode.NONE } }),
+      (error) => error,
+    );
   }
 
   electLeaders(request: ElectLeadersRequest): Promise<ElectLeadersResponse> {

@@ -5,6 +5,7 @@ import type { StateLimit } from '../base/state-limits.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import { SCHEMAS_TOPIC as topic } from '../config/system-topics.ts';
 import { type CreateTopics, newTopic } from '../controller/internal-topics.ts';
+import { sluiceRecordSchemaIds } from '../protocol/apis/sluice-record-schema-ids.ts';
 import type { Commands } from '../registry/commands.ts';
 import { ClusterStore } from '../registry/store/cluster-store.ts';
 import { SchemaCoordinator } from '../registry/store/schema-coordinator.ts';
@@ -12,14 +13,14 @@ import type { PrepareCommand } from '../registry/store/schema-store.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeContext } from './node-context.ts';
 
-interface Dependencies extends Pick<BrokerServices, 'quorum' | 'servingGate' | 'stateLimits'> {
+interface Dependencies extends Pick<BrokerServices, 'quorum' | 'servingGate' | 'stateLimits' | 'controllerGateway'> {
   readonly replicas: Replicas;
   readonly createTopics: CreateTopics;
 }
 
 export function createSchemas(
   context: NodeContext,
-  { quorum, servingGate, replicas, createTopics, stateLimits }: Dependencies,
+  { quorum, servingGate, replicas, createTopics, stateLimits, controllerGateway }: Dependencies,
 ): { readonly store: ClusterStore; readonly coordinator: SchemaCoordinator } {
   const { nodeId: brokerId, config, clock, random, logger, nodes } = context;
   const image = () => quorum.image();
@@ -35,6 +36,7 @@ export function createSchemas(
     brokers: nodes.brokers,
     servingGate,
     memory: stateLimits.schemas,
+    recordIds: (contexts) => controllerGateway.request(sluiceRecordSchemaIds, { contexts }),
     prepare: commandsOnFirstUse(context, stateLimits.schemas),
   });
   const createTopic = () => createTopics([newTopic(topic)]);

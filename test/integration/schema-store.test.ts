@@ -10,6 +10,7 @@ import type { BrokerServices } from '../../src/broker/services.ts';
 import { Client } from '../../src/index.ts';
 import type { Finding } from '../../src/inspect/checks/findings.ts';
 import { topicConfigsOf } from '../../src/metadata/image.ts';
+import { recordedSchemaIds } from '../../src/metadata/schema-ids.ts';
 import { sluiceReadSchemas } from '../../src/protocol/apis/sluice-read-schemas.ts';
 import { sluiceWriteSchemas } from '../../src/protocol/apis/sluice-write-schemas.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
@@ -195,7 +196,19 @@ test('a topic that could lose schemas is refused with a remedy, and a new topic 
   await untilTopic(false);
   assert.deepEqual(store().state.versionsWithId('.', 1), []);
   assert.ok(broker().lines.some(({ message }) => /was deleted, and all schemas/.test(message)));
-  assert.deepEqual(await register(store(), 'a', '"b"'), { id: 1, version: 1 });
+  assert.deepEqual(await register(store(), 'a', '"b"'), { id: 2, version: 1 });
+});
+
+test('the ids of each context stay used after the topic is deleted and the broker restarts', async (t) => {
+  const { admin, store, image, stop, start } = await startBrokers(t, ON);
+  await register(store(), 'a', '"a"');
+  await change(store(), put(':.b, 100%:imported', 1, 900));
+  await until(() => recordedSchemaIds(image()).size === 2);
+  await admin.deleteTopic(topic);
+  await stop(1);
+  await start(1);
+  assert.equal((await register(store(), 'other', '"other"')).id, 2);
+  assert.equal((await register(store(), ':.b, 100%:other', '"other"')).id, 901);
 });
 
 test('doctor finds a topic that no registry can use', async (t) => {

@@ -91,6 +91,7 @@ import { handleSluiceDescribeQueues } from './handlers/sluice-describe-queues.ts
 import { handleSluiceHoldCommits } from './handlers/sluice-hold-commits.ts';
 import { handleSluiceMove } from './handlers/sluice-move.ts';
 import { handleSluiceQuery } from './handlers/sluice-query.ts';
+import { handleSluiceRecordSchemaIds } from './handlers/sluice-record-schema-ids.ts';
 import { handleSluiceReplicate } from './handlers/sluice-replicate.ts';
 import { handleSluiceRestoreRecords } from './handlers/sluice-restore-records.ts';
 import { handleSluiceReadSchemas, handleSluiceWriteSchemas } from './handlers/sluice-schemas.ts';
@@ -201,6 +202,7 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleSluiceQuery,
   handleSluiceReplicate,
   handleSluiceMove,
+  handleSluiceRecordSchemaIds,
   handleSluiceDescribeQueues,
   handleSluiceRestoreRecords,
   handleSluiceHoldCommits,

@@ -6,6 +6,7 @@ import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
 import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
 import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
 import { sluiceReadSchemas } from '../../protocol/apis/sluice-read-schemas.ts';
+import { sluiceRecordSchemaIds } from '../../protocol/apis/sluice-record-schema-ids.ts';
 import { sluiceReplicate } from '../../protocol/apis/sluice-replicate.ts';
 import { sluiceRestoreRecords } from '../../protocol/apis/sluice-restore-records.ts';
 import { sluiceWriteSchemas } from '../../protocol/apis/sluice-write-schemas.ts';
@@ -112,6 +113,7 @@ export const API_NAMES: readonly string[] = [
 const OWN_APIS = [
   sluiceQuery,
   sluiceMove,
+  sluiceRecordSchemaIds,
   sluiceReplicate,
   sluiceRestoreRecords,
   sluiceHoldCommits,

@@ -1,5 +1,5 @@
 /** Options of the schema registry. */
-import { bool, string } from '../option.ts';
+import { bool, list, string } from '../option.ts';
 
 function isHttpUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
@@ -31,5 +31,9 @@ export const schemaRegistryOptions = {
   'sluice.schema.registry.cleartext.login.enable': bool(
     { default: false },
     'Whether the schema registry accepts passwords and tokens without TLS from other machines, for example behind a proxy that ends TLS.',
+  ),
+  'sluice.schema.registry.highest.ids': list(
+    { default: '', mayBeEmpty: true, mode: 'cluster-wide' },
+    'The highest schema id of each context, such as .:42. New ids are higher, also if _schemas is lost. The controller sets this option.',
   ),
 } as const;

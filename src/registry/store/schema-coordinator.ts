@@ -15,6 +15,7 @@ import { Coordinator } from '../../coordinator/runtime/coordinator.ts';
 import type { Shard, ShardOptions } from '../../coordinator/runtime/shard.ts';
 import type { ShardState } from '../../coordinator/runtime/shard-state.ts';
 import { isActiveBroker, type MetadataImage } from '../../metadata/image.ts';
+import { recordedSchemaIds } from '../../metadata/schema-ids.ts';
 import {
   type SluiceReadSchemasRequest,
   type SluiceReadSchemasResponse,
@@ -27,13 +28,14 @@ import type {
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
 import { recordsOf } from './change-records.ts';
+import { type IdRecorderContext, idRecorder } from './id-recorder.ts';
 import { failedRead, readAsLeader, untilReadable } from './read-committed.ts';
 import type { EncodedRecord } from './records.ts';
 import { SchemaCopy } from './schema-copy.ts';
 import type { DecideCommand, PrepareCommand } from './schema-store.ts';
 import { cancellationOf, type LeaderContext, SchemasLeader, type Term } from './schemas-leader.ts';
 
-export interface SchemaCoordinatorContext extends LeaderContext {
+export interface SchemaCoordinatorContext extends LeaderContext, IdRecorderContext {
   readonly prepare: PrepareCommand;
   readonly memory: StateLimit;
 }
@@ -93,6 +95,14 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     this.#logger = suppressRepeats(context.logger, context.clock);
     this.leader = new SchemasLeader(context, this);
     this.copy = new SchemaCopy(context, this.leader, context.memory);
+    const recordIds = idRecorder(context, () => this.copy.state.highestIds(), this.leader.closed);
+    let revision = -1;
+    let checked: MetadataImage | undefined;
+    this.copy.onCaughtUp = () => {
+      if (this.shard(0) === undefined || (revision === this.copy.state.revision && checked === context.image())) return;
+      [revision, checked] = [this.copy.state.revision, context.image()];
+      recordIds();
+    };
   }
 
   override loadPartitions(image?: MetadataImage): void {
@@ -173,6 +183,7 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
       await untilReadable(partition, this.#remainingMs(run), waiting);
       if (this.#remainingMs(run) <= 0) return { response: REPLICAS_LAG };
     }
+    for (const [context, id] of recordedSchemaIds(this.context.image())) this.copy.state.markUsed(context, id);
     // Nothing is awaited from the check of the end to the append.
     const decision = decide(this.copy.state);
     if (decision === 'stale') return decision;

@@ -37,6 +37,7 @@ const MIN_ABSENCE_MS = 2 * MAX_READ_WAIT_MS;
 export class SchemaCopy {
   /** Gets the errors in the background that a retry does not end. */
   onFailure: ((error: unknown) => void) | undefined;
+  onCaughtUp: (() => void) | undefined;
   readonly #state: StoredSchemas;
   readonly #context: LeaderContext;
   readonly #leader: SchemasLeader;
@@ -96,10 +97,10 @@ export class SchemaCopy {
     if (this.#state.versionCount > 0) {
       this.#logger.warn('The topic of the schema registry was deleted, and all schemas with it', {
         versions: this.#state.versionCount,
-        remedy: 'If this was a mistake, restore the topic before clients register schemas: ids start at 1 again.',
+        remedy: 'If this was a mistake, restore the topic from a backup. Until then, old records cannot be decoded.',
       });
     }
-    this.#state.clear({ keepsIds: false });
+    this.#state.clear();
     this.#position = startOf(topicId);
   }
 
@@ -151,6 +152,7 @@ export class SchemaCopy {
       this.#apply(response);
     }
     this.#position.completeAtMs = this.#context.clock.monotonicMs();
+    this.onCaughtUp?.();
   }
 
   /** A broker that starts while the leader is away still knows the ids that its own replica has. */
@@ -179,7 +181,7 @@ export class SchemaCopy {
 
   #restart(reason: string): never {
     this.#logger.warn('Reading the stored schemas again', { reason });
-    this.#state.clear({ keepsIds: true });
+    this.#state.clear();
     this.#position = startOf(this.#position.topicId);
     throw unavailable(reason);
   }

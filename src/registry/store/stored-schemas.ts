@@ -68,13 +68,13 @@ export class StoredSchemas implements RegistryState {
     }
   }
 
-  /** Forgets all records. With `keepsIds`, their ids stay used. */
-  clear({ keepsIds }: { readonly keepsIds: boolean }): void {
-    const highestIds = keepsIds ? Array.from(this.#contexts, ([name, { highestId }]) => ({ name, highestId })) : [];
+  /** Forgets all records. Their ids stay used. */
+  clear(): void {
+    const highestIds = this.highestIds();
     for (const map of [this.#subjects, this.#contexts, this.#configs, this.#modes, this.#otherKeys]) map.clear();
     for (const index of this.#indexes) index.clear();
     this.#grow(-this.#bytes);
-    for (const { name, highestId } of highestIds) this.#context(name).highestId = highestId;
+    for (const { context, highestId } of highestIds) this.markUsed(context, highestId);
     this.versionCount = 0;
     this.revision++;
   }
@@ -129,6 +129,15 @@ export class StoredSchemas implements RegistryState {
 
   nextId(context: string): number {
     return (this.#contexts.get(context)?.highestId ?? 0) + 1;
+  }
+
+  highestIds(): { readonly context: string; readonly highestId: number }[] {
+    return Array.from(this.#contexts, ([context, { highestId }]) => ({ context, highestId }));
+  }
+
+  /** No new schema gets this id or a lower one. */
+  markUsed(context: string, id: number): void {
+    if (id >= this.nextId(context)) this.#context(context).highestId = id;
   }
 
   nextVersion(subject: string): number {
