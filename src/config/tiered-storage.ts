@@ -12,6 +12,9 @@ export interface TierLocation {
   readonly pathStyle: boolean | undefined;
   /** Undefined if they are found as AWS's tools find them. */
   readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string } | undefined;
+  readonly encryption?: string;
+  readonly kmsKeyId?: string;
+  readonly storageClass?: string;
 }
 
 /** A controller needs no store, so there Kafka's option is enough. */
@@ -26,6 +29,9 @@ export function tierLocation(config: BrokerConfig): TierLocation | undefined {
   if (!url) return undefined;
   const accessKeyId = config.get('rsm.config.storage.aws.access.key.id');
   const secretAccessKey = config.get('rsm.config.storage.aws.secret.access.key');
+  const encryption = config.get('sluice.remote.storage.encryption');
+  const kmsKeyId = config.get('sluice.remote.storage.kms.key.id');
+  const storageClass = config.get('sluice.remote.storage.class') || config.get('rsm.config.storage.s3.storage.class');
   return {
     url,
     endpoint:
@@ -33,6 +39,9 @@ export function tierLocation(config: BrokerConfig): TierLocation | undefined {
     region: config.get('sluice.remote.storage.region') || config.get('rsm.config.storage.s3.region') || undefined,
     pathStyle: usesPathStyle(config),
     credentials: accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined,
+    ...(encryption && { encryption }),
+    ...(kmsKeyId && { kmsKeyId }),
+    ...(storageClass && { storageClass }),
   };
 }
 
@@ -68,6 +77,12 @@ export function tieredStorageViolations(config: BrokerConfig): string[] {
   }
   if (config.get('sluice.remote.storage.url') && config.get('rsm.config.key.prefix') !== '') {
     lines.push('rsm.config.key.prefix: not allowed with sluice.remote.storage.url, which has the prefix. Remove one.');
+  }
+  const { url, encryption, kmsKeyId } = tierLocation(config) ?? {};
+  if (url?.startsWith('file:') && (encryption || kmsKeyId)) {
+    lines.push(
+      'sluice.remote.storage.encryption, sluice.remote.storage.kms.key.id: only a bucket encrypts. Remove them, and encrypt the volume.',
+    );
   }
   const [id, secret] = ['rsm.config.storage.aws.access.key.id', 'rsm.config.storage.aws.secret.access.key'] as const;
   if (!config.get(id) !== !config.get(secret)) lines.push(`${id}, ${secret}: set both or neither`);

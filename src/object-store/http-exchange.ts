@@ -11,7 +11,9 @@ const ADDRESS_REMEDY = 'Check the address of the endpoint, and that this machine
 
 export class HttpConnections extends HttpClient {
   exchange(request: StoreRequest): Promise<HttpResponse> {
-    return this.send({ ...request, maxTextBytes: MAX_TEXT_BYTES }).catch((error: unknown) => {
+    // As in AWS's tools. A tunnel shows the proxy neither records nor credentials.
+    const usesProxyByDefault = request.url.protocol === 'https:';
+    return this.send({ ...request, usesProxyByDefault, maxTextBytes: MAX_TEXT_BYTES }).catch((error: unknown) => {
       throw error instanceof HttpFailure ? storeErrorOf(request.url, error) : error;
     });
   }
@@ -36,7 +38,8 @@ function storeErrorOf(url: URL, { kind, message: reason, code = '', cause }: Htt
       cause,
     );
   }
-  return storeUnavailable(message, { cause, remedy: ADDRESS_REMEDY });
+  const bypass = reason.endsWith('_PROXY)') ? ` To go around the proxy, add ${url.hostname} to NO_PROXY.` : '';
+  return storeUnavailable(message, { cause, remedy: ADDRESS_REMEDY + bypass });
 }
 
 /** `source` names the option or variable, for the message. */

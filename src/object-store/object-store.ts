@@ -64,6 +64,8 @@ export interface ObjectInfo {
   readonly modifiedMs: number;
   /** Set by `head` if the store keeps the object after its deletion, as an old version. */
   readonly isVersioned?: true;
+  /** Set by `head` if a lifecycle rule of the bucket will delete the object. */
+  readonly expiry?: { readonly atMs: number; readonly rule: string };
 }
 
 export interface ListOptions {
@@ -117,6 +119,16 @@ export function objectTooShort(location: string, key: string, { position, length
 
 export function objectTooLarge(location: string, key: string, maxBytes: number): SluiceError {
   return new SluiceError('OBJECT_DAMAGED', `the object ${key} in ${location} has more than ${maxBytes} bytes`);
+}
+
+export const EXPIRY_REMEDY =
+  'Remove the rule, or limit it to other prefixes or to noncurrent versions. Brokers delete objects by retention.ms.';
+
+/** Undefined unless a lifecycle rule will delete the object. */
+export function describeExpiry(location: string, object: ObjectInfo | undefined): string | undefined {
+  if (object?.expiry === undefined) return undefined;
+  const day = new Date(object.expiry.atMs).toISOString().slice(0, 10);
+  return `the lifecycle rule "${object.expiry.rule}" deletes objects in ${location}, such as ${object.key} on ${day}`;
 }
 
 export function storeUnavailable(message: string, details: SluiceErrorDetails = {}): SluiceError {

@@ -3,10 +3,11 @@ import { type Random, systemRandom } from '../base/random.ts';
 import type { Credentials } from './credentials/sign-request.ts';
 import { DirectoryObjectStore } from './directory-object-store.ts';
 import type { ObjectStore } from './object-store.ts';
+import type { WriteSettings } from './s3/object-headers.ts';
 import { S3ObjectStore } from './s3/s3-object-store.ts';
 import { parseStoreUrl } from './store-url.ts';
 
-export interface ObjectStoreOptions {
+export interface ObjectStoreOptions extends WriteSettings {
   /** The URL of a store other than AWS's. Default: as for AWS's tools. */
   readonly endpoint?: string | undefined;
   /** Default: as for AWS's tools. */
@@ -34,7 +35,7 @@ export interface ObjectStoreOptions {
   readonly random?: Random;
 }
 
-/** Does no I/O, so a store in trouble delays no start. Throws OBJECT_STORE_MISCONFIGURED if the URL is malformed. */
+/** Does no I/O, so a store in trouble delays no start. Throws OBJECT_STORE_MISCONFIGURED for a malformed URL or setting. */
 export function openObjectStore(url: string, options: ObjectStoreOptions = {}): ObjectStore {
   const parsed = parseStoreUrl(url);
   const { env = process.env, clock = systemClock, random = systemRandom } = options;

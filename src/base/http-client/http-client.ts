@@ -17,6 +17,8 @@ export interface HttpRequest {
   readonly tls?: TlsOptions | undefined;
   /** Never through a proxy: for brokers, and for services that respond by who connects. */
   readonly isDirect?: boolean;
+  /** Whether the proxy applies without NODE_USE_ENV_PROXY. */
+  readonly usesProxyByDefault?: boolean;
   /** Takes the body of a successful response. What it or its result throws ends the request. */
   readonly receive?: ((response: ResponseHead) => (chunk: Buffer) => void) | undefined;
   /** Whether the server may refuse the request before the body is sent (`Expect: 100-continue`). */
@@ -81,7 +83,7 @@ export class HttpClient {
       ...(asksFirst && { expect: '100-continue' }),
     };
     const proxy = request.isDirect ? undefined : proxyFor(url, this.#env);
-    const mayUseProxy = usesProxies(this.#env);
+    const mayUseProxy = usesProxies(this.#env, request.usesProxyByDefault);
     const failureOf = (cause: unknown): HttpFailure => {
       const variable = `${url.protocol.slice(0, -1).toUpperCase()}_PROXY`;
       const hint = mayUseProxy ? ` (through ${variable})` : ` (${variable} applies only with NODE_USE_ENV_PROXY=1)`;

@@ -5,11 +5,11 @@ import { isLoopback } from '../ip-address.ts';
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Node's own switch. Many machines set the other variables for their package manager, and such a proxy should not get all
- * segments and passwords unasked. It may not even reach the servers.
+ * Node's own switch. Many machines set the other variables for their package manager, and such a proxy should not get
+ * records and passwords unasked. `byDefault` applies if the switch is not set.
  */
-export function usesProxies(env: Environment): boolean {
-  return env['NODE_USE_ENV_PROXY'] === '1';
+export function usesProxies(env: Environment, byDefault = false): boolean {
+  return env['NODE_USE_ENV_PROXY'] ? env['NODE_USE_ENV_PROXY'] === '1' : byDefault;
 }
 
 /** The text of the variable that applies to `url`, or undefined for a direct connection. */

@@ -51,6 +51,18 @@ export const tieredStorageOptions = {
     { default: 'auto', allowed: ['auto', 'path', 'virtual'] },
     "Whether the bucket's name goes into the path or into the host name (virtual). auto: into the path if there is an endpoint.",
   ),
+  'sluice.remote.storage.encryption': string(
+    { default: null, allowed: ['AES256', 'aws:kms', 'aws:kms:dsse'] },
+    "Server-side encryption that each upload asks for. Default: SLUICE_REMOTE_STORAGE_ENCRYPTION, or the bucket's.",
+  ),
+  'sluice.remote.storage.kms.key.id': string(
+    { default: null },
+    "KMS key that encrypts uploads. It implies aws:kms. Default: SLUICE_REMOTE_STORAGE_KMS_KEY_ID, or the bucket's.",
+  ),
+  'sluice.remote.storage.class': string(
+    { default: null },
+    "Storage class of uploads, such as STANDARD_IA. Default: SLUICE_REMOTE_STORAGE_CLASS, or the bucket's.",
+  ),
   'sluice.remote.storage.attach.urls': list(
     {
       default: '',
@@ -247,6 +259,7 @@ export const tieredStorageOptions = {
   'rsm.config.storage.root': string({ default: null }, 'Directory of a store in the file system.'),
   'rsm.config.storage.s3.bucket.name': string({ default: null }, 'Name of the bucket.'),
   'rsm.config.storage.s3.region': string({ default: null }, 'Region of the bucket.'),
+  'rsm.config.storage.s3.storage.class': string({ default: null }, 'Storage class of uploads.'),
   'rsm.config.storage.s3.endpoint.url': string(
     { default: null, check: endpointUrl },
     'Address of a store that is compatible with S3.',

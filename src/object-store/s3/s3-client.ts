@@ -10,9 +10,10 @@ import { findCredentials } from '../credentials/find-credentials.ts';
 import { type Credentials, signRequest } from '../credentials/sign-request.ts';
 import { HttpConnections, parseHttpUrl, type StoreRequest } from '../http-exchange.ts';
 import { storeMisconfigured } from '../object-store.ts';
+import type { WriteSettings } from './object-headers.ts';
 import { type Action, errorCodeOf, expectedRegion, failureOf, isRegion, refusesCredentials } from './s3-errors.ts';
 
-export interface S3Options {
+export interface S3Options extends WriteSettings {
   readonly endpoint?: string | undefined;
   readonly region?: string | undefined;
   readonly pathStyle?: boolean | undefined;

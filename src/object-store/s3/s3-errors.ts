@@ -30,6 +30,8 @@ const PASSING =
   /^(InternalError|SlowDown|ServiceUnavailable|RequestTimeout|OperationAborted|BadDigest|IncompleteBody|InvalidDigest|ConditionalRequestConflict)$|Throttl|TooManyRequests|(Request|Bandwidth)LimitExceeded/;
 const EXPIRED = /^(ExpiredToken|TokenRefreshRequired)$/;
 const WRONG_KEY = /InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|Invalid signature|No such key: /;
+const ENCRYPTION_HINT =
+  ' If the bucket demands an encryption header, set sluice.remote.storage.encryption, or SLUICE_REMOTE_STORAGE_ENCRYPTION for a command.';
 /** What S3 allows. */
 const MAX_CLOCK_SKEW_MS = 15 * 60_000;
 
@@ -100,10 +102,16 @@ export function failureOf(response: HttpResponse, request: FailedRequest): Sluic
   if (code === 'InvalidObjectState') {
     return wrong(`${subject} is archived`, 'Restore it, and remove the lifecycle rule that archives these objects.');
   }
+  if (code === 'InvalidStorageClass') {
+    return wrong(
+      `${origin} lacks the storage class`,
+      'Correct sluice.remote.storage.class, or SLUICE_REMOTE_STORAGE_CLASS.',
+    );
+  }
   if (status === 401 || status === 403) {
     return wrong(
       `the credentials lack the right s3:${action} for ${subject}`,
-      `Allow s3:${action} in the policy of the user or role.`,
+      `Allow s3:${action} in the policy of the user or role.${action === 'PutObject' ? ENCRYPTION_HINT : ''}`,
     );
   }
   return wrong(`${origin} refused ${action} for ${subject}`, 'Check the settings of the bucket.');

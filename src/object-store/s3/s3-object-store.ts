@@ -20,6 +20,7 @@ import {
 import { Operations } from '../operations.ts';
 import { checkKey } from '../store-url.ts';
 import { elementsOf, textOf } from '../xml.ts';
+import { expiryOf, newObjectHeaders } from './object-headers.ts';
 import { S3Client, type S3Options, type S3Request } from './s3-client.ts';
 import { notS3 } from './s3-errors.ts';
 import { Uploader } from './uploader.ts';
@@ -37,7 +38,7 @@ export class S3ObjectStore implements ObjectStore {
     this.location = location;
     this.#prefix = place.prefix;
     this.#client = new S3Client(place.bucket, options);
-    this.#uploader = new Uploader(this.#client, options.clock);
+    this.#uploader = new Uploader(this.#client, options.clock, newObjectHeaders(options, options.env));
   }
 
   put(key: string, content: Uint8Array | FileRange, options: PutOptions = {}): Promise<void> {
@@ -88,7 +89,11 @@ export class S3ObjectStore implements ObjectStore {
             'last-modified': modified,
             'x-amz-version-id': version = 'null',
           } = response.headers;
-          return { ...this.#infoOf(key, size, modified), ...(version !== 'null' && { isVersioned: true as const }) };
+          return {
+            ...this.#infoOf(key, size, modified),
+            ...expiryOf(response.headers['x-amz-expiration']),
+            ...(version !== 'null' && { isVersioned: true as const }),
+          };
         }
         // The response to HEAD has no body, so it does not tell a missing object from a missing bucket.
         try {

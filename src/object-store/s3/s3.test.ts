@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { temporaryFile } from '../../../test/harness/object-store/store-contract.ts';
 import { NO_AWS_SETUP, startMockServer } from '../mock-server.test-support.ts';
 import { openObjectStore } from '../open-object-store.ts';
+import { newObjectHeaders } from './object-headers.ts';
 import { objectUrl } from './s3-client.ts';
 import { PART_BYTES } from './uploader.ts';
 
@@ -129,4 +130,10 @@ test('the region is learned from a store that closes the connection during a bod
     server.close().closeAllConnections();
   });
   await assert.doesNotReject(store.put('a', Buffer.alloc(2 ** 20)));
+});
+
+test('settings for new objects that cannot work are refused', () => {
+  assert.throws(() => newObjectHeaders({ storageClass: 'GLACIER' }, {}), { remedy: /read at once/ });
+  assert.throws(() => newObjectHeaders({}, { SLUICE_REMOTE_STORAGE_ENCRYPTION: 'aes' }), { remedy: /AES256/ });
+  assert.throws(() => newObjectHeaders({ encryption: 'AES256', kmsKeyId: 'key' }, {}), { remedy: /aws:kms/ });
 });

@@ -28,10 +28,12 @@ interface Upload {
 export class Uploader {
   readonly #client: S3Client;
   readonly #clock: Clock;
+  readonly #newObjectHeaders: S3Request['headers'];
   readonly #buffers = new SpareBuffers();
   readonly #parts = new Semaphore(MAX_PARTS_AT_ONCE);
 
-  constructor(client: S3Client, clock: Clock) {
+  constructor(client: S3Client, clock: Clock, newObjectHeaders: S3Request['headers']) {
+    this.#newObjectHeaders = newObjectHeaders;
     this.#client = client;
     this.#clock = clock;
   }
@@ -50,7 +52,12 @@ export class Uploader {
     const { key, source, signal } = upload;
     const client = this.#client;
     const post = { action: 'PutObject', method: 'POST', key, signal } as const;
-    const created = await client.send({ ...post, query: { uploads: '' }, body: new Uint8Array() });
+    const created = await client.send({
+      ...post,
+      query: { uploads: '' },
+      headers: this.#newObjectHeaders,
+      body: new Uint8Array(),
+    });
     const uploadId = textOf(created.text, 'UploadId');
     if (!uploadId) throw notS3(client.origin, 'it gave an upload no id');
     try {
@@ -116,7 +123,7 @@ export class Uploader {
       ...request,
       action: 'PutObject',
       method: 'PUT',
-      headers: { 'content-md5': md5 },
+      headers: { 'content-md5': md5, ...(request.query?.uploadId === undefined && this.#newObjectHeaders) },
     });
     // Some web servers answer 200 to everything.
     if (headers.etag === undefined) throw notS3(this.#client.origin, `${status} without an ETag`);

@@ -17,7 +17,7 @@ import type { SegmentRange } from './segment-layout.ts';
 
 export type StoreAddress = { readonly url: string } & Pick<
   ObjectStoreOptions,
-  'endpoint' | 'region' | 'pathStyle' | 'credentials' | 'env'
+  'endpoint' | 'region' | 'pathStyle' | 'credentials' | 'env' | 'encryption' | 'kmsKeyId' | 'storageClass'
 >;
 
 export interface RangeDownload {

@@ -160,6 +160,7 @@ function minioLaunch({ home, region, port, otherPort, accessKeyId, secretAccessK
       MINIO_ROOT_USER: accessKeyId,
       MINIO_ROOT_PASSWORD: secretAccessKey,
       MINIO_SITE_REGION: region,
+      MINIO_KMS_SECRET_KEY: `test-key:${randomBytes(32).toString('base64')}`,
       MINIO_UPDATE: 'off',
       MINIO_CALLHOME_ENABLE: 'off',
       MINIO_BROWSER: 'off',

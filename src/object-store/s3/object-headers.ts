@@ -1,0 +1,43 @@
+/** The headers that say how a bucket keeps an object. */
+import type { Environment } from '../credentials/aws-settings.ts';
+import { type ObjectInfo, storeMisconfigured } from '../object-store.ts';
+
+/** Each defaults to a variable of the environment, and then to the bucket's own setting. */
+export interface WriteSettings {
+  readonly encryption?: string | undefined;
+  readonly kmsKeyId?: string | undefined;
+  readonly storageClass?: string | undefined;
+}
+
+const ENCRYPTIONS = ['AES256', 'aws:kms', 'aws:kms:dsse'];
+const ARCHIVE_CLASSES = ['GLACIER', 'DEEP_ARCHIVE'];
+
+/** For the request that creates an object. S3 refuses them on the parts of an upload, and on reads. */
+export function newObjectHeaders(settings: WriteSettings, env: Environment): Record<string, string> {
+  const kmsKeyId = settings.kmsKeyId || env['SLUICE_REMOTE_STORAGE_KMS_KEY_ID'];
+  const encryption = settings.encryption || env['SLUICE_REMOTE_STORAGE_ENCRYPTION'] || (kmsKeyId && 'aws:kms');
+  const storageClass = settings.storageClass || env['SLUICE_REMOTE_STORAGE_CLASS'];
+  if (encryption && !ENCRYPTIONS.includes(encryption)) {
+    throw storeMisconfigured(`${encryption} is not an encryption of S3`, `Use one of ${ENCRYPTIONS.join(', ')}.`);
+  }
+  if (kmsKeyId && (encryption === 'AES256' || !/^[!-~]+$/.test(kmsKeyId))) {
+    const remedy = 'Name the key by its id, ARN or alias, and use the encryption aws:kms.';
+    throw storeMisconfigured(`${encryption} cannot use the KMS key ${JSON.stringify(kmsKeyId)}`, remedy);
+  }
+  if (storageClass && (ARCHIVE_CLASSES.includes(storageClass) || !/^[\w-]+$/.test(storageClass))) {
+    const remedy = 'Use a class whose objects can be read at once, such as STANDARD_IA or GLACIER_IR.';
+    throw storeMisconfigured(`the storage class ${storageClass} cannot be used`, remedy);
+  }
+  return {
+    ...(encryption && { 'x-amz-server-side-encryption': encryption }),
+    ...(kmsKeyId && { 'x-amz-server-side-encryption-aws-kms-key-id': kmsKeyId }),
+    ...(storageClass && { 'x-amz-storage-class': storageClass }),
+  };
+}
+
+/** Reads `x-amz-expiration`. Unlike the bucket's lifecycle rules, it needs no further right. */
+export function expiryOf(header: unknown): Pick<ObjectInfo, 'expiry'> {
+  const atMs = Date.parse(/expiry-date="([^"]+)"/.exec(String(header))?.[1] ?? '');
+  const rule = /rule-id="([^"]{0,255})"/.exec(String(header))?.[1] ?? '';
+  return Number.isNaN(atMs) ? {} : { expiry: { atMs, rule } };
+}
