@@ -28,13 +28,23 @@ export function watchCpu(pids: readonly number[]): () => CpuTime {
 function cpuTime(pids: readonly number[]): CpuTime {
   let [user, system] = [0, 0];
   for (const pid of pids) {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // The name of the command is in parentheses and may contain spaces.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    const fields = statFields(pid);
     user += Number(fields[11]) / TICKS_PER_SECOND;
     system += Number(fields[12]) / TICKS_PER_SECOND;
   }
   return { user, system };
+}
+
+/** User and system time of the children of this process that have ended. */
+export function endedChildrenCpuSeconds(): number {
+  const fields = statFields(process.pid);
+  return (Number(fields[13]) + Number(fields[14])) / TICKS_PER_SECOND;
+}
+
+function statFields(pid: number): string[] {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  // The name of the command is in parentheses and may contain spaces.
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
 
 /** Running child processes. */
