@@ -15,6 +15,7 @@ import { TierRemoval } from './removal/tier-removal.ts';
 import type { TierContext, TierDependencies } from './tier-context.ts';
 import { TierCounters, type TierFigures } from './tier-figures.ts';
 import { TieredPartition } from './tiered-partition.ts';
+import { StoreWatch } from './verify/store-watch.ts';
 
 const PRUNE_INTERVAL_MS = 300_000;
 /** An index must outlive the pause between two fetches. */
@@ -26,6 +27,7 @@ export class Tier {
   readonly context: TierContext;
   readonly counters = new TierCounters();
   readonly downloads: Downloads;
+  readonly watch: StoreWatch;
   readonly #partitions = new Map<ArchivedPartition, TieredPartition>();
   readonly #attached: AttachedPartitions;
   readonly #stopped = new AbortController();
@@ -44,6 +46,7 @@ export class Tier {
       signal: this.#stopped.signal,
     };
     this.#kept = new KeptObjects(this.context);
+    this.watch = new StoreWatch(this.context, () => this.partitions());
     this.downloads = createDownloads(this.context);
     this.#attached = new AttachedPartitions(this.context, this.downloads);
   }
@@ -118,10 +121,12 @@ export class Tier {
 
   async inspect(): Promise<void> {
     this.#attached.retryScans();
+    await this.watch.inspect();
   }
 
   *problems(): Iterable<Problem> {
     yield* this.context.catalog.problems();
+    yield* this.watch.problems();
     for (const part of [this.#kept, this.#attached, this.#removal, ...this.partitions()]) yield* part?.problems() ?? [];
   }
 

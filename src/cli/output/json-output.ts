@@ -368,6 +368,21 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     },
   ]),
   ...FILTERED_PARTITIONS,
+  'tier verify': value({
+    partitions: [
+      {
+        topic: 'string',
+        partition: 'number',
+        segments: 'number',
+        bytes: 'number',
+        unknownSegments: 'number',
+        faults: [{ startOffset: 'number', endOffset: 'number', isOnDisk: 'boolean', problem: 'string' }],
+        isEmpty: 'boolean',
+        expiry: 'string?',
+        unavailable: 'string?',
+      },
+    ],
+  }),
   'tier status': value({
     brokers: [TIERED_BROKER],
     partitions: [TIERED_PARTITION],

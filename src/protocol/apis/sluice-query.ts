@@ -15,6 +15,10 @@ import {
   struct,
 } from '../schema.ts';
 
+/** Where a comparison continues: in the catalog, and in the list of the store. */
+const CURSOR = { offset: int64('4+'), page: string('4+', { nullable: '4+' }) };
+const TIER_QUESTION = { topic: string('4+'), partition: int32('4+'), cursor: struct('4+', CURSOR) };
+
 /** Each field that does not have its default asks for one field of the response. */
 const request = message('SluiceQueryRequest', '0-4', '0+', {
   wantsConsoleSample: bool('0+', { default: false }),
@@ -40,6 +44,8 @@ const request = message('SluiceQueryRequest', '0-4', '0+', {
   /** Asks for `catalogChunk`: the broker's file about this partition of `__remote_log_metadata`, from `position` on. */
   catalogFile: struct('3+', { partition: int32('3+'), position: int64('3+') }, { nullable: '3+', default: null }),
   wantsProblems: bool('4+', { default: false }),
+  /** Asks the leader for `tierComparison`, or else `tierFailure`. */
+  tierQuestion: struct('4+', TIER_QUESTION, { nullable: '4+', default: null }),
 });
 
 /** An online log directory. The counters of a replica start at 0 when the broker opens it. */
@@ -124,6 +130,26 @@ const TIER = {
   }),
 };
 
+/** One step of the comparison of a partition's objects with the catalog. */
+const TIER_COMPARISON = {
+  segments: int32('4+'),
+  bytes: int64('4+'),
+  /** Offsets that cannot be read from the store. The end is exclusive. */
+  faults: array('4+', {
+    startOffset: int64('4+'),
+    endOffset: int64('4+'),
+    isOnDisk: bool('4+'),
+    problem: string('4+'),
+  }),
+  /** The store should have segments of the partition, and has none at all. */
+  isEmpty: bool('4+'),
+  /** In the store, and not in the catalog. */
+  unknownSegments: int32('4+'),
+  /** Describes a lifecycle rule that will delete the segments. */
+  expiry: string('4+', { nullable: '4+' }),
+  next: struct('4+', CURSOR, { nullable: '4+' }),
+};
+
 /** What a feature cannot do, for `count` partitions or the like. src/base/problem.ts explains the fields. */
 const PROBLEM = {
   check: string('4+'),
@@ -166,6 +192,8 @@ const response = message('SluiceQueryResponse', '0-4', '0+', {
   /** Empty at the end of the file. Null if the broker has no tiered storage. */
   catalogChunk: bytes('3+', { nullable: '3+', default: null }),
   problems: array('4+', PROBLEM, { nullable: '4+', default: null }),
+  tierComparison: struct('4+', TIER_COMPARISON, { nullable: '4+', default: null }),
+  tierFailure: string('4+', { nullable: '4+', default: null }),
 });
 
 /** The key is "SL" in ASCII, far from those of Kafka and of other brokers. */
@@ -174,5 +202,8 @@ export const sluiceQuery = api({ key: 0x534c, name: 'SluiceQuery', request, resp
 export type DiskLoad = DecodedFields<typeof DISK>;
 export type BalancerReport = DecodedFields<typeof BALANCER>;
 export type ReportedProblem = DecodedFields<typeof PROBLEM>;
+export type TierCursor = DecodedFields<typeof CURSOR>;
+export type TierQuestion = DecodedFields<typeof TIER_QUESTION>;
+export type TierComparison = DecodedFields<typeof TIER_COMPARISON>;
 export type TierReport = DecodedFields<typeof TIER>;
 export type SluiceQueryResponse = Encodable<typeof response>;

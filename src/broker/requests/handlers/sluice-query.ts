@@ -20,6 +20,7 @@ const RIGHTS = [
   // Like DescribeLogDirs and ListPartitionReassignments, it names partitions of all topics.
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsBalancer'] === true }),
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsTier'] === true }),
+  onCluster(Operation.describe, { appliesTo: (request) => request['tierQuestion'] !== null }),
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsProblems'] === true }),
   onCluster(Operation.clusterAction, { appliesTo: (request) => request['catalogFile'] !== null }),
 ];
@@ -30,8 +31,8 @@ export const handleSluiceQuery = (services: BrokerServices) =>
     RIGHTS,
     async (request, { connection }): Promise<SluiceQueryResponse> => {
       const { wantsConsoleSample, clientMetrics, addressTicket, wantsLoad, wantsBalancer, wantsPreview } = request;
-      const { catalogFile, wantsProblems } = request;
-      const isAboutTier = request.wantsTier || catalogFile !== null;
+      const { catalogFile, tierQuestion, wantsProblems } = request;
+      const isAboutTier = request.wantsTier || catalogFile !== null || tierQuestion !== null;
       // Only tickets are handled while the broker serves no clients, because its ACLs may be out of date.
       if (
         (wantsConsoleSample || clientMetrics !== null || wantsLoad || wantsBalancer || isAboutTier || wantsProblems) &&
@@ -53,6 +54,7 @@ export const handleSluiceQuery = (services: BrokerServices) =>
           : null,
         catalogChunk:
           catalogFile && (services.tier?.context.catalog.readFile(catalogFile.partition, catalogFile.position) ?? null),
+        ...(tierQuestion && (await services.tier?.watch.verify(tierQuestion))),
         problems: wantsProblems ? await services.problems.inspect() : null,
         ticketAddress:
           addressTicket &&

@@ -6,7 +6,7 @@ import type { TopicPartition } from '../../../base/units.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { formatPartitions } from '../../../client/admin/availability.ts';
 import type { Findings } from '../../../inspect/checks/findings.ts';
-import type { ObjectStore } from '../../../object-store/object-store.ts';
+import { describeExpiry, EXPIRY_REMEDY, type ObjectStore } from '../../../object-store/object-store.ts';
 import { type ObjectStoreOptions, openObjectStore } from '../../../object-store/open-object-store.ts';
 import { partitionPrefix } from '../../../storage/remote/object-names.ts';
 
@@ -44,7 +44,9 @@ export async function checkStore(options: StoreCheckOptions, findings: Findings)
 export async function compareStore(options: StoreCheckOptions, admin: Admin, findings: Findings): Promise<void> {
   const { brokers, partitions } = await admin.describeTieredStorage();
   const users = new Set(brokers.filter(({ url }) => url === options.url).map(({ broker }) => broker));
-  const uploaded = partitions.filter(({ leader, remoteSegments }) => users.has(leader) && (remoteSegments ?? 0) > 0);
+  const uploaded = partitions.filter(
+    ({ leader, remoteSegments }) => (users.size === 0 || users.has(leader)) && (remoteSegments ?? 0) > 0,
+  );
   if (uploaded.length === 0) return;
   const ids = new Map((await admin.listTopics()).map(({ name, id }) => [name, id]));
   const store = openObjectStore(options.url, { ...PROBING, ...options });
@@ -64,6 +66,14 @@ export async function compareStore(options: StoreCheckOptions, admin: Admin, fin
     store.close();
   }
   if (missing.length === 0) return findings.ok(CHECK, `finds the uploads of the brokers in ${store.location}`);
+  if (users.size === 0) {
+    const message = `${store.location} has no objects of ${formatPartitions(missing)}: the brokers upload to ${brokers.find(({ url }) => url)?.url}`;
+    return findings.warning(
+      CHECK,
+      message,
+      'If this is to be their store, correct the bucket and the prefix, or copy the objects there first.',
+    );
+  }
   findings.error(
     CHECK,
     `this machine finds no objects of ${formatPartitions(missing)} in ${store.location}, although brokers have uploaded there`,
@@ -109,6 +119,8 @@ class StoreCheck {
       const found = await store.head(key, signal);
       if (found?.size !== content.length) throw new Error('the store does not know its size');
       this.#checkClock(found.modifiedMs);
+      const expiry = describeExpiry(store.location, found);
+      if (expiry !== undefined) this.#findings.warning(CHECK, expiry, EXPIRY_REMEDY);
       if (found.isVersioned) {
         const message = `${store.location} has versioning, so deleted segments still take space`;
         this.#findings.note(

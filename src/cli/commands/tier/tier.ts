@@ -12,5 +12,10 @@ export function addTierCommand(program: Command): void {
       .command('status [topics...]')
       .description('show local and remote sizes, and what waits for upload; for named topics, of each partition'),
   ).action(lazy(async () => (await import('./status.ts')).printTierStatus));
+  addClientOptions(
+    tier
+      .command('verify [topics...]')
+      .description('check that the store has every segment of the catalog; exits with 1 if not'),
+  ).action(lazy(async () => (await import('./verify.ts')).verifyTier));
   addBucketCommands(tier);
 }
