@@ -93,7 +93,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     remote/remote-segment remote/resolve-segments remote/scan-partition remote/segment-objects
     remote/segment-source remote/stored-segment remote/transfer-threads segment/batch-cursor
     segment/binary-search segment/offset-index segment/time-index verify/verify`,
-  tier: `missing-store tier tier-figures catalog/catalog catalog/check-records catalog/cluster-metadata-topic
+  tier: `missing-store tier tier-figures catalog/catalog catalog/check-records catalog/metadata-records
+    removal/dependents catalog/cluster-metadata-topic
     catalog/topic-catalog removal/controller-checks`,
   zookeeper: `connect-string digest-login errors session zookeeper`,
 };

@@ -6,6 +6,7 @@ import type { Uuid } from '../base/uuid.ts';
 import { cleanerSettings, logManagerOptions } from '../broker/log-options.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { cordonedDirectories } from '../config/cordoned-directories.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
 import { directoryOf, isOnlineDirectory } from '../controller/log-directories.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
@@ -89,12 +90,15 @@ export function configAtLoad(
   hasStoredStart = false,
 ): LogConfig {
   const { log } = replicaConfigOf(topic, resolveTopicConfig(config, topicConfigsOf(image, topic)));
-  const tier = config.get('sluice.remote.storage.url') ? UNTOUCHED_TIER : undefined;
+  const mayHaveTieredTopics =
+    image.topics.byName.has(REMOTE_LOG_METADATA_TOPIC) || config.get('sluice.older.metadata.accept');
+  const isAssumed = mayHaveTieredTopics && hasStoredStart && log.policy.cleanup === undefined;
+  const tier = config.get('sluice.remote.storage.url') ? { ...UNTOUCHED_TIER, isAssumed } : undefined;
   // The metadata may also predate the tiering of a topic. The start of a tiered log is always in the checkpoint.
   const mayHaveBecomeTiered =
     hasStoredStart && tier !== undefined && log.tier === undefined && log.attachment === undefined;
-  if (image.topics.byName.has(topic)) return mayHaveBecomeTiered && !log.compactPolicy ? { ...log, tier } : log;
-  return { ...log, deletePolicy: false, compactPolicy: false, tier };
+  if (!image.topics.byName.has(topic)) return { ...log, deletePolicy: false, compactPolicy: false, tier };
+  return mayHaveBecomeTiered && (isAssumed || !log.compactPolicy) ? { ...log, tier } : log;
 }
 
 function assignedDirectory(

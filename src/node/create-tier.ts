@@ -46,6 +46,12 @@ export function createTier(
     catalog,
     replicas,
     controller: controllerChecks(brokerId, { brokerEpoch, alterPartition }),
+    identity: () => ({
+      incarnationIds: context.logs.incarnationIds,
+      directoryIds: context.logs.directories().flatMap(({ id }) => id ?? []),
+      place: `${image().brokers.get(brokerId)?.endpoints[0]?.host}:${context.directories.metadataPath}`,
+    }),
+    segmentsOfBackups: async () => (await import('../backup/series.ts')).neededSegments(store),
     logDirectories: () => context.logs.onlineDirectories,
     config,
     image,

@@ -21,12 +21,14 @@ export interface RebuiltTopic {
   readonly id: Uuid;
   readonly partitions: number;
   readonly logs: readonly StoredLog[];
+  readonly isTiered: boolean;
 }
 
 /** A higher number in the name of a directory is a mistake. */
 const MAX_PARTITIONS = 200_000;
 /** The former configs are unknown, and the default retention could delete the records right after the start. */
 const KEEP_ALL_RECORDS = { 'retention.ms': '-1', 'retention.bytes': '-1' };
+const TIERED = { ...KEEP_ALL_RECORDS, 'remote.storage.enable': 'true' };
 
 /**
  * The topics of these logs that the image lacks. Of several with one name, the largest returns. It replaces a topic of the image
@@ -36,6 +38,7 @@ export function findLostTopics(
   logs: readonly StoredLog[],
   image: MetadataImage,
   choices: StrayChoices,
+  tieredIds: ReadonlySet<Uuid>,
 ): RebuiltTopic[] {
   const byId = groupLogs(logs, ({ topicId }) => topicId);
   const lost = new Map<string, RebuiltTopic>();
@@ -54,7 +57,7 @@ export function findLostTopics(
     if (partitions > MAX_PARTITIONS) {
       throw cannotRepair(`topic ${name} would have ${partitions} partitions`, 'Check the names of its directories.');
     }
-    lost.set(name, { name, id, partitions, logs: ofTopic });
+    lost.set(name, { name, id, partitions, logs: ofTopic, isTiered: tieredIds.has(id) });
   }
   return [...lost.values()];
 }
@@ -79,11 +82,13 @@ export function withTopics(
 }
 
 function topicRecords(
-  { name, id: topicId, partitions }: RebuiltTopic,
+  { name, id: topicId, partitions, isTiered }: RebuiltTopic,
   { nodeId, leaderEpoch }: { readonly nodeId: BrokerId; readonly leaderEpoch: LeaderEpoch },
   config: BrokerConfig,
 ): MetadataRecord[] {
-  const configs = Object.entries(internalTopicSettings(name, config)?.configs ?? KEEP_ALL_RECORDS);
+  const configs = Object.entries(
+    internalTopicSettings(name, config)?.configs ?? (isTiered ? TIERED : KEEP_ALL_RECORDS),
+  );
   return [
     newRecord('topic', { name, topicId }),
     ...configs.map(([key, value]) => {

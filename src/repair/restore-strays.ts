@@ -34,6 +34,7 @@ import {
 import { cannotRepair, type RepairDependencies, type StoppedNode, setAside } from './stopped-node.ts';
 import { findLogs, type StoredLog, totalBytes } from './stored-logs.ts';
 import { planRestorations, type Restoration, type StrayChoices, type StrayStep } from './stray-plan.ts';
+import { findTieredTopics } from './tiered-topics.ts';
 
 export interface RestoreOptions extends StrayChoices {
   /** Whether topics that the metadata lacks are created again. */
@@ -73,7 +74,8 @@ export function planStrays(node: StoppedNode, options: RestoreOptions, dependenc
     return knownBytes(right) - knownBytes(left) || right.image.topics.byId.size - left.image.topics.byId.size;
   });
   const base = options.rebuildMetadata ? imageToRebuild(node, metadata) : undefined;
-  const rebuiltTopics = base === undefined ? [] : findLostTopics(logs, base, options);
+  const rebuiltTopics =
+    base === undefined ? [] : findLostTopics(logs, base, options, findTieredTopics(logs, fileSystem));
   const image = base === undefined ? metadata?.image : withTopics(base, rebuiltTopics, node, dependencies);
   const isInPlace = metadata?.path === metadataLogDirectory(node.metadataDirectory);
   const newMetadata =

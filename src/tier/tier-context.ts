@@ -26,6 +26,9 @@ export interface TierDependencies {
   readonly catalog: Catalog;
   readonly replicas: Pick<Replicas, 'partitions'>;
   readonly controller: ControllerChecks;
+  readonly identity: () => BrokerIdentity;
+  /** The keys of the segments that the backups in the store refer to. */
+  readonly segmentsOfBackups: () => Promise<Iterable<string>>;
   /** Those that are online. */
   readonly logDirectories: () => readonly string[];
   /** The current configuration, including dynamic values. */
@@ -45,4 +48,12 @@ export interface TierContext extends TierDependencies {
   readonly runningCopies: Set<Uuid>;
   /** Fires when the broker stops. */
   readonly signal: AbortSignal;
+}
+
+export interface BrokerIdentity {
+  /** This start first, then earlier ones. */
+  readonly incarnationIds: readonly string[];
+  readonly directoryIds: readonly string[];
+  /** The advertised host and the path of the data. */
+  readonly place: string;
 }

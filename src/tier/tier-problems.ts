@@ -20,3 +20,5 @@ export const ATTACHED = ofStore('tier-attached', 'The objects of an attached top
 export const CATALOG = ofStore('tier-catalog', 'Cannot read the list of remote segments');
 export const SHARED = seeStatus('tier-shared', 'error', 'Another cluster writes to the store');
 export const LOST = seeStatus('tier-lost', 'warning', 'A partition has begun again at offset 0');
+export const UNKNOWN_TOPIC = ofStore('tier-unknown-topic', 'The store has a topic that the metadata lacks');
+export const ASSUMED = ofStore('tier-config', 'A topic has tiered records, but lacks remote.storage.enable');

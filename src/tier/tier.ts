@@ -2,6 +2,8 @@
 import type { Timer } from '../base/clock.ts';
 import { suppressRepeats } from '../base/logging/limited-logger.ts';
 import type { Problem } from '../base/problem.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
+import type { MetadataDelta } from '../metadata/delta.ts';
 import type { ArchivedPartition } from '../replication/partition-roles.ts';
 import type { Downloads } from '../storage/remote/downloads.ts';
 import { RemoteLog } from '../storage/remote/remote-log.ts';
@@ -10,7 +12,9 @@ import { CatalogSource } from './catalog-source.ts';
 import { newestCopies } from './check-store.ts';
 import { CopyLimits } from './copy-limits.ts';
 import { createDownloads } from './create-downloads.ts';
+import { Dependents } from './removal/dependents.ts';
 import { KeptObjects } from './removal/kept-objects.ts';
+import { Ownership } from './removal/ownership.ts';
 import { TierRemoval } from './removal/tier-removal.ts';
 import type { TierContext, TierDependencies } from './tier-context.ts';
 import { TierCounters, type TierFigures } from './tier-figures.ts';
@@ -31,6 +35,7 @@ export class Tier {
   readonly #partitions = new Map<ArchivedPartition, TieredPartition>();
   readonly #attached: AttachedPartitions;
   readonly #stopped = new AbortController();
+  readonly #ownership: Ownership;
   readonly #kept: KeptObjects;
   readonly #wasOff = new WeakSet<ArchivedPartition>();
   #removal: TierRemoval | undefined;
@@ -45,17 +50,25 @@ export class Tier {
       runningCopies: new Set(),
       signal: this.#stopped.signal,
     };
-    this.#kept = new KeptObjects(this.context);
     this.watch = new StoreWatch(this.context, () => this.partitions());
+    this.#ownership = new Ownership(this.context);
+    this.#kept = new KeptObjects(this.context, this.#ownership);
     this.downloads = createDownloads(this.context);
     this.#attached = new AttachedPartitions(this.context, this.downloads);
   }
 
   start(): void {
     const liveCopies = () => newestCopies(this.partitions());
-    const context = { ...this.context, liveCopies, kept: this.#kept };
+    const context = {
+      ...this.context,
+      liveCopies,
+      kept: this.#kept,
+      ownership: this.#ownership,
+      dependents: new Dependents(this.context),
+    };
     this.#removal = new TierRemoval(context, () => context.replicas.partitions());
     void this.#removal.run();
+    void this.#ownership.run(() => this.#mayClaimStore());
     const { clock, catalog, config } = this.context;
     catalog.onMetadataChange();
     const every = (intervalMs: number, task: () => void) =>
@@ -66,8 +79,20 @@ export class Tier {
       every(Math.max(ttlMs, MIN_INDEX_TTL_MS), () => this.downloads.dropIdleLayouts());
   }
 
-  onMetadataUpdate(): void {
+  /** Until a catalog is loaded, the broker cannot tell that an empty directory is a missing mount. */
+  #mayClaimStore(): boolean {
+    if (!this.context.image().topics.byName.has(REMOTE_LOG_METADATA_TOPIC)) return false;
+    return this.#partitions.size === 0 || [...this.partitions()].some(({ catalog }) => catalog.isLoaded);
+  }
+
+  /** Whether a clone and its original both use the store. It is true for both. Rejects while that is unknown. */
+  isShared(): Promise<boolean> {
+    return this.#ownership.isShared();
+  }
+
+  onMetadataUpdate({ deletedTopics }: MetadataDelta): void {
     this.context.catalog.onMetadataChange();
+    for (const topic of deletedTopics) this.#removal?.onTopicDeleted(topic);
     this.#forgetDeletedTopics();
   }
 
@@ -100,6 +125,7 @@ export class Tier {
   #attach(partition: ArchivedPartition): void {
     const tiered = new TieredPartition(partition, this.context, {
       others: () => this.partitions(),
+      onUntiered: () => this.onPartitionChanged(partition),
       wasOff: this.#wasOff.has(partition),
     });
     this.#partitions.set(partition, tiered);

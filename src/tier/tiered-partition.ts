@@ -5,6 +5,7 @@ import { sleep } from '../base/scheduling/waiting.ts';
 import type { LeaderEpoch } from '../base/units.ts';
 import { partitionName } from '../base/units.ts';
 import type { ArchivedPartition } from '../replication/partition-roles.ts';
+import { refuseToLeaveTier } from './assumed-tier.ts';
 import type { PartitionCatalog } from './catalog/catalog.ts';
 import { Copier } from './copier.ts';
 import { findTierStart } from './find-tier-start.ts';
@@ -13,11 +14,19 @@ import { untilRemovalsShow } from './removal/turned-on-again.ts';
 import { epochRestorer } from './restore-epochs.ts';
 import type { TierContext } from './tier-context.ts';
 import type { PartitionFigures } from './tier-figures.ts';
-import { EPOCHS, LOCAL_RETENTION, UPLOADS } from './tier-problems.ts';
+import { ASSUMED, EPOCHS, LOCAL_RETENTION, UPLOADS } from './tier-problems.ts';
 import type { TieredReplica } from './tiered-replica.ts';
 
 /** Resolves with true if it has more to do at once. */
 type Task = () => Promise<unknown>;
+
+interface TieredPartitionOptions {
+  /** The tiered replicas of the broker. */
+  readonly others: () => Iterable<TieredReplica>;
+  readonly wasOff: boolean;
+  /** The log was only assumed to be tiered, and is not. */
+  readonly onUntiered: () => void;
+}
 
 export class TieredPartition implements TieredReplica {
   readonly partition: ArchivedPartition;
@@ -33,11 +42,10 @@ export class TieredPartition implements TieredReplica {
   /** Whether the replica has run without tiering, until the catalog shows what was removed then. */
   #wasOff: boolean;
 
-  /** `others` are the tiered replicas of the broker. */
   constructor(
     partition: ArchivedPartition,
     context: TierContext,
-    { others, wasOff }: { readonly others: () => Iterable<TieredReplica>; readonly wasOff: boolean },
+    { others, wasOff, onUntiered }: TieredPartitionOptions,
   ) {
     this.#wasOff = wasOff;
     const { topicId, topic } = partition;
@@ -54,6 +62,16 @@ export class TieredPartition implements TieredReplica {
     void this.#repeat(LOCAL_RETENTION, this.signal, () => this.#freeDisk());
     const restoreEpochs = epochRestorer(this);
     void this.#repeat(EPOCHS, this.signal, async () => restoreEpochs());
+    if (partition.log.config.tier?.isAssumed)
+      void this.#repeat(ASSUMED, this.signal, () => this.#checkAssumption(onUntiered));
+  }
+
+  async #checkAssumption(onUntiered: () => void): Promise<void> {
+    if (!this.partition.log.config.tier?.isAssumed) return;
+    await refuseToLeaveTier(this, this.signal);
+    if (this.signal.aborted) return;
+    this.partition.log.dropAssumedTier();
+    onUntiered();
   }
 
   /** Fires when the replica is removed, its topic is no longer tiered, or the broker stops. */

@@ -7,9 +7,11 @@ import { eventually, until } from '../../src/base/until.test-support.ts';
 import { TIERED, type TieredNode, TieredSite } from '../harness/object-store/tiered-node.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
-function contentOf(site: TieredSite, folder: string): Map<string, Buffer> {
+function contentOf(site: TieredSite, folder: string): Map<string, string> {
   const files = site.paths(folder).filter((path) => path.split('/').length === 3);
-  return new Map(files.map((path) => [path, readFileSync(join(site.bucket, path))]));
+  // The end in a description follows the uploads a round later.
+  const read = (path: string) => readFileSync(join(site.bucket, path), 'latin1').replace(/,"endOffset":\d+}$/, '}');
+  return new Map(files.map((path) => [path, read(path)]));
 }
 
 async function valuesOf({ address }: TieredNode, topic: string): Promise<string[]> {

@@ -41,6 +41,7 @@ const RATE = 60;
 const SLOW_MS = 100;
 const TIMEOUT_MS = 60_000;
 const SETTINGS = {
+  'sluice.remote.storage.delete.delay.ms': '0',
   'remote.log.manager.task.interval.ms': '200',
   'remote.log.manager.task.retry.backoff.ms': '100',
   'remote.log.manager.task.retry.backoff.max.ms': '1000',
@@ -194,5 +195,7 @@ async function deleteTopic(cluster: Cluster, server: S3Server): Promise<void> {
   });
   await using client = new Client({ brokers: cluster.bootstrap });
   await client.admin().deleteTopic(TOPIC);
-  await cluster.waitUntil('the bucket is empty', TIMEOUT_MS, async () => (await server.keys()).length === 0);
+  await cluster.waitUntil('the bucket has no topic', TIMEOUT_MS, async () =>
+    (await server.keys()).every((key) => key.startsWith(`${PREFIX}sluice-`)),
+  );
 }

@@ -31,6 +31,7 @@ const SECURITY = {
   'super.users': 'User:admin',
 };
 const PROMPT = {
+  'sluice.remote.storage.delete.delay.ms': '0',
   'remote.log.manager.task.interval.ms': '15',
   'remote.log.manager.task.retry.backoff.ms': '50',
   'remote.log.manager.task.retry.backoff.max.ms': '100',

@@ -31,19 +31,9 @@ export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
     parts: { 'plain topic': /^missing records: .*; surplus records/ },
   },
   {
-    why: 'Rebuilt topics lack the config for tiering, so the broker takes it for turned off and drops the tiered records.',
-    actions: ['restore-strays rebuilds lost metadata, and the settings are made again'],
-    parts: { 'tiered topic': /^missing records/, ...SILENT },
-  },
-  {
     why: 'tier restore advises deleting the topic, which removes the objects that it is to restore.',
     actions: ['the log of a tiered partition is lost, and the advice of tier restore is followed'],
     parts: { 'tiered topic': /^UNKNOWN_TOPIC_OR_PARTITION/, ...SILENT },
-  },
-  {
-    why: 'The bucket does not record its owner, so a clone removes the objects of the original.',
-    actions: ['a clone with the same bucket runs beside the original, and deletes its tiered topic'],
-    parts: { 'tiered topic': /^(no result|OBJECT_STORE_UNAVAILABLE)/ },
   },
 
   // Queues

@@ -11,12 +11,16 @@ import type { Log } from '../../src/storage/log/log.ts';
 import { OBJECT_KINDS, objectName } from '../../src/storage/remote/object-names.ts';
 import { descriptionName } from '../../src/storage/remote/partition-description.ts';
 import { epochInSegment, type RemoteSegment, RemoteSegmentState } from '../../src/storage/remote/remote-segment.ts';
+import { purgeKey } from '../../src/storage/remote/store-notes.ts';
 import { decodeEvent, IF_UNFINISHED_MS } from '../../src/tier/catalog/metadata-records.ts';
+import { UNKNOWN_TOPIC } from '../../src/tier/tier-problems.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import type { SimulatedHost } from './host.ts';
 import type { TierCounts } from './tier-counts.ts';
 import { keyOf, type PartitionId, TierHistory } from './tier-history.ts';
+
+export const GRACE_MS = 5000;
 
 /** A replica at its last check. */
 interface Checked {
@@ -130,6 +134,20 @@ export class TierInvariants {
     }
   }
 
+  /** If all brokers that saw a deletion failed before they recorded it, the objects stay until an operator follows the finding. */
+  purgeReportedTopics(): void {
+    for (const { services } of this.#run.world.brokers) {
+      for (const { kind, failure } of services?.tier?.problems() ?? []) {
+        if (kind !== UNKNOWN_TOPIC) continue;
+        const topicId = [...this.#deletedTopicIds].find((id) => failure.remedy!.includes(id));
+        if (topicId === undefined) throw new InvariantViolation(`a topic that exists is reported: ${failure.remedy}`);
+        services!
+          .tier!.context.store.put(purgeKey(topicId, { isForced: false }), Buffer.alloc(0))
+          .catch(() => undefined);
+      }
+    }
+  }
+
   /** A broker that catches up can turn tiering off and on again within one event, between two checks. */
   #watchConfig(replica: Partition): void {
     const { log } = replica;
@@ -218,7 +236,8 @@ export class TierInvariants {
     for (const segment of this.#segments.values())
       for (const kind of OBJECT_KINDS) needed.add(objectName(segment, kind));
     const { objects, uploads } = this.#run.world.bucket;
-    for (const key of objects.keys()) if (!needed.has(key)) return `the object ${key} belongs to no segment`;
+    for (const key of objects.keys())
+      if (!needed.has(key) && !key.startsWith('sluice-')) return `the object ${key} belongs to no segment`;
     for (const { key } of uploads.values()) return `the upload of ${key} is unfinished`;
     return undefined;
   }

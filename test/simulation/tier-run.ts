@@ -14,7 +14,7 @@ import { randomClusterStep, runClusterStep } from './cluster-steps.ts';
 import { DATA_DIRECTORY, type Properties } from './node-properties.ts';
 import { oneOf, shuffled } from './random-choices.ts';
 import { sumOfCounts, type TierCounts } from './tier-counts.ts';
-import { TierInvariants } from './tier-invariants.ts';
+import { GRACE_MS, TierInvariants } from './tier-invariants.ts';
 import {
   alter,
   COPY_ENABLED,
@@ -80,6 +80,7 @@ function drawConfig(random: Random): Properties {
   const intervalMs = oneOf(['300', '600', '900'], random)!;
   return {
     'sluice.remote.storage.url': 's3://simulated',
+    'sluice.remote.storage.delete.delay.ms': String(GRACE_MS),
     'remote.log.manager.task.interval.ms': intervalMs,
     'remote.log.manager.task.retry.backoff.ms': '100',
     'remote.log.manager.task.retry.backoff.max.ms': '2000',
@@ -196,6 +197,7 @@ async function finish(tier: TierWorld, intervalMs: number): Promise<void> {
     const limitMs = known === undefined ? Math.max(sweptMs, CLEANUP_TIMEOUT_MS) : CLEANUP_TIMEOUT_MS;
     if (world.clock.monotonicMs() - startMs > limitMs) throw new InvariantViolation(`after the recovery, ${pending}`);
     await world.runFor(250);
+    invariants.purgeReportedTopics();
     invariants.checkOwnership();
   }
 }

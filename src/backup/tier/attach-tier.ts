@@ -1,5 +1,6 @@
 /** Creates read-only topics whose records stay in a store. Their config says where; brokers find the segments themselves. */
 
+import { messageOf } from '../../base/errors.ts';
 import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { describeConfigs } from '../../client/admin/configs.ts';
 import { allOrThrow } from '../../client/admin/outcome.ts';
@@ -11,6 +12,7 @@ import { isSameStore } from '../../object-store/store-url.ts';
 import type { ResolvedLog } from '../../storage/remote/resolve-segments.ts';
 import { endOf } from '../../storage/remote/scan-partition.ts';
 import { loadManifest, loadOpenTransactions } from '../../storage/remote/segment-objects.ts';
+import { attachmentKey } from '../../storage/remote/store-notes.ts';
 import { type ClusterJob, inChunks, MAX_PARALLEL, someOf } from '../job.ts';
 import { cannotRestore, MAX_TOPICS_PER_REQUEST } from '../restore-plan.ts';
 import { listTopicNames, readStoredTopic, type StoredTopic, selectTopics } from './stored-topics.ts';
@@ -63,7 +65,26 @@ export async function attachTier(job: ClusterJob, store: ObjectStore, options: A
     for (const chunk of inChunks(created, MAX_TOPICS_PER_REQUEST))
       allOrThrow(await createTopics(cluster, chunk, { signal, validateOnly }));
   }
+  if (!options.dryRun) for (const topic of topics) await tellOwner(job, store, topic);
   return topics.map((topic) => ({ ...topic, topic: options.name ?? topic.topic }));
+}
+
+/** A cluster knows its own attached topics, but not those of others. */
+async function tellOwner(
+  job: ClusterJob,
+  store: ObjectStore,
+  { topic, topicId, description }: StoredTopic,
+): Promise<void> {
+  const clusterId = job.cluster.clusterId ?? '';
+  if (description?.clusterId === clusterId) return;
+  try {
+    await store.put(attachmentKey(topicId, clusterId), Buffer.alloc(0), { signal: job.signal });
+  } catch (error) {
+    job.signal.throwIfAborted();
+    job.note(
+      `The records of ${topic} go if its own cluster deletes it, because the store took no note of the attachment: ${messageOf(error)}`,
+    );
+  }
 }
 
 /** Any broker can get a replica later. One that does not know the config would serve an empty topic, and accept records. */
@@ -98,7 +119,8 @@ async function readAttachable(
   topic: StoredTopic,
   { allowGaps }: AttachOptions,
 ): Promise<StoredTopic> {
-  if (topic.problems.length > 0 && !allowGaps) {
+  // An attached topic ends where the store does, so a missing end is only noted.
+  if (topic.problems.length > (topic.missingEnds ?? 0) && !allowGaps) {
     const remedy = 'Put the objects back, or attach the records after the last gap with --allow-gaps.';
     throw cannotRestore(someOf(topic.problems), remedy);
   }

@@ -1,9 +1,16 @@
 /** Finds the tiered topics in a store, by the names of their objects and their manifests. */
+
+import { SluiceError } from '../../base/errors.ts';
 import { inParallel } from '../../base/scheduling/semaphore.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { listFolders, listObjects, type ObjectStore } from '../../object-store/object-store.ts';
-import { topicPrefix } from '../../storage/remote/object-names.ts';
-import { MAX_PARTITIONS, type PartitionDescription } from '../../storage/remote/partition-description.ts';
+import { parseObjectName, topicPrefix } from '../../storage/remote/object-names.ts';
+import {
+  loadDescription,
+  MAX_PARTITIONS,
+  type PartitionDescription,
+} from '../../storage/remote/partition-description.ts';
+import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
 import { type ResolvedLog, resolveSegments } from '../../storage/remote/resolve-segments.ts';
 import { type LogEnd, scanPartition } from '../../storage/remote/scan-partition.ts';
 import { MAX_PARALLEL, someOf } from '../job.ts';
@@ -12,6 +19,8 @@ import { cannotRestore } from '../restore-plan.ts';
 export interface TopicName {
   readonly topic: string;
   readonly topicId: Uuid;
+  /** Its cluster has deleted it, and keeps the objects for a while. */
+  readonly isDeleted?: boolean;
 }
 
 export interface StoredTopic extends TopicName {
@@ -20,6 +29,8 @@ export interface StoredTopic extends TopicName {
   readonly partitions: readonly ResolvedLog[];
   /** Gaps, and objects that cannot be used. */
   readonly problems: readonly string[];
+  /** How many of the problems are segments that are missing at the end of a partition. */
+  readonly missingEnds?: number;
 }
 
 const TOPIC_FOLDER = /^([\w.-]{1,249})-([\w-]{22})\/$/;
@@ -28,19 +39,26 @@ export async function listTopicNames(store: ObjectStore, signal: AbortSignal): P
   const names: TopicName[] = [];
   for await (const folder of listFolders(store, '', signal)) {
     const match = TOPIC_FOLDER.exec(folder);
-    if (match !== null && (await hasObjects(store, folder, signal)))
-      names.push({ topic: match[1]!, topicId: match[2]! });
+    if (match === null) continue;
+    // A bucket with versions, or a directory, can still list a folder without objects.
+    const first = await listObjects(store, folder, signal).next();
+    if (first.done) continue;
+    const name = { topic: match[1]!, topicId: match[2]! };
+    const partition = parseObjectName(first.value.key);
+    const description = partition && (await intactDescription(store, partition, signal));
+    names.push(description?.isDeleted ? { ...name, isDeleted: true } : name);
   }
   return names;
 }
 
-/** A bucket with versions, or a directory, can still list the folder of a deleted topic. */
-async function hasObjects(store: ObjectStore, folder: string, signal: AbortSignal): Promise<boolean> {
-  for await (const _ of listObjects(store, folder, signal)) return true;
-  return false;
+/** The scan of the partition reports a damaged one. */
+function intactDescription(store: ObjectStore, partition: TopicIdPartition, signal: AbortSignal) {
+  return loadDescription(store, partition, signal).catch((error: unknown): undefined => {
+    if (!(error instanceof SluiceError && error.code === 'OBJECT_DAMAGED')) throw error;
+  });
 }
 
-/** `wanted` are names or ids, or empty for all. */
+/** `wanted` are names or ids, or empty for all that were not deleted. A name means a deleted topic only if no other has it. */
 export function selectTopics(
   store: ObjectStore,
   all: readonly TopicName[],
@@ -52,7 +70,16 @@ export function selectTopics(
     const reason = all.length === 0 ? 'has no tiered topics' : `lacks these topics: ${someOf(unknown)}`;
     throw cannotRestore(`${store.location} ${reason}`, 'Check the URL and the names with sluice tier list.');
   }
-  const selected = all.filter((name) => wanted.length === 0 || wanted.some((text) => isNamed(name, text)));
+  const live = new Set(all.filter(({ isDeleted }) => !isDeleted).map(({ topic }) => topic));
+  const selected = all.filter(({ topic, topicId, isDeleted }) => {
+    if (wanted.length === 0) return !isDeleted;
+    return wanted.includes(topicId) || (wanted.includes(topic) && !(isDeleted && live.has(topic)));
+  });
+  if (selected.length === 0)
+    throw cannotRestore(
+      `${store.location} has only deleted topics: ${someOf(all.map(({ topic }) => topic))}`,
+      'Name them with --topic.',
+    );
   const names = selected.map(({ topic }) => topic);
   const twice = names.find((topic, at) => names.indexOf(topic) !== at);
   if (twice === undefined) return selected;
@@ -78,23 +105,29 @@ export async function readStoredTopic(
   }
   const found = new Map<number, { log: ResolvedLog; problems: readonly string[] }>();
   let description: PartitionDescription | undefined;
+  const describedEnds = new Map<number, number | undefined>();
   let count = 0;
   await inParallel(numbers, { limit: MAX_PARALLEL, signal }, async (partition, stop) => {
+    // Before the scan, because uploads may go on.
+    const uploadedTo = (await intactDescription(store, { ...name, partition }, stop))?.endOffset ?? 0;
     const options = { signal: stop, end: ends?.[partition], wantsLostLog };
     const { description: described, log, problems } = await scanPartition(store, { ...name, partition }, options);
     if (described !== undefined && described.partitions > (description?.partitions ?? 0)) description = described;
+    if (!wantsLostLog && uploadedTo > (described?.startOffset ?? 0)) describedEnds.set(partition, uploadedTo);
     found.set(partition, { log, problems });
     count = Math.max(count, partition + 1, described?.partitions ?? 0);
   });
   const length = ends?.length ?? count;
   const partitions = Array.from({ length }, (_, at) => found.get(at)?.log ?? resolveSegments([], [], undefined));
+  const expectedEnd = (at: number) => ends?.[at]?.endOffset ?? describedEnds.get(at) ?? 0;
   const problems = partitions.flatMap(({ gaps, endOffset }, at) => {
-    const lostEnd = { baseOffset: endOffset, endOffset: ends?.[at]?.endOffset ?? endOffset };
+    const lostEnd = { baseOffset: endOffset, endOffset: expectedEnd(at) };
     const missing = [...gaps, lostEnd].filter((gap) => gap.baseOffset < gap.endOffset);
     return [
       ...(found.get(at)?.problems ?? []),
       ...missing.map((gap) => `${name.topic}-${at} lacks the offsets ${gap.baseOffset} to ${gap.endOffset - 1}`),
     ];
   });
-  return { ...name, description, partitions, problems };
+  const missingEnds = partitions.filter(({ endOffset }, at) => endOffset < expectedEnd(at)).length;
+  return { ...name, description, partitions, problems, missingEnds };
 }

@@ -71,6 +71,10 @@ export const tieredStorageOptions = {
     },
     "Other stores from which topics may be attached. The broker only reads them, with its own store's endpoint and credentials.",
   ),
+  'sluice.remote.storage.delete.delay.ms': long(
+    { default: 86_400_000, min: 0 },
+    'How long the objects of a deleted topic stay, so that sluice tier restore can bring it back. 0 removes them at once.',
+  ),
   'sluice.remote.storage.cache.bytes': long(
     { default: GIB, min: 2 ** 24 },
     'Maximum size of the files that hold records downloaded from tiered storage.',

@@ -27,7 +27,7 @@ import { renamedDirectoryName } from '../log/log-files.ts';
 import { createLog, type OpenLogOptions, openLog } from '../log/open-log.ts';
 import { type LastRegistration, NO_BROKER_EPOCH } from '../recovery/clean-shutdown.ts';
 import { renameDuplicates } from '../recovery/duplicate-logs.ts';
-import { beginIncarnation, newestBrokerEpoch } from '../recovery/incarnations.ts';
+import { beginIncarnation, newestBrokerEpoch, storedIncarnationIds } from '../recovery/incarnations.ts';
 import { type InterruptedMove, settleInterruptedMoves } from '../recovery/interrupted-moves.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
 import { OpenFiles } from '../segment/open-files.ts';
@@ -57,6 +57,8 @@ const METADATA_TOPIC = '__cluster_metadata';
 const ID_BYTES = 16;
 
 export class LogManager {
+  /** This start of the broker, then the earlier ones that it knows of. Empty before `beginIncarnation`. */
+  incarnationIds: readonly string[] = [];
   /** How far a partition is compacted on other brokers. Replication sets it. Never rejects. */
   askOtherReplicas: (partition: TopicPartition) => Promise<readonly ReplicaProgress[]> = async () => [];
   readonly #options: LogManagerOptions;
@@ -189,6 +191,8 @@ export class LogManager {
    */
   beginIncarnation(incarnationId: Uuid, last: LastRegistration | undefined): number {
     const dependencies = { fileSystem: this.#fileSystem, logger: this.#logger, newId: () => newUuid(this.#random) };
+    const stored = storedIncarnationIds(this.#directories, this.#fileSystem);
+    this.incarnationIds = [...new Set([incarnationId, last?.incarnationId ?? incarnationId, ...stored])];
     const epoch = beginIncarnation({ incarnationId, last }, this.#directories, dependencies);
     // The controller must not hear of an id that a crash could take back.
     for (const { files } of this.#directories) files?.changes.wait(HANG_MS);

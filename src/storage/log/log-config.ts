@@ -32,6 +32,9 @@ export interface LogConfig {
   readonly delaysDelivery?: boolean;
   /** Undefined unless the topic has `remote.storage.enable`. */
   readonly tier?: TierConfig | undefined;
+  readonly deletesTierOnDisable?: boolean;
+  /** The topic's own config, while the tier is only assumed. */
+  readonly withoutTier?: LogConfig;
   /** The objects that have the records of a read-only topic. Its own files stay empty. */
   readonly attachment?: Attachment | undefined;
   /** `producer` keeps the producer's codec. Otherwise batches with another codec are recompressed. */
@@ -55,6 +58,18 @@ export interface TierConfig {
   readonly copyLagMs: number;
   readonly copyLagBytes: number;
   readonly isCopyDisabled: boolean;
+  /** The topic has no config for tiering, but the log was loaded with a start that may lie in the tier. */
+  readonly isAssumed?: boolean;
+}
+
+/**
+ * The config for a log that starts below its files. Metadata that lacks the tiering of a topic lacks its retention too, so the log
+ * keeps everything until the topic's config says whether tiering is on or off.
+ */
+export function keepingAssumedTier({ tier }: LogConfig, next: LogConfig): LogConfig {
+  const isDecided = next.tier !== undefined || next.attachment !== undefined || next.deletesTierOnDisable;
+  if (!tier?.isAssumed || isDecided) return next;
+  return { ...next, tier, retentionMs: -1, retentionBytes: -1, compactPolicy: false, withoutTier: next };
 }
 
 const HOUR_MS = 3_600_000;

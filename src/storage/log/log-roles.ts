@@ -27,6 +27,7 @@ export type ArchivedLog = ReadableLog &
     | 'flush'
     | 'isRemoteOnly'
     | 'prependEpochs'
+    | 'dropAssumedTier'
   > &
   Pick<Log, 'markTiered' | 'tieredTo' | 'locallyExpiredTo' | 'retainedFrom'> &
   Pick<Log, 'applyRetention' | 'advanceStartOffset' | 'persistStartOffset'>;

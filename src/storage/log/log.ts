@@ -23,7 +23,7 @@ import type { VerificationGuard, VerificationRequest } from '../producers/transa
 import { isOutOfDescriptors, requireDescriptors } from './descriptor-shortage.ts';
 import { keepRecords } from './keep-records.ts';
 import { ATTACHED_EPOCH, type EpochEnd } from './leader-epochs.ts';
-import type { LogConfig } from './log-config.ts';
+import { keepingAssumedTier, type LogConfig } from './log-config.ts';
 import { isTransient } from './log-health.ts';
 import { type ReadOptions, type ReadOutcome, read, warm } from './log-read.ts';
 import type { LogState } from './log-state.ts';
@@ -90,6 +90,15 @@ export class Log {
 
   /** The next append, roll or retention check uses the new configuration. */
   setConfig(config: LogConfig): void {
+    this.#applyConfig(this.startOffset < this.localStartOffset ? keepingAssumedTier(this.config, config) : config);
+  }
+
+  /** Call it if the tier has no records of this log. */
+  dropAssumedTier(): void {
+    this.#applyConfig(this.config.withoutTier ?? this.config);
+  }
+
+  #applyConfig(config: LogConfig): void {
     const isTierDisabled = this.#parts.config.tier !== undefined && config.tier === undefined;
     this.#parts.config = config;
     const range = config.attachment?.partitions[this.partition];

@@ -52,6 +52,7 @@ function logConfigOf(config: TopicConfig, policy: TopicPolicy): LogConfig {
     // The topic cannot ask for both, but the broker's log.cleanup.policy can change.
     compactPolicy: policies.includes('compact') && !config.get('sluice.delayed.delivery.enable') && tier === undefined,
     tier,
+    deletesTierOnDisable: config.get('remote.log.delete.on.disable'),
     attachment: attachment === null ? undefined : parseAttachment(attachment),
     policy,
     delaysDelivery: config.get('sluice.delayed.delivery.enable'),

@@ -48,6 +48,18 @@ export function newestBrokerEpoch(
   return Math.max(NO_BROKER_EPOCH, ...epochs);
 }
 
+/** The earlier starts of this broker that its directories know of, the newest of each first. */
+export function storedIncarnationIds(directories: readonly LogDirectory[], fileSystem: FileSystem): string[] {
+  return directories.flatMap(({ online, path }) => {
+    try {
+      return online ? (readIncarnations(`${path}/${INCARNATIONS_FILE}`, fileSystem)?.ids ?? []) : [];
+    } catch {
+      // `beginIncarnation` reads the file too, and handles the error.
+      return [];
+    }
+  });
+}
+
 /**
  * Adds the new incarnation to every directory, before it registers. Returns the broker epoch of the last clean shutdown
  * for the registration (KIP-966), or -1.

@@ -16,6 +16,10 @@ export interface PartitionDescription {
   /** The topic's own configs, and its retention also if that is a default of the brokers. */
   readonly configs: Readonly<Record<string, string>>;
   readonly startOffset: Offset;
+  /** The store had all records below it. There may be newer ones. */
+  readonly endOffset?: Offset;
+  /** The topic is in its grace period. */
+  readonly isDeleted?: boolean;
   readonly lostLog?: LostLog;
 }
 
@@ -52,7 +56,16 @@ export async function loadDescription(
 }
 
 function isDescription(value: unknown): value is PartitionDescription {
-  const { version, clusterId, partitions, replicationFactor, configs, startOffset, lostLog } = Object(value);
+  const {
+    version,
+    clusterId,
+    partitions,
+    replicationFactor,
+    configs,
+    startOffset,
+    endOffset = 0,
+    lostLog,
+  } = Object(value);
   const isWithin = (number: number, min: number, max: number) =>
     Number.isInteger(number) && number >= min && number <= max;
   return (
@@ -61,6 +74,7 @@ function isDescription(value: unknown): value is PartitionDescription {
     isWithin(partitions, 1, MAX_PARTITIONS) &&
     isWithin(replicationFactor, 1, 2 ** 15 - 1) &&
     isWithin(startOffset, 0, Number.MAX_SAFE_INTEGER) &&
+    isWithin(endOffset, 0, Number.MAX_SAFE_INTEGER) &&
     (lostLog === undefined ||
       (isWithin(lostLog?.beforeEpoch, 0, 2 ** 31 - 1) &&
         isWithin(lostLog.startOffset ?? 0, 0, Number.MAX_SAFE_INTEGER))) &&

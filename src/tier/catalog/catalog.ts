@@ -46,6 +46,9 @@ export interface PartitionCatalog {
   update(segment: RemoteSegment, state: RemoteSegmentState, signal?: AbortSignal): Promise<void>;
   /** Starts to delete an unfinished copy. Resolves with false, and changes nothing, if its leader has finished it first. */
   abandon(segment: RemoteSegment, signal?: AbortSignal): Promise<boolean>;
+  /** Like `add`, for the deletion of the topic. The catalog keeps the time while the partition has segments. */
+  markDeleted(atMs: number, signal?: AbortSignal): Promise<void>;
+  deletedAtMs(): number | undefined;
   /**
    * All segments that end at or after `from`, by start offset: of every lineage, and in every state but that of a finished
    * deletion. The catalog may change between two steps.

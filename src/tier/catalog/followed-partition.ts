@@ -14,7 +14,7 @@ import {
 import type { SegmentTraits } from '../../storage/remote/segment-source.ts';
 import type { Lineage, PartitionCatalog, SegmentTotals } from './catalog.ts';
 import type { CatalogShard } from './catalog-shard.ts';
-import { encodeAddition, encodeUpdate, IF_UNFINISHED_MS } from './metadata-records.ts';
+import { encodeAddition, encodeDeletionMark, encodeUpdate, IF_UNFINISHED_MS } from './metadata-records.ts';
 import { unavailable } from './metadata-topic.ts';
 import { NEXT_STATES, type PartitionSegments } from './partition-segments.ts';
 import { keyOf } from './shard-state.ts';
@@ -92,6 +92,14 @@ export class FollowedPartition implements PartitionCatalog {
     return this.#stateOf(segment) >= state;
   }
 
+  markDeleted(atMs: number, signal?: AbortSignal): Promise<void> {
+    return this.#write(this.#partition, encodeDeletionMark(this.#partition, this.#context.brokerId, atMs), signal);
+  }
+
+  deletedAtMs(): number | undefined {
+    return this.#lookUp((segments) => segments.deletedAtMs);
+  }
+
   *segments(from: Offset = 0): Generator<RemoteSegment, void, void> {
     let last: RemoteSegment | undefined;
     for (;;) {
@@ -159,7 +167,7 @@ export class FollowedPartition implements PartitionCatalog {
     return this.#shard;
   }
 
-  async #write(segment: RemoteSegment, value: Buffer, signal: AbortSignal | undefined): Promise<void> {
+  async #write(segment: TopicIdPartition, value: Buffer, signal: AbortSignal | undefined): Promise<void> {
     assert(keyOf(segment) === keyOf(this.#partition), 'a segment belongs to the partition of its catalog');
     const records = [{ key: null, value, timestamp: this.#context.clock.wallMs() }];
     await this.#retry('write', (shard) => shard.append(buildBatch({ records })), signal);

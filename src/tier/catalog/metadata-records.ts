@@ -17,6 +17,7 @@ export type MetadataEvent =
   | { readonly kind: 'addition'; readonly segment: RemoteSegment }
   | { readonly kind: 'update'; readonly update: SegmentUpdate }
   | { readonly kind: 'partitionDeletion'; readonly partition: TopicIdPartition; readonly isFinished: boolean }
+  | { readonly kind: 'deletionMark'; readonly partition: TopicIdPartition; readonly deletedAtMs: number }
   /** A later release has written it, so it may say anything. */
   | { readonly kind: 'newer'; readonly reason: string }
   | { readonly kind: 'invalid'; readonly reason: string };
@@ -24,6 +25,7 @@ export type MetadataEvent =
 /** A value starts with three varints: this, the type and the version. All known ones take one byte each. */
 const FRAME_VERSION = 1;
 const PREFIX_BYTES = 3;
+const DELETE_PARTITION_MARKED = 0;
 const DELETE_PARTITION_FINISHED = 2;
 
 export function encodeAddition(segment: RemoteSegment): Buffer {
@@ -58,6 +60,20 @@ export function encodeUpdate(update: SegmentUpdate): Buffer {
     remoteLogSegmentState: update.state,
   });
   return Buffer.concat([Buffer.of(FRAME_VERSION, updateRecord.type, 0), body]);
+}
+
+export function encodeDeletionMark(
+  { topic, topicId, partition }: TopicIdPartition,
+  brokerId: number,
+  deletedAtMs: number,
+): Buffer {
+  const body = encodeToBuffer(partitionRecord, 0, {
+    topicIdPartition: { name: topic, id: topicId, partition },
+    brokerId,
+    eventTimestampMs: Math.floor(deletedAtMs),
+    remotePartitionDeleteState: DELETE_PARTITION_MARKED,
+  });
+  return Buffer.concat([Buffer.of(FRAME_VERSION, partitionRecord.type, 0), body]);
 }
 
 function idOf({ topic, topicId, partition, segmentId }: SegmentUpdate) {
@@ -136,6 +152,8 @@ function decodeUpdate(value: Buffer): MetadataEvent {
 function decodePartitionDeletion(value: Buffer): MetadataEvent {
   const record = decodeWhole(partitionRecord, 0, value, PREFIX_BYTES);
   const { name: topic, id: topicId, partition } = record.topicIdPartition;
+  if (record.remotePartitionDeleteState === DELETE_PARTITION_MARKED)
+    return { kind: 'deletionMark', partition: { topic, topicId, partition }, deletedAtMs: record.eventTimestampMs };
   const isFinished = record.remotePartitionDeleteState === DELETE_PARTITION_FINISHED;
   return { kind: 'partitionDeletion', partition: { topic, topicId, partition }, isFinished };
 }

@@ -23,6 +23,8 @@ const MAX_PAGE_SEGMENTS = 128;
 
 export class PartitionSegments {
   readonly partition: TopicIdPartition;
+  /** The time in the last DELETE_PARTITION_MARKED. */
+  deletedAtMs: number | undefined;
   readonly #storage: PageStorage;
   /** In the order of their keys. None is empty. */
   readonly #pages: Page[];

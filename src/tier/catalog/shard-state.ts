@@ -10,7 +10,11 @@ import type { Page, PageCache, PageStorage, SavedPage } from './segment-page.ts'
 
 interface Root {
   readonly position: ReadPosition;
-  readonly partitions: readonly { readonly partition: TopicIdPartition; readonly pages: readonly SavedPage[] }[];
+  readonly partitions: readonly {
+    readonly partition: TopicIdPartition;
+    readonly pages: readonly SavedPage[];
+    readonly deletedAtMs?: number | undefined;
+  }[];
 }
 
 export const NOT_READ: ReadPosition = { topicId: ZERO_UUID, offset: -1, lastEpoch: -1 };
@@ -39,8 +43,10 @@ export class ShardState {
     const bytes = this.#storage.file.readRoot();
     if (bytes === undefined) return;
     const { position, partitions } = JSON.parse(bytes.toString()) as Root;
-    for (const { partition, pages } of partitions) {
-      this.#partitions.set(keyOf(partition), new PartitionSegments(partition, this.#storage, pages));
+    for (const { partition, pages, deletedAtMs } of partitions) {
+      const segments = new PartitionSegments(partition, this.#storage, pages);
+      segments.deletedAtMs = deletedAtMs;
+      this.#partitions.set(keyOf(partition), segments);
     }
     this.position = position;
   }
@@ -72,6 +78,7 @@ export class ShardState {
     const segments = this.#partitions.get(key) ?? new PartitionSegments(partition, this.#storage);
     if (event.kind === 'addition') segments.add({ segment: event.segment, recordOffset });
     else if (event.kind === 'update') segments.update(event.update);
+    else if (event.kind === 'deletionMark') segments.deletedAtMs = event.deletedAtMs;
     else if (event.isFinished) segments.clear();
     if (segments.pages.length > 0) this.#partitions.set(key, segments);
     else this.#partitions.delete(key);
@@ -94,8 +101,9 @@ export class ShardState {
   async checkpoint(): Promise<void> {
     this.#savePages();
     this.#dropWaste();
-    const partitions = [...this.#partitions.values()].map(({ partition, pages }) => ({
+    const partitions = [...this.#partitions.values()].map(({ partition, pages, deletedAtMs }) => ({
       partition,
+      deletedAtMs,
       pages: pages.map(({ summary, block }) => ({ summary, block: block! })),
     }));
     const root = Buffer.from(JSON.stringify({ position: this.position, partitions } satisfies Root));

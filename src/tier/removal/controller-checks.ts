@@ -8,11 +8,16 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { AlterPartition } from '../../replication/isr-proposals.ts';
 import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
 
-/** Both resolve with false if the controller does not confirm it, and reject if there is none. */
+/** All resolve with false if the controller does not confirm it, and reject if there is none. */
 export interface ControllerChecks {
   isLeader(partition: TopicIdPartition, leaderEpoch: LeaderEpoch): Promise<boolean>;
   isDeleted(partition: TopicIdPartition): Promise<boolean>;
+  /** Whether no other process has registered with this broker's id since. */
+  isRegistered(): Promise<boolean>;
 }
+
+/** No topic gets a reserved id. */
+const NO_PARTITION = { topic: '', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 0 };
 
 export function controllerChecks(
   brokerId: BrokerId,
@@ -36,5 +41,6 @@ export function controllerChecks(
     isLeader: async (partition, leaderEpoch) =>
       (await ask(partition, leaderEpoch)) === ErrorCode.INVALID_UPDATE_VERSION,
     isDeleted: async (partition) => (await ask(partition, -1)) === ErrorCode.UNKNOWN_TOPIC_ID,
+    isRegistered: async () => (await ask(NO_PARTITION, -1)) === ErrorCode.UNKNOWN_TOPIC_ID,
   };
 }

@@ -6,11 +6,13 @@ import { LOST, SHARED } from '../tier-problems.ts';
 
 export class KeptObjects {
   readonly #store: ObjectStore;
+  readonly #ownership: { readonly rivalKey: string | undefined };
   #foreign: ObjectInfo | undefined;
   /** The partitions that this broker leads, and whose records from before a loss of all disks are in the store. */
   readonly lostLogs = new Set<TopicPartition>();
 
-  constructor({ store }: { readonly store: ObjectStore }) {
+  constructor({ store }: { readonly store: ObjectStore }, ownership: { readonly rivalKey: string | undefined }) {
+    this.#ownership = ownership;
     this.#store = store;
   }
 
@@ -19,7 +21,7 @@ export class KeptObjects {
    * because in a quiet partition nothing shows that the other cluster needs the objects.
    */
   get foreignKey(): string | undefined {
-    return this.#foreign?.key;
+    return this.#foreign?.key ?? this.#ownership.rivalKey;
   }
 
   noteForeign(object: ObjectInfo): void {
@@ -38,16 +40,16 @@ export class KeptObjects {
       yield { kind: LOST, subject: partitionName(topic, partition), failure };
   }
 
-  /** When a person has declared that only one cluster uses the store, by the store's clock. Older objects prove nothing. */
-  async soleSinceMs(signal: AbortSignal): Promise<number> {
-    // A list has the time as exactly as that of the other objects.
-    const { objects } = await this.#store.list(SOLE_CLUSTER_MARKER, { signal });
-    return objects.find(({ key }) => key === SOLE_CLUSTER_MARKER)?.modifiedMs ?? Number.NEGATIVE_INFINITY;
-  }
-
   async checkMarker(signal: AbortSignal): Promise<void> {
     if (this.#foreign === undefined) return;
-    const sinceMs = await this.soleSinceMs(signal);
+    const sinceMs = await soleSinceMs(this.#store, signal);
     if (this.#foreign.modifiedMs <= sinceMs) this.#foreign = undefined;
   }
+}
+
+/** When a person has declared that only one cluster uses the store, by the store's clock. Older objects prove nothing. */
+export async function soleSinceMs(store: ObjectStore, signal: AbortSignal): Promise<number> {
+  // A list has the time as exactly as that of the other objects.
+  const { objects } = await store.list(SOLE_CLUSTER_MARKER, { signal });
+  return objects.find(({ key }) => key === SOLE_CLUSTER_MARKER)?.modifiedMs ?? Number.NEGATIVE_INFINITY;
 }

@@ -8,6 +8,7 @@ import { TIER_FEATURE } from '../../config/remote-log-topic.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
 import { MAX_PAGE_KEYS } from '../../object-store/object-store.ts';
 import type { ArchivedPartition } from '../../replication/partition-roles.ts';
+import { objectName } from '../../storage/remote/object-names.ts';
 import {
   descriptionName,
   type LostLog,
@@ -18,6 +19,7 @@ import { deleteSegmentObjects, hasSegmentObjects } from '../../storage/remote/se
 import type { PartitionCatalog } from '../catalog/catalog.ts';
 import { sharedEndOffset } from '../catalog/lineage.ts';
 import { requireAnyCopy } from '../check-store.ts';
+import { lineageOf } from '../tiered-replica.ts';
 import { CatalogGaps } from './catalog-gaps.ts';
 import {
   expiredLostSegments,
@@ -29,6 +31,7 @@ import {
   retainedStart,
   type TieredLog,
 } from './decisions.ts';
+import { soleSinceMs } from './kept-objects.ts';
 import {
   firstOf,
   MAX_SEGMENTS_PER_ROUND,
@@ -49,6 +52,8 @@ export class PartitionRemoval {
   readonly #leaderEpoch: LeaderEpoch;
   /** False if the topic has turned tiering off. */
   readonly #isTiered: boolean;
+  /** Whether this broker has seen the topic with tiering on. */
+  readonly #wasTiered: boolean;
   readonly #closed = new AbortController();
   readonly #signal = this.#closed.signal;
   #catchUp: Promise<void> | undefined;
@@ -67,7 +72,12 @@ export class PartitionRemoval {
   /** What this leader has stored; empty after it has deleted the object. */
   #description: string | undefined;
 
-  constructor(partition: ArchivedPartition, context: RemovalContext, originEpoch: LeaderEpoch) {
+  constructor(
+    partition: ArchivedPartition,
+    context: RemovalContext,
+    { originEpoch, wasTiered }: { readonly originEpoch: LeaderEpoch; readonly wasTiered: boolean },
+  ) {
+    this.#wasTiered = wasTiered;
     this.#partition = partition;
     this.#context = context;
     this.#catalog = context.catalog.follow(partition);
@@ -113,11 +123,11 @@ export class PartitionRemoval {
 
   /** Learns whether another cluster writes here, and whether the partition has lost an earlier log. */
   async #inspectStore(): Promise<void> {
-    const { kept, image } = this.#context;
+    const { kept, image, store } = this.#context;
     const listed = (await this.#takeSurvey()).description;
     const stored = listed && (await readDescription(this.#context, this.#partition, this.#signal));
     const isForeign = stored !== undefined && stored.clusterId !== image().clusterId;
-    if (listed && isForeign && listed.modifiedMs > (await kept.soleSinceMs(this.#signal))) kept.noteForeign(listed);
+    if (listed && isForeign && listed.modifiedMs > (await soleSinceMs(store, this.#signal))) kept.noteForeign(listed);
     if (!this.isCurrent) return;
     if (listed === undefined) this.#description = '';
     const isNewLoss = this.#originEpoch > (stored?.lostLog?.beforeEpoch ?? 0);
@@ -133,13 +143,23 @@ export class PartitionRemoval {
     await this.#untilLoaded();
     if (!this.isCurrent) return;
     if (!this.#isTiered) this.#advanceStart(this.#partition.log.localStartOffset, 'tiering is turned off');
-    if (!this.#isInspected) return;
+    if (!this.#isInspected || (await this.#isNeededByOthers()) || !this.isCurrent) return;
     const log = this.#log();
     // The start offset in the store moves before the segments below it go.
     await this.#describe();
     await this.#removeSegments(log);
     await this.#describe();
     if (this.#round >= this.#sweeper.dueRound) await this.#sweep();
+  }
+
+  /** Backups and attached topics follow the retention of a tiered topic, but outlast the end of its tiering. */
+  async #isNeededByOthers(): Promise<boolean> {
+    return !this.#isTiered && this.#catalog.totals().segments > 0 && this.#context.dependents.need(this.#partition);
+  }
+
+  /** A missing config does not say so, because the metadata may be rebuilt or old. Segments then go as the start passes them. */
+  get #isTurnedOff(): boolean {
+    return !this.#isTiered && (this.#wasTiered || this.#partition.log.config.deletesTierOnDisable === true);
   }
 
   close(): void {
@@ -185,7 +205,7 @@ export class PartitionRemoval {
     const log = this.#log();
     // An unclean election can bring the lost log back.
     const isBack = (log.lineage.epochs[0]?.epoch ?? this.#leaderEpoch) < this.#lostLog.beforeEpoch;
-    if (!this.#isTiered || isBack || firstOf(lostSegments(log), 1).length === 0) {
+    if (this.#isTurnedOff || isBack || firstOf(lostSegments(log), 1).length === 0) {
       this.#lostLog = undefined;
       kept.lostLogs.delete(this.#partition);
     } else kept.noteLostLog(this.#partition);
@@ -208,7 +228,7 @@ export class PartitionRemoval {
 
   *#removable(log: TieredLog): Generator<RemoteSegment> {
     const { clock } = this.#context;
-    if (!this.#isTiered) return yield* this.#catalog.segments();
+    if (this.#isTurnedOff) return yield* this.#catalog.segments();
     yield* removableSegments(log, this.#abandoned(log), this.#leaderEpoch);
     const { deletePolicy, retentionMs } = this.#partition.log.config;
     if (deletePolicy) yield* expiredLostSegments(log, retentionMs, clock.wallMs());
@@ -240,7 +260,7 @@ export class PartitionRemoval {
   async #removeSegments(log: TieredLog): Promise<void> {
     if (!this.isCurrent) return;
     const segments = firstOf(this.#removable(log), MAX_SEGMENTS_PER_ROUND);
-    if (segments.length === 0 || !(await this.#isSoleWriter())) return;
+    if (segments.length === 0 || !this.#context.ownership.mayRemove() || !(await this.#isSoleWriter())) return;
     const signal = this.#signal;
     await requireAnyCopy(this.#context, this.#expectedCopies(log, segments), signal);
     if (!(await this.#mayDelete(log.startOffset))) return;
@@ -256,12 +276,22 @@ export class PartitionRemoval {
       );
       const deleteObjects = async (): Promise<void> => {
         await deleteSegmentObjects(this.#context.store, segment, signal);
+        this.#context.logger.info(
+          `Removed ${objectName(segment, 'log')} because ${this.#reasonToRemove(segment, log)}`,
+        );
         // Delete the description now: after a crash, no broker may look at a partition that has left the catalog.
         if (this.#catalog.totals().segments === 0) await this.#describe();
       };
       await removeSegment(this.#context, this.#catalog, segment, { deleteObjects, signal });
     }
     this.#checkLostLog();
+  }
+
+  #reasonToRemove({ state, endOffset }: RemoteSegment, { startOffset }: TieredLog): string {
+    if (this.#isTurnedOff) return 'tiering is turned off';
+    if (state === RemoteSegmentState.COPY_SEGMENT_STARTED) return 'its upload was given up';
+    if (state === RemoteSegmentState.DELETE_SEGMENT_STARTED) return 'its deletion had begun';
+    return endOffset < startOffset ? `the log starts at offset ${startOffset}` : 'its leader epochs have expired';
   }
 
   /** The right store has one of these. The objects of an unfinished copy or deletion may be missing there too. */
@@ -307,10 +337,15 @@ export class PartitionRemoval {
   /** Only a partition with segments has a description, because the removal of a deleted topic finds partitions in the catalog. */
   async #describe(): Promise<void> {
     if (!this.isCurrent) return;
-    const { store, controller } = this.#context;
-    const hasSegments = this.#isTiered && this.#catalog.totals().segments > 0;
+    const { store, controller, ownership } = this.#context;
+    const { tier } = this.#partition.log.config;
+    const hasSegments = !this.#isTurnedOff && this.#catalog.totals().segments > 0;
+    // The stored one may have the configs that the metadata has lost.
+    if (tier?.isAssumed || (hasSegments && tier === undefined)) return;
     const text = hasSegments ? JSON.stringify(this.#currentDescription()) : '';
-    if (text === this.#description || !(await this.#isSoleWriter())) return;
+    if (text === this.#description) return;
+    const isAllowed = hasSegments ? this.#description === '' || ownership.isOwner() : ownership.mayRemove();
+    if (!isAllowed || !(await this.#isSoleWriter())) return;
     if (!(await controller.isLeader(this.#partition, this.#leaderEpoch))) return;
     const key = descriptionName(this.#partition);
     this.#description = undefined;
@@ -335,6 +370,7 @@ export class PartitionRemoval {
         'retention.bytes': limit(log.config.retentionBytes),
       },
       startOffset: log.startOffset,
+      endOffset: (this.#catalog.highestOffset(lineageOf(log))?.offset ?? -1) + 1,
       ...(this.#lostLog && { lostLog: this.#lostLog }),
     };
   }
@@ -346,13 +382,14 @@ export class PartitionRemoval {
     if (!this.isCurrent || this.#context.kept.foreignKey !== undefined) return;
     const log = this.#log();
     const leftovers = unknown.filter(
-      ({ isComplete, startOffset }) => !this.#isTiered || !isComplete || isCovered(log, startOffset, startOffset),
+      ({ isComplete, startOffset }) => this.#isTurnedOff || !isComplete || isCovered(log, startOffset, startOffset),
     );
     const available = firstAvailableOffset(log);
     const mayHaveRecords = unknown.some(({ isComplete, startOffset }) => isComplete && startOffset < available);
     // After an unclean election, the leader may not have heard of the start offset up to which segments were deleted.
     if (!mayHaveRecords) this.#advanceStart(available, 'an earlier leader has deleted the records before it');
-    const mayDelete = () => this.#mayDelete(log.startOffset);
-    await this.#sweeper.sweep(leftovers, { round: this.#round, mayDelete, signal: this.#signal });
+    const mayDelete = async () => this.#context.ownership.mayRemove() && this.#mayDelete(log.startOffset);
+    const removed = await this.#sweeper.sweep(leftovers, { round: this.#round, mayDelete, signal: this.#signal });
+    for (const { key } of removed) this.#context.logger.info(`Removed ${key} because it is left over from an upload`);
   }
 }

@@ -11,7 +11,9 @@ import { type RemoteSegment, RemoteSegmentState, type TopicIdPartition } from '.
 import type { Catalog, PartitionCatalog } from '../catalog/catalog.ts';
 import type { TierCounters } from '../tier-figures.ts';
 import type { ControllerChecks } from './controller-checks.ts';
+import type { Dependents } from './dependents.ts';
 import type { KeptObjects } from './kept-objects.ts';
+import type { Ownership } from './ownership.ts';
 
 export interface RemovalContext {
   readonly store: ObjectStore;
@@ -20,6 +22,8 @@ export interface RemovalContext {
   readonly counters: TierCounters;
   readonly runningCopies: ReadonlySet<Uuid>;
   readonly kept: KeptObjects;
+  readonly ownership: Ownership;
+  readonly dependents: Dependents;
   /** Finished copies of some of this broker's replicas, which the right store has. */
   readonly liveCopies: () => RemoteSegment[];
   readonly clock: Clock;

@@ -15,6 +15,7 @@ import {
 } from '../../storage/remote/partition-description.ts';
 import type { RemoteSegment, RemoteSegmentName, TopicIdPartition } from '../../storage/remote/remote-segment.ts';
 import type { PartitionCatalog } from '../catalog/catalog.ts';
+import { soleSinceMs } from './kept-objects.ts';
 import type { RemovalContext } from './removal-context.ts';
 
 export interface UnknownObject {
@@ -48,7 +49,7 @@ export async function surveyPartition(
   const candidates: Listed[] = [];
   let [objectCount, lastLogId] = [0, ''];
   let description: ObjectInfo | undefined;
-  let soleSinceMs: number | undefined;
+  let sinceMs: number | undefined;
   for await (const object of listObjects(store, partitionPrefix(partition), signal)) {
     objectCount++;
     if (object.key === descriptionName(partition)) description = object;
@@ -59,8 +60,8 @@ export async function surveyPartition(
     if (name.kind === 'log') lastLogId = name.segmentId;
     if (name.kind !== 'rsm-manifest' || name.segmentId !== lastLogId) continue;
     if (suspects.at(-1)?.segmentId === name.segmentId) complete.add(name.segmentId);
-    soleSinceMs ??= await kept.soleSinceMs(signal);
-    if (object.modifiedMs > soleSinceMs && candidates.length < MAX_FOREIGN_CANDIDATES)
+    sinceMs ??= await soleSinceMs(store, signal);
+    if (object.modifiedMs > sinceMs && candidates.length < MAX_FOREIGN_CANDIDATES)
       candidates.push({ ...name, ...object });
   }
   if (suspects.length > 0) await catalog.catchUp(signal);
@@ -86,16 +87,21 @@ export function findSegment(catalog: PartitionCatalog, name: RemoteSegmentName):
   return undefined;
 }
 
-/** It has no checksum, so two reads must agree. Undefined if there is none, or if it is damaged. */
-export async function readDescription(
+/** Undefined if there is none, or if it is damaged. */
+export function readDescription(
   { store }: RemovalContext,
   partition: TopicIdPartition,
   signal: AbortSignal,
 ): Promise<PartitionDescription | undefined> {
-  const read = () => loadDescription(store, partition, signal).catch(unlessDamaged);
+  return readTwice(descriptionName(partition), () => loadDescription(store, partition, signal));
+}
+
+/** For an object without a checksum, two reads must agree. Undefined if there is none, or if it is damaged. */
+export async function readTwice<T>(key: string, load: () => Promise<T>): Promise<T | undefined> {
+  const read = () => load().catch(unlessDamaged);
   const [first, second] = await Promise.all([read(), read()]);
   if (JSON.stringify(first) === JSON.stringify(second)) return first;
-  throw new SluiceError('OBJECT_STORE_UNAVAILABLE', `two reads of ${descriptionName(partition)} differ`);
+  throw new SluiceError('OBJECT_STORE_UNAVAILABLE', `two reads of ${key} differ`);
 }
 
 export function unlessDamaged(error: unknown): undefined {

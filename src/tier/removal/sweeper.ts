@@ -32,11 +32,11 @@ export class Sweeper {
     this.dueRound = Math.min(this.dueRound, this.#arrivalRound);
   }
 
-  /** It calls `mayDelete` after it has chosen what to delete. */
+  /** It calls `mayDelete` after it has chosen what to delete. Resolves with the objects that it has removed. */
   async sweep(
     leftovers: readonly UnknownObject[],
     { round, mayDelete, signal }: { round: number; mayDelete: () => Promise<boolean>; signal: AbortSignal },
-  ): Promise<void> {
+  ): Promise<UnknownObject[]> {
     const { store } = this.#context;
     const seen = new Map(leftovers.map(({ key }) => [key, this.#seenInRound.get(key) ?? round]));
     this.#seenInRound = seen;
@@ -45,12 +45,13 @@ export class Sweeper {
     const listed = await store.listUploads(partitionPrefix(this.#partition), signal);
     if (listed.length > 0) await this.#catalog.catchUp(signal);
     const uploads = listed.filter(({ key }) => this.#isStale(key));
-    if (due.length + uploads.length > 0 && !(await mayDelete())) return;
+    if (due.length + uploads.length > 0 && !(await mayDelete())) return [];
     for (const upload of uploads) await store.abortUpload(upload, signal);
     for (const { key } of due) await store.delete(key, signal);
     const hasMore = due.length < leftovers.length || leftovers.length === MAX_UNKNOWN_OBJECTS;
     const isEarly = round < this.#arrivalRound;
     this.dueRound = round + (hasMore || isEarly ? ROUNDS_FOR_LATE_OBJECTS : ROUNDS_PER_SWEEP);
+    return due;
   }
 
   /** A finished copy can have an upload too, if a request to begin one was repeated. */

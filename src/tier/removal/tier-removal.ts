@@ -5,6 +5,7 @@ import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
 import { type LeaderEpoch, partitionName, type TopicPartition } from '../../base/units.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../config/remote-log-topic.ts';
+import type { TopicImage } from '../../metadata/image.ts';
 import type { ArchivedPartition } from '../../replication/partition-roles.ts';
 import type { LogConfig } from '../../storage/log/log-config.ts';
 import { REMOVAL } from '../tier-problems.ts';
@@ -44,12 +45,16 @@ export class TierRemoval {
   /** Call it when a partition has a new leader or config, before a request can move its start. */
   onChanged(partition: ArchivedPartition): void {
     const { log, isLeader, state } = partition;
-    if (log.offline || log.config.tier === undefined) return;
+    if (log.offline || log.config.tier === undefined || log.config.tier.isAssumed) return;
     this.#wasTiered.add(partition);
     if (isLeader) this.#deleted.watch(partition);
     const [first] = log.epochStarts;
     if (log.endOffset === 0) this.#originEpochs.set(partition, isLeader ? state.leaderEpoch : 0);
     else if (first?.startOffset === 0) this.#originEpochs.set(partition, first.epoch);
+  }
+
+  onTopicDeleted(topic: TopicImage): void {
+    this.#deleted.onDeleted(topic);
   }
 
   /** Resolves after the context's signal has fired. The loops are apart, so that none waits for another one's trouble. */
@@ -87,7 +92,10 @@ export class TierRemoval {
     return [...wanted].map((partition) => {
       const removal =
         this.#led.get(partition) ??
-        new PartitionRemoval(partition, this.#context, this.#originEpochs.get(partition) ?? 0);
+        new PartitionRemoval(partition, this.#context, {
+          originEpoch: this.#originEpochs.get(partition) ?? 0,
+          wasTiered: this.#wasTiered.has(partition),
+        });
       this.#led.set(partition, removal);
       const runWhileCurrent = () =>
         run(removal).catch((error: unknown) => {
@@ -101,7 +109,7 @@ export class TierRemoval {
     return partition.log.config.tier !== undefined || this.#untiered.get(partition)?.hasSegments === true;
   }
 
-  /** Only `remote.log.delete.on.disable` lets a topic turn tiering off, but that config may be gone again. So the catalog decides. */
+  /** A topic may have turned tiering off before this broker started, so the catalog says which ones have segments. */
   #searchesOfUntiered(): Task[] {
     if (!this.#context.image().topics.byName.has(REMOTE_LOG_METADATA_TOPIC)) return [];
     return [...this.#partitions()].flatMap((partition): Task[] => {
@@ -152,6 +160,7 @@ export class TierRemoval {
   }
 
   *problems(): Iterable<Problem> {
+    yield* this.#deleted.problems();
     const all = new Map([...this.#failures.values()].flatMap((failures) => [...failures]));
     for (const [subject, failure] of all) yield { kind: REMOVAL, subject, failure };
   }

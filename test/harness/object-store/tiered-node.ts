@@ -14,6 +14,7 @@ import { startTestBroker, type TestBrokerOptions } from '../sluice/test-broker.t
 export const TASK_INTERVAL_MS = 13;
 export const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1' };
 const CONFIG = {
+  'sluice.remote.storage.delete.delay.ms': '0',
   'remote.log.manager.task.interval.ms': String(TASK_INTERVAL_MS),
   'remote.log.manager.task.retry.backoff.ms': '20',
   'remote.log.manager.task.retry.backoff.max.ms': '40',

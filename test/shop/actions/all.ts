@@ -1,6 +1,7 @@
 /** Every action that runs against the shop. A new one is an entry in the file of its subject. */
 import type { Action } from './action.ts';
 import { BACKUP_ACTIONS } from './backups.ts';
+import { BUCKET_ACTIONS } from './buckets.ts';
 import { DISK_ACTIONS } from './disks.ts';
 import { MOVE_ACTIONS } from './moves.ts';
 import { NODE_ACTIONS } from './nodes.ts';
@@ -16,6 +17,7 @@ export const ACTIONS: readonly Action[] = [
   ...MOVE_ACTIONS,
   ...REPAIR_ACTIONS,
   ...BACKUP_ACTIONS,
+  ...BUCKET_ACTIONS,
   ...QUEUE_ACTIONS,
   ...TIME_ACTIONS,
   ...VERSION_ACTIONS,

@@ -9,6 +9,7 @@ import { assertRecords, read } from '../state/records.ts';
 import { plainTopic, tieredTopic } from '../state/topics.ts';
 import { openTransaction } from '../state/transactions.ts';
 import type { Action } from './action.ts';
+import { followDoctor } from './buckets.ts';
 import { rollBack } from './disks.ts';
 
 /** How long a cluster gets to remove objects that it should keep. Its task runs every 100 ms. */
@@ -101,11 +102,15 @@ export const BACKUP_ACTIONS: readonly Action[] = [
         copyDirectory(root, clone.plan.root);
         if (objects === 'the same bucket') clone.options = site.options;
         else for (const key of await store.keys()) await store.put(key.replace('shop', 'clone'), await store.get(key));
+        clone.options = { ...clone.options, 'sluice.remote.storage.delete.delay.ms': '0' };
         // A clone refuses to start while it reaches the original at the registered addresses.
         await clone.start();
         await site.start();
         await clone.settle();
         await deleteAndWait(clone, 'clicks');
+        if (objects !== 'the same bucket') return;
+        await clone.stop();
+        await followDoctor(site, 'tier take-ownership');
       },
     }),
   ),

@@ -12,6 +12,7 @@ import { copyDirectory, emptyDirectory, type Site } from '../site.ts';
 import { invoices } from '../state/queues.ts';
 import { tieredTopic } from '../state/topics.ts';
 import { type Action, remedyIn } from './action.ts';
+import { followDoctor } from './buckets.ts';
 
 export const SEVERAL = { directories: ['several'] } as const;
 /** The cache of tiered storage needs 64 MiB that are free. */
@@ -115,7 +116,7 @@ export const DISK_ACTIONS: readonly Action[] = [
     async run(site, shop) {
       await rollBack(site, shop, () => shop.trade());
       // The store has an upload that the cluster has forgotten.
-      shop.remainingError = /removes nothing from .* is not from this cluster/;
+      await followDoctor(site, 'tier take-ownership');
     },
   },
   ...(['mounted', 'accepted'] as const).map(

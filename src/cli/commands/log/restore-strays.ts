@@ -65,6 +65,8 @@ function explainMetadata(
       `Topics that are created again: ${topics.join(', ')}.`,
       'They keep all records until you set their configs. ACLs, users and quotas of the lost metadata do not return.',
     );
+    const tiered = rebuiltTopics.filter(({ isTiered }) => isTiered).map(({ name }) => name);
+    if (tiered.length > 0) lines.push(`These stay tiered, and need their local retention again: ${tiered.join(', ')}.`);
   }
   return lines;
 }

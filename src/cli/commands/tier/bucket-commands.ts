@@ -40,6 +40,21 @@ export function addBucketCommands(tier: Command): void {
     .option('--skip-existing', 'leave topics that exist as they are, and attach the rest', false)
     .option('--allow-gaps', 'if segments are missing, attach the records after the last gap', false)
     .option('--dry-run', 'check the manifests and the cluster without changing anything', false)
-    .addHelpText('after', '\nNothing changes the bucket. To detach a topic, delete it. See docs/tiered-storage.md.')
+    .addHelpText('after', '\nNo segment is changed. To detach a topic, delete it. See docs/tiered-storage.md.')
     .action(lazy(async () => (await import('./bucket.ts')).attach));
+
+  addClientOptions(command('purge', 'have the brokers remove the objects of a deleted topic now'))
+    .requiredOption('--topic <name>', 'the name or id of the deleted topic')
+    .option('--force', 'also if an automatic backup or an attached topic needs them', false)
+    .option('-y, --yes', 'do not ask for confirmation', false)
+    .action(lazy(async () => (await import('./removal.ts')).purge));
+
+  command(
+    'take-ownership',
+    'let the one cluster that still uses a bucket remove objects again, after a clone or a move',
+  )
+    .option('-y, --yes', 'do not ask for confirmation', false)
+    .addOption(jsonOption())
+    .addHelpText('after', '\nStop the other cluster first. See docs/tiered-storage.md.')
+    .action(lazy(async () => (await import('./removal.ts')).takeOwnership));
 }

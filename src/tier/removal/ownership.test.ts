@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { silentLogger } from '../../base/logging/logger.ts';
+import { SOLE_CLUSTER_MARKER } from '../../config/remote-log-topic.ts';
+import { Ownership, type OwnershipContext } from './ownership.ts';
+
+const INTERVAL_MS = 30_000;
+const DAY_MS = 86_400_000;
+
+/** A store in which every write wins, and the starts of broker 1. */
+function createWorld() {
+  let nowMs = 1;
+  const objects = new Map<string, { key: string; bytes: Buffer; modifiedMs: number }>();
+  const store = {
+    put: async (key: string, bytes: Buffer) => objects.set(key, { key, bytes, modifiedMs: nowMs++ }),
+    get: async (key: string) => objects.get(key)!.bytes,
+    delete: async (key: string) => objects.delete(key),
+    list: async (prefix: string) => ({ objects: [...objects.values()].filter(({ key }) => key.startsWith(prefix)) }),
+  };
+  /** Each letter of `history` is a start, the newest first. */
+  const start = (history: string, { place = 'here', disk = 'disk', isRegistered = true, brokerId = 1 } = {}) =>
+    new Ownership({
+      brokerId,
+      store,
+      identity: () => ({ incarnationIds: [...history], directoryIds: [disk], place }),
+      controller: { isRegistered: async () => isRegistered },
+      clock: { wallMs: () => nowMs, monotonicMs: () => nowMs },
+      logger: silentLogger,
+      config: () => ({ get: () => INTERVAL_MS }),
+      image: () => ({ clusterId: 'cluster' }),
+    } as unknown as OwnershipContext);
+  /** Resolves with whether each broker could remove objects in any of ten rounds. */
+  const run = async (...brokers: Ownership[]): Promise<boolean[]> => {
+    let could = brokers.map(() => false);
+    for (let round = 0; round < 10; round++, nowMs += INTERVAL_MS) {
+      await Promise.all(brokers.map((broker) => broker.check()));
+      could = brokers.map((broker, at) => could[at] || broker.mayRemove());
+    }
+    return could;
+  };
+  const takeOwnership = () => store.put(SOLE_CLUSTER_MARKER, Buffer.alloc(0));
+  return { objects, store, start, run, takeOwnership, pass: (ms: number) => (nowMs += ms) };
+}
+
+describe('the owner of a store', () => {
+  it('stays the owner through restarts and a new disk, with one claim', async () => {
+    const { start, run, objects } = createWorld();
+    for (const broker of [start('a'), start('cba'), start('dc', { disk: 'new' })])
+      assert.deepEqual([await run(broker), objects.size], [[true], 1]);
+  });
+
+  it('stops a clone that was taken while it ran, with all its brokers', async () => {
+    const { start, run } = createWorld();
+    const original = start('a');
+    await run(original);
+    const clone = start('ba');
+    assert.equal((await run(clone, original))[0], false);
+    assert.deepEqual(await run(start('cba'), start('x', { brokerId: 2 }), original), [false, false, false]);
+    assert.equal(await clone.isShared(), true);
+  });
+
+  it('stops a clone that starts at the same moment, until only one is left and takes ownership', async () => {
+    const { start, run, takeOwnership } = createWorld();
+    const both = [start('ba'), start('ca')];
+    assert.deepEqual(await run(...both), [false, false]);
+    await takeOwnership();
+    assert.deepEqual(await run(...both), [false, false]);
+    await takeOwnership();
+    assert.deepEqual(await run(both[1]!), [true]);
+    assert.deepEqual(await run(start('dba')), [false]);
+  });
+
+  it('stops a clone of a disk that it has replaced since, also while it is down', async () => {
+    const { start, run } = createWorld();
+    await run(start('a'));
+    await run(start('ba', { disk: 'new' }));
+    assert.deepEqual(await run(start('ca')), [false]);
+  });
+
+  for (const end of ['a day', 'take-ownership'])
+    it(`waits at another place for ${end}, also through restarts`, async () => {
+      const { start, run, pass, takeOwnership } = createWorld();
+      await run(start('a'));
+      assert.deepEqual(await run(start('ba', { place: 'there' })), [false]);
+      const moved = start('cba', { place: 'there' });
+      assert.deepEqual(await run(moved), [false]);
+      await (end === 'a day' ? pass(DAY_MS) : takeOwnership());
+      assert.deepEqual(await run(moved), [true]);
+    });
+
+  it('is not disturbed by the process that it has replaced, or by a new cluster with its id', async () => {
+    const { start, run } = createWorld();
+    const replaced = start('a', { isRegistered: false });
+    await run(replaced);
+    const brokers = [start('ba', { disk: 'new' }), start('x', { disk: 'other' })];
+    assert.deepEqual(await run(...brokers), [true, true]);
+    assert.deepEqual(await run(replaced, ...brokers), [false, true, true]);
+  });
+
+  it('replaces a damaged claim of an earlier start', async () => {
+    for (const text of ['', 'null', '[]', '{"directoryIds":1}', '\uFEFF{']) {
+      const { start, run, objects } = createWorld();
+      await run(start('a'));
+      for (const object of objects.values()) object.bytes = Buffer.from(text);
+      assert.deepEqual(await run(start('ba')), [true]);
+    }
+  });
+
+  it('removes nothing while it cannot read the claims', async () => {
+    const { start, run, store } = createWorld();
+    const broker = start('a');
+    await run(broker);
+    store.list = () => Promise.reject(new Error('away'));
+    await assert.rejects(run(broker), /away/);
+  });
+});

@@ -1,0 +1,216 @@
+/** Objects go only because somebody has deleted their records, late enough to undo that, and not while others need them. */
+import assert from 'node:assert/strict';
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { systemClock } from '../../src/base/clock.ts';
+import { eventually, until } from '../../src/base/until.test-support.ts';
+import { blocksOf } from '../deploy/recipes.ts';
+import { TIERED, type TieredNode, TieredSite } from '../harness/object-store/tiered-node.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+
+const HOUR_MS = 3_600_000;
+const GRACE = { 'sluice.remote.storage.delete.delay.ms': String(24 * HOUR_MS) };
+const OFF = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' };
+
+const sluice = ({ address }: TieredNode, line: string) =>
+  new SluiceCommand({ brokers: address }).output(line.split(' '));
+const valuesOf = async (node: TieredNode, topic: string) =>
+  (await sluice(node, `consume ${topic} --offset start:end`)).trim().split('\n');
+const problemOf = ({ services }: TieredNode, check: string) =>
+  [...services.tier!.problems()].find(({ kind }) => kind.check === check);
+
+/** The commands in the remedy of a problem. */
+async function remediesOf(node: TieredNode, check: string): Promise<string[]> {
+  const find = () => [...(problemOf(node, check)?.failure.remedy ?? '').matchAll(/"sluice (.*?)"/g)];
+  await until(() => find().length > 0, check);
+  return find().map((match) => match[1]!);
+}
+
+function recipe({ url }: TieredSite, heading: string): string[] {
+  const lines = blocksOf('tiered-storage.md', heading).flatMap((block) => block.trim().split('\n'));
+  return lines.map((line) => line.replace(/^sluice | +#.*/g, '').replace('s3://bucket/prefix', url));
+}
+
+async function assertKept(site: TieredSite, node: TieredNode, folder: string, segments: number): Promise<void> {
+  await node.outlastRemoval();
+  assert.equal(site.paths(folder).filter((path) => /\/\d{20}-/.test(path)).length, 3 * segments);
+}
+
+/** Runs `later` on a node, and starts it again with the metadata from before. */
+async function withOlderMetadata(site: TieredSite, first: TieredNode, later: (node: TieredNode) => Promise<unknown>) {
+  const [metadata, older] = [join(first.dataDirectory, '__cluster_metadata-0'), join(site.home, 'older')];
+  await first.stop();
+  cpSync(metadata, older, { recursive: true });
+  const second = await site.start('data');
+  await later(second);
+  await second.stop();
+  rmSync(metadata, { recursive: true });
+  cpSync(older, metadata, { recursive: true });
+  return site.start('data', { config: { 'sluice.older.metadata.accept': 'true' } });
+}
+
+test('the grace period runs from the deletion, also through a restart', async (context) => {
+  const site = new TieredSite(context);
+  const first = await site.start('data', { config: GRACE });
+  const folder = await first.create('events', 'a');
+  await first.admin.deleteTopic('events');
+  await assertKept(site, first, folder, 1);
+  await first.stop();
+  let hours = 23;
+  const clock = { ...systemClock, wallMs: () => Date.now() + hours * HOUR_MS };
+  const second = await site.start('data', { config: GRACE, clock });
+  await assertKept(site, second, folder, 1);
+  assert.equal(problemOf(second, 'tier-unknown-topic'), undefined);
+  hours = 24;
+  await site.untilPaths(folder, []);
+});
+
+test('a deleted topic comes back, and its old objects are purged, as the manual says', async (context) => {
+  const site = new TieredSite(context);
+  const node = await site.start('data', { config: GRACE });
+  const folder = await node.create('events', 'a', 'b');
+  const [restore, purge] = recipe(site, 'Deleted topics');
+  await assert.rejects(sluice(node, purge!), /the topic events exists/);
+  await node.admin.deleteTopic('events');
+  await node.outlastRemoval();
+  await assert.rejects(sluice(node, `tier restore ${site.url}`), /only deleted topics: events/);
+  await sluice(node, restore!);
+  await sluice(node, purge!);
+  await site.untilPaths(folder, []);
+  await site.untilPaths('sluice-purges', []);
+  assert.deepEqual(await valuesOf(node, 'events'), ['a', 'b']);
+});
+
+test('a restore notices that the last segment is missing', async (context) => {
+  const site = new TieredSite(context);
+  const node = await site.start('data');
+  const folder = await node.create('events', 'a', 'b');
+  await node.outlastRemoval();
+  await node.stop();
+  for (const path of site.paths(`${folder}/0/${'1'.padStart(20, '0')}`)) rmSync(join(site.bucket, path));
+  await assert.rejects(
+    sluice(await site.start('new'), `tier restore ${site.url}`),
+    /events-0 lacks the offsets 1 to 1/,
+  );
+});
+
+for (const end of ['is deleted', 'turns tiering off'])
+  test(`an attached topic keeps the objects of one that ${end}, until it is detached`, async (context) => {
+    const site = new TieredSite(context);
+    const node = await site.start('data');
+    const folder = await node.create('events', 'a', 'b');
+    await sluice(node, `tier attach ${site.url} --topic events --as archive`);
+    await (end === 'is deleted' ? node.admin.deleteTopic('events') : node.configure('events', OFF));
+    await assertKept(site, node, folder, 2);
+    assert.deepEqual(await valuesOf(node, 'archive'), ['a', 'b']);
+    await assert.rejects(sluice(node, `tier purge ${site.url} --topic events`), /topic archive needs|events exists/);
+    await node.admin.deleteTopic('archive');
+    await site.untilPaths(folder, []);
+  });
+
+test('a topic that another cluster has attached keeps its objects, until a purge is forced', async (context) => {
+  const site = new TieredSite(context);
+  const [node, other] = await Promise.all([site.start('data'), site.start('other')]);
+  const folder = await node.create('events', 'a');
+  await sluice(other, `tier attach ${site.url} --topic events`);
+  await node.admin.deleteTopic('events');
+  await assertKept(site, node, folder, 1);
+  assert.deepEqual(await valuesOf(other, 'events'), ['a']);
+  const purge = `tier purge ${site.url} --topic events`;
+  await assert.rejects(sluice(other, `${purge} --force`), /belongs to the cluster/);
+  await assert.rejects(sluice(node, purge), /attached topic of another cluster/);
+  await sluice(node, `${purge} --force`);
+  for (const prefix of [folder, 'sluice-attachments']) await site.untilPaths(prefix, []);
+});
+
+test('a topic that older metadata lacks keeps its objects, and both remedies work', async (context) => {
+  const site = new TieredSite(context);
+  const first = await site.start('data');
+  await first.create('other', 'x');
+  const node = await withOlderMetadata(site, first, (each) => each.create('events', 'a', 'b'));
+  await assertKept(site, node, 'events', 2);
+  const [folder] = site.paths('events');
+  for (const line of await remediesOf(node, 'tier-unknown-topic')) await sluice(node, line);
+  await site.untilPaths(folder!, []);
+  assert.deepEqual(await valuesOf(node, 'events'), ['a', 'b']);
+  assert.equal(problemOf(node, 'tier-unknown-topic'), undefined);
+});
+
+for (const [remedy, hasCatalog] of [
+  ['on', true],
+  ['on', false],
+  ['off', true],
+] as const)
+  test(`metadata from before ${hasCatalog ? "a topic's" : 'all'} tiering loses nothing, until it is turned ${remedy}`, async (context) => {
+    const site = new TieredSite(context);
+    const first = await site.start('data');
+    if (hasCatalog) await first.create('other', 'x');
+    await first.admin.createTopic({ name: 'events', partitions: 1, configs: { 'retention.ms': '1' } });
+    const accepted = await withOlderMetadata(site, first, async (each) => {
+      await each.configure('events', { ...TIERED, 'retention.ms': '-1' });
+      await each.send('events', 'a', 'b');
+    });
+    await assertKept(site, accepted, 'events', 2);
+    await accepted.stop();
+    const node = await site.start('data');
+    assert.deepEqual(await valuesOf(node, 'events'), ['a', 'b']);
+    const [on, off] = await remediesOf(node, 'tier-config');
+    await sluice(node, remedy === 'on' ? on! : off!);
+    await until(() => problemOf(node, 'tier-config') === undefined);
+    if (remedy === 'off') return site.untilPaths('events', []);
+    await node.configure('events', TIERED);
+    await node.send('events', 'c');
+    await assertKept(site, node, 'events', 3);
+    assert.deepEqual(await valuesOf(node, 'events'), ['a', 'b', 'c']);
+  });
+
+test('a topic that was never tiered is not taken for it because of an old checkpoint', async (context) => {
+  const site = new TieredSite(context);
+  const first = await site.start('data');
+  await first.create('other', 'x');
+  await first.admin.createTopic({ name: 'plain', partitions: 1, configs: { 'retention.ms': String(HOUR_MS) } });
+  first.logOf('plain').truncateFullyAndStartAt(10, 3);
+  await first.stop();
+  const node = await site.start('data');
+  await until(() => node.logOf('plain').config.tier === undefined);
+  assert.deepEqual([node.logOf('plain').startOffset, node.logOf('plain').config.retentionMs], [10, HOUR_MS]);
+  assert.equal([...node.services.tier!.partitions()].length, 1);
+});
+
+test('rebuilt metadata has the tiered topics with all their records, and no others', async (context) => {
+  const site = new TieredSite(context);
+  const first = await site.start('data');
+  await Promise.all([first.create('events', 'deleted', 'a', 'b'), first.create('local', 'x')]);
+  await first.admin.deleteRecords([{ topic: 'events', partition: 0, before: 1n }]);
+  await first.configure('local', OFF);
+  await first.outlastRemoval();
+  await first.stop();
+  rmSync(join(first.dataDirectory, '__cluster_metadata-0'), { recursive: true });
+  await sluice(first, `log restore-strays --data-dir ${first.dataDirectory} --rebuild-metadata --execute`);
+  const node = await site.start('data');
+  await assertKept(site, node, 'events', 2);
+  assert.deepEqual(await valuesOf(node, 'events'), ['a', 'b']);
+  assert.equal(node.logOf('local').config.tier, undefined);
+  assert.deepEqual([...node.services.tier!.problems()], []);
+});
+
+test('a clone of a quiet cluster removes nothing, until it takes ownership as the manual says', async (context) => {
+  const site = new TieredSite(context);
+  const first = await site.start('original');
+  for (const topic of ['deleted', 'expired', 'local']) await first.create(topic, 'a');
+  await first.stop();
+  cpSync(first.dataDirectory, join(site.home, 'clone'), { recursive: true });
+  const clone = await site.start('clone');
+  await clone.admin.deleteTopic('deleted');
+  await clone.configure('expired', { 'retention.ms': '1' });
+  await clone.configure('local', OFF);
+  await assertKept(site, clone, '', 3);
+  const original = await site.start('original');
+  for (const node of [original, clone]) await eventually(async () => assert.ok(await node.finding('tier-shared')));
+  await assert.rejects(sluice(clone, `tier purge ${site.url} --topic deleted --force`), /another cluster uses/);
+  await assertKept(site, clone, '', 3);
+  await original.stop();
+  await sluice(clone, recipe(site, 'Clones')[0]!);
+  for (const topic of ['deleted', 'expired', 'local']) await site.untilPaths(topic, []);
+});
