@@ -3,8 +3,9 @@
  * folder. Before you add a file, see whether the code that needs it belongs in that module.
  */
 export const ENTRY_FILES: Readonly<Record<string, string>> = {
-  backup: `create job manifest open-backup-store prune restore store verify tier/attach-tier tier/restore-tier
-    tier/stored-topics`,
+  backup: `create job manifest open-backup-store prune store verify tier/attach-tier tier/restore-tier
+    tier/stored-topics
+    point-in-time restore/backup-source restore/restore restore/saved-batches restore/scope tier/bucket-source`,
   balancer: `balancer balancer-throttle local-load`,
   base: `* bytes/* collections/* file-threads/file-call file-threads/worker-file-threads
     file-threads/worker-write-thread file-threads/write-thread files/* http-client/http-client logging/*
@@ -72,7 +73,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     share/share-partitions`,
   records: `* compression/codec-numbers compression/codecs`,
   registry: `* checker/schema-checker store/cluster-store store/schema-coordinator store/schema-store
-    validation/registry-endpoint validation/schema-codecs validation/topic-schemas`,
+    validation/registry-endpoint validation/schema-codecs validation/topic-schemas restore/schemas-part`,
   repair: `*`,
   replication: `acknowledgements busy-followers fetch-partitions isr-proposals load-batches offset-lookup partition
     partition-fetch partition-roles remote-start replica-config replica-selector replicas replication

@@ -2,6 +2,8 @@
 import type { Check } from '../client/arguments.ts';
 import type { ClusterJob } from './job.ts';
 import type { Manifest, SavedTopic } from './manifest.ts';
+import { queuesPart } from './parts/queues.ts';
+import type { RestorePart } from './restore/scope.ts';
 
 export interface SavingJob extends ClusterJob {
   /** Reports something that was asked for and cannot be saved. The backup then fails, unless the user accepts that. */
@@ -15,7 +17,7 @@ export interface SavedScope {
 }
 
 /** `Saved` is JSON. */
-export interface BackupPart<Saved = unknown> {
+export interface BackupPart<Saved = unknown> extends RestorePart {
   /** Its key in `Manifest.parts`. */
   readonly name: string;
   readonly format: Check;
@@ -23,10 +25,6 @@ export interface BackupPart<Saved = unknown> {
   readonly savedAt: 'before the cut' | 'after the cut';
   /** Undefined if there is nothing to save. */
   save(job: SavingJob, scope: SavedScope): Promise<Saved | undefined>;
-  /** Rejects if the target cannot take it. It changes nothing. `restored` has only the topics that are restored. */
-  check(job: ClusterJob, saved: Saved, restored: Manifest): Promise<void>;
-  /** It can be repeated. */
-  restore(job: ClusterJob, saved: Saved, restored: Manifest): Promise<void>;
 }
 
-export const BACKUP_PARTS: readonly BackupPart[] = [];
+export const BACKUP_PARTS: readonly BackupPart[] = [queuesPart];

@@ -159,7 +159,7 @@ export function savedCredentials(
 }
 
 /** No broker lists the groups whose coordinator is down, so this waits for all coordinators. */
-function listAllGroups({ cluster, signal }: SavingJob): Promise<ListedGroup[]> {
+export function listAllGroups({ cluster, signal }: SavingJob): Promise<ListedGroup[]> {
   return cluster.retrying(signal, async () => {
     const { results, errors, uncoordinated } = await listAvailableGroups(cluster);
     if (uncoordinated !== undefined)

@@ -7,7 +7,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createBackup } from '../../src/backup/create.ts';
 import type { Job } from '../../src/backup/job.ts';
 import { manifestName, readManifest } from '../../src/backup/manifest.ts';
-import { restoreBackup } from '../../src/backup/restore.ts';
+import { backupSource } from '../../src/backup/restore/backup-source.ts';
+import { restoreFrom } from '../../src/backup/restore/restore.ts';
 import { DirectoryStore } from '../../src/base/files/directory-store.ts';
 import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Cluster } from '../../src/client/cluster.ts';
@@ -240,7 +241,7 @@ test('an interrupted backup and an interrupted restore continue, and nobody else
   const job = jobFor(target.cluster, directory, interruptAbove('restoring', 0));
   const all = { topics: [], replicationFactor: undefined, configs: {}, resetConfigs: [], groups: true, acls: true };
   const options = { ...all, skipExisting: false, allowExpired: false, dryRun: false };
-  await assert.rejects(restoreBackup(job, await readManifest(job.store, manifestName(id)), options));
+  await assert.rejects(restoreFrom(job, backupSource(job, await readManifest(job.store, manifestName(id))), options));
   assert.equal(
     (await produceTo(target.connection, { topic }, batchOf(['early']))).errorCode,
     ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -543,7 +544,9 @@ test('the commands of docs/backup.md work', async (context) => {
   const [source, target, cwd] = [await start(context), await start(context), temporary()];
   await makeTopic(source.connection, topic);
   await source.write(topic, 'a');
-  const lines = readFileSync(join(projectRoot, 'docs/backup.md'), 'utf8').match(/^sluice backup [^#\n]*/gm)!;
+  const lines = readFileSync(join(projectRoot, 'docs/backup.md'), 'utf8')
+    .split('\n## ')[0]!
+    .match(/^sluice backup [^#\n]*/gm)!;
   for (const line of lines) {
     const args = line.trim().replace('old:9092', source.brokers).replace('new:9092', target.brokers).split(' ');
     await source.command.output(args.slice(1), { cwd });

@@ -12,28 +12,9 @@ const SILENT = { doctor: /^no problems found/ };
 export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
   // Backups and buckets
   {
-    why: 'A backup lacks the progress of share groups. Queues begin again, and other share groups at the end of their topic.',
-    actions: [
-      'a backup is restored to a new cluster',
-      'an incremental backup in the bucket is restored to a new cluster',
-      'backups go on after the disks were rolled back, and the last is restored',
-    ],
-    parts: {
-      'share group': /^the group gets no record/,
-      'queue emails': /surplus jobs: paused.*finished.*dead/,
-      'queue invoices': /surplus jobs: finished/,
-      ...SILENT,
-    },
-  },
-  {
     why: 'An incremental backup keeps the records that a rollback has undone, because the new ones have the same leader epoch.',
     actions: ['backups go on after the disks were rolled back, and the last is restored'],
     parts: { 'plain topic': /^missing records: .*; surplus records/ },
-  },
-  {
-    why: 'tier restore advises deleting the topic, which removes the objects that it is to restore.',
-    actions: ['the log of a tiered partition is lost, and the advice of tier restore is followed'],
-    parts: { 'tiered topic': /^UNKNOWN_TOPIC_OR_PARTITION/, ...SILENT },
   },
 
   // Queues

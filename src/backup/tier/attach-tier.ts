@@ -5,29 +5,18 @@ import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { describeConfigs } from '../../client/admin/configs.ts';
 import { allOrThrow } from '../../client/admin/outcome.ts';
 import { describeTieredStorage } from '../../client/admin/tiered-storage.ts';
-import { createTopics, listTopics, type NewTopic } from '../../client/admin/topics.ts';
 import { ATTACHED_RETENTION, ATTACHMENT_CONFIG, type Attachment } from '../../config/attachment.ts';
-import type { ObjectStore } from '../../object-store/object-store.ts';
+import { isObjectNotFound, type ObjectStore } from '../../object-store/object-store.ts';
 import { isSameStore } from '../../object-store/store-url.ts';
 import type { ResolvedLog } from '../../storage/remote/resolve-segments.ts';
 import { endOf } from '../../storage/remote/scan-partition.ts';
 import { loadManifest, loadOpenTransactions } from '../../storage/remote/segment-objects.ts';
 import { attachmentKey } from '../../storage/remote/store-notes.ts';
-import { type ClusterJob, inChunks, MAX_PARALLEL, someOf } from '../job.ts';
-import { cannotRestore, MAX_TOPICS_PER_REQUEST } from '../restore-plan.ts';
-import { listTopicNames, readStoredTopic, type StoredTopic, selectTopics } from './stored-topics.ts';
-
-export interface AttachOptions {
-  /** Names or ids; empty for all. */
-  readonly topics: readonly string[];
-  /** The new name of the only topic. */
-  readonly name: string | undefined;
-  readonly replicationFactor: number | undefined;
-  readonly skipExisting: boolean;
-  /** Whether to leave out the records up to the last gap. */
-  readonly allowGaps: boolean;
-  readonly dryRun: boolean;
-}
+import { type ClusterJob, MAX_PARALLEL, someOf } from '../job.ts';
+import { cannotRestore, type RestoredTopic, type SourceTopic } from '../restore/scope.ts';
+import { type BucketOptions, restoreFromBucket, scanBucket } from './bucket-source.ts';
+import { joinLogs } from './join-logs.ts';
+import type { StoredTopic } from './stored-topics.ts';
 
 const OTHER_STORES = 'sluice.remote.storage.attach.urls';
 /** Replicas hold no records. They only decide which brokers can lead. */
@@ -36,37 +25,19 @@ const DEFAULT_REPLICAS = 3;
 const MAX_CONFIG_LENGTH = 32767;
 
 /** Resolves with the topics, under their new names. */
-export async function attachTier(job: ClusterJob, store: ObjectStore, options: AttachOptions): Promise<StoredTopic[]> {
-  const { cluster, signal } = job;
-  const selected = selectTopics(store, await listTopicNames(store, signal), options.topics);
-  if (options.name !== undefined && selected.length > 1) {
-    const names = someOf(selected.map(({ topic }) => topic));
-    throw cannotRestore(`--as is one name for several topics: ${names}`, 'Choose one of them with --topic.');
-  }
+export async function attachTier(
+  job: ClusterJob,
+  store: ObjectStore,
+  options: BucketOptions,
+): Promise<RestoredTopic[]> {
+  const scanned = await scanBucket(job, store, options);
   await checkBrokers(job, store.location);
-  const existing = new Set((await listTopics(cluster, { signal })).map(({ name }) => name));
-  const taken = selected.map(({ topic }) => options.name ?? topic).filter((name) => existing.has(name));
-  if (taken.length > 0 && !options.skipExisting) {
-    throw cannotRestore(
-      `these topics exist already: ${someOf(taken)}`,
-      'Choose another name with --as, or leave them as they are with --skip-existing.',
-    );
-  }
-  if (taken.length > 0) job.note(`These topics exist and stay as they are: ${someOf(taken)}`);
-  const topics: StoredTopic[] = [];
-  for (const name of selected.filter(({ topic }) => !existing.has(options.name ?? topic))) {
-    const topic = await readAttachable(job, store, await readStoredTopic(store, name, signal), options);
-    if (topic.partitions.length > 0) topics.push(topic);
-  }
-  const replicationFactor = options.replicationFactor ?? Math.min(DEFAULT_REPLICAS, cluster.brokers.length);
-  const created = topics.map((topic) => newTopic(store, topic, options.name ?? topic.topic, replicationFactor));
-  // All topics are checked before the first one is created.
-  for (const validateOnly of options.dryRun ? [true] : [true, false]) {
-    for (const chunk of inChunks(created, MAX_TOPICS_PER_REQUEST))
-      allOrThrow(await createTopics(cluster, chunk, { signal, validateOnly }));
-  }
-  if (!options.dryRun) for (const topic of topics) await tellOwner(job, store, topic);
-  return topics.map((topic) => ({ ...topic, topic: options.name ?? topic.topic }));
+  const topics: SourceTopic[] = [];
+  for (const topic of scanned.topics) topics.push(await readAttachable(job, store, topic));
+  const attached = await restoreFromBucket(job, store, scanned, topics, options);
+  for (const topic of options.dryRun ? [] : scanned.topics)
+    if (attached.some(({ id }) => id === topic.topicId)) await tellOwner(job, store, topic);
+  return attached;
 }
 
 /** A cluster knows its own attached topics, but not those of others. */
@@ -113,20 +84,12 @@ async function checkBrokers({ cluster, signal }: ClusterJob, url: string): Promi
 }
 
 /** A gap may have had the markers of transactions, so the records before it cannot be served. */
-async function readAttachable(
-  job: ClusterJob,
-  store: ObjectStore,
-  topic: StoredTopic,
-  { allowGaps }: AttachOptions,
-): Promise<StoredTopic> {
+async function readAttachable(job: ClusterJob, store: ObjectStore, topic: StoredTopic): Promise<SourceTopic> {
   // An attached topic ends where the store does, so a missing end is only noted.
-  if (topic.problems.length > (topic.missingEnds ?? 0) && !allowGaps) {
-    const remedy = 'Put the objects back, or attach the records after the last gap with --allow-gaps.';
-    throw cannotRestore(someOf(topic.problems), remedy);
-  }
-  for (const problem of topic.problems) job.note(problem);
-  if (topic.description === undefined && topic.partitions.length > 0) {
-    job.note(
+  const hasGaps = topic.problems.length > (topic.missingEnds ?? 0);
+  const notes = hasGaps ? [] : [...topic.problems];
+  if (topic.description === undefined) {
+    notes.push(
       `The store does not say how many partitions ${topic.topic} had. Those after the last one with a segment are missing.`,
     );
   }
@@ -138,12 +101,27 @@ async function readAttachable(
     async ([at, { parts }], signal) => {
       const last = parts.at(-1)?.segment;
       if (last === undefined) return;
-      const transactions = await loadOpenTransactions(store, await loadManifest(store, last, signal), signal);
+      const manifest = await loadManifest(store, last, signal);
+      const transactions = await loadOpenTransactions(store, manifest, signal).catch((error: unknown) => {
+        if (topic.problems.length === 0 || !isObjectNotFound(error)) throw error;
+        throw cannotRestore(someOf(topic.problems), 'Put the objects back, or use sluice tier restore --allow-gaps.');
+      });
       if (transactions.length > 0) open.push(`${topic.topic}-${at}`);
     },
   );
-  if (open.length > 0) job.note(`Transactions whose end was not uploaded count as aborted in ${someOf(open.sort())}.`);
-  return { ...topic, partitions };
+  if (open.length > 0)
+    notes.push(`Transactions whose end was not uploaded count as aborted in ${someOf(open.sort())}.`);
+  return {
+    name: topic.topic,
+    id: topic.topicId,
+    replicationFactor: Math.min(DEFAULT_REPLICAS, job.cluster.brokers.length),
+    configs: { ...ATTACHED_RETENTION, [ATTACHMENT_CONFIG]: attachmentOf(store, { ...topic, partitions }) },
+    effectiveConfigs: ATTACHED_RETENTION,
+    partitions: partitions.map((log) => joinLogs(log, undefined, log.startOffset)),
+    gaps: hasGaps ? topic.problems : [],
+    notes,
+    isAttached: true,
+  };
 }
 
 function afterLastGap(log: ResolvedLog): ResolvedLog {
@@ -151,7 +129,7 @@ function afterLastGap(log: ResolvedLog): ResolvedLog {
   return { ...log, startOffset, parts: log.parts.filter(({ endOffset }) => endOffset > startOffset), gaps: [] };
 }
 
-function newTopic(store: ObjectStore, stored: StoredTopic, name: string, replicationFactor: number): NewTopic {
+function attachmentOf(store: ObjectStore, stored: StoredTopic): string {
   const { topic, topicId } = stored;
   const partitions = stored.partitions.map((log) => [log.startOffset, log.endOffset, endOf(log).lastEpoch] as const);
   const value = JSON.stringify({ url: store.location, topic, topicId, partitions } satisfies Attachment);
@@ -161,6 +139,5 @@ function newTopic(store: ObjectStore, stored: StoredTopic, name: string, replica
       'Copy the topic with sluice tier restore.',
     );
   }
-  const configs = { ...ATTACHED_RETENTION, [ATTACHMENT_CONFIG]: value };
-  return { name, partitions: partitions.length, replicationFactor, configs };
+  return value;
 }

@@ -14,7 +14,7 @@ import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
 import { type ResolvedLog, resolveSegments } from '../../storage/remote/resolve-segments.ts';
 import { type LogEnd, scanPartition } from '../../storage/remote/scan-partition.ts';
 import { MAX_PARALLEL, someOf } from '../job.ts';
-import { cannotRestore } from '../restore-plan.ts';
+import { cannotRestore } from '../restore/scope.ts';
 
 export interface TopicName {
   readonly topic: string;

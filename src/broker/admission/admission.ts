@@ -7,6 +7,7 @@ import { consumerGroupHeartbeat } from '../../protocol/apis/consumer-group-heart
 import { joinGroup } from '../../protocol/apis/join-group.ts';
 import { offsetCommit } from '../../protocol/apis/offset-commit.ts';
 import { shareGroupHeartbeat } from '../../protocol/apis/share-group-heartbeat.ts';
+import { sluiceImportProgress } from '../../protocol/apis/sluice-import-progress.ts';
 import { streamsGroupHeartbeat } from '../../protocol/apis/streams-group-heartbeat.ts';
 import { txnOffsetCommit } from '../../protocol/apis/txn-offset-commit.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -26,6 +27,7 @@ const CHECKS = new Map<number, Check>([
   [offsetCommit.key, admitsOffsets],
   [txnOffsetCommit.key, admitsOffsets],
   [alterShareGroupOffsets.key, (services, { groupId }: { groupId: string }) => admitsToGroup(services, groupId, 0)],
+  [sluiceImportProgress.key, (services, { groupId }: { groupId: string }) => admitsToGroup(services, groupId, 0)],
 ]);
 
 const NO_ROOM = { message: 'The coordinator has no memory for more groups, members or offsets.' };

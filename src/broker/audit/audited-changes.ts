@@ -27,6 +27,7 @@ import { offsetDelete } from '../../protocol/apis/offset-delete.ts';
 import { removeRaftVoter } from '../../protocol/apis/remove-raft-voter.ts';
 import { renewDelegationToken } from '../../protocol/apis/renew-delegation-token.ts';
 import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
+import { sluiceImportProgress } from '../../protocol/apis/sluice-import-progress.ts';
 import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
 import { sluiceRestoreRecords } from '../../protocol/apis/sluice-restore-records.ts';
 import { unregisterBroker } from '../../protocol/apis/unregister-broker.ts';
@@ -147,6 +148,9 @@ export const AUDITED_CHANGES: ReadonlyMap<number, ChangesOf> = new Map([
       change('topic', topicName(topicId) ?? topicId, errorCode, () => ({ partition, backup: restoreId, endOffset })),
     ];
   }),
+  audited(sluiceImportProgress, ({ groupId, progress }, { errorCode }) =>
+    progress.length === 0 ? [] : [change('group', groupId, errorCode, () => ({ partitions: progress.length }))],
+  ),
   audited(alterClientQuotas, (request, response) => {
     const errorOf = errorsBy(response.entries, ({ entity }) => entityText(entity));
     return request.entries.map(({ entity, ops }) =>

@@ -90,6 +90,7 @@ import { handleSluiceDescribeCompaction } from './handlers/sluice-describe-compa
 import { handleSluiceDescribeQueues } from './handlers/sluice-describe-queues.ts';
 import { handleSluiceHoldCommits } from './handlers/sluice-hold-commits.ts';
 import { handleSluiceMove } from './handlers/sluice-move.ts';
+import { handleSluiceExportProgress, handleSluiceImportProgress } from './handlers/sluice-progress.ts';
 import { handleSluiceQuery } from './handlers/sluice-query.ts';
 import { handleSluiceRecordSchemaIds } from './handlers/sluice-record-schema-ids.ts';
 import { handleSluiceReplicate } from './handlers/sluice-replicate.ts';
@@ -204,6 +205,8 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleSluiceMove,
   handleSluiceRecordSchemaIds,
   handleSluiceDescribeQueues,
+  handleSluiceExportProgress,
+  handleSluiceImportProgress,
   handleSluiceRestoreRecords,
   handleSluiceHoldCommits,
   handleSluiceExportUsers,

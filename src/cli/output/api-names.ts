@@ -1,7 +1,9 @@
 import { sluiceDescribeCompaction } from '../../protocol/apis/sluice-describe-compaction.ts';
 import { sluiceDescribeQueues } from '../../protocol/apis/sluice-describe-queues.ts';
+import { sluiceExportProgress } from '../../protocol/apis/sluice-export-progress.ts';
 import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
 import { sluiceHoldCommits } from '../../protocol/apis/sluice-hold-commits.ts';
+import { sluiceImportProgress } from '../../protocol/apis/sluice-import-progress.ts';
 import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
 import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
 import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
@@ -120,6 +122,8 @@ const OWN_APIS = [
   sluiceExportUsers,
   sluiceImportUsers,
   sluiceDescribeQueues,
+  sluiceExportProgress,
+  sluiceImportProgress,
   sluiceReadSchemas,
   sluiceWriteSchemas,
   sluiceDescribeCompaction,

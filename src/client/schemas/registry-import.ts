@@ -117,7 +117,7 @@ function idOf({ subject, id }: StoredVersion): string {
   return contextPrefix(subject) + id;
 }
 
-function isSameSchema(one: StoredVersion, other: StoredVersion): boolean {
+export function isSameSchema(one: StoredVersion, other: StoredVersion): boolean {
   const isSameText = one.schema === other.schema || readableSchema(one) === readableSchema(other);
   return isSameText && one.schemaType === other.schemaType && isDeepStrictEqual(one.references, other.references);
 }

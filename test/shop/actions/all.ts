@@ -7,6 +7,7 @@ import { MOVE_ACTIONS } from './moves.ts';
 import { NODE_ACTIONS } from './nodes.ts';
 import { QUEUE_ACTIONS } from './queues.ts';
 import { REPAIR_ACTIONS } from './repairs.ts';
+import { RESTORE_ACTIONS } from './restores.ts';
 import { SYSTEM_TOPIC_ACTIONS } from './system-topics.ts';
 import { TIME_ACTIONS } from './time.ts';
 import { VERSION_ACTIONS } from './versions.ts';
@@ -18,6 +19,7 @@ export const ACTIONS: readonly Action[] = [
   ...REPAIR_ACTIONS,
   ...BACKUP_ACTIONS,
   ...BUCKET_ACTIONS,
+  ...RESTORE_ACTIONS,
   ...QUEUE_ACTIONS,
   ...TIME_ACTIONS,
   ...VERSION_ACTIONS,

@@ -83,13 +83,18 @@ export const BACKUP_ACTIONS: readonly Action[] = [
     name: 'the log of a tiered partition is lost, and the advice of tier restore is followed',
     needs: SINGLE,
     beginsStopped: true,
-    async run(site) {
+    async run(site, shop) {
       for (const path of site.logDirectories(1)) rmSync(join(path, 'clicks-0'), { recursive: true, force: true });
       await site.start();
       const restore = `tier restore ${site.plan.store.url('shop')} --topic clicks --lost-records`;
-      if (!/try: Delete\b/.test((await site.attempt(restore)).stderr)) return;
-      await deleteAndWait(site, 'clicks');
-      await site.attempt(restore);
+      const [advice, name] = /--as ([\w-]+)/.exec((await site.attempt(restore)).stderr)!;
+      await site.sluice(`${restore} ${advice}`);
+      const copied = await shop.visit((visit) => read({ ...visit, reader: site.connect('admin') }, name!));
+      assertRecords(copied, shop.notes(tieredTopic));
+      // With that copy, the topic can get its old name back.
+      await site.sluice(`backup create ${shop.path('backups')} --topic ${name}`);
+      await site.sluice('topics delete clicks --yes');
+      await site.sluice(`backup restore ${shop.path('backups')} --topic ${name} --as clicks`);
     },
   },
   ...['a copy of the objects', 'the same bucket'].map(
@@ -117,14 +122,14 @@ export const BACKUP_ACTIONS: readonly Action[] = [
 ];
 
 /** Ends the open transaction first, because a backup waits five seconds for it. */
-async function backUp(shop: Shop, place = shop.path('backups')): Promise<void> {
+export async function backUp(shop: Shop, place = shop.path('backups')): Promise<void> {
   await shop.site.sluice('transactions terminate checkouts');
   shop.notes(openTransaction).isOpen = false;
   await shop.site.sluice(`backup create ${place}`);
 }
 
 /** Destroys all disks, and starts an empty cluster on other machines. */
-async function replaceCluster(shop: Shop): Promise<Site> {
+export async function replaceCluster(shop: Shop): Promise<Site> {
   await shop.site.close();
   rmSync(shop.site.plan.root, { recursive: true });
   shop.site = await shop.newSite('successor');

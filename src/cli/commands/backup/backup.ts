@@ -1,8 +1,9 @@
 /** `sluice backup` */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
+import { addCopyFlags } from './restore-flags.ts';
 
 export function addBackupCommand(program: Command): void {
   const backup = program.command('backup').description('back up a running cluster, and restore it');
@@ -20,24 +21,25 @@ export function addBackupCommand(program: Command): void {
     .option('--verify', 'read the files of the last backup, and copy damaged ones again', false)
     .action(lazy(async () => (await import('./transfer.ts')).create));
 
-  addClientOptions(command('restore', 'restore a backup, with all records at their offsets'))
-    .option('--backup <id>', 'the backup to restore (default: the newest)')
-    .option('--topic <name>', 'only this topic and its group offsets (repeatable)', collect, [])
-    .option('--replication-factor <count>', 'number of replicas of all topics (default: as in the backup)')
-    .option('--config <key=value>', 'topic config to set for all topics (repeatable)', collect, [])
-    .option('--reset <key>', 'topic config to leave out (repeatable)', collect, [])
-    .option('--skip-existing', 'leave topics that exist as they are, and restore the rest', false)
-    .option('--allow-expired', 'also if retention will delete restored records at once', false)
-    .option('--no-groups', 'restore no group offsets')
+  addCopyFlags(addClientOptions(command('restore', 'restore a backup, with all records at their offsets')))
+    .option('--until <time>', 'only the records up to this time (ISO 8601 or epoch milliseconds)')
+    .addOption(
+      new Option('--tier <url>', 'add the newer records that this store of tiered topics has').conflicts('until'),
+    )
+    .addOption(
+      new Option('--offsets-only', 'only set groups and queues back, in topics that exist').conflicts([
+        'tier',
+        'skipExisting',
+      ]),
+    )
     .option('--no-acls', 'restore no ACLs')
     .option('--settings', 'restore users, ACLs, quotas and configs also into a cluster that has other topics')
     .option('--no-settings', 'restore only topics and group offsets')
-    .option('--dry-run', 'check the backup and the cluster without changing anything', false)
     .addHelpText(
       'after',
       '\nThe command overwrites no records. If it is interrupted, run it again. See docs/backup.md.',
     )
-    .action(lazy(async () => (await import('./transfer.ts')).restore));
+    .action(lazy(async () => (await import('./restore.ts')).restore));
 
   command('list', 'list the backups in a directory')
     .addOption(jsonOption())

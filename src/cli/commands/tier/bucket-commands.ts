@@ -1,7 +1,7 @@
 /** The subcommands of `sluice tier` that read the store itself. */
 import type { Command } from 'commander';
 import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
-import { collect } from '../../input/arguments.ts';
+import { addCopyFlags, addRestoreFlags } from '../backup/restore-flags.ts';
 import { lazy } from '../lazy-action.ts';
 
 export function addBucketCommands(tier: Command): void {
@@ -17,29 +17,24 @@ export function addBucketCommands(tier: Command): void {
     .addOption(jsonOption())
     .action(lazy(async () => (await import('./bucket.ts')).list));
 
-  addClientOptions(command('restore', 'copy topics from a bucket into a cluster, with all records at their offsets'))
-    .option('--topic <name>', 'only the topic with this name or id (repeatable)', collect, [])
-    .option('--replication-factor <count>', 'number of replicas of all topics (default: as before)')
-    .option('--config <key=value>', 'topic config to set for all topics (repeatable)', collect, [])
-    .option('--reset <key>', 'topic config to leave out (repeatable)', collect, [])
-    .option('--skip-existing', 'leave topics that exist as they are, and restore the rest', false)
+  addCopyFlags(
+    addClientOptions(command('restore', 'copy topics from a bucket into a cluster, with all records at their offsets')),
+  )
     .option('--lost-records', 'for a partition that has begun again at offset 0, take the earlier records', false)
-    .option('--allow-expired', 'also if retention will delete restored records at once', false)
+    .option('--no-backup', 'use only the segments, and no automatic backup')
     .option('--allow-gaps', 'also if segments are missing', false)
-    .option('--dry-run', 'check the manifests and the cluster without changing anything', false)
     .addHelpText(
       'after',
       '\nThe command only reads the bucket. If it is interrupted, run it again. See docs/tiered-storage.md.',
     )
     .action(lazy(async () => (await import('./bucket.ts')).restore));
 
-  addClientOptions(command('attach', 'serve topics of a bucket read-only, at their offsets, without a copy'))
-    .option('--topic <name>', 'only the topic with this name or id (repeatable)', collect, [])
-    .option('--as <name>', 'name of the topic in this cluster (default: as before)')
+  addRestoreFlags(
+    addClientOptions(command('attach', 'serve topics of a bucket read-only, at their offsets, without a copy')),
+  )
     .option('--replication-factor <count>', 'number of brokers that can serve a partition (default: up to 3)')
-    .option('--skip-existing', 'leave topics that exist as they are, and attach the rest', false)
+    .option('--no-backup', 'use only the segments, and no automatic backup')
     .option('--allow-gaps', 'if segments are missing, attach the records after the last gap', false)
-    .option('--dry-run', 'check the manifests and the cluster without changing anything', false)
     .addHelpText('after', '\nNo segment is changed. To detach a topic, delete it. See docs/tiered-storage.md.')
     .action(lazy(async () => (await import('./bucket.ts')).attach));
 

@@ -4,11 +4,11 @@ import { restoreTier } from '../../../backup/tier/restore-tier.ts';
 import { listTopicNames, readStoredTopic, type StoredTopic } from '../../../backup/tier/stored-topics.ts';
 import { openObjectStore } from '../../../object-store/open-object-store.ts';
 import type { ClientOptions, JsonOptions } from '../../connection/connection-options.ts';
-import { wholeNumber } from '../../input/arguments.ts';
 import { DRY_RUN_MESSAGE, printJson, printMessage, printRows } from '../../output/output.ts';
 import { formatBytes } from '../../output/progress.ts';
 import { BackupDisplay } from '../backup/display.ts';
-import { type RestoreFlags, restoreOptionsOf, runJob } from '../backup/transfer.ts';
+import { type RestoreFlags, restoreOptionsOf } from '../backup/restore.ts';
+import { runJob } from '../backup/transfer.ts';
 
 export interface ListOptions extends JsonOptions {
   readonly endpoint?: string;
@@ -17,16 +17,8 @@ export interface ListOptions extends JsonOptions {
 
 export interface RestoreOptions extends ClientOptions, ListOptions, RestoreFlags {
   readonly allowGaps: boolean;
-  readonly lostRecords: boolean;
-}
-
-export interface AttachOptions extends ClientOptions, ListOptions {
-  readonly topic: readonly string[];
-  readonly as?: string;
-  readonly replicationFactor?: string;
-  readonly skipExisting: boolean;
-  readonly allowGaps: boolean;
-  readonly dryRun: boolean;
+  readonly backup?: string | false;
+  readonly lostRecords?: boolean;
 }
 
 export async function list(url: string, options: ListOptions): Promise<void> {
@@ -48,23 +40,25 @@ export async function list(url: string, options: ListOptions): Promise<void> {
   print(rows, notes, options);
 }
 
-export async function restore(url: string, options: RestoreOptions): Promise<void> {
-  const parsed = { ...restoreOptionsOf(options), allowGaps: options.allowGaps, lostRecords: options.lostRecords };
-  const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
-  const { result, notes } = await runJob(options, (job) => restoreTier(job, store, parsed)).finally(() =>
-    store.close(),
-  );
-  print(result.flatMap(rowsOf), notes, options);
-  if (options.dryRun && !options.json) printMessage(DRY_RUN_MESSAGE);
+export function restore(url: string, options: RestoreOptions): Promise<void> {
+  return run(restoreTier, url, options);
 }
 
-export async function attach(url: string, options: AttachOptions): Promise<void> {
-  const count = options.replicationFactor;
-  const replicationFactor = count === undefined ? undefined : wholeNumber('--replication-factor', count, 1);
-  const parsed = { ...options, topics: options.topic, name: options.as, replicationFactor };
+export function attach(url: string, options: RestoreOptions): Promise<void> {
+  return run(attachTier, url, options);
+}
+
+async function run(action: typeof restoreTier, url: string, options: RestoreOptions): Promise<void> {
+  const parsed = restoreOptionsOf(options);
   const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
-  const { result, notes } = await runJob(options, (job) => attachTier(job, store, parsed)).finally(() => store.close());
-  print(result.flatMap(rowsOf), notes, options);
+  const { result, notes } = await runJob(options, (job) => action(job, store, parsed)).finally(() => store.close());
+  const rows = result.flatMap(({ name: topic, id, partitions }) =>
+    partitions.map(({ startOffset, endOffset, files, gaps = [] }, partition) => {
+      const bytes = files.reduce((sum, file) => sum + file.bytes, 0);
+      return { topic, id, partition, startOffset, endOffset, segments: files.length, bytes, gaps: gaps.length };
+    }),
+  );
+  print(rows, notes, options);
   if (options.dryRun && !options.json) printMessage(DRY_RUN_MESSAGE);
 }
 

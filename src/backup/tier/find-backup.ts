@@ -1,0 +1,45 @@
+/** Finds the automatic backup that has the schemas and groups of tiered topics. */
+import type { ObjectStore } from '../../object-store/object-store.ts';
+import { type ClusterJob, someOf } from '../job.ts';
+import { listBackupIds, manifestName, readManifest } from '../manifest.ts';
+import { backupSource } from '../restore/backup-source.ts';
+import { cannotRestore, type Source } from '../restore/scope.ts';
+import { folderNameOf, listSeries } from '../series.ts';
+import type { StoredTopic } from './stored-topics.ts';
+
+/** The newest of those that have the most of the topics. A deleted topic is only in older ones, and a new one in none. */
+export async function findBackup(
+  job: ClusterJob,
+  tier: ObjectStore,
+  topics: readonly StoredTopic[],
+  wantedId: string | undefined,
+): Promise<Source | undefined> {
+  const ids = new Set(topics.map(({ topicId }) => topicId));
+  const clusters = new Set(
+    topics.flatMap(({ description }) => (description ? folderNameOf(description.clusterId) : [])),
+  );
+  const series = (await listSeries(tier)).filter(({ clusterId }) => clusters.size === 0 || clusters.has(clusterId));
+  if (series.length > 0 && clusters.size > 1) {
+    throw cannotRestore(
+      `the topics come from several clusters, which have different schemas and groups: ${someOf([...clusters])}`,
+      'Choose the topics of one cluster at a time with --topic.',
+    );
+  }
+  let best: Source | undefined;
+  // A backup without any of the topics counts only if it must be that of their cluster.
+  let bestCount = clusters.size === 1 && series.length === 1 ? -1 : 0;
+  for (const { store } of series.reverse()) {
+    for (const id of (await listBackupIds(store)).reverse()) {
+      if (bestCount === ids.size || (wantedId ?? id) !== id) continue;
+      job.signal.throwIfAborted();
+      const manifest = await readManifest(store, manifestName(id));
+      const count = manifest.topics.filter((topic) => ids.has(topic.id)).length;
+      if (count > bestCount) [best, bestCount] = [backupSource({ ...job, store }, manifest), count];
+    }
+  }
+  if (best !== undefined || wantedId === undefined) return best;
+  throw cannotRestore(
+    `${tier.location} has no backup ${wantedId} of these topics`,
+    'Give an id from sluice backup list. If an interrupted restore has used this backup, delete its unfinished topics.',
+  );
+}

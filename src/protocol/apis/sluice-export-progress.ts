@@ -1,0 +1,33 @@
+/** An API that Kafka does not have. docs/internals/network.md describes it. */
+import { api, array, type DecodedFields, int16, int32, int64, message, string } from '../schema.ts';
+import { STATE_BATCH } from './state-batch.ts';
+
+/** The state of one partition can have most of a MiB. */
+export const MAX_PROGRESS_PARTITIONS = 32;
+
+/** All that is stored of one partition of a share group, without ids and epochs, so that it fits any copy of the log. */
+export const SHARE_PROGRESS = {
+  topic: string('0+'),
+  partition: int32('0+'),
+  /** -1 until a worker has fetched. */
+  startOffset: int64('0+'),
+  /** Ascending, without overlaps, and none below the start offset. */
+  stateBatches: array('0+', STATE_BATCH),
+};
+
+const request = message('SluiceExportProgressRequest', '0', '0+', {
+  groupId: string('0+'),
+  partitions: array('0+', { topic: string('0+'), partition: int32('0+') }),
+});
+
+const response = message('SluiceExportProgressResponse', '0', '0+', {
+  throttleTimeMs: int32('0+'),
+  errorCode: int16('0+'),
+  errorMessage: string('0+', { nullable: '0+', default: null }),
+  /** Without the partitions that no longer exist. */
+  progress: array('0+', SHARE_PROGRESS),
+});
+
+export const sluiceExportProgress = api({ key: 0x5358, name: 'SluiceExportProgress', request, response });
+
+export type ShareProgress = DecodedFields<typeof SHARE_PROGRESS>;

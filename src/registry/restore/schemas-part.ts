@@ -1,0 +1,144 @@
+/**
+ * Lets restored records keep their meaning. A target without `_schemas` gets the saved topic. Any other one imports the
+ * schemas that the restored topics need, with their ids, and refuses ids that it has given to other schemas.
+ */
+import { someOf } from '../../backup/job.ts';
+import {
+  cannotRestore,
+  type PartPlan,
+  type PlanningJob,
+  type RestoredTopic,
+  type RestorePart,
+  type RestoreScope,
+  toRestore,
+} from '../../backup/restore/scope.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
+import { PartitionReader } from '../../client/consumer/reader.ts';
+import { listOffsets } from '../../client/list-offsets.ts';
+import { findSchemaRegistry } from '../../client/schemas/find-registry.ts';
+import { ownRegistry } from '../../client/schemas/own-registry.ts';
+import { applyImport, planImport } from '../../client/schemas/registry-import.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
+import type { RegistryState } from '../store/registry-state.ts';
+import { StoredSchemas } from '../store/stored-schemas.ts';
+import { allVersions, contentsOf, hasSchemaOf, neededContents, subjectsOf, versionsNamed } from './needed-schemas.ts';
+import { namedSchemas, savedRecords } from './saved-records.ts';
+
+const WITHOUT = 'To restore the records without their schemas, add --no-schemas.';
+
+export const schemasPart: RestorePart = { topic: SCHEMAS_TOPIC, plan };
+
+async function plan(job: PlanningJob, scope: RestoreScope): Promise<PartPlan> {
+  const { source, options, existing } = scope;
+  const topics = scope.topics.filter(({ savedName }) => savedName !== SCHEMAS_TOPIC);
+  const mergesAll = !options.skipExisting && scope.skipped.some(({ name }) => name === SCHEMAS_TOPIC);
+  if (options.offsetsOnly || (topics.length === 0 && !mergesAll)) return {};
+  const found = source.manifest.topics.find(({ name }) => name === SCHEMAS_TOPIC);
+  const savedTopic = found && toRestore(source, found);
+  const saved = new StoredSchemas(silentLogger);
+  for await (const { key, value, offset } of savedTopic ? savedRecords(job, source, savedTopic, 'all') : [])
+    saved.replay(key, value, offset);
+  await checkUnknownIds(job, scope, topics, savedTopic && saved);
+  if (savedTopic === undefined || scope.topics.some(({ name }) => name === SCHEMAS_TOPIC)) return {};
+  const renamesSubjects = topics.some((topic) => topic.name !== topic.savedName && subjectsOf(saved, topic).size > 0);
+  if (existing.has(SCHEMAS_TOPIC) || (renamesSubjects && (await hasRegistry(job))))
+    return planMerge(job, scope, saved, mergesAll ? 'all' : topics);
+  job.note(`The topic ${SCHEMAS_TOPIC} comes along, so that records keep their schemas.`);
+  if (renamesSubjects) job.note('The subjects keep the old name of the topic, because the cluster serves no registry.');
+  const replicationFactor = Math.min(savedTopic.replicationFactor, job.cluster.brokers.length);
+  return { topics: [{ ...savedTopic, replicationFactor }] };
+}
+
+async function planMerge(
+  job: PlanningJob,
+  scope: RestoreScope,
+  saved: RegistryState,
+  topics: readonly RestoredTopic[] | 'all',
+): Promise<PartPlan> {
+  const target = await readTarget(job, scope);
+  const subjects = new Map(
+    topics === 'all'
+      ? Array.from(saved.subjects(), (name) => [name, name])
+      : topics.flatMap((topic) => [...subjectsOf(saved, topic)]),
+  );
+  // Records can name any schema, as dead letters do. They are read only if that could make a difference.
+  const isInDoubt = allVersions(saved).some((each) => !subjects.has(each.subject) && !hasSchemaOf(target, each));
+  const named = [];
+  for (const topic of isInDoubt && topics !== 'all' ? topics : []) {
+    const { possible } = await namedSchemas(job, scope.source, topic, topic.isAttached ? 'sample' : 'all');
+    named.push(possible.flatMap((name) => versionsNamed(saved, name)));
+  }
+  const changes = planImport(neededContents(saved, target, subjects, named.flat()), contentsOf(target));
+  if (changes.conflicts.length > 0) {
+    throw cannotRestore(
+      `the schemas of the restored records clash with those of the cluster: ${someOf(changes.conflicts)}`,
+      'Restore into a cluster whose registry is empty. With --no-schemas, consumers would decode the records with the wrong schemas.',
+    );
+  }
+  if (changes.versions.length === 0) return {};
+  const names = someOf([...new Set(changes.versions.map(({ subject }) => subject))]);
+  const registry = await ownRegistry(job.cluster, { signal: job.cluster.closing });
+  if (registry === undefined) {
+    job.missing(
+      `the cluster lacks schemas of ${names}, and serves no registry that could import them`,
+      `Start the brokers with sluice.schema.registry.enable=true. ${WITHOUT}`,
+    );
+    return {};
+  }
+  job.note(`The registry gets schemas of these subjects: ${names}`);
+  return { beforeRecords: () => applyImport(registry, changes, { signal: job.signal }) };
+}
+
+/** A registry would give such an id to the next schema, or has done so already. */
+async function checkUnknownIds(
+  job: PlanningJob,
+  scope: RestoreScope,
+  topics: readonly RestoredTopic[],
+  saved: RegistryState | undefined,
+): Promise<void> {
+  const { source } = scope;
+  const lacking: string[] = [];
+  let original: RegistryState | undefined;
+  for (const topic of topics) {
+    const { likely } = await namedSchemas(
+      job,
+      source,
+      topic,
+      saved === undefined || topic.isAttached || topic.isOutsideBackup ? 'sample' : 'later',
+    );
+    let unknown = likely.filter((name) => saved === undefined || versionsNamed(saved, name).length === 0);
+    if (unknown.length > 0 && source.manifest.clusterId === job.cluster.clusterId) {
+      original ??= await readTarget(job, scope);
+      unknown = unknown.filter((name) => versionsNamed(original!, name).length === 0);
+    }
+    if (unknown.length > 0) lacking.push(`${topic.savedName} (id ${someOf(unknown.map(String))})`);
+  }
+  if (lacking.length === 0) return;
+  const reason = `seem to name schemas that are not saved with them: ${someOf(lacking)}`;
+  if (saved === undefined && !(await hasRegistry(job)))
+    job.note(`Records ${reason}. Keep the registry that has these ids.`);
+  else
+    job.missing(`records ${reason}`, `If a backup has the schemas, use sluice backup restore with --tier. ${WITHOUT}`);
+}
+
+async function hasRegistry({ cluster, signal }: PlanningJob): Promise<boolean> {
+  return (await cluster.retrying(signal, () => findSchemaRegistry(cluster))) !== undefined;
+}
+
+/** From the topic, which also works if another program serves the registry. */
+async function readTarget({ cluster, signal }: PlanningJob, { existing }: RestoreScope): Promise<RegistryState> {
+  const state = new StoredSchemas(silentLogger);
+  if (!existing.has(SCHEMAS_TOPIC)) return state;
+  const partition = { topic: SCHEMAS_TOPIC, partition: 0 };
+  const [end] = await listOffsets(cluster, [{ ...partition, at: 'latest' }], { signal });
+  await using reader = await PartitionReader.open(cluster, {
+    partitions: [partition],
+    from: { offset: 0 },
+    until: () => end!.offset,
+    isolation: 'read_uncommitted',
+    whenOutOfRange: 'earliest',
+    maxWaitMs: 0,
+  });
+  for await (const { key, value, offset } of reader) state.replay(key, value, offset);
+  return state;
+}

@@ -1,0 +1,205 @@
+/** What a restore does for queues, schemas and groups, and how it joins a backup with a bucket. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { describe, it, type TestContext } from 'node:test';
+import { eventually, until } from '../../src/base/until.test-support.ts';
+import { avro } from '../../src/index.ts';
+import { blocksOf } from '../deploy/recipes.ts';
+import { TieredSite } from '../harness/object-store/tiered-node.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { SCHEMA_REGISTRY } from '../harness/sluice/test-broker.ts';
+
+const CONFIG = {
+  ...SCHEMA_REGISTRY,
+  'offsets.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+};
+
+async function start(context: TestContext, config: Record<string, string> = {}) {
+  const site = new TieredSite(context);
+  const node = await site.start('data', { config: { ...CONFIG, ...config } });
+  const command = new SluiceCommand({ brokers: node.address, cwd: site.home });
+  const sluice = (line: string) => command.output(line.split(' '));
+  const backups = join(site.home, 'backups');
+  return {
+    ...node,
+    site,
+    sluice,
+    backups,
+    backUp: () => sluice(`backup create ${backups}`),
+    async refuses(line: string, message: RegExp): Promise<string> {
+      const { code, stderr } = await command.run(line.split(' '));
+      assert.match(stderr, message);
+      assert.notEqual(code, 0);
+      return stderr;
+    },
+    read: async (topic: string) =>
+      (await sluice(`consume ${topic} -o start -e --isolation read_committed`)).trim().split('\n'),
+    decode: async (topic: string) => (await sluice(`consume ${topic} -o start -e --decode`)).trim(),
+    async write(topic: string, value: string | Buffer): Promise<void> {
+      await using producer = node.client.producer();
+      await producer.send({ topic, value });
+    },
+    async writeAvro(topic: string, name: string): Promise<void> {
+      const schema = JSON.stringify({ type: 'record', name: 'Row', fields: [{ name, type: 'int', default: 0 }] });
+      await using producer = node.client.producer({ value: avro({ schema }) });
+      await producer.send({ topic, value: { [name]: 1990 } });
+    },
+    commit: (group: string, topic: string, offset: bigint) =>
+      node.admin.commitGroupOffsets(group, [{ topic, partition: 0, offset }]),
+    offsets: async (group: string) =>
+      (await node.admin.groupOffsets(group)).map(({ topic, offset }) => `${topic}:${offset}`),
+    async config(name: string, option: string, type: 'topic' | 'group' = 'topic') {
+      return (await node.admin.describeConfigs([{ type, name, options: [option] }]))[0]!.entries[0]!.value;
+    },
+    untilTiered: (topic: string) => until(() => node.logOf(topic).localStartOffset === node.logOf(topic).endOffset),
+  };
+}
+
+describe('a restore', { concurrency: 2 }, () => {
+  it('keeps the progress, pauses, attempts and configs of a renamed queue', async (context) => {
+    const [source, target] = await Promise.all([start(context), start(context)]);
+    const queue = source.client.queue<string>('mails');
+    await queue.addAll(['paused', 'finished', 'failed'].map((value) => ({ value })));
+    await new Promise<void>((resolve) => {
+      void queue.process((job) => {
+        if (job.value !== 'finished') job.retry({ delayMs: job.value === 'paused' ? 3_600_000 : 100 });
+        if (job.value === 'failed') resolve(queue.close());
+      });
+    });
+    await source.client.queue('mails').add('waiting');
+    await source.backUp();
+    await target.sluice(`backup restore ${source.backups} --topic mails --as letters`);
+    assert.equal(await target.config('letters', 'errors.deadletterqueue.topic.name', 'group'), 'dlq.mails');
+    const ran: string[] = [];
+    await using restored = target.client.queue<string>('letters', { setup: false });
+    void restored.process((job) => void ran.push(`${job.value} ${job.attempt}`));
+    await eventually(async () => assert.deepEqual(ran.toSorted(), ['failed 2', 'waiting 1']));
+    assert.equal((await target.admin.describeQueue('letters')).retrying, 1);
+    await target.refuses(
+      `backup restore ${source.backups} --topic mails --as letters --offsets-only`,
+      /have members: letters/,
+    );
+  });
+
+  it('takes the schemas of single and renamed topics along, and refuses ids that mean something else', async (context) => {
+    const [source, empty, used] = await Promise.all([start(context), start(context), start(context)]);
+    await source.writeAvro('payments', 'cents');
+    await source.writeAvro('refunds', 'refunded');
+    await source.writeAvro('visits', 'pages');
+    // Like dead letters, these have no subject.
+    await source.write('failed-payments', Buffer.from([0, 0, 0, 0, 1, 2]));
+    await source.write('failed-visits', Buffer.from([0, 0, 0, 0, 3, 2]));
+    await source.configure('refunds', { 'confluent.value.schema.validation': 'true' });
+    await source.backUp();
+    const restore = `backup restore ${source.backups} --topic`;
+    await empty.sluice(`${restore} payments`);
+    await empty.writeAvro('logins', 'userId');
+    assert.equal(await empty.decode('payments'), '{"cents":1990}');
+
+    await used.writeAvro('logins', 'userId');
+    for (const topic of ['payments', 'failed-payments'])
+      await used.refuses(
+        `${restore} ${topic} --allow-incomplete`,
+        /\(id 1\).*another schema, logins-value.*nothing was changed/,
+      );
+    await used.sluice(`${restore} refunds --as returns`);
+    await used.write('returns', Buffer.from([0, 0, 0, 0, 2, 2]));
+    assert.equal(await used.decode('returns'), '{"refunded":1990}\n{"refunded":1}');
+    await used.sluice(`${restore} failed-visits`);
+    await used.writeAvro('logouts', 'minutes');
+    assert.equal(await used.decode('failed-visits'), '{"pages":1}');
+  });
+
+  it('refuses tiered records whose schemas are saved nowhere', async (context) => {
+    const [source, target] = await Promise.all([start(context), start(context)]);
+    await source.create('payments');
+    await source.writeAvro('payments', 'cents');
+    await source.backUp();
+    await source.writeAvro('payments', 'euros');
+    await source.untilTiered('payments');
+    await target.refuses(
+      `tier restore ${source.site.url}`,
+      /schemas that are not saved with them: payments \(id 1, 2\)/,
+    );
+    await target.refuses(`backup restore ${source.backups} --tier ${source.site.url}`, /payments \(id 2\)/);
+    await target.sluice(`tier restore ${source.site.url} --no-schemas`);
+    // Its own registry still has them.
+    const stderr = await source.refuses(`tier restore ${source.site.url}`, /exist already/);
+    await source.sluice(`tier restore ${source.site.url} ${/--topic \S+ --as [\w-]+/.exec(stderr)![0]}`);
+    assert.equal(await source.decode('payments-restored'), await source.decode('payments'));
+  });
+
+  it('drops no group offsets unnoticed, and sets none beyond the records', async (context) => {
+    const [source, target] = await Promise.all([start(context), start(context)]);
+    for (const value of ['a', 'b']) await source.write('orders', value);
+    await source.commit('billing', 'orders', 2n);
+    await source.backUp();
+    await target.write('orders', 'a');
+    const restore = `backup restore ${source.backups}`;
+    await target.refuses(
+      `${restore} --skip-existing --no-settings`,
+      /without their offsets in topics that exist: billing/,
+    );
+    await target.refuses(`${restore} --offsets-only`, /lacks records that these groups had read: billing in orders-0/);
+    await target.sluice(`${restore} --offsets-only --allow-incomplete`);
+    await target.sluice(`${restore} --skip-existing --no-settings`);
+    assert.deepEqual(await target.offsets('billing'), ['orders:1']);
+  });
+
+  it('lowers min.insync.replicas neither for the topics nor for the target', async (context) => {
+    const [careless, careful] = await Promise.all([start(context), start(context, { 'min.insync.replicas': '2' })]);
+    await careless.admin.alterConfigs([{ type: 'broker', name: '', set: { 'min.insync.replicas': '1' } }]);
+    await careless.write('logs', 'a');
+    await careful.write('orders', 'a');
+    await Promise.all([careless.backUp(), careful.backUp()]);
+    await careful.sluice(`backup restore ${careless.backups} --settings`);
+    await careless.sluice(`backup restore ${careful.backups} --no-settings`);
+    for (const node of [careless, careful]) assert.equal(await node.config('orders', 'min.insync.replicas'), '2');
+    assert.equal(await careful.config('logs', 'min.insync.replicas'), '2');
+  });
+
+  it('refuses transactions from after the backup, whose other partitions it lacks', async (context) => {
+    const [source, target] = await Promise.all([start(context), start(context)]);
+    await source.create('clicks', 'saved');
+    await source.backUp();
+    await using producer = source.client.producer({ transactionalId: 'shop' });
+    await producer.transaction(async (transaction) => {
+      for (const topic of ['clicks', 'orders']) await transaction.send({ topic, value: 'later' });
+    });
+    await until(() => source.logOf('clicks').localStartOffset === 3);
+    await target.refuses(
+      `backup restore ${source.backups} --tier ${source.site.url}`,
+      /clicks has transactions from after/,
+    );
+  });
+
+  it('works in each way of the manual', async (context) => {
+    const [source, target] = await Promise.all([start(context), start(context)]);
+    await source.create('clicks', 'saved');
+    await source.write('logs.debug', 'a');
+    await source.write('orders', 'good');
+    await source.commit('billing', 'orders', 1n);
+    await source.backUp();
+    const timeMs = Date.now();
+    await until(() => Date.now() > timeMs);
+    await source.write('orders', 'bad');
+    await source.backUp();
+    await source.send('clicks', 'newer');
+    const [dry, joined, renamed, offsets] = blocksOf('backup.md', 'Ways to restore')[0]!
+      .replaceAll(/^sluice |'| *#.*/gm, '')
+      .replaceAll(' backups ', ` ${source.backups} `)
+      .replace('s3://bucket/prefix', source.site.url)
+      .replace(/\d{4}-\S+Z/, new Date(timeMs).toISOString())
+      .split('\n');
+    await target.sluice(dry!);
+    await target.sluice(joined!);
+    await target.sluice(renamed!);
+    assert.deepEqual([await target.read('clicks'), await target.read('orders-before')], [['saved', 'newer'], ['good']]);
+    assert.ok((await target.admin.listTopics()).every(({ name }) => name !== 'logs.debug'));
+    await target.commit('billing', 'orders', 2n);
+    await target.sluice(offsets!);
+    assert.deepEqual(await target.offsets('billing'), ['orders:1']);
+  });
+});

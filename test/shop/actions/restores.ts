@@ -1,0 +1,72 @@
+/** Restores of a part of the shop, of an earlier time, and from two sources. */
+import assert from 'node:assert/strict';
+import { avro } from 'sluice';
+import { copyLedger } from '../shop.ts';
+import { emails, invoices } from '../state/queues.ts';
+import { assertRecords, read } from '../state/records.ts';
+import { SCHEMA_RECORDS } from '../state/schemas.ts';
+import { plainTopic, tieredTopic } from '../state/topics.ts';
+import type { Action } from './action.ts';
+import { backUp, replaceCluster } from './backups.ts';
+
+export const RESTORE_ACTIONS: readonly Action[] = [
+  {
+    name: 'a backup is restored with the newer records of the bucket',
+    async run(site, shop) {
+      await backUp(shop);
+      await shop.trade([tieredTopic]);
+      const restore = `backup restore ${shop.path('backups')} --tier ${site.plan.store.url('shop')}`;
+      await (await replaceCluster(shop)).sluice(restore);
+    },
+  },
+  {
+    name: 'the shop is restored to a time between two backups',
+    async run(_site, shop) {
+      await backUp(shop);
+      await shop.trade([plainTopic, ...SCHEMA_RECORDS]);
+      const [ledger, time] = [copyLedger(shop.ledger), new Date().toISOString()];
+      await shop.trade();
+      await backUp(shop);
+      shop.ledger = ledger;
+      await (await replaceCluster(shop)).sluice(`backup restore ${shop.path('backups')} --until ${time}`);
+    },
+  },
+  {
+    name: 'a restore excludes topics and groups, and later ones add them',
+    async run(_site, shop) {
+      await backUp(shop);
+      const restore = `backup restore ${shop.path('backups')}`;
+      const site = await replaceCluster(shop);
+      await site.sluice(`${restore} --dry-run`);
+      await site.sluice(`${restore} --exclude payments.* --no-schemas --no-groups`);
+      assert.match((await site.attempt(`${restore} --skip-existing --no-settings`)).stderr, /--offsets-only/);
+      await site.sluice(`${restore} --offsets-only`);
+      await site.sluice(`${restore} --skip-existing --no-settings`);
+    },
+  },
+  {
+    name: 'queues that were reset or deleted by mistake get their progress back',
+    async run(site, shop) {
+      await shop.trade([emails, invoices]);
+      await backUp(shop);
+      await site.sluice('groups reset-offsets emails --topic emails --to-earliest --execute');
+      await site.sluice('topics delete invoices --yes');
+      await site.spreadMetadata();
+      await site.sluice(`backup restore ${shop.path('backups')} --offsets-only --group emails`);
+      await site.sluice(`backup restore ${shop.path('backups')} --topic invoices`);
+    },
+  },
+  {
+    name: 'a topic whose schemas were deleted is restored under another name',
+    async run(site, shop) {
+      await backUp(shop);
+      await site.sluice('schemas delete payments.avro-value --permanent --yes');
+      await site.sluice(`backup restore ${shop.path('backups')} --topic payments.avro --as earlier`);
+      await site.spreadMetadata();
+      const reader = site.connect('admin');
+      const restored = await shop.visit((visit) => read({ ...visit, reader }, 'earlier', { value: avro() }));
+      assertRecords(restored, shop.notes(SCHEMA_RECORDS[0]!));
+      await site.sluice(`backup restore ${shop.path('backups')} --topic _schemas`);
+    },
+  },
+];
