@@ -5,9 +5,10 @@ import { DirectoryStore } from '../base/files/directory-store.ts';
 import { systemRandom } from '../base/random.ts';
 import { openObjectStore } from '../object-store/open-object-store.ts';
 import { parseStoreUrl } from '../object-store/store-url.ts';
+import { SERIES_FOLDER } from '../storage/remote/store-notes.ts';
 import { BucketStore } from './bucket-store.ts';
 import { listBackupIds } from './manifest.ts';
-import { onlySeries, SERIES_FOLDER } from './series.ts';
+import { onlySeries } from './series.ts';
 import type { BackupStore } from './store.ts';
 
 const DEPENDENCIES = { clock: systemClock, random: systemRandom };

@@ -3,11 +3,11 @@ import { type Clock, systemClock } from '../base/clock.ts';
 import { SluiceError } from '../base/errors.ts';
 import { type Random, systemRandom } from '../base/random.ts';
 import { listFolders, type ObjectStore } from '../object-store/object-store.ts';
+import { SERIES_FOLDER } from '../storage/remote/store-notes.ts';
 import { BucketStore } from './bucket-store.ts';
 import { isDamage, listBackupIds, manifestName, readManifest, recordFilesOf } from './manifest.ts';
 import type { BackupStore } from './store.ts';
 
-export const SERIES_FOLDER = 'sluice-backups/';
 const SERIES_NAME = /^(\d{8}T\d{6}\.\d{3}Z)-([^/]+)\/$/;
 
 export interface Series {

@@ -3,9 +3,11 @@
 import { availableCores } from '../base/process/cores.ts';
 import { tierLocation } from '../config/tiered-storage.ts';
 import type { MetadataImage } from '../metadata/image.ts';
+import { listFolders, type ObjectStore } from '../object-store/object-store.ts';
 import { openObjectStore } from '../object-store/open-object-store.ts';
 import type { AlterPartition } from '../replication/isr-proposals.ts';
 import type { Replicas } from '../replication/replicas.ts';
+import { SERIES_FOLDER } from '../storage/remote/store-notes.ts';
 import { TransferThreads } from '../storage/remote/transfer-threads.ts';
 import type { Catalog } from '../tier/catalog/catalog.ts';
 import { controllerChecks } from '../tier/removal/controller-checks.ts';
@@ -51,7 +53,7 @@ export function createTier(
       directoryIds: context.logs.directories().flatMap(({ id }) => id ?? []),
       place: `${image().brokers.get(brokerId)?.endpoints[0]?.host}:${context.directories.metadataPath}`,
     }),
-    segmentsOfBackups: async () => (await import('../backup/series.ts')).neededSegments(store),
+    segmentsOfBackups: () => segmentsOfBackups(store),
     logDirectories: () => context.logs.onlineDirectories,
     config,
     image,
@@ -61,4 +63,10 @@ export function createTier(
     fileSystem,
   });
   return tier;
+}
+
+/** A broker whose store has no backups loads none of their code. */
+async function segmentsOfBackups(store: ObjectStore): Promise<Iterable<string>> {
+  if ((await listFolders(store, SERIES_FOLDER).next()).done) return [];
+  return (await import('../backup/series.ts')).neededSegments(store);
 }

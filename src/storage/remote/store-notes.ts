@@ -1,6 +1,8 @@
 /** Small objects with which commands and other clusters tell the owner of a store what to keep and what to remove. */
 import type { Uuid } from '../../base/uuid.ts';
 
+/** The manifests of automatic backups name the segments that they need. */
+export const SERIES_FOLDER = 'sluice-backups/';
 export const ATTACHMENTS_FOLDER = 'sluice-attachments/';
 export const PURGES_FOLDER = 'sluice-purges/';
 
