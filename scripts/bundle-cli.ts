@@ -51,6 +51,7 @@ await writeEntry('write-worker', join(source, 'base', 'file-threads', 'write-wor
 await writeEntry('file-worker', join(source, 'base', 'file-threads', 'file-worker.js'));
 await writeEntry('cleaning-worker', join(source, 'storage', 'cleaner', 'cleaning-worker.js'));
 await writeEntry('transfer-worker', join(source, 'storage', 'remote', 'transfer-worker.js'));
+await writeEntry('backup-worker', join(source, 'node', 'backups', 'backup-worker.js'));
 await writeEntry('schema-worker', join(source, 'registry', 'checker', 'schema-worker.js'));
 await writeEntry('console-worker', join(source, 'console', 'api', 'schemas', 'console-worker.js'));
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');

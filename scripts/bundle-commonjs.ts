@@ -61,6 +61,7 @@ await writeCode(new Bundle('commonjs'), target, {
   'write-worker': join(source, 'base', 'file-threads', 'write-worker.js'),
   'cleaning-worker': join(source, 'storage', 'cleaner', 'cleaning-worker.js'),
   'transfer-worker': join(source, 'storage', 'remote', 'transfer-worker.js'),
+  'backup-worker': join(source, 'node', 'backups', 'backup-worker.js'),
   'schema-worker': join(source, 'registry', 'checker', 'schema-worker.js'),
 });
 for (const [name, path] of Object.entries(ENTRIES)) writeTypes(target, name, path);

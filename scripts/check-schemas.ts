@@ -50,6 +50,8 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'SluiceMoveResponse: unknown to Kafka': 'only for the request above',
   'SluiceRestoreRecordsRequest: unknown to Kafka': 'only for brokers that announce it',
   'SluiceRestoreRecordsResponse: unknown to Kafka': 'only for the request above',
+  'SluiceHoldCommitsRequest: unknown to Kafka': 'only for brokers that announce it',
+  'SluiceHoldCommitsResponse: unknown to Kafka': 'only for the request above',
   'SluiceExportUsersRequest: unknown to Kafka': 'only for brokers that announce it',
   'SluiceExportUsersResponse: unknown to Kafka': 'only for the request above',
   'SluiceImportUsersRequest: unknown to Kafka': 'only for brokers that announce it',

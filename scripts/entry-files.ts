@@ -3,7 +3,8 @@
  * folder. Before you add a file, see whether the code that needs it belongs in that module.
  */
 export const ENTRY_FILES: Readonly<Record<string, string>> = {
-  backup: `create job manifest open-backup-store prune store verify tier/attach-tier tier/restore-tier
+  backup: `automatic save-settings
+    create job manifest open-backup-store prune store verify tier/attach-tier tier/restore-tier
     tier/stored-topics
     point-in-time restore/backup-source restore/restore restore/saved-batches restore/scope tier/bucket-source`,
   balancer: `balancer balancer-throttle local-load`,

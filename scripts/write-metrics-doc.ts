@@ -82,6 +82,7 @@ One cause can fire several alerts: begin with nodes and disks.
 | \`SluiceUploadsBehind\` | uploads to [object storage](tiered-storage.md#what-to-watch) fail, or a segment has waited for 15 minutes, for 5 minutes | \`sluice tier status\` gives the cause. No record is lost, but the disks fill up meanwhile. |
 | \`SluiceUploadsFillDisk\` | a disk will be full within 30 minutes while uploads fail or wait, or followers keep segments, for 1 minute | \`sluice tier status\` gives the cause. Meanwhile, enlarge the disk or slow the producers down. |
 | \`SluiceFollowersKeepSegments\` | followers do not find uploaded segments in their broker's store, or it has none, for 5 minutes | \`sluice tier status\` gives the cause. Until it is removed, the disk of this broker fills up. |
+| \`SluiceBackupOld\` | the newest [automatic backup](backup.md#automatic-backups) is older than three intervals, for 1 minute | \`sluice doctor\` names the reason. |
 | \`SluiceTierCacheDiskFull\` | the disk of the cache has no room, so old records cannot be read, for 1 minute | Free some space, or set \`sluice.remote.storage.cache.dir\`. |
 | \`SluiceRemoteObjectCorrupt\` | a read has found an object corrupt or missing in the last 15 minutes | \`sluice doctor\` names it. Put back an intact copy, or move the consumers past its offsets. |
 | \`SluiceTierShared\` | a broker removes nothing, because its store has objects of another cluster with the same ids, for 1 minute | Stop a clone of the disks at once. \`sluice doctor\` names an object and the remedy. |

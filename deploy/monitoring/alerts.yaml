@@ -234,6 +234,14 @@ groups:
           summary: "{{ $labels.instance }} does not find uploaded segments in its object store, so they stay on its disk."
           description: Run "sluice tier status", which gives the cause. All brokers need access to the same store.
 
+      - alert: SluiceBackupOld
+        expr: sluice_backup_age_seconds > sluice_backup_max_age_seconds
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The automatic backups of {{ $labels.instance }} are late, so the store alone would not bring back recent changes."
+          description: Run "sluice doctor", which names the reason.
+
       - alert: SluiceTierCacheDiskFull
         expr: sluice_tier_cache_disk_full == 1
         for: 1m

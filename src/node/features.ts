@@ -21,6 +21,7 @@ import { TopicSchemas } from '../registry/validation/topic-schemas.ts';
 import type { AlterPartition } from '../replication/isr-proposals.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { MissingStore } from '../tier/missing-store.ts';
+import { createAutomaticBackups } from './backups/automatic-backups.ts';
 import { createTier } from './create-tier.ts';
 import type { QueueMetrics } from './http/metrics/queue-metrics.ts';
 import type { NodeContext } from './node-context.ts';
@@ -49,6 +50,7 @@ export function createFeatures(node: NodeContext, core: Core): FeatureServices {
     ...core.coordinators.map(({ coordinator }) => featureOf(coordinator)),
     ...registry.features,
     balancer,
+    ...createAutomaticBackups(node, core.image, tier.services.tier),
   ];
   for (const feature of features) {
     core.replicas.addListener(feature);

@@ -85,9 +85,9 @@ export class Tier {
     return this.#partitions.size === 0 || [...this.partitions()].some(({ catalog }) => catalog.isLoaded);
   }
 
-  /** Whether a clone and its original both use the store. It is true for both. Rejects while that is unknown. */
-  isShared(): Promise<boolean> {
-    return this.#ownership.isShared();
+  /** Whether a clone and its original may both use the store, as on the day after a move. Rejects while that is unknown. */
+  async mayBeShared(): Promise<boolean> {
+    return (await this.#ownership.isShared()) || !this.#ownership.mayRemove();
   }
 
   onMetadataUpdate({ deletedTopics }: MetadataDelta): void {

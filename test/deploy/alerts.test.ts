@@ -134,6 +134,11 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       await using _writes = repeat(() => producer.send({ topic: 'orders', value: randomBytes(30_000) }));
       await fire({ UploadsBehind: { topic: 'archive' }, UploadsFillDisk: {} });
     }
+    const backUpEvery = (ms: string) =>
+      admin.alterConfigs([{ type: 'broker', name: '', set: { 'sluice.backup.interval.ms': ms } }]);
+    await backUpEvery('1000');
+    await fire({ BackupOld: { instance: instanceOf(cluster, 1) } });
+    await backUpEvery('0');
     rmSync(BUCKET);
     renameSync(`${BUCKET}-away`, BUCKET);
     await untilPasses(async () => assert.ok((await admin.describeTieredStorage()).partitions[0]!.localStartOffset > 1));

@@ -11,11 +11,6 @@ const SILENT = { doctor: /^no problems found/ };
 
 export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
   // Backups and buckets
-  {
-    why: 'An incremental backup keeps the records that a rollback has undone, because the new ones have the same leader epoch.',
-    actions: ['backups go on after the disks were rolled back, and the last is restored'],
-    parts: { 'plain topic': /^missing records: .*; surplus records/ },
-  },
 
   // Queues
   {

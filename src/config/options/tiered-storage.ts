@@ -83,6 +83,22 @@ export const tieredStorageOptions = {
     { default: null, normalize: absolutePath },
     'Directory for records downloaded from tiered storage. The broker chooses one if it is unset.',
   ),
+  'sluice.backup.interval.ms': long(
+    { default: 300_000, min: 0, mode: CLUSTER_WIDE },
+    'Time between the automatic backups of the whole cluster in the store of tiered storage. 0 turns them off.',
+  ),
+  'sluice.backup.retention.ms': long(
+    { default: 86_400_000, min: 1, mode: CLUSTER_WIDE },
+    'How far automatic backups reach back. Besides the newest three, one stays for each 24th of this time.',
+  ),
+  'sluice.backup.exclude.topics': list(
+    { default: '', mayBeEmpty: true, mode: CLUSTER_WIDE },
+    'Topics that automatic backups leave out: names, or prefixes that end with *.',
+  ),
+  'sluice.backup.credentials.enable': bool(
+    { default: false },
+    'Whether automatic backups have the keys of SCRAM users, which allow guessing their passwords offline.',
+  ),
   'remote.log.storage.system.enable': bool(
     { default: false },
     'Whether topics can use tiered storage. sluice.remote.storage.url implies it.',

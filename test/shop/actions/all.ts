@@ -10,6 +10,7 @@ import { REPAIR_ACTIONS } from './repairs.ts';
 import { RESTORE_ACTIONS } from './restores.ts';
 import { SYSTEM_TOPIC_ACTIONS } from './system-topics.ts';
 import { TIME_ACTIONS } from './time.ts';
+import { TOTAL_LOSS_ACTIONS } from './total-loss.ts';
 import { VERSION_ACTIONS } from './versions.ts';
 
 export const ACTIONS: readonly Action[] = [
@@ -18,6 +19,7 @@ export const ACTIONS: readonly Action[] = [
   ...MOVE_ACTIONS,
   ...REPAIR_ACTIONS,
   ...BACKUP_ACTIONS,
+  ...TOTAL_LOSS_ACTIONS,
   ...BUCKET_ACTIONS,
   ...RESTORE_ACTIONS,
   ...QUEUE_ACTIONS,

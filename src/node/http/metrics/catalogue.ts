@@ -387,6 +387,11 @@ export const METRICS = {
     'sluice_tier_lost_logs',
     'Partitions that have lost all disks, and whose earlier records are in the store.',
   ),
+  backupAge: gauge(
+    'sluice_backup_age_seconds',
+    'Age of the newest automatic backup. Only the broker that makes them reports it.',
+  ),
+  backupMaxAge: gauge('sluice_backup_max_age_seconds', 'The age from which that backup is late.'),
   tierCacheBytes: gauge('sluice_tier_cache_bytes', 'Bytes in the cache of downloads.'),
   tierMaxCacheBytes: gauge('sluice_tier_cache_max_bytes', 'The limit of that cache.'),
   tierCacheDiskFull: gauge(
@@ -397,5 +402,5 @@ export const METRICS = {
 
 /** Only a broker with tiered storage has these. */
 export function isAboutTier({ name }: Metric): boolean {
-  return /^(sluice_tier_|kafka_server_brokertopicmetrics_remote)/.test(name);
+  return /^(sluice_tier_|sluice_backup_|kafka_server_brokertopicmetrics_remote)/.test(name);
 }

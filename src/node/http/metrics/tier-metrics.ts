@@ -41,6 +41,12 @@ export function tierFamilies(figures: TierFigures | undefined, nowMs: number): F
   ];
 }
 
+export function backupFamilies(age: { readonly ms: number; readonly maxMs: number } | undefined): Family[] {
+  return age === undefined
+    ? []
+    : [single(METRICS.backupAge, age.ms / 1000), single(METRICS.backupMaxAge, age.maxMs / 1000)];
+}
+
 function add(left: number, right: number): number {
   return left + right;
 }

@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { thinned } from './automatic.ts';
+import { backupId, timeOfBackup } from './manifest.ts';
+
+const DAY_MS = 86_400_000;
+
+test('few backups reach back for the whole retention, and an outage does not use it up', () => {
+  let ids: string[] = [];
+  for (let nowMs = 0; nowMs < 2 * DAY_MS; nowMs += 300_000) {
+    ids = thinned([...ids, backupId(nowMs)], DAY_MS);
+    assert.ok(ids.length <= 28 && (nowMs < 1.1 * DAY_MS || timeOfBackup(ids[0]!) <= nowMs - DAY_MS));
+  }
+  assert.ok(thinned([...ids, backupId(40 * DAY_MS)], DAY_MS).length > 24);
+});
