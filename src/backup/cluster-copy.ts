@@ -78,10 +78,12 @@ export class ClusterCopy {
       const readAt = clock.wallMs();
       const added = all.filter(({ topic, partition }) => this.#topics.get(topic)!.partitions[partition] === undefined);
       for (const start of await offsetsAt(job, added, 'earliest')) this.#addPartition(start, readAt);
-      // Schemas come last, so that the backup has that of each of its records. A missing id would be given out again.
+      // Dead letters and then schemas are read again, so that each dead job has its letter, and each record its schema.
+      const letters = all.filter(({ topic }) => isOn(this.#topics.get(topic)!, 'errors.deadletterqueue.group.enable'));
       const schemas = all.filter(({ topic }) => topic === SCHEMAS_TOPIC);
-      const ends = [...(await offsetsAt(job, all, 'latest')), ...(await offsetsAt(job, schemas, 'latest'))];
-      return { readAt, offsets: new Map(ends.map((end) => [nameOf(end), end])) };
+      const ends: FoundOffset[][] = [];
+      for (const some of [all, letters, schemas]) ends.push(await offsetsAt(job, some, 'latest'));
+      return { readAt, offsets: new Map(ends.flat().map((end) => [nameOf(end), end])) };
     });
   }
 
@@ -175,7 +177,7 @@ export class ClusterCopy {
       startOffset,
       plannedAt,
       isCompacted: isCompacted(topic),
-      isTiered: topic.configs['remote.storage.enable']?.toLowerCase() === 'true',
+      isTiered: isOn(topic, 'remote.storage.enable'),
       ...usablePart(this.#job, topic, partition, this.#earlier.get(name)),
     });
   }
@@ -200,6 +202,10 @@ function usablePart(
   if (saved === undefined) return {};
   const earlierUsableUntil = saved.completeAt + maxAgeMs;
   return job.cluster.dependencies.clock.wallMs() < earlierUsableUntil ? { earlier: saved, earlierUsableUntil } : {};
+}
+
+function isOn({ configs }: Topic, name: string): boolean {
+  return configs[name]?.toLowerCase() === 'true';
 }
 
 function isCompacted({ effectiveConfigs }: Pick<SavedTopic, 'effectiveConfigs'>): boolean {
