@@ -97,12 +97,20 @@ async function createBackup({ bootstrap: brokers }: RunningBroker, mebibytes: nu
     const send = (_: unknown, at: number) => producer.send({ topic, partition: at % partitions, value });
     await Promise.all(Array.from({ length: RECORDS_PER_MEBIBYTE }, send));
   }
-  execFileSync(process.execPath, [MAIN, 'backup', 'create', backup, '--brokers', brokers]);
+  execFileSync(process.execPath, [MAIN, 'backup', 'create', backup, '--brokers', brokers], { stdio: 'pipe' });
 }
 
 async function restoreInto({ bootstrap: brokers, child }: RunningBroker, mebibytes: number): Promise<Run> {
   const before = cpuSeconds(child.pid!);
-  const run = await timed(mebibytes, process.execPath, [MAIN, 'backup', 'restore', backup, '--brokers', brokers]);
+  const run = await timed(mebibytes, process.execPath, [
+    MAIN,
+    'backup',
+    'restore',
+    backup,
+    '--json',
+    '--brokers',
+    brokers,
+  ]);
   const usage = {
     brokerCpuSeconds: cpuSeconds(child.pid!) - before,
     brokerMebibytes: residentMebibytes(child.pid!).peak,

@@ -1,5 +1,6 @@
 /** Keeps backups in a bucket, under the same names as in a directory. */
 import type { Clock } from '../base/clock.ts';
+import { SluiceError } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import { isObjectNotFound, listObjects, type ObjectStore } from '../object-store/object-store.ts';
 import { BucketLock } from './bucket-lock.ts';
@@ -29,8 +30,14 @@ export class BucketStore implements BackupStore {
     return this.#change((signal) => this.#objects.put(this.#folder + name, content, { signal }));
   }
 
-  get(name: string): Promise<Buffer | undefined> {
-    return this.#objects.get(this.#folder + name, MAX_FILE_BYTES).catch((error: unknown) => {
+  get(name: string, memory?: Buffer): Promise<Buffer | undefined> {
+    const key = this.#folder + name;
+    const content = memory
+      ? this.#objects.read(key, { position: 0, length: memory.length }, undefined, memory)
+      : this.#objects.get(key, MAX_FILE_BYTES);
+    return content.catch((error: unknown) => {
+      // It is shorter than expected.
+      if (memory && error instanceof SluiceError && error.code === 'OBJECT_DAMAGED') return this.get(name);
       if (!isObjectNotFound(error)) throw error;
       return undefined;
     });

@@ -27,7 +27,7 @@ import {
 import { BACKUP_PARTS, type BackupPart, type SavingJob } from './parts.ts';
 import { NO_SETTINGS, saveSettings } from './save-settings.ts';
 import { checkSelection, isInternal, type Selection } from './select-topics.ts';
-import { verifyFiles } from './verify.ts';
+import { readRecordFile, verifyFiles } from './verify.ts';
 
 export interface CreateOptions extends Selection {
   /** Uses no file of an earlier backup. */
@@ -167,7 +167,7 @@ async function earlierTopics(
   const files = recordFilesOf([...topics.values()]).filter(([, { segment }]) => segment === undefined);
   const sizes = await store.list(RECORDS_FOLDER);
   const doubted = options.verify ? files : files.filter(([name, { bytes }]) => sizes.get(name) !== bytes);
-  const damaged = new Set((await verifyFiles(job, doubted)).problems.map(({ file }) => file));
+  const damaged = new Set((await verifyFiles(job, doubted, readRecordFile)).problems.map(({ file }) => file));
   if (damaged.size === 0) return topics;
   job.note(
     `Files of the last backup are missing or damaged, so their records are copied again: ${someOf([...damaged])}`,

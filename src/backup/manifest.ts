@@ -74,6 +74,8 @@ export interface RecordFile {
   readonly maxTimestamp: Timestamp;
   readonly bytes: number;
   readonly sha256: string;
+  /** Of the whole file. A restore compares it instead of `sha256`, which takes several times as long. */
+  readonly crc32c?: number;
   /** Records before it are lost. Only the tier has such files. */
   readonly followsLoss?: boolean;
   /** That of the last batch. It shows whether the log still has the saved records. */
@@ -286,6 +288,7 @@ const PARTITION = fields<SavedPartition>(
           sha256: matching('a checksum', /^([0-9a-f]{64})?$/),
         },
         {
+          crc32c: count,
           lastChecksum: count,
           skipTo: count,
           undoneCommits: listOf(count),

@@ -11,6 +11,7 @@ import { fetch } from '../protocol/apis/fetch.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import * as batch from '../records/batch.ts';
 import { BROKEN, matchesChecksum, PARTIAL, wholeBatchBytes } from '../records/bounds.ts';
+import { crc32c } from '../records/crc32c.ts';
 import { headerTimestamp } from '../records/max-timestamp.ts';
 import { type Commit, CommitFinder } from './cut/commits.ts';
 import type { Job } from './job.ts';
@@ -332,6 +333,7 @@ export class PartitionCopy {
       maxTimestamp: Math.max(this.#pendingFile.maxTimestamp, ...joined.map((each) => each.maxTimestamp)),
       bytes: content.length,
       sha256: sha256Of(content),
+      crc32c: crc32c(content, 0, content.length),
     };
     const name = recordFileName(this.#plan, file);
     await this.#job.store.put(name, content);

@@ -10,6 +10,7 @@ import { wholeBatchBytes } from '../records/bounds.ts';
 import { buildBatch } from '../records/builder.ts';
 import type { ClusterJob } from './job.ts';
 import type { RecordFile, SavedPartition } from './manifest.ts';
+import { releaseRecordBuffer } from './record-buffers.ts';
 
 /** The smallest `segment.bytes`. A larger batch has a request of its own. */
 const REQUEST_BYTES = 2 ** 20;
@@ -23,7 +24,7 @@ export interface RestorePlan extends TopicPartition {
   readonly saved: SavedPartition;
 }
 
-/** The batches of a file, in buffers that end with a whole batch. Throws if they are damaged. */
+/** The batches of a file, in buffers that end with a whole batch and share no memory. Throws if they are damaged. */
 export type ReadFile = (plan: RestorePlan, file: RecordFile, signal: AbortSignal) => AsyncIterable<Buffer>;
 
 /** `onFile` gets the size of each file that is done, and how much of it was sent. Resolves with whether transactions were aborted. */
@@ -45,7 +46,10 @@ export async function restorePartition(
       // The markers of open transactions may be lost. A later commit of the same producer must not stand in for them.
       if (file.followsLoss && restoredTo < file.baseOffset)
         restoredTo = await send(job, plan, { previousEndOffset: restoredTo, isLast: true, startOffset: 0 });
-      for await (const content of read(plan, file, job.signal)) await sendAll(batchesFrom(content, restoredTo, plan));
+      for await (const content of read(plan, file, job.signal)) {
+        await sendAll(batchesFrom(content, restoredTo, plan));
+        releaseRecordBuffer(content);
+      }
     }
     onFile(file.bytes, isMissing ? file.bytes : 0);
   }
@@ -85,13 +89,24 @@ function* joinBatches(batches: Iterable<Buffer>): Generator<Buffer> {
       first &&
       (bytes + each.length > REQUEST_BYTES || batch.lastOffset(each, 0) - batch.baseOffset(first, 0) >= MAX_OFFSETS)
     ) {
-      yield Buffer.concat(joined.splice(0));
+      yield concat(joined.splice(0), bytes);
       bytes = 0;
     }
     joined.push(each);
     bytes += each.length;
   }
-  if (joined.length > 0) yield Buffer.concat(joined);
+  if (joined.length > 0) yield concat(joined, bytes);
+}
+
+/** Copies only if the batches do not follow each other in memory. */
+function concat(batches: readonly Buffer[], bytes: number): Buffer {
+  const { buffer, byteOffset } = batches[0]!;
+  let end = byteOffset;
+  for (const each of batches) {
+    if (each.buffer !== buffer || each.byteOffset !== end) return Buffer.concat(batches, bytes);
+    end += each.length;
+  }
+  return Buffer.from(buffer, byteOffset, bytes);
 }
 
 /** Resolves with the end of the log. */

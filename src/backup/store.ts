@@ -8,8 +8,8 @@ export interface BackupStore {
   readonly tier?: ObjectStore | undefined;
   /** Creates or replaces a file, atomically and durably. */
   put(name: string, content: Uint8Array): Promise<void>;
-  /** Undefined if there is no such file. */
-  get(name: string): Promise<Buffer | undefined>;
+  /** Undefined if there is no such file. With `memory`, it reads into that, and no more than fits. */
+  get(name: string, memory?: Buffer): Promise<Buffer | undefined>;
   /** The sizes of all files in a folder and below it, by name. */
   list(folder: string): Promise<Map<string, number>>;
   /** Does nothing if the file is absent. */

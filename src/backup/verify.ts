@@ -4,6 +4,7 @@ import { inParallel } from '../base/scheduling/semaphore.ts';
 import { partitionName } from '../base/units.ts';
 import * as batch from '../records/batch.ts';
 import { wholeBatchBytes } from '../records/bounds.ts';
+import { crc32c } from '../records/crc32c.ts';
 import { objectName } from '../storage/remote/object-names.ts';
 import { loadDescription } from '../storage/remote/partition-description.ts';
 import type { TopicIdPartition } from '../storage/remote/remote-segment.ts';
@@ -20,6 +21,7 @@ import {
   type SavedTopic,
   sha256Of,
 } from './manifest.ts';
+import { releaseRecordBuffer, takeRecordBuffer } from './record-buffers.ts';
 import type { BackupStore } from './store.ts';
 import { readSegmentPart } from './tier/read-segment.ts';
 
@@ -47,20 +49,22 @@ export async function verifyBackups(job: Reading, ids: readonly string[]): Promi
       problems.push({ file: manifestName(id), problem: messageOf(error.cause) });
     }
   }
-  const verified = await verifyFiles(job, [...files]);
+  const verified = await verifyFiles(job, [...files], readRecordFile);
   return { ...verified, problems: [...problems, ...verified.problems] };
 }
 
 export async function verifyFiles(
   { store, signal, onProgress }: Reading,
   files: readonly (readonly [string, RecordFile])[],
+  read = readForRestore,
 ): Promise<Verification> {
   const total = files.reduce((sum, [, { bytes }]) => sum + bytes, 0);
   const problems: Verification['problems'][number][] = [];
   let done = 0;
   await inParallel(files, { limit: MAX_PARALLEL, signal }, async ([name, file]) => {
-    const content = await (file.segment ? checkSegment : readRecordFile)(store, name, file).catch(messageOf);
+    const content = await (file.segment ? checkSegment : read)(store, name, file).catch(messageOf);
     if (typeof content === 'string') problems.push({ file: name, problem: content });
+    else if (content !== undefined) releaseRecordBuffer(content);
     done += file.bytes;
     onProgress({ step: 'verifying', done, total, bytes: done });
   });
@@ -70,10 +74,24 @@ export async function verifyFiles(
 
 /** Returns the content, or what is wrong with it. */
 export async function readRecordFile(store: BackupStore, name: string, file: RecordFile): Promise<Buffer | string> {
-  const content = await store.get(name);
+  return checked(await store.get(name), file, (content) => sha256Of(content) === file.sha256);
+}
+
+/** Like `readRecordFile`, but faster. It ignores bytes that were appended to the file. */
+async function readForRestore(store: BackupStore, name: string, file: RecordFile): Promise<Buffer | string> {
+  return checked(await store.get(name, takeRecordBuffer(file.bytes)), file, (content) =>
+    file.crc32c === undefined ? sha256Of(content) === file.sha256 : crc32c(content, 0, content.length) === file.crc32c,
+  );
+}
+
+function checked(
+  content: Buffer | undefined,
+  file: RecordFile,
+  matches: (content: Buffer) => boolean,
+): Buffer | string {
   if (content === undefined) return 'the file is missing';
   if (content.length !== file.bytes) return `it has ${content.length} bytes instead of ${file.bytes}`;
-  return sha256Of(content) === file.sha256 ? content : 'the checksum is wrong';
+  return matches(content) ? content : 'the checksum is wrong';
 }
 
 /** Returns what is wrong with it. The checksums of its batches are compared when it is read. */
@@ -97,7 +115,7 @@ export async function* readBatches(
     return;
   }
   const name = recordFileName(saved, file);
-  const content = await readRecordFile(store, name, file);
+  const content = await readForRestore(store, name, file);
   if (typeof content === 'string') throw new SluiceError('BACKUP_DAMAGED', `${name}: ${content}`);
   yield* wantedBatches(content, file);
 }

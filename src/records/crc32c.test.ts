@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../base/random.ts';
 import { freshSeed } from '../base/random-tests.test-support.ts';
+import { buildBatch } from './builder.ts';
 import { crc32c, tableCrc32c } from './crc32c.ts';
+import { replaceProducerId } from './patch-batch.ts';
 
 test('computes the CRC-32C check value and the test vectors of RFC 3720', () => {
   const vectors: [Buffer, number][] = [
@@ -26,5 +28,15 @@ test('the table lookup and the native function give the same result for every le
       tableCrc32c(bytes, from, from + length),
       `SLUICE_SEED=${freshSeed}`,
     );
+  }
+});
+
+test('a batch whose producer id is replaced equals one that was built with that id', () => {
+  for (let length = 0; length < 3_000_000; length = 3 * length + 1) {
+    const records = [{ key: null, value: Buffer.alloc(length, 'abc'), timestamp: 1 }];
+    const build = (producerId: number) => Buffer.concat([Buffer.of(0), buildBatch({ producerId, records })]);
+    const patched = build(length);
+    replaceProducerId(patched, 1, 2 ** 52 + 7);
+    assert.ok(patched.equals(build(2 ** 52 + 7)), `${length} bytes`);
   }
 });

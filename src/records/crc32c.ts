@@ -36,6 +36,31 @@ export function crc32c(bytes: Buffer, from: number, to: number): number {
   return tableCrc32c(bytes, from, to);
 }
 
+/**
+ * If the checksums of two beginnings of equal length differ by `difference` (XOR), returns by what they differ after the same
+ * `length` further bytes. That is a multiplication with x^(8 * length), as in zlib's crc32_combine.
+ */
+export function carryCrcDifference(difference: number, length: number): number {
+  let result = difference;
+  for (let rest = length, bit = 0; rest > 0; rest >>>= 1, bit++) {
+    BYTE_POWERS[bit] ??= multiply(BYTE_POWERS[bit - 1]!, BYTE_POWERS[bit - 1]!);
+    if (rest & 1) result = multiply(BYTE_POWERS[bit]!, result);
+  }
+  return result;
+}
+
+/** x^(8 * 2^index). The highest bit stands for x^0. */
+const BYTE_POWERS = [1 << 23];
+
+function multiply(left: number, right: number): number {
+  let product = 0;
+  for (let bits = left | 0, term = right | 0; bits !== 0; bits <<= 1) {
+    product ^= term & (bits >> 31);
+    term = (term >>> 1) ^ (POLYNOMIAL & -(term & 1));
+  }
+  return product;
+}
+
 /** Slicing-by-8 (Kounavis and Berry, 2005): eight independent table lookups for eight bytes. */
 export function tableCrc32c(bytes: Buffer, from: number, to: number): number {
   let crc = -1;

@@ -3,7 +3,7 @@ import { writeInt64 } from '../base/bytes/big-endian.ts';
 import type { Int64 } from '../base/bytes/int64.ts';
 import type { ProducerId, Timestamp } from '../base/units.ts';
 import * as batch from './batch.ts';
-import { crc32c } from './crc32c.ts';
+import { carryCrcDifference, crc32c } from './crc32c.ts';
 
 /**
  * Sets LogAppendTime and the time of the append for the batch at `at`, in place. The records keep their timestamp
@@ -32,6 +32,14 @@ export function setProducer(
   bytes.writeInt16BE(producer.epoch, at + 51);
   bytes.writeInt32BE(producer.baseSequence, at + 53);
   updateCrc(bytes, at);
+}
+
+/** Sets the producer id of a batch whose CRC is right, and corrects the CRC without reading the records. */
+export function replaceProducerId(bytes: Buffer, at: number, id: ProducerId): void {
+  const before = crc32c(bytes, at + 43, at + 51);
+  writeInt64(bytes, id, at + 43);
+  const difference = carryCrcDifference(before ^ crc32c(bytes, at + 43, at + 51), batch.batchBytes(bytes, at) - 51);
+  bytes.writeInt32BE(bytes.readInt32BE(at + 17) ^ difference, at + 17);
 }
 
 function updateCrc(bytes: Buffer, at: number): void {

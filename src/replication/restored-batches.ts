@@ -3,7 +3,7 @@ import type { LeaderEpoch, Offset } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import * as batch from '../records/batch.ts';
 import { matchesChecksum, wholeBatchBytes } from '../records/bounds.ts';
-import { setProducer } from '../records/patch-batch.ts';
+import { replaceProducerId } from '../records/patch-batch.ts';
 import { buildMarker } from '../records/transaction-marker.ts';
 import { type AppendRefused, refuseAppend } from '../storage/log/prepare-append.ts';
 import type { ActiveProducer } from '../storage/producers/producer-state.ts';
@@ -56,11 +56,7 @@ export function prepareRestored(sent: Buffer, target: RestoreTarget): Buffer | A
 function moveProducerId(bytes: Buffer, at: number): void {
   const id = batch.producerId(bytes, at);
   if (id < 0 || id >= FIRST_RESTORED_PRODUCER_ID) return;
-  setProducer(bytes, at, {
-    id: FIRST_RESTORED_PRODUCER_ID + id,
-    epoch: batch.producerEpoch(bytes, at),
-    baseSequence: batch.baseSequence(bytes, at),
-  });
+  replaceProducerId(bytes, at, FIRST_RESTORED_PRODUCER_ID + id);
 }
 
 /** No coordinator knows a restored transaction, so an open one would block `read_committed` consumers forever. */

@@ -6,6 +6,7 @@ import { corruptObject } from '../../storage/remote/manifest.ts';
 import { objectName } from '../../storage/remote/object-names.ts';
 import type { RemoteSegment, RemoteSegmentName } from '../../storage/remote/remote-segment.ts';
 import type { OffsetRange } from '../../storage/remote/resolve-segments.ts';
+import { takeRecordBuffer } from '../record-buffers.ts';
 
 const PIECE_BYTES = 8 * 2 ** 20;
 /** A damaged length must not fill the memory. */
@@ -24,7 +25,8 @@ export async function* readSegmentPart(
   let nextOffset = segment.startOffset;
   // In a topic that was once compacted, the last offsets of a segment may have no batch.
   while (nextOffset < part.endOffset && position < segment.sizeBytes) {
-    const piece = await store.read(key, { position, length: Math.min(length, segment.sizeBytes - position) }, signal);
+    const range = { position, length: Math.min(length, segment.sizeBytes - position) };
+    const piece = await store.read(key, range, signal, takeRecordBuffer(range.length));
     let from = 0;
     let at = 0;
     while (nextOffset < part.endOffset) {

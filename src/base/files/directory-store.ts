@@ -37,8 +37,8 @@ export class DirectoryStore {
     });
   }
 
-  get(name: string): Promise<Buffer | undefined> {
-    return this.#attempt('read', name, (path) => unlessAbsent(readFile(path)));
+  get(name: string, memory?: Buffer): Promise<Buffer | undefined> {
+    return this.#attempt('read', name, (path) => unlessAbsent(memory ? readInto(memory, path) : readFile(path)));
   }
 
   list(folder: string): Promise<Map<string, number>> {
@@ -81,6 +81,19 @@ export class DirectoryStore {
     return action(path).catch((error: unknown) => {
       throw failure(verb, path, error);
     });
+  }
+}
+
+async function readInto(memory: Buffer, path: string): Promise<Buffer> {
+  const file = await open(path);
+  try {
+    for (let done = 0; ; ) {
+      const { bytesRead } = await file.read(memory, done, memory.length - done, done);
+      done += bytesRead;
+      if (bytesRead === 0 || done === memory.length) return memory.subarray(0, done);
+    }
+  } finally {
+    await file.close();
   }
 }
 
