@@ -1,5 +1,6 @@
 /** Handles failed and cordoned log directories, and replicas that have moved to another directory (KIP-858). */
 
+import { getOrCreate } from '../base/collections/maps.ts';
 import { pushAll } from '../base/collections/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
@@ -87,6 +88,11 @@ function sameMembers(left: readonly Uuid[], right: readonly Uuid[]): boolean {
 type DirectoryResult = AssignReplicasToDirsResponse['directories'][number];
 type TopicResult = DirectoryResult['topics'][number];
 
+/** A topic with the changes of a request so far, because a request may name a partition twice. */
+interface TopicDraft extends TopicImage {
+  readonly partitions: PartitionImage[];
+}
+
 export function assignReplicasToDirectories(
   image: MetadataImage,
   request: AssignReplicasToDirsRequest,
@@ -100,9 +106,11 @@ export function assignReplicasToDirectories(
     return { records: [], result: { errorCode: ErrorCode.STALE_BROKER_EPOCH, directories: [] } };
   }
   const records: MetadataRecord[] = [];
+  const drafts = new Map<TopicImage, TopicDraft>();
   const directories = request.directories.map(({ id, topics }): DirectoryResult => {
     const results = topics.map(({ topicId, partitions }): TopicResult => {
-      const topic = image.topics.byId.get(topicId);
+      const known = image.topics.byId.get(topicId);
+      const topic = known && getOrCreate(drafts, known, () => ({ ...known, partitions: [...known.partitions] }));
       const indices = partitions.map(({ partitionIndex }) => partitionIndex);
       return {
         topicId,
@@ -131,7 +139,7 @@ function assign(
     topic,
     partitionIndex,
     directory,
-  }: { readonly topic: TopicImage | undefined; readonly partitionIndex: number; readonly directory: Uuid },
+  }: { readonly topic: TopicDraft | undefined; readonly partitionIndex: number; readonly directory: Uuid },
   config: BrokerConfig,
   records: MetadataRecord[],
 ): ErrorCode {
@@ -143,7 +151,9 @@ function assign(
   if (target === undefined) return ErrorCode.NONE;
   const rules = partitionRules(image, topic, config);
   const change = changePartition(topic, partitionIndex, { ...target, election: electionFor(rules) }, rules);
-  if (change !== undefined) records.push(change.record);
+  if (change === undefined) return ErrorCode.NONE;
+  records.push(change.record);
+  topic.partitions[partitionIndex] = change.partition;
   return ErrorCode.NONE;
 }
 
