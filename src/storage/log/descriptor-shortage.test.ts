@@ -157,3 +157,45 @@ test('without descriptors, a start names the limit, and neither it nor a stop fa
     assert.deepEqual(failures, []);
   }
 });
+
+test('after a kill while a truncation waits for descriptors, records, epochs and producers agree', async () => {
+  const append = (log: Log, at: number) => {
+    const records = [{ key: null, value: null, timestamp: FIRST_TIMESTAMP }];
+    const bytes = buildBatch({ records, producerId: 7, producerEpoch: 0, baseSequence: at });
+    const outcome = log.appendAsLeader(bytes, { leaderEpoch: at, origin: 'client' });
+    assert.equal(outcome.ok && !outcome.duplicate && outcome.firstOffset, at);
+  };
+  const start = async (disk: SimulatedDisk) => {
+    const { state, finish, dependencies } = shortage(-1, disk);
+    const manager = new LogManager({ directories: ['/a'], nodeId: 1, configOf: () => defaultLogConfig }, dependencies);
+    await finish(() => manager.open());
+    const log = manager.getOrCreate({ topic: 't', partition: 0 }, 'ckhF3xLEQsqTd6aJf9KTaQ', defaultLogConfig);
+    return { state, finish, log };
+  };
+  for (const crash of ['kill', 'losePower'] as const) {
+    let waits = 0;
+    for (let firstFailure = 0, isShort = true; isShort; firstFailure++) {
+      const disk = new SimulatedDisk({ random: seededRandom(firstFailure) });
+      const first = await start(disk);
+      for (let at = 0; at < 6; at++) {
+        append(first.log, at);
+        if (at % 2 === 1) first.log.roll();
+      }
+      first.log.updateHighWatermark(3);
+      await first.finish(() => first.log.flush());
+      Object.assign(first.state, { calls: 0, firstFailure });
+      await Promise.allSettled([Promise.resolve().then(() => first.log.truncateTo(3))]);
+      isShort = first.state.isShort;
+      if (Log.partsOf(first.log).health.isUsable) continue;
+      waits++;
+      disk[crash]();
+      const { log } = await start(disk);
+      assert.ok(log.endOffset >= 3);
+      assert.equal(log.latestEpoch, log.endOffset - 1);
+      append(log, log.endOffset);
+      log.truncateTo(3);
+      append(log, 3);
+    }
+    assert.ok(waits > 0);
+  }
+});
