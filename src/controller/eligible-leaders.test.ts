@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { configsOf, RESOURCE_TYPE } from '../metadata/image.ts';
+import { newRecord } from '../metadata/records.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { incrementalAlterConfigs } from './configs.ts';
 import { updateFeatures } from './features.ts';
-import { after, config, type ImageSpec, imageOf, partitionOf, TOPIC } from './image.test-support.ts';
-import { OWN_FEATURES } from './registration.ts';
+import { after, config, type ImageSpec, imageOf, partitionOf, TOPIC, TOPIC_ID } from './image.test-support.ts';
+import { OWN_FEATURES, supportedFeatures } from './registration.ts';
 
 const SPEC: ImageSpec = {
   brokers: [1, 2, 3],
@@ -62,4 +63,23 @@ test('the feature starts with one min.insync.replicas for the whole cluster', ()
   image = after(image, records);
   assert.equal(image.features.get('eligible.leader.replicas.version'), 1);
   assert.equal(configsOf(image, RESOURCE_TYPE.BROKER, '').get('min.insync.replicas'), '1');
+});
+
+test('a ClearElrRecord raises the partition epoch only if a controller of Kafka is registered', () => {
+  const image = imageOf(SPEC);
+  const own = supportedFeatures(image);
+  const raise = (...controllers: (typeof own)[]): number => {
+    const records = controllers.map((features, controllerId) =>
+      newRecord('registerController', {
+        controllerId,
+        incarnationId: TOPIC_ID,
+        zkMigrationReady: false,
+        endPoints: [],
+        features,
+      }),
+    );
+    const cleared = after(image, [...records, newRecord('clearElr', { topicName: '' })]);
+    return partitionOf(cleared).partitionEpoch - partitionOf(image).partitionEpoch;
+  };
+  assert.deepEqual([raise(), raise(own), raise(own, own.toReversed())], [0, 0, 1]);
 });

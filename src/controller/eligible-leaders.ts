@@ -60,7 +60,7 @@ export function checkMinInSync(
  * A partition without a leader keeps its eligible replicas. Nothing is committed there before one of them leads, so they stay
  * complete. Without them, only an unclean election could give it a leader again.
  *
- * Writes no ClearElrRecord, because Kafka's nodes raise the partition epoch for it, and Sluice's do not.
+ * Writes no ClearElrRecord, because Kafka's nodes raise the partition epoch for it, and earlier releases of Sluice do not.
  */
 export function clearElrRecords(image: MetadataImage, changes: readonly MetadataRecord[]): MetadataRecord[] {
   if (!keepsEligibleLeaders(image)) return [];

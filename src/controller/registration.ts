@@ -38,7 +38,7 @@ export interface Registered {
   readonly brokerEpoch: number;
 }
 
-/** The feature levels that this version of Sluice supports. */
+/** The feature levels that this version of Sluice supports. The order of the first three tells its controllers from Kafka's. */
 export const OWN_FEATURES = [
   { name: ELR_FEATURE, minSupportedVersion: 0, maxSupportedVersion: 1 },
   { name: GROUP_VERSION_FEATURE, minSupportedVersion: 0, maxSupportedVersion: GROUP_VERSION_LEVEL },

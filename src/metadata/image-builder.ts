@@ -15,9 +15,9 @@ import { configKey, RESOURCE_TYPE, resourceOfConfigKey } from './config-resource
 import type { MetadataDelta, TopicChange } from './delta.ts';
 import type { BrokerImage, ControllerImage, LayeredImage, MetadataImage, PartitionImage, TopicImage } from './image.ts';
 import { configBytes, topicBytes } from './image-memory.ts';
-import { recordAtLevel, supports, writtenLevel } from './metadata-version.ts';
+import { ELR_FEATURE, recordAtLevel, supports, writtenLevel } from './metadata-version.ts';
 import { metricName } from './metric-name.ts';
-import type { MetadataRecord } from './records.ts';
+import { GROUP_VERSION_FEATURE, METADATA_VERSION_FEATURE, type MetadataRecord } from './records.ts';
 import { isSecurityRecord, SecurityImageBuilder } from './security-image.ts';
 
 /** PartitionChangeRecord.leader if the leader does not change. */
@@ -174,17 +174,22 @@ class ImageBuilder {
     this.#removedConfigs.add(key);
   }
 
-  /** Clears the eligible leader replicas of one topic, or of all topics if the name is empty. */
+  /**
+   * Clears the eligible leader replicas of one topic, or of all topics if the name is empty. Kafka raises the partition epoch
+   * for that. Without a controller of Kafka, the record is from an earlier release of Sluice, which does not.
+   */
   #clearEligibleLeaders(topicName: string): void {
     const only = topicName === '' ? undefined : this.#idOf(topicName);
     if (topicName !== '' && only === undefined) return;
     const ids = only === undefined ? [...this.#from.topics.byId.keys(), ...this.#topics.keys()] : [only];
+    const raisesEpoch = [...(this.#controllers ?? this.#from.controllers).values()].some(isKafkaController);
     for (const id of new Set(ids)) {
       if (this.#topicOf(id) === undefined) continue;
       const topic = this.#changedTopic(id);
       for (const [number, partition] of topic.partitions.entries()) {
         if (partition.eligibleLeaderReplicas.length === 0 && partition.lastKnownElr.length === 0) continue;
-        topic.partitions[number] = { ...partition, eligibleLeaderReplicas: [], lastKnownElr: [] };
+        const partitionEpoch = partition.partitionEpoch + (raisesEpoch ? 1 : 0);
+        topic.partitions[number] = { ...partition, partitionEpoch, eligibleLeaderReplicas: [], lastKnownElr: [] };
         topic.changed.add(number);
       }
     }
@@ -353,6 +358,13 @@ class ImageBuilder {
 
 /** The `changed` set of a deleted topic. */
 const DELETED = new Set<number>();
+
+/** Every release of Sluice registers these features first. Kafka lists them in the order of a hash table, which differs. */
+const FIRST_OWN_FEATURES = [ELR_FEATURE, GROUP_VERSION_FEATURE, METADATA_VERSION_FEATURE];
+
+function isKafkaController({ features }: ControllerImage): boolean {
+  return FIRST_OWN_FEATURES.some((name, at) => features[at]?.name !== name);
+}
 
 function partitionOf(record: Readonly<PartitionRecord>): PartitionImage {
   return {

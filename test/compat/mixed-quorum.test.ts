@@ -1,7 +1,7 @@
 /** Controllers and brokers of Sluice and Apache Kafka form one cluster, and each kind takes over from the other. */
 
 import assert from 'node:assert/strict';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
@@ -10,9 +10,10 @@ import { systemRandom } from '../../src/base/random.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
 import { newUuid } from '../../src/base/uuid.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../../src/config/system-topics.ts';
+import { OFFSETS_TOPIC, SHARE_GROUP_STATE_TOPIC } from '../../src/config/system-topics.ts';
 import { Client } from '../../src/index.ts';
 import { emptyImage } from '../../src/metadata/image.ts';
+import { ELR_FEATURE } from '../../src/metadata/metadata-version.ts';
 import { encodeSnapshot } from '../../src/metadata/quorums/snapshot-file.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
@@ -30,6 +31,7 @@ const { value: classPath, reason } = await kafkaClassPath();
 /** Without a common cluster id, Sluice would wait for Kafka, which does not name its own before there is a leader. */
 function formattedDirectory(root: string, clusterId: string, nodeId: number): string {
   const directory = join(root, String(nodeId));
+  if (existsSync(directory)) return directory;
   mkdirSync(directory);
   const identity = { clusterId, nodeId, directoryId: newUuid(systemRandom) };
   writeFileSync(join(directory, 'meta.properties'), encodeMetaProperties(identity));
@@ -188,3 +190,49 @@ test('a broker of each kind follows a single controller of the other', {
   };
   await Promise.all([tryCluster('sluice', 'kafka'), tryCluster('kafka', 'sluice')]);
 });
+
+for (const [controller, leader] of [
+  ['kafka', 'sluice'],
+  ['sluice', 'kafka'],
+] as const) {
+  test(`a leader of ${leader} changes its ISR after a controller of ${controller} has cleared eligible replicas`, {
+    skip: classPath === undefined && reason,
+  }, async (context) => {
+    const root = makeTemporaryDirectory('cleared-replicas');
+    const stops = new Map<number, () => Promise<void>>();
+    context.after(async () => {
+      for (const id of [3, 2, 1]) await stops.get(id)?.();
+      rmSync(root, { recursive: true, force: true });
+    });
+    const ports = await unusedPorts(4);
+    const cluster = { root, clusterId: randomClusterId(), controllerPort: ports[0]!, voter: `1@127.0.0.1:${ports[0]}` };
+    const start = async (kind: 'sluice' | 'kafka', id: number) =>
+      stops.set(id, await startMember(kind, { ...cluster, id, port: ports[id]! }));
+    await Promise.all([start(controller, 1), start(leader, 2), start('sluice', 3)]);
+    await using client = new Client({ brokers: `127.0.0.1:${ports[1]}` });
+    const admin = client.admin();
+    const setMinInSync = (value: string) =>
+      admin.alterConfigs([{ type: 'topic', name: TOPIC, set: { 'min.insync.replicas': value } }]);
+    const expectIsr = (isr: number[]) =>
+      eventually(async () => {
+        const topic = (await admin.listTopics()).find(({ name }) => name === TOPIC);
+        assert.deepEqual(topic?.partitions[0]?.inSync, isr);
+      });
+    await admin.createTopics([
+      { name: TOPIC, assignments: [[2, 3]] },
+      { name: OFFSETS_TOPIC, assignments: [[3, 1, 2]] },
+    ]);
+    await admin.updateFeatures([{ name: ELR_FEATURE, level: 1, change: 'upgrade' }]);
+    await setMinInSync('2');
+    await stops.get(3)!();
+    await expectIsr([2]);
+    await setMinInSync('1');
+    await start('sluice', 3);
+    await expectIsr([2, 3]);
+    // The offsets topic has had an election, so Sluice adds its tagged field to this TopicRecord.
+    const offsets = (await admin.listTopics()).find(({ name }) => name === OFFSETS_TOPIC);
+    assert.ok(offsets?.partitions.some(({ leaderEpoch }) => leaderEpoch > 0));
+    await admin.createTopics([{ name: 'later', assignments: [[2]] }]);
+    await client.producer().send({ topic: 'later', value: 'a' });
+  });
+}
