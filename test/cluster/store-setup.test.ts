@@ -87,7 +87,8 @@ test('a bucket with a private authority, in a region that the store names', asyn
     const store = openObjectStore(`${url}/contract`, { endpoint, env });
     await checkStoreContract(store, PART_BYTES + 5).finally(() => store.close());
     assert.equal(await tiered.sluice.output(['consume', 'events', '--offset', 'start:end', '--format', '%k']), 'abc');
-    assert.ok((await server.keys()).every((key) => key.startsWith('Köln a+b=%20&amp;(1)/events-')));
+    const prefixes = ['events-', 'sluice-owners/'].map((name) => `Köln a+b=%20&amp;(1)/${name}`);
+    assert.ok((await server.keys()).every((key) => prefixes.some((prefix) => key.startsWith(prefix))));
     assert.ok(!JSON.stringify(tiered.broker.lines).includes(server.secretAccessKey));
   });
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { neededSegments } from '../../src/backup/series.ts';
 import { systemClock } from '../../src/base/clock.ts';
 import { eventually, until } from '../../src/base/until.test-support.ts';
 import { blocksOf } from '../deploy/recipes.ts';
@@ -122,6 +123,29 @@ test('a topic that another cluster has attached keeps its objects, until a purge
   await assert.rejects(sluice(node, purge), /attached topic of another cluster/);
   await sluice(node, `${purge} --force`);
   for (const prefix of [folder, 'sluice-attachments']) await site.untilPaths(prefix, []);
+});
+
+test('an automatic backup keeps the objects of a deleted topic, until it expires', async (context) => {
+  const site = new TieredSite(context);
+  const node = await site.start('data');
+  const folder = await node.create('events', 'a');
+  // The newest backup that has a topic never expires.
+  await node.create('other');
+  const backUpEvery = (ms: number, retentionMs: number) => {
+    const set = { 'sluice.backup.interval.ms': String(ms), 'sluice.backup.retention.ms': String(retentionMs) };
+    return node.admin.alterConfigs([{ type: 'broker', name: '', set }]);
+  };
+  await backUpEvery(100, HOUR_MS);
+  await until(
+    async () => (await neededSegments(node.services.tier!.context.store)).size > 0,
+    'a backup has the segment',
+  );
+  await backUpEvery(0, HOUR_MS);
+  await node.admin.deleteTopic('events');
+  await assertKept(site, node, folder, 1);
+  await assert.rejects(sluice(node, `tier purge ${site.url} --topic events`), /an automatic backup needs/);
+  await backUpEvery(100, 1);
+  await site.untilPaths(folder, []);
 });
 
 test('a topic that older metadata lacks keeps its objects, and both remedies work', async (context) => {

@@ -59,7 +59,10 @@ async function restart(id: number, ...lost: string[]): Promise<void> {
 
 const tieredOn = (id: number) => [...services.get(id)!.tier!.partitions()][0];
 const valueAt = (offset: number): string => String(offset).padEnd(300);
-const objects = (): string[] => readdirSync(bucket, { recursive: true, encoding: 'utf8' }).sort();
+const objects = (): string[] =>
+  readdirSync(bucket, { recursive: true, encoding: 'utf8' })
+    .filter((name) => !name.startsWith('sluice-owners'))
+    .sort();
 const segmentsOn = (id: number): number =>
   tieredOn(id)?.catalog.isLoaded ? tieredOn(id)!.catalog.totals().segments : -1;
 
