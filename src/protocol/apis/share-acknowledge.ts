@@ -14,6 +14,7 @@ import {
   uuid,
 } from '../schema.ts';
 import { deliveryFailure, unattempted } from './delivery-failure.ts';
+import { jobDetails, queueStatus } from './queue-tags.ts';
 
 const request = message('ShareAcknowledgeRequest', '1-2', '0+', {
   groupId: string('0+', { nullable: '0+', default: null }),
@@ -30,6 +31,7 @@ const request = message('ShareAcknowledgeRequest', '1-2', '0+', {
         acknowledgeTypes: array('0+', int8('0+')),
         failure: deliveryFailure,
         unattempted,
+        details: jobDetails,
       }),
     }),
   }),
@@ -50,6 +52,7 @@ const response = message('ShareAcknowledgeResponse', '1-2', '0+', {
         leaderId: int32('0+'),
         leaderEpoch: int32('0+'),
       }),
+      queue: queueStatus,
     }),
   }),
   nodeEndpoints: array('0+', {

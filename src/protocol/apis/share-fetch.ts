@@ -15,6 +15,7 @@ import {
   uuid,
 } from '../schema.ts';
 import { deliveryFailure, unattempted } from './delivery-failure.ts';
+import { heldOffsets, jobDetails, keepsLocks, queueStatus } from './queue-tags.ts';
 
 const request = message('ShareFetchRequest', '1-2', '0+', {
   groupId: string('0+', { nullable: '0+', default: null }),
@@ -38,13 +39,16 @@ const request = message('ShareFetchRequest', '1-2', '0+', {
         acknowledgeTypes: array('0+', int8('0+')),
         failure: deliveryFailure,
         unattempted,
+        details: jobDetails,
       }),
+      heldOffsets,
     }),
   }),
   forgottenTopicsData: array('0+', {
     topicId: uuid('0+'),
     partitions: array('0+', int32('0+')),
   }),
+  keepsLocks,
 });
 
 const response = message('ShareFetchResponse', '1-2', '0+', {
@@ -70,6 +74,7 @@ const response = message('ShareFetchResponse', '1-2', '0+', {
         lastOffset: int64('0+'),
         deliveryCount: int16('0+'),
       }),
+      queue: queueStatus,
     }),
   }),
   nodeEndpoints: array('0+', {

@@ -1,0 +1,37 @@
+/** The tagged fields that queues add to ShareFetch and ShareAcknowledge. Apache Kafka ignores them. */
+import { OWN_TAG } from '../own-tag.ts';
+import { array, bool, bytes, type DecodedFields, int8, int64, struct } from '../schema.ts';
+
+/** Why a worker gets no jobs of a partition. */
+export const QueueLimit = { none: 0, locks: 1, tableFull: 2, paused: 3, rate: 4 } as const;
+export type QueueLimit = (typeof QueueLimit)[keyof typeof QueueLimit];
+
+/** The member's locks on queues are stored, and outlast its connection and the leader. Read when the session opens. */
+export const keepsLocks = bool('0+', { tag: OWN_TAG, default: false });
+
+/**
+ * A claim: all jobs of the partition that the member holds, or whose acknowledgement is not confirmed. The leader renews these
+ * locks and ends the member's others. It does that before the acknowledgements of the same request.
+ */
+export const heldOffsets = array('0+', int64('0+'), { nullable: '0+', tag: OWN_TAG, default: null });
+
+const DETAILS = {
+  offset: int64('0+'),
+  /** Empty if the handler returned something that cannot be kept. */
+  result: bytes('0+', { nullable: '0+', default: null }),
+  progress: bytes('0+', { nullable: '0+', default: null }),
+};
+
+/** For offsets of an acknowledged range. */
+export const jobDetails = array('0+', DETAILS, { tag: OWN_TAG + 2 });
+export type JobDetails = DecodedFields<typeof DETAILS>;
+
+const STATUS = {
+  /** The jobs that the request has claimed, renewed or acknowledged, and that the member no longer holds. */
+  lost: array('0+', { offset: int64('0+'), isCancelled: bool('0+') }),
+  limit: int8('0+'),
+};
+
+/** Null unless the session has `keepsLocks` and the topic is a queue. */
+export const queueStatus = struct('0+', STATUS, { nullable: '0+', tag: OWN_TAG, default: null });
+export type QueueStatus = DecodedFields<typeof STATUS>;
