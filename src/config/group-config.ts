@@ -126,6 +126,16 @@ export const plainGroupOptions = {
     { default: 'none', allowed: ['none', 'key'] },
     'With key, a record is delivered only when the earlier ones with its key are finished.',
   ),
+  'sluice.queue.attempts': int(
+    { default: null, min: 1, max: 100 },
+    'Attempts for each job of a queue. Without it, share.delivery.count.limit applies.',
+  ),
+  'sluice.queue.paused': bool({ default: false }, 'Whether queues deliver no jobs to the group.'),
+  'sluice.queue.rate.max': int(
+    { default: 0, min: 0, max: 1_000_000 },
+    'How many jobs a queue delivers to the group within sluice.queue.rate.ms. With 0 there is no limit.',
+  ),
+  'sluice.queue.rate.ms': int({ default: 1000, min: 1, max: DAY_MS }, 'The period of sluice.queue.rate.max.'),
   'errors.deadletterqueue.topic.name': string(
     {
       default: '',

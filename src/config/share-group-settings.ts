@@ -20,16 +20,23 @@ export interface ShareGroupSettings {
   /** Undefined if the group has none. */
   readonly deadLetterTopic: string | undefined;
   readonly copiesDeadLetters: boolean;
+  /** This and the following apply only to topics that are queues. */
+  readonly queueAttempts: number;
+  readonly isPaused: boolean;
+  /** Deliveries within `rateMs`. 0 means no limit. */
+  readonly rateMax: number;
+  readonly rateMs: number;
 }
 
 /** `own` are the configs of the group. They are parsed on each call. */
 export function shareGroupSettings(broker: BrokerConfig, own: ReadonlyMap<string, string>): ShareGroupSettings {
+  const deliveryCountLimit = groupConfigValue(broker, own, 'share.delivery.count.limit');
   return {
     sessionTimeoutMs: groupConfigValue(broker, own, 'share.session.timeout.ms'),
     heartbeatIntervalMs: groupConfigValue(broker, own, 'share.heartbeat.interval.ms'),
     assignmentIntervalMs: groupConfigValue(broker, own, 'share.assignment.interval.ms'),
     recordLockDurationMs: groupConfigValue(broker, own, 'share.record.lock.duration.ms'),
-    deliveryCountLimit: groupConfigValue(broker, own, 'share.delivery.count.limit'),
+    deliveryCountLimit,
     maxRecordLocks: groupConfigValue(broker, own, 'share.partition.max.record.locks'),
     autoOffsetReset: parseOffsetReset(plainGroupValue(own, 'share.auto.offset.reset')) ?? { kind: 'latest' },
     isReadCommitted: plainGroupValue(own, 'share.isolation.level') === 'read_committed',
@@ -40,6 +47,10 @@ export function shareGroupSettings(broker: BrokerConfig, own: ReadonlyMap<string
     hasKeyOrder: plainGroupValue(own, 'sluice.share.order') === 'key',
     deadLetterTopic: plainGroupValue(own, 'errors.deadletterqueue.topic.name') || undefined,
     copiesDeadLetters: plainGroupValue(own, 'errors.deadletterqueue.copy.record.enable'),
+    queueAttempts: plainGroupValue(own, 'sluice.queue.attempts') ?? deliveryCountLimit,
+    isPaused: plainGroupValue(own, 'sluice.queue.paused'),
+    rateMax: plainGroupValue(own, 'sluice.queue.rate.max'),
+    rateMs: plainGroupValue(own, 'sluice.queue.rate.ms'),
   };
 }
 

@@ -7,6 +7,7 @@ import type { BrokerOptionName } from './broker-options.ts';
 import { refusalOf } from './effect.ts';
 import { explainUnknownTopicOption } from './hints.ts';
 import { canonicalText, numberText, type Option, type OptionValue, parseValue } from './option.ts';
+import { QUEUE_CONFIG, takesDeadLetters } from './queues.ts';
 import { isTieredStorageEnabled, localRetentionProblem } from './tiered-storage.ts';
 import {
   findTopicOption,
@@ -106,6 +107,12 @@ export function validateTopicConfigs(broker: BrokerConfig, values: ReadonlyMap<s
   if (config.get('sluice.delayed.delivery.enable') && config.get('cleanup.policy').includes('compact')) {
     return 'sluice.delayed.delivery.enable=true: not allowed with cleanup.policy=compact, which would delete waiting records';
   }
+  if (config.get(QUEUE_CONFIG) && config.get('cleanup.policy').includes('compact')) {
+    return `${QUEUE_CONFIG}=true: not allowed with cleanup.policy=compact, which would delete unfinished jobs`;
+  }
+  if (config.get(QUEUE_CONFIG) && takesDeadLetters(values)) {
+    return `${QUEUE_CONFIG}=true: not allowed for a topic that takes dead letters`;
+  }
   return config.get('remote.storage.enable') ? tieredTopicProblem(broker, config) : undefined;
 }
 
@@ -146,6 +153,8 @@ export function validateTopicChange(
   if (isTurnedOff('remote.storage.enable') && !isOn(next, 'remote.log.delete.on.disable')) {
     return 'remote.storage.enable: turning it off deletes the records in tiered storage. Confirm that with remote.log.delete.on.disable=true, or keep them and set remote.log.copy.disable=true';
   }
+  if (isTurnedOff(QUEUE_CONFIG))
+    return `${QUEUE_CONFIG}: cannot be turned off, because the state of the jobs would be lost`;
   // Share groups have passed over the records that wait, and would never get them.
   const name = 'sluice.delayed.delivery.enable';
   if (!isTurnedOff(name)) return undefined;

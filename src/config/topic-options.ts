@@ -152,6 +152,26 @@ export const topicOptions = {
     { default: false },
     'Whether each key must name a registered schema and match it.',
   ),
+  'sluice.queue.enable': bool(
+    { default: false },
+    'Whether the topic is a job queue: its log also has the state of each job, and retention keeps unfinished jobs. It cannot be turned off again, and the topic cannot be compacted.',
+  ),
+  'sluice.queue.keep.finished.jobs': int(
+    { default: 100_000, min: 0 },
+    'How many finished jobs of a partition and group can be looked up, with their results.',
+  ),
+  'sluice.queue.keep.finished.ms': long(
+    { default: 3_600_000, min: 0 },
+    'How long a finished job can be looked up, with its result.',
+  ),
+  'sluice.queue.keep.ids.ms': long(
+    { default: 0, min: 0 },
+    'How long the id of a finished job still prevents another job with that id.',
+  ),
+  'sluice.queue.max.jobs': int(
+    { default: 5_000_000, min: 1, max: 50_000_000 },
+    'How many jobs of a partition and group the leader has in memory. Further jobs wait in the log, and those with an id are refused.',
+  ),
   'sluice.record.validation.enable': bool(
     { default: false },
     'Whether the broker decompresses each batch and checks every record, as Kafka does. Otherwise it checks the header and the checksum.',

@@ -2,6 +2,7 @@
 import { ErrorCode } from '../base/error-codes.ts';
 import { ATTACHMENT_CONFIG, READ_ONLY_REASON } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
+import { QUEUE_CONFIG } from './queues.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from './remote-log-topic.ts';
 import { internalTopicSettings, SCHEMAS_TOPIC, SYSTEM_TOPICS } from './system-topics.ts';
 
@@ -36,6 +37,7 @@ export interface TopicPolicy {
 /** What a config adds to the policy of a topic that has it. */
 const POLICY_OF_CONFIG: Readonly<Record<string, (value: string) => TopicPolicy>> = {
   'sluice.delayed.delivery.enable': (value) => (is(value, 'true') ? { retentionHolds: ['delays'] } : {}),
+  [QUEUE_CONFIG]: (value) => (is(value, 'true') ? { retentionHolds: ['jobs'] } : {}),
   [RESTORE_ID_CONFIG]: (restoreId) => ({
     // All producers and coordinators retry after this error.
     writeRefusal: {
@@ -55,7 +57,8 @@ const POLICY_OF_CONFIG: Readonly<Record<string, (value: string) => TopicPolicy>>
 };
 
 /** Features that would stop the writer of a system topic, add other records to it, or take its records from the disks. */
-const FEATURE_SWITCH = /^(remote\.storage|sluice\.delayed\.delivery|errors\.dead.*)\.enable$|\.schema\..*validation$/;
+const FEATURE_SWITCH =
+  /^(remote\.storage|sluice\.delayed\.delivery|sluice\.queue|errors\.dead.*)\.enable$|\.schema\..*validation$/;
 
 /** A replica has the result in `LogConfig.policy`. */
 export function topicPolicy(name: string, configs: Configs = new Map()): TopicPolicy {

@@ -78,6 +78,18 @@ export class QueueSetup {
     });
   });
 
+  /** Makes sure that the topic is a queue, which `option` needs. */
+  async require(option: string): Promise<void> {
+    if (!(await this.#isAllSluice())) throw needsSluice(option, 'job queues');
+    await this.topic();
+    if (this.#options.setup !== false) await this.#enable(this.#topic, 'sluice.queue.enable');
+  }
+
+  async setPaused(isPaused: boolean): Promise<void> {
+    await this.require(isPaused ? 'pause' : 'resume');
+    await this.#set({ type: 'group', name: this.#groupId }, { 'sluice.queue.paused': `${isPaused}` });
+  }
+
   /** Everything that workers need. */
   readonly group: () => Promise<void> = once(async () => {
     if (this.#options.setup === false) return;

@@ -30,6 +30,8 @@ export interface LogConfig {
   readonly policy: TopicPolicy;
   /** Whether records can have a delivery time. */
   readonly delaysDelivery?: boolean;
+  /** Undefined unless the topic is a job queue. */
+  readonly queue?: QueueConfig | undefined;
   /** Undefined unless the topic has `remote.storage.enable`. */
   readonly tier?: TierConfig | undefined;
   readonly deletesTierOnDisable?: boolean;
@@ -48,6 +50,14 @@ export interface LogConfig {
   readonly minCompactionLagMs: number;
   readonly maxCompactionLagMs: number;
   readonly minCleanableRatio: number;
+}
+
+/** The topic's sluice.queue.* */
+export interface QueueConfig {
+  readonly keepIdsMs: number;
+  readonly keepFinishedMs: number;
+  readonly keepFinishedJobs: number;
+  readonly maxJobs: number;
 }
 
 /** All values are -1 for no limit. */

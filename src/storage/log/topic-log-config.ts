@@ -4,7 +4,7 @@ import { MAX_RECORD_BYTES } from '../../config/options/log.ts';
 import type { TopicConfig } from '../../config/topic-config.ts';
 import { type TopicPolicy, topicPolicy } from '../../config/topic-policy.ts';
 import { CODECS } from '../../records/compression/codecs.ts';
-import type { LogConfig, TierConfig } from './log-config.ts';
+import type { LogConfig, QueueConfig, TierConfig } from './log-config.ts';
 
 /** The default of max.message.bytes. */
 const MIN_SYSTEM_BATCH_BYTES = 1_048_588;
@@ -33,6 +33,8 @@ function logConfigOf(config: TopicConfig, policy: TopicPolicy): LogConfig {
   const policies = config.get('cleanup.policy');
   const attachment = config.get('sluice.attachment');
   const tier = config.get('remote.storage.enable') ? tierConfigOf(config) : undefined;
+  const queue = config.get('sluice.queue.enable') ? queueConfigOf(config) : undefined;
+  const delaysDelivery = config.get('sluice.delayed.delivery.enable');
   return {
     // Kafka's tests use this option for segments below the minimum of segment.bytes.
     segmentBytes: config.get('internal.segment.bytes') ?? config.get('segment.bytes'),
@@ -50,12 +52,13 @@ function logConfigOf(config: TopicConfig, policy: TopicPolicy): LogConfig {
     validatesRecords: config.get('sluice.record.validation.enable'),
     deletePolicy: policies.includes('delete'),
     // The topic cannot ask for both, but the broker's log.cleanup.policy can change.
-    compactPolicy: policies.includes('compact') && !config.get('sluice.delayed.delivery.enable') && tier === undefined,
+    compactPolicy: policies.includes('compact') && !delaysDelivery && queue === undefined && tier === undefined,
     tier,
     deletesTierOnDisable: config.get('remote.log.delete.on.disable'),
     attachment: attachment === null ? undefined : parseAttachment(attachment),
     policy,
-    delaysDelivery: config.get('sluice.delayed.delivery.enable'),
+    delaysDelivery,
+    queue,
     compression: compressionOf(config),
     timestampType: config.get('message.timestamp.type'),
     timestampBeforeMaxMs: config.get('message.timestamp.before.max.ms'),
@@ -65,6 +68,15 @@ function logConfigOf(config: TopicConfig, policy: TopicPolicy): LogConfig {
     minCompactionLagMs: config.get('min.compaction.lag.ms'),
     maxCompactionLagMs: config.get('max.compaction.lag.ms'),
     minCleanableRatio: config.get('min.cleanable.dirty.ratio'),
+  };
+}
+
+function queueConfigOf(config: TopicConfig): QueueConfig {
+  return {
+    keepIdsMs: config.get('sluice.queue.keep.ids.ms'),
+    keepFinishedMs: config.get('sluice.queue.keep.finished.ms'),
+    keepFinishedJobs: config.get('sluice.queue.keep.finished.jobs'),
+    maxJobs: config.get('sluice.queue.max.jobs'),
   };
 }
 
