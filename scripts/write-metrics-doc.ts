@@ -62,7 +62,7 @@ One cause can fire several alerts: begin with nodes and disks.
 | \`SluiceNodeNotReady\` | a node runs but serves no clients, for 5 minutes | Its \`/health/ready\` gives the reason. |
 | \`SluiceBrokerDown\` | the cluster continues without a broker, for 2 minutes | Start or reconnect it, or [remove it](operations.md#adding-removing-and-balancing-brokers). |
 | \`SluiceControllerDown\` | a voter does not fetch, for 2 minutes | Start or reconnect it, and stop no other meanwhile. |
-| \`SluiceNoActiveController\` | no node knows an active controller, for 1 minute | Start a majority of the controllers or ZooKeeper servers. If their data is gone, see [a lost majority](operations.md#a-lost-majority). |
+| \`SluiceNoActiveController\` | no node knows an active controller, for 1 minute | Start a majority of the controllers or ZooKeeper servers. If their data is gone, see [a lost majority](recovery.md#a-lost-majority). |
 | \`SluicePartitionsOffline\` | partitions have no leader, for 1 minute | Start the brokers of their replicas. An [unclean election](operations.md#what-happens-when-a-broker-fails) is the last resort, and may lose records. |
 | \`SluicePartitionsUnderMinIsr\` | partitions refuse \`acks=all\`, for 1 minute | Start the brokers that are down. A lower \`min.insync.replicas\` lets writes continue with fewer copies. |
 | \`SluicePartitionsUnderReplicated\` | replicas are out of sync, for 10 minutes | Start the brokers that are down, or check disks and network. A long move of replicas fires it too. |
@@ -70,7 +70,7 @@ One cause can fire several alerts: begin with nodes and disks.
 | \`SluiceDiskSpaceLow\` | less than 15% of a disk is free, for 5 minutes | Enlarge it, shorten retention, or move replicas. \`sluice cluster log-dirs\` shows the sizes. |
 | \`SluiceDiskFull\` | a log directory refuses records, for 1 minute | [Free some space](operations.md#a-full-or-failing-disk). Writes resume by themselves. |
 | \`SluiceLogDirectoryOffline\` | a log directory has failed, for 1 minute | [Repair or replace the disk](operations.md#a-full-or-failing-disk), and restart the broker. |
-| \`SluiceCompactionFailed\` | compaction skips a log, for 5 minutes | The line \`Cannot compact a log\` names it and the error. See [damaged files](operations.md#damaged-files). A restart tries again. |
+| \`SluiceCompactionFailed\` | compaction skips a log, for 5 minutes | The line \`Cannot compact a log\` names it and the error. See [damaged files](recovery.md#damaged-files). A restart tries again. |
 | \`SluiceRequestsFail\` | responses keep reporting failed disks, corrupt records, too few replicas, timeouts or defects, for 5 minutes | Look up the label \`error\` in [Troubleshooting](troubleshooting.md#requests-fail), and run \`sluice doctor\`. |
 | \`SluiceLoginsFail\` | more than 6 logins a minute fail on a listener, for 5 minutes | The lines \`Authentication failed\` and \`TLS handshake failed\` name the client. Correct it, or block its address. |
 | \`SluiceCertificateExpires\` | a certificate of a listener has less than 14 days left | Replace [the key store](security.md#encryption); no restart is needed. Lower the limit if your certificates are renewed later than that. |

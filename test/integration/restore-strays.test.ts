@@ -1,4 +1,4 @@
-/** Follows "Stray logs" in docs/operations.md on directories that release 78167f8 has damaged. */
+/** Follows "Stray logs" in docs/recovery.md on directories that release 78167f8 has damaged. */
 
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
@@ -8,8 +8,8 @@ import { commandsIn, NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { type Damage, restoreDamage } from './stray-logs/damage.ts';
 
 const RECORDS = ['0a', '0b', '1a', '1b', '2a', '2b', '3a', '3b'];
-const [RESTORE] = commandsIn('Stray logs') as [string];
-const [REBUILD] = commandsIn('If the metadata of a single node is lost') as [string];
+const [RESTORE] = commandsIn('Stray logs', 'recovery.md') as [string];
+const [REBUILD] = commandsIn('If the metadata of a single node is lost', 'recovery.md') as [string];
 const COMMAND = ['log', 'restore-strays', '--config', 'server.properties'];
 
 interface Plan {

@@ -13,7 +13,7 @@ import {
 import type { Findings } from './findings.ts';
 
 const MAJORITY_REMEDY =
-  'Start the missing controllers, or repair the network between them. Until then, leaders and topics cannot change. If the disks of a majority are lost: docs/operations.md, "A lost majority".';
+  'Start the missing controllers, or repair the network between them. Until then, leaders and topics cannot change. If the disks of a majority are lost: docs/recovery.md, "A lost majority".';
 
 const OBSERVER_REMEDY =
   'If it should vote and controller.quorum.voters names it, restart it. If not named there, add it with kafka-metadata-quorum add-controller.';

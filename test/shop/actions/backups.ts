@@ -1,4 +1,5 @@
 /** Backups, each way to restore, and clones. The check runs against the cluster that applications use afterwards. */
+import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually, poll } from '../../../src/base/until.test-support.ts';
@@ -67,6 +68,21 @@ export const BACKUP_ACTIONS: readonly Action[] = [
       // The bucket has nothing else.
       shop.ledger = new Map([[tieredTopic, shop.notes(tieredTopic)]]);
       await shop.grant(tieredTopic.rights!);
+    },
+  },
+  {
+    name: 'tier verify finds lost objects, which are put back',
+    async run(site) {
+      const { store } = site.plan;
+      await site.sluice('tier verify');
+      const keys = (await store.keys()).filter((key) => /^shop\/clicks-.*\/0{20}-.*\.log$/.test(key));
+      const contents = await Promise.all(keys.map((key) => store.get(key)));
+      for (const key of keys) await store.remove(key);
+      await assert.rejects(site.sluice('tier verify clicks'), /clicks-0: offsets 0 to/);
+      for (const [at, key] of keys.entries()) await store.put(key, contents[at]!);
+      await site.sluice('tier verify');
+      // Followers may have noticed the loss too.
+      await eventually(() => site.sluice('doctor'));
     },
   },
   {

@@ -123,7 +123,7 @@ function addBrokerCommands(command: AddCommand): void {
 const RECOVERY_HELP = `
 For a cluster that has lost the metadata of a majority of its controllers for good. Stop all nodes, and run the command on each
 to compare their metadata. Use --execute on exactly one controller, and --rejoin --execute on all other nodes. Metadata that is
-replaced is renamed, not deleted. See docs/operations.md, "A lost majority".`;
+replaced is renamed, not deleted. See docs/recovery.md, "A lost majority".`;
 
 function addRecoverQuorumCommand(cluster: Command): void {
   const command = cluster.command('recover-quorum').description('make a stopped controller the only voter');

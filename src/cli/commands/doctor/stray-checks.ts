@@ -10,7 +10,7 @@ import { formatBytes, formatCounted } from '../../output/progress.ts';
 
 const MAX_LISTED = 3;
 const REMEDY =
-  'They may be the only copy of these records. Stop the broker, and see what can return: sluice log restore-strays (docs/operations.md, "Stray logs").';
+  'They may be the only copy of these records. Stop the broker, and see what can return: sluice log restore-strays (docs/recovery.md, "Stray logs").';
 
 export class StrayChecks {
   readonly #findings: Findings;

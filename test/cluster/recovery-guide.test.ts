@@ -1,0 +1,112 @@
+/** Causes the losses of docs/recovery.md, and runs its commands. restore-strays.test.ts and recover-quorum.test.ts run the others. */
+import assert from 'node:assert/strict';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { eventually, until } from '../../src/base/until.test-support.ts';
+import { blocksOf } from '../deploy/recipes.ts';
+import { TieredSite } from '../harness/object-store/tiered-node.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+
+const ORDERS = '{"cents":1990}\n{"cents":250}\n';
+const CONFIG = { 'offsets.topic.num.partitions': '1', 'sluice.remote.storage.delete.delay.ms': '86400000' };
+
+/** A broker with `orders`, their schema, the group `billing`, the tiered topic `events`, and a backup. */
+async function setUp(context: TestContext) {
+  const site = new TieredSite(context);
+  const start = async (name: string, config = {}) => {
+    const node = await site.start(name, { schemaRegistry: true, config: { ...CONFIG, ...config } });
+    const command = new SluiceCommand({ brokers: node.address, cwd: site.home });
+    const sluice = (line: string, input = '') => command.output(line.split(' '), { input });
+    const follow = async (heading: string, block = 0, fill = (line: string) => line): Promise<void> => {
+      for (const line of blocksOf('recovery.md', heading)[block]!.split('\n')) {
+        await sluice(fill(line.replace(/^ *sluice /, '').replace('s3://bucket/prefix', site.url)));
+      }
+    };
+    const read = (topic: string) => sluice(`consume ${topic} -o start -e`);
+    const register = (subject: string, name: string) => {
+      writeFileSync(
+        join(site.home, 'schema.avsc'),
+        JSON.stringify({ type: 'record', name: 'R', fields: [{ name, type: 'int' }] }),
+      );
+      return sluice(`schemas register ${subject} schema.avsc`);
+    };
+    const assertWhole = async (events = 'a\nb\nc\n'): Promise<void> => {
+      assert.deepEqual([await read('orders --decode'), await read('events')], [ORDERS, events]);
+      assert.match(await sluice('groups describe billing'), /orders +0 +1 +2/);
+    };
+    return { ...node, sluice, follow, read, register, assertWhole };
+  };
+  const node = await start('data');
+  const folder = await node.create('events', ...'abc');
+  await node.register('orders-value', 'cents');
+  await node.sluice('produce orders --schema latest', ORDERS);
+  await node.sluice('groups reset-offsets billing --topic orders --to-offset 1 --execute');
+  await node.sluice('backup create backups');
+  return { site, start, node, folder };
+}
+
+test('the whole cluster, from a backup and from the bucket alone', async (context) => {
+  const { site, start, node } = await setUp(context);
+  await node.stop();
+  const saving = await start('data', { 'sluice.backup.interval.ms': '1000' });
+  await eventually(() => saving.sluice(`backup verify ${site.url}`), { timeoutMs: 30_000 });
+  await saving.stop();
+  rmSync(node.dataDirectory, { recursive: true });
+  mkdirSync(join(site.home, 'other'));
+  const second = await start('second', { 'sluice.remote.storage.url': `file://${site.home}/other` });
+  await second.follow('The whole cluster, from the bucket alone');
+  await second.assertWhole();
+  const third = await start('third');
+  await third.follow('The whole cluster');
+  await third.assertWhole();
+});
+
+test('topics, offsets, schemas and records of a running cluster', async (context) => {
+  const { node } = await setUp(context);
+  await node.sluice('groups delete billing');
+  await node.follow('Offsets of a group or queue');
+  await node.assertWhole();
+
+  await node.configure('_schemas', { 'sluice.system.topic.protection.enable': 'false' });
+  await node.admin.deleteTopic('_schemas');
+  await node.register('users-value', 'userId');
+  await node.follow('Schemas');
+  await node.assertWhole();
+
+  await node.send('events', 'd');
+  await node.sluice('topics delete orders events');
+  for (const block of [0, 1]) await node.follow('A deleted topic', block);
+  await node.assertWhole('a\nb\nc\nd\n');
+
+  await node.sluice('backup create backups');
+  const before = new Date();
+  await until(() => Date.now() > before.getTime());
+  await node.sluice('produce orders', 'wrong\n');
+  await node.sluice('topics delete-records orders --before 2');
+  await node.sluice('backup create backups');
+  await node.follow('Deleted or overwritten records', 0, (line) => line.replace(/\d{4}-\S+/, before.toISOString()));
+  assert.equal(await node.read('orders-before --decode'), ORDERS);
+});
+
+test('objects in the bucket', async (context) => {
+  const { site, node, folder } = await setUp(context);
+  const heading = 'Objects in the bucket';
+  for (const path of site.paths(`${folder}/0/${'1'.padStart(20, '0')}`)) rmSync(join(site.bucket, path));
+  await assert.rejects(node.follow(heading), /events-0: offsets 1 to 1: .* no intact copy/);
+  await node.follow(heading, 1);
+  await node.follow(heading, 2, (line) => line.replace('OFFSET', '2'));
+  assert.deepEqual([await node.read('events-saved'), await node.read('events')], ['a\nb\nc\n', 'c\n']);
+  await node.follow(heading);
+});
+
+test('all replicas of a partition', async (context) => {
+  const { start, node } = await setUp(context);
+  await node.stop();
+  rmSync(join(node.dataDirectory, 'events-0'), { recursive: true });
+  const again = await start('data');
+  await again.send('events', 'new');
+  await eventually(async () => assert.ok(await again.finding('tier-lost')));
+  await again.follow('All replicas of a partition');
+  assert.deepEqual([await again.read('events-lost'), await again.read('events')], ['a\nb\nc\n', 'new\n']);
+});
