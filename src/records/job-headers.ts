@@ -1,0 +1,133 @@
+/** The headers that make a record a job with options. Any producer may set them. */
+import type { Offset, Timestamp } from '../base/units.ts';
+import { MAX_PAUSE_MS } from '../protocol/apis/delivery-failure.ts';
+import {
+  DEFAULT_PRIORITY,
+  FIRST_PRIORITY,
+  LAST_PRIORITY,
+  MAX_ATTEMPTS,
+  MAX_BACKOFF_MULTIPLIER,
+  MAX_JOB_ID_BYTES,
+} from '../protocol/apis/job-limits.ts';
+import { DELIVER_AT_HEADER, deliveryTimeOf } from './delivery-time.ts';
+import type { RecordCursor } from './record-cursor.ts';
+
+export const JOB_HEADER_PREFIX = 'sluice-job-';
+export const JOB_ID_HEADER = 'sluice-job-id';
+export const JOB_NAME_HEADER = 'sluice-job-name';
+export const JOB_PRIORITY_HEADER = 'sluice-job-priority';
+export const JOB_ATTEMPTS_HEADER = 'sluice-job-attempts';
+/** `DELAY,MULTIPLIER,MAX` */
+export const JOB_BACKOFF_HEADER = 'sluice-job-backoff';
+/** `TIME:NAME` */
+export const JOB_SCHEDULED_HEADER = 'sluice-job-scheduled';
+
+export interface JobHeaders {
+  id?: string;
+  name?: string;
+  priority: number;
+  /** 0 for those of the group. */
+  attempts: number;
+  backoff?: JobBackoff;
+  dueMs?: Timestamp;
+  scheduled?: { name: string; atMs: Timestamp };
+}
+
+export interface JobBackoff {
+  delayMs: number;
+  multiplier: number;
+  maxDelayMs: number;
+}
+
+/** The longest valid value: a time and the name of a schedule. */
+const MAX_VALUE_BYTES = MAX_JOB_ID_BYTES + 16;
+const POSITION = /^(\d+)-(\d+)$/;
+const SCHEDULED = /^(\d{1,15}):(.+)$/s;
+const DIGIT_ZERO = 0x30;
+const NO_HEADERS: Readonly<JobHeaders> = Object.freeze(defaults());
+
+/**
+ * The options of the cursor's record. A malformed header counts as absent, and of several the last counts.
+ *
+ * @throws CorruptRecords
+ */
+export function jobHeadersOf(cursor: RecordCursor): Readonly<JobHeaders> {
+  if (cursor.headerCount === 0) return NO_HEADERS;
+  const { bytes } = cursor;
+  const job = defaults();
+  let isDelayed = false;
+  cursor.forEachHeader((keyAt, keyLength, from, length) => {
+    if (length <= 0 || length > MAX_VALUE_BYTES) return;
+    const to = from + length;
+    if (isKey(bytes, keyAt, keyLength, JOB_ID_HEADER)) {
+      const id = bytes.toString('utf8', from, to);
+      if (length <= MAX_JOB_ID_BYTES && !POSITION.test(id)) job.id = id;
+    } else if (isKey(bytes, keyAt, keyLength, JOB_PRIORITY_HEADER)) {
+      const priority = parseDigits(bytes, from, to);
+      if (priority >= FIRST_PRIORITY && priority <= LAST_PRIORITY) job.priority = priority;
+    } else if (isKey(bytes, keyAt, keyLength, JOB_NAME_HEADER)) {
+      if (length <= MAX_JOB_ID_BYTES) job.name = bytes.toString('utf8', from, to);
+    } else if (isKey(bytes, keyAt, keyLength, JOB_ATTEMPTS_HEADER)) {
+      const attempts = parseDigits(bytes, from, to);
+      if (attempts <= MAX_ATTEMPTS) job.attempts = attempts;
+    } else if (isKey(bytes, keyAt, keyLength, JOB_BACKOFF_HEADER)) {
+      job.backoff = parseBackoff(bytes.toString('latin1', from, to)) ?? job.backoff;
+    } else if (isKey(bytes, keyAt, keyLength, JOB_SCHEDULED_HEADER)) {
+      const match = SCHEDULED.exec(bytes.toString('utf8', from, to));
+      if (match !== null) job.scheduled = { name: match[2]!, atMs: Number(match[1]) };
+    } else if (isKey(bytes, keyAt, keyLength, DELIVER_AT_HEADER)) {
+      isDelayed = true;
+    }
+  });
+  if (isDelayed) job.dueMs = deliveryTimeOf(cursor) || undefined;
+  return job;
+}
+
+/** The position that an id such as `0-17` names. Undefined for an id that a program has chosen. */
+export function positionOf(id: string): { partition: number; offset: Offset } | undefined {
+  const match = POSITION.exec(id);
+  return match === null ? undefined : { partition: Number(match[1]), offset: Number(match[2]) };
+}
+
+export function formatBackoff({ delayMs, multiplier, maxDelayMs }: JobBackoff): string {
+  return `${delayMs},${multiplier},${maxDelayMs}`;
+}
+
+function parseBackoff(text: string): JobBackoff | undefined {
+  if (!/^\d+,\d+(?:\.\d+)?,\d+$/.test(text)) return undefined;
+  const [delayMs, multiplier, maxDelayMs] = text.split(',').map(Number) as [number, number, number];
+  const isValid =
+    Math.max(delayMs, maxDelayMs) <= MAX_PAUSE_MS && multiplier >= 1 && multiplier <= MAX_BACKOFF_MULTIPLIER;
+  return isValid ? { delayMs, multiplier, maxDelayMs } : undefined;
+}
+
+/** Has every field, so that all results have one shape. */
+function defaults(): JobHeaders {
+  return {
+    id: undefined,
+    name: undefined,
+    priority: DEFAULT_PRIORITY,
+    attempts: 0,
+    backoff: undefined,
+    dueMs: undefined,
+    scheduled: undefined,
+  };
+}
+
+/** Compares from the end, because the names begin alike. */
+function isKey(bytes: Buffer, at: number, length: number, name: string): boolean {
+  if (length !== name.length) return false;
+  for (let index = length - 1; index >= 0; index--) if (bytes[at + index] !== name.charCodeAt(index)) return false;
+  return true;
+}
+
+/** NaN for anything but digits. */
+function parseDigits(bytes: Buffer, from: number, to: number): number {
+  let value = 0;
+  for (let at = from; at < to; at++) {
+    const digit = bytes[at]! - DIGIT_ZERO;
+    if (digit < 0 || digit > 9) return Number.NaN;
+    value = 10 * value + digit;
+  }
+  return value;
+}
