@@ -42,6 +42,8 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'SluiceExportProgressResponse: unknown to Kafka': 'only for the request above',
   'SluiceImportProgressRequest: unknown to Kafka': 'only for brokers that announce it',
   'SluiceImportProgressResponse: unknown to Kafka': 'only for the request above',
+  'SluiceDefineQueueRequest: unknown to Kafka': 'only for brokers that announce it',
+  'SluiceDefineQueueResponse: unknown to Kafka': 'only for the request above',
   'SluiceDescribeQueuesRequest: unknown to Kafka': 'only for brokers that announce it',
   'SluiceDescribeQueuesResponse: unknown to Kafka': 'only for the request above',
   'SluiceDescribeCompactionRequest: unknown to Kafka': 'only for brokers that announce it',

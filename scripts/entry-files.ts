@@ -38,7 +38,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   console: `broker-access web-console api/schemas/user-schemas api/schemas/worker-messages api/views/clients
     history/cluster-history history/history`,
   controller: `activation api-error controller delegation-tokens duplicates eligible-leaders internal-topics
-    log-directories partition-quota partition-rules reassignments registration replica-hosts topic-names`,
+    log-directories partition-quota partition-rules queues reassignments registration replica-hosts topic-names`,
   coordinator: `pattern group/group group/group-coordinator group/group-type group/classic/classic-group
     group/modern/modern-group group/modern/partitions group/modern/request-error
     group/modern/consumer/describe group/modern/share/describe group/modern/share/share-group-service
@@ -71,7 +71,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     codec/interpret state/*`,
   queues: `dead-letters/broker-dead-letters delay/delayed-delivery share/acknowledgement-batches
     share/acquisition share/deliveries share/lost-states share/share-fetch share/share-partition
-    share/share-partitions`,
+    share/share-partitions upkeep/*`,
   records: `* compression/codec-numbers compression/codecs`,
   registry: `* checker/schema-checker store/cluster-store store/schema-coordinator store/schema-store
     validation/registry-endpoint validation/schema-codecs validation/topic-schemas restore/schemas-part`,

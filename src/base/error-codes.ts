@@ -170,6 +170,7 @@ export type ClientErrorCode =
   | 'MALFORMED_RESPONSE'
   | 'MIXED_ASSIGNMENT'
   | 'NEEDS_SLUICE'
+  | 'NOT_A_QUEUE'
   | 'NOTHING_TO_READ'
   | 'NOT_ASSIGNED'
   | 'NOT_A_BROKER'

@@ -2,7 +2,7 @@
 import { ErrorCode } from '../base/error-codes.ts';
 import { ATTACHMENT_CONFIG, READ_ONLY_REASON } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import { QUEUE_CONFIG } from './queues.ts';
+import { QUEUE_CONFIG, TAKES_DEAD_LETTERS_CONFIG } from './queues.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from './remote-log-topic.ts';
 import { internalTopicSettings, SCHEMAS_TOPIC, SYSTEM_TOPICS } from './system-topics.ts';
 
@@ -28,6 +28,8 @@ export interface TopicPolicy {
   readonly cleanup?: 'compaction' | 'owner';
   /** A full disk still takes its records, because no tiered segment can leave the disk without them. */
   readonly usesDiskReserve?: boolean;
+  /** With one replica, a record is on the disk before it is acknowledged. */
+  readonly flushesSoleReplica?: boolean;
   /** Why no partitions can be added. */
   readonly fixedPartitions?: string;
   /** Retention deletes only below the offsets that all of these have given to `Log.retainFrom`. */
@@ -38,6 +40,8 @@ export interface TopicPolicy {
 const POLICY_OF_CONFIG: Readonly<Record<string, (value: string) => TopicPolicy>> = {
   'sluice.delayed.delivery.enable': (value) => (is(value, 'true') ? { retentionHolds: ['delays'] } : {}),
   [QUEUE_CONFIG]: (value) => (is(value, 'true') ? { retentionHolds: ['jobs'] } : {}),
+  // After a power failure, a job must not be dead without its dead letter.
+  [TAKES_DEAD_LETTERS_CONFIG]: (value) => ({ flushesSoleReplica: is(value, 'true') }),
   [RESTORE_ID_CONFIG]: (restoreId) => ({
     // All producers and coordinators retry after this error.
     writeRefusal: {

@@ -13,6 +13,7 @@ import { findDuplicates } from './duplicates.ts';
 import { checkMinInSync, clearElrRecords } from './eligible-leaders.ts';
 import { keepsEligibleLeaders } from './partition-rules.ts';
 import type { Decision } from './pending-image.ts';
+import { checkQueueSupport } from './queue-support.ts';
 import { topicNameProblem } from './topic-names.ts';
 
 interface Resource {
@@ -70,6 +71,8 @@ function alterEach<R extends Resource>(
     const current = configsOf(image, resource.resourceType, resource.resourceName);
     const result = alter(target, current, resource);
     if (!result.ok) return { ...identity(resource), ...apiError(ErrorCode[result.error], result.message) };
+    const unsupported = checkQueueSupport(image, result.changes);
+    if (unsupported !== undefined) return { ...identity(resource), ...unsupported };
     const elrError = keepsEligibleLeaders(image) ? checkMinInSync(resource, result.changes) : undefined;
     if (elrError !== undefined) return { ...identity(resource), ...elrError };
     pushAll(

@@ -61,6 +61,7 @@ import type {
   ListPartitionReassignmentsResponse,
 } from '../protocol/apis/list-partition-reassignments.ts';
 import type { RenewDelegationTokenRequest } from '../protocol/apis/renew-delegation-token.ts';
+import type { SluiceDefineQueueRequest, SluiceDefineQueueResponse } from '../protocol/apis/sluice-define-queue.ts';
 import type { SluiceImportUsersRequest, SluiceImportUsersResponse } from '../protocol/apis/sluice-import-users.ts';
 import type { SluiceMoveRequest, SluiceMoveResponse } from '../protocol/apis/sluice-move.ts';
 import type {
@@ -74,6 +75,7 @@ import type {
 } from '../protocol/apis/unregister-controller.ts';
 import type { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../protocol/apis/update-features.ts';
 import { ErrorCode, errorName, isRetriable } from '../protocol/error-codes.ts';
+import type { Access } from '../security/access.ts';
 import type { Principal } from '../security/principal.ts';
 import { createAcls, createAclsErrorResponse, deleteAcls, deleteAclsErrorResponse } from './acls.ts';
 import { activationRecords } from './activation.ts';
@@ -101,6 +103,7 @@ import { createPartitions, createPartitionsErrorResponse } from './partitions.ts
 import { type Decision, PendingImage } from './pending-image.ts';
 import { PeriodicTasks } from './periodic-tasks.ts';
 import { allocateProducerIds } from './producer-ids.ts';
+import { defineQueue } from './queues.ts';
 import {
   alterPartitionReassignments,
   alterPartitionReassignmentsErrorResponse,
@@ -208,6 +211,20 @@ export class Controller {
       (image) => createTopics(image, request, policies),
       (error) => createTopicsErrorResponse(request, error),
       request.topics.every(({ name }) => SYSTEM_TOPICS.has(name)) ? undefined : 'high',
+    );
+  }
+
+  defineQueue(
+    request: SluiceDefineQueueRequest,
+    access: Access,
+    quota?: PartitionQuota,
+  ): Promise<SluiceDefineQueueResponse> {
+    const unreadableTopics = this.#quorum.unreadableTopics?.reasons;
+    const policies = { config: this.#config(), random: this.#random, unreadableTopics, quota, access };
+    return this.#respond(
+      (image) => defineQueue(image, request, policies),
+      (error) => error,
+      request.groupId === null ? 'high' : 'low',
     );
   }
 

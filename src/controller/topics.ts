@@ -28,6 +28,7 @@ import {
 } from './new-partitions.ts';
 import { checkPartitionQuota, type PartitionQuota } from './partition-quota.ts';
 import type { Decision } from './pending-image.ts';
+import { checkQueueSupport } from './queue-support.ts';
 import { METADATA_TOPIC_NAME, topicNameProblem } from './topic-names.ts';
 
 type NewTopic = CreateTopicsRequest['topics'][number];
@@ -111,7 +112,7 @@ function createTopic(
   }
   const configs = checkNewTopicConfigs(config, topic.configs, topic.name);
   if (!configs.ok) return apiError(ErrorCode[configs.error], configs.message);
-  const assignments = assignReplicas(image, topic, config, random);
+  const assignments = checkQueueSupport(image, configs.changes) ?? assignReplicas(image, topic, config, random);
   if (isApiError(assignments)) return assignments;
   if (attachment !== undefined && parseAttachment(attachment.value!)?.partitions.length !== assignments.length) {
     return apiError(ErrorCode.INVALID_PARTITIONS, `${ATTACHMENT_CONFIG} has another number of partitions.`);

@@ -6,6 +6,7 @@ import type { Feature } from '../broker/features/feature.ts';
 import { ProblemMonitor } from '../broker/features/problem-monitor.ts';
 import { ShareSessions } from '../broker/requests/share-sessions.ts';
 import type { BrokerServices, FeatureServices } from '../broker/services.ts';
+import { QUEUE_FEATURE } from '../config/queues.ts';
 import { TIER_FEATURE } from '../config/remote-log-topic.ts';
 import { registryAddress } from '../config/schema-registry.ts';
 import { cachedShareGroupSettings } from '../config/share-group-settings.ts';
@@ -16,6 +17,7 @@ import { BrokerDeadLetters } from '../queues/dead-letters/broker-dead-letters.ts
 import { DelayedDelivery } from '../queues/delay/delayed-delivery.ts';
 import { LostStates } from '../queues/share/lost-states.ts';
 import { SharePartitions } from '../queues/share/share-partitions.ts';
+import { SoleReplicaFlush } from '../queues/upkeep/sole-replica-flush.ts';
 import { RegistryEndpoint } from '../registry/validation/registry-endpoint.ts';
 import { TopicSchemas } from '../registry/validation/topic-schemas.ts';
 import type { AlterPartition } from '../replication/isr-proposals.ts';
@@ -107,6 +109,7 @@ function createQueues(node: NodeContext, core: Core) {
       metrics ??= new QueueMetrics(core.services());
       return metrics.read();
     },
+    advertised: [QUEUE_FEATURE],
     problems: () => partitions.problems(),
     stopServing: () => {
       partitions.close();
@@ -114,7 +117,10 @@ function createQueues(node: NodeContext, core: Core) {
     },
     close: () => deadLetters.close(),
   };
-  return { services: { queues: { sessions, partitions, delays } }, features: [delays, new LostStates(core), feature] };
+  return {
+    services: { queues: { sessions, partitions, delays } },
+    features: [delays, new LostStates(core), new SoleReplicaFlush(clock), feature],
+  };
 }
 
 function createRegistry(node: NodeContext, core: Core) {

@@ -4,6 +4,7 @@ import type { BrokerId } from '../base/units.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
+import { topicPolicy } from '../config/topic-policy.ts';
 import { changedPartitions, type MetadataDelta } from '../metadata/delta.ts';
 import {
   type MetadataImage,
@@ -30,6 +31,7 @@ export function applyImage(target: MetadataTarget, image: MetadataImage): void {
   for (const topic of image.topics.byName.values()) {
     const host = hostOf(target, image, topic);
     for (const partition of topic.partitions.keys()) host(partition, false);
+    configureFlushes(target, image, topic.name);
   }
   target.replicas.logMissing();
 }
@@ -51,6 +53,7 @@ export function applyDelta(target: MetadataTarget, delta: MetadataDelta, image: 
       }
       host(partition, isNew);
     }
+    configureFlushes(target, image, change.topic.name);
   }
   // A broker option can be the default of a topic option, so that it affects all topics.
   const hasBrokerChanges = delta.changedConfigs.some(({ resourceType }) => resourceType === RESOURCE_TYPE.BROKER);
@@ -58,6 +61,11 @@ export function applyDelta(target: MetadataTarget, delta: MetadataDelta, image: 
   for (const { resourceType, resourceName } of delta.changedConfigs) {
     if (resourceType === RESOURCE_TYPE.TOPIC) configure(target, image, resourceName);
   }
+}
+
+/** They depend on the number of replicas. */
+function configureFlushes(target: MetadataTarget, image: MetadataImage, topic: string): void {
+  if (topicPolicy(topic, topicConfigsOf(image, topic)).flushesSoleReplica) configure(target, image, topic);
 }
 
 function configure(target: MetadataTarget, image: MetadataImage, topic: string): void {
@@ -97,5 +105,9 @@ function isInMissingDirectory(
 }
 
 function configOf(target: MetadataTarget, image: MetadataImage, topic: string): ReplicaConfig {
-  return replicaConfigOf(topic, resolveTopicConfig(target.config(), topicConfigsOf(image, topic)));
+  const own = topicConfigsOf(image, topic);
+  const config = replicaConfigOf(topic, resolveTopicConfig(target.config(), own));
+  if (!config.log.policy.flushesSoleReplica) return config;
+  const isSole = image.topics.byName.get(topic)?.partitions.some(({ replicas }) => replicas.length === 1);
+  return isSole ? { ...config, log: { ...config.log, flushMessages: 1 } } : config;
 }

@@ -26,6 +26,7 @@ import { offsetCommit } from '../../protocol/apis/offset-commit.ts';
 import { offsetDelete } from '../../protocol/apis/offset-delete.ts';
 import { removeRaftVoter } from '../../protocol/apis/remove-raft-voter.ts';
 import { renewDelegationToken } from '../../protocol/apis/renew-delegation-token.ts';
+import { sluiceDefineQueue } from '../../protocol/apis/sluice-define-queue.ts';
 import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
 import { sluiceImportProgress } from '../../protocol/apis/sluice-import-progress.ts';
 import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
@@ -83,6 +84,15 @@ export const AUDITED_CHANGES: ReadonlyMap<number, ChangesOf> = new Map([
         configs: shownConfigs(RESOURCE_TYPE.TOPIC, configs, errorOf(name)),
       })),
     );
+  }),
+  audited(sluiceDefineQueue, ({ topic, groupId, topicConfigs, groupConfigs }, { errorCode, whyNot }) => {
+    if (whyNot !== null) return [];
+    const details = (type: number, configs: readonly Config[]) => () => ({
+      configs: shownConfigs(type, configs, errorCode),
+    });
+    const ofTopic = change('topic', topic, errorCode, details(RESOURCE_TYPE.TOPIC, topicConfigs));
+    if (groupId === null) return [ofTopic];
+    return [ofTopic, change('group', groupId, errorCode, details(RESOURCE_TYPE.GROUP, groupConfigs))];
   }),
   audited(deleteTopics, (_, { responses }, topicName) =>
     responses.map(({ name, topicId, errorCode }) => change('topic', name ?? topicName(topicId) ?? topicId, errorCode)),

@@ -210,7 +210,8 @@ class Dispatch {
     if (servingGate?.isOpen === false && traits.interBroker !== true && traits.skipsServingGate !== true) {
       return servingGate.pass().then((isOpen) => (isOpen ? this.#route(request) : 'close'));
     }
-    if (traits.forController !== true || traits.handlesLocally?.() === true) return this.#handle(request);
+    if (traits.forController !== true || traits.handlesLocally?.(request.body as never) === true)
+      return this.#handle(request);
     // Without a gateway, the request comes from a node, which has checked it.
     const check = controllerGateway === undefined ? undefined : traits.checkBeforeForwarding;
     const checking = check?.(request.body as never, accessControl?.accessOf(request.connection) ?? FULL_ACCESS);
@@ -302,7 +303,8 @@ class Dispatch {
     const { handler, header, body } = request;
     // After a retriable error, clients would retry without ever showing the reason. Brokers should retry.
     const reason = handler.traits.interBroker === true ? undefined : this.#options.controllerProblem?.();
-    if (reason === undefined || handler.traits.handlesLocally?.() === true) return this.#handle(request);
+    if (reason === undefined || handler.traits.handlesLocally?.(request.body as never) === true)
+      return this.#handle(request);
     const response = errorResponse(handler.api, header.apiVersion, body, ErrorCode.UNKNOWN_SERVER_ERROR, {
       message: reason,
     });

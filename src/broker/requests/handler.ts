@@ -76,7 +76,9 @@ export interface HandlerTraits {
   /** Only the active controller can handle the request. Other brokers forward it. */
   readonly forController?: boolean;
   /** With `forController`: returns true while this node responds itself, although it is not the active controller. */
-  readonly handlesLocally?: () => boolean;
+  readonly handlesLocally?: (request: never) => boolean;
+  /** With `handlesLocally`: ApiVersions lists the API even if the controller lacks it. */
+  readonly worksWithAnyController?: boolean;
   /**
    * With `forController`: checks a client's request on the node that has received it. Returns undefined if there is nothing
    * to check.

@@ -86,6 +86,7 @@ import {
   handleReadShareGroupStateSummary,
   handleWriteShareGroupState,
 } from './handlers/share-group-state.ts';
+import { handleSluiceDefineQueue } from './handlers/sluice-define-queue.ts';
 import { handleSluiceDescribeCompaction } from './handlers/sluice-describe-compaction.ts';
 import { handleSluiceDescribeQueues } from './handlers/sluice-describe-queues.ts';
 import { handleSluiceHoldCommits } from './handlers/sluice-hold-commits.ts';
@@ -204,6 +205,7 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleSluiceReplicate,
   handleSluiceMove,
   handleSluiceRecordSchemaIds,
+  handleSluiceDefineQueue,
   handleSluiceDescribeQueues,
   handleSluiceExportProgress,
   handleSluiceImportProgress,
@@ -229,7 +231,8 @@ export function createHandlers(services: BrokerServices): Handler[] {
       .filter((each) => serves(listed, each) && (hasRaft || each.traits.onlyWithRaft !== true))
       .filter(({ traits }) => peer !== 'other' || traits.onlyForSluice !== true)
       .flatMap(({ api, traits }) => {
-        const limit = traits.forController === true && ofController !== undefined ? ofController(api) : api.advertised;
+        const needsController = traits.forController === true && traits.worksWithAnyController !== true;
+        const limit = needsController && ofController !== undefined ? ofController(api) : api.advertised;
         if (limit === undefined) return [];
         const minVersion = Math.max(api.advertised.from, limit.from);
         const maxVersion = Math.min(api.advertised.to, limit.to);

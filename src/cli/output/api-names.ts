@@ -1,3 +1,4 @@
+import { sluiceDefineQueue } from '../../protocol/apis/sluice-define-queue.ts';
 import { sluiceDescribeCompaction } from '../../protocol/apis/sluice-describe-compaction.ts';
 import { sluiceDescribeQueues } from '../../protocol/apis/sluice-describe-queues.ts';
 import { sluiceExportProgress } from '../../protocol/apis/sluice-export-progress.ts';
@@ -121,6 +122,7 @@ const OWN_APIS = [
   sluiceHoldCommits,
   sluiceExportUsers,
   sluiceImportUsers,
+  sluiceDefineQueue,
   sluiceDescribeQueues,
   sluiceExportProgress,
   sluiceImportProgress,

@@ -1,4 +1,11 @@
-/** Checks the options of a queue, and translates them to the configs of its group. */
+/** Checks the options of a queue, and translates them to configs. */
+
+import {
+  DEAD_LETTER_TOPIC_CONFIG,
+  DEFAULT_BACKOFF,
+  DELIVERY_LIMIT_CONFIG,
+  queueGroupDefaults,
+} from '../../config/queues.ts';
 import {
   abortSignal,
   anObject,
@@ -15,22 +22,18 @@ import {
 import { invalidOption } from '../errors.ts';
 import type { Serde } from '../public/serializers.ts';
 import { between, MAX_RECORDS } from '../share/limits.ts';
-import type { Backoff, ProcessOptions, QueueOptions } from './queue.ts';
+import type { Backoff, ProcessOptions, QueueOptions, RateLimit } from './queue.ts';
 
-/** A config of the group that the queue wants. */
+/** A config that the queue wants. */
 export interface WantedConfig {
   readonly name: string;
   readonly value: string;
   /** The option that asks for it. Without one it is a default, which does not replace a value that the group has. */
   readonly option?: string;
-  /** What Apache Kafka lacks for it. */
-  readonly sluiceFeature?: string;
 }
 
 export const OFFSET_RESET = 'share.auto.offset.reset';
-export const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
 
-const DEFAULT_BACKOFF = { delayMs: 1000, multiplier: 2, maxDelayMs: 60_000 } as const;
 /** The options that `setup: false` would leave without an effect. */
 const SETUP_OPTIONS = [
   'attempts',
@@ -38,6 +41,9 @@ const SETUP_OPTIONS = [
   'lockMs',
   'order',
   'deadLetterTopic',
+  'rateLimit',
+  'keepIdsMs',
+  'keepFinishedMs',
   'partitions',
   'replicationFactor',
 ] as const;
@@ -58,6 +64,13 @@ export function checkQueueOptions(options: QueueOptions<unknown>): void {
     lockMs: wholeNumber(1),
     order: oneOf('none', 'key'),
     deadLetterTopic: either('a topic, or false', aName, oneOf(false)),
+    rateLimit: either(
+      'an object with max and perMs, or false',
+      fields<RateLimit>({ max: wholeNumber(1), perMs: wholeNumber(1) }, {}),
+      oneOf(false),
+    ),
+    keepIdsMs: wholeNumber(0),
+    keepFinishedMs: wholeNumber(0),
     partitions: wholeNumber(1),
     replicationFactor: wholeNumber(1),
     setup: flag,
@@ -78,48 +91,54 @@ export function checkProcessOptions<V>(options: ProcessOptions<V>): void {
   });
 }
 
-export function wantedConfigs(groupId: string, options: QueueOptions<unknown>): WantedConfig[] {
-  const { attempts, lockMs, order, deadLetterTopic } = options;
-  const wanted: WantedConfig[] = [
-    { name: OFFSET_RESET, value: 'earliest' },
-    { name: 'share.isolation.level', value: 'read_committed' },
-    ...backoffConfigs(options.backoff),
+/** Those of the group that a plain share group has too. */
+export function wantedConfigs(
+  groupId: string,
+  options: QueueOptions<unknown>,
+  deadLetterPrefix: string,
+): WantedConfig[] {
+  const { attempts, backoff, lockMs, order, deadLetterTopic } = options;
+  const given = [
+    ...backoffConfigs(backoff),
+    ...ofOption('attempts', DELIVERY_LIMIT_CONFIG, attempts),
+    ...ofOption('lockMs', 'share.record.lock.duration.ms', lockMs),
+    ...ofOption('order', 'sluice.share.order', order),
+    ...ofOption('deadLetterTopic', DEAD_LETTER_TOPIC_CONFIG, deadLetterTopic === false ? '' : deadLetterTopic),
   ];
-  if (attempts !== undefined)
-    wanted.push({ name: 'share.delivery.count.limit', value: `${attempts}`, option: 'attempts' });
-  if (lockMs !== undefined)
-    wanted.push({ name: 'share.record.lock.duration.ms', value: `${lockMs}`, option: 'lockMs' });
-  if (order !== undefined) {
-    wanted.push({ name: 'sluice.share.order', value: order, option: 'order', sluiceFeature: 'order per key' });
-  }
-  if (deadLetterTopic === undefined) wanted.push({ name: DEAD_LETTER_TOPIC, value: defaultDeadLetterTopic(groupId) });
-  else wanted.push({ name: DEAD_LETTER_TOPIC, value: deadLetterTopic || '', option: 'deadLetterTopic' });
-  if (deadLetterTopic !== false) wanted.push({ name: 'errors.deadletterqueue.copy.record.enable', value: 'true' });
-  return wanted;
+  const defaults = queueGroupDefaults(groupId, deadLetterPrefix);
+  for (const { name } of given) defaults.delete(name);
+  if (deadLetterTopic === false) defaults.delete('errors.deadletterqueue.copy.record.enable');
+  return [...Array.from(defaults, ([name, value]) => ({ name, value })), ...given];
 }
 
-/** Whether Apache Kafka behaves as these options say, although it lacks their configs. */
-export function isKafkaBehaviour(option: string, { order, backoff }: QueueOptions<unknown>): boolean {
-  return option === 'order' ? order === 'none' : backoff === 0;
+export function rateConfigs(rateLimit: QueueOptions<unknown>['rateLimit']): WantedConfig[] {
+  const { max, perMs }: Partial<RateLimit> = rateLimit === false ? { max: 0 } : (rateLimit ?? {});
+  return [
+    ...ofOption('rateLimit', 'sluice.queue.rate.max', max),
+    ...ofOption('rateLimit', 'sluice.queue.rate.ms', perMs),
+  ];
 }
 
-/** The name of a group may have characters that the name of a topic may not. */
-function defaultDeadLetterTopic(groupId: string): string {
-  return `dlq.${groupId.replaceAll(/[^\w.-]/g, '_')}`;
+export function topicConfigs({ keepIdsMs, keepFinishedMs }: QueueOptions<unknown>): WantedConfig[] {
+  return [
+    ...ofOption('keepIdsMs', 'sluice.queue.keep.ids.ms', keepIdsMs),
+    ...ofOption('keepFinishedMs', 'sluice.queue.keep.finished.ms', keepFinishedMs),
+  ];
 }
 
 function backoffConfigs(backoff: number | Backoff | undefined): WantedConfig[] {
-  const given: Backoff =
-    typeof backoff === 'number' ? { delayMs: backoff, multiplier: 1 } : (backoff ?? DEFAULT_BACKOFF);
+  if (backoff === undefined) return [];
+  const given: Backoff = typeof backoff === 'number' ? { delayMs: backoff, multiplier: 1 } : backoff;
   const values = {
     ms: given.delayMs,
     multiplier: given.multiplier ?? DEFAULT_BACKOFF.multiplier,
     'max.ms': given.maxDelayMs ?? Math.max(given.delayMs, DEFAULT_BACKOFF.maxDelayMs),
   };
-  return Object.entries(values).map(([suffix, value]) => ({
-    name: `sluice.share.retry.backoff.${suffix}`,
-    value: String(value),
-    option: backoff === undefined ? undefined : 'backoff',
-    sluiceFeature: 'pause between deliveries',
-  }));
+  return Object.entries(values).flatMap(([suffix, value]) =>
+    ofOption('backoff', `sluice.share.retry.backoff.${suffix}`, value),
+  );
+}
+
+function ofOption(option: string, name: string, value: string | number | undefined): WantedConfig[] {
+  return value === undefined ? [] : [{ name, value: `${value}`, option }];
 }

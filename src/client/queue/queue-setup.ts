@@ -1,40 +1,18 @@
-/**
- * Prepares the topics and the group of a queue. What an option asks for is either done or an error. What is only a default is
- * done if the user has the right, and otherwise a warning.
- */
+/** Makes the topic a queue that the brokers know. If that is impossible, `PlainSetup` prepares a plain share group. */
 import { SluiceError } from '../../base/errors.ts';
-import { sleep, withTimeout } from '../../base/scheduling/waiting.ts';
-import { describeConfigs as describeApi } from '../../protocol/apis/describe-configs.ts';
-import {
-  alterConfigs,
-  type ConfigEntry,
-  type ConfigResource,
-  describeConfigs,
-  RESOURCE_TYPES,
-} from '../admin/configs.ts';
-import { allOrThrow } from '../admin/outcome.ts';
-import { createTopics, type NewTopic } from '../admin/topics.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
-import { brokerError, invalidOption } from '../errors.ts';
-import { isSluice, needsSluice, requireShareGroups } from '../share/broker-support.ts';
-import type { QueueOptions } from './queue.ts';
-import {
-  DEAD_LETTER_TOPIC,
-  isKafkaBehaviour,
-  OFFSET_RESET,
-  type WantedConfig,
-  wantedConfigs,
-} from './queue-options.ts';
+import { invalidOption } from '../errors.ts';
+import { needsSluice } from '../share/broker-support.ts';
+import { BOUNDS_REMEDY, explained, isDenied, once, PlainSetup, PREFIX_REMEDY } from './plain-setup.ts';
+import type { QueueOptions, RateLimit } from './queue.ts';
+import { checkQueue, defineQueue, type QueueDefinition } from './queue-definition.ts';
+import { rateConfigs, topicConfigs, type WantedConfig, wantedConfigs } from './queue-options.ts';
 import { startAtEarliest } from './start-at-earliest.ts';
 
-const DELAYED_DELIVERY = 'sluice.delayed.delivery.enable';
-const TAKES_DEAD_LETTERS = 'errors.deadletterqueue.group.enable';
-const TOPIC_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
-const DEFAULT_PREFIX = 'dlq.';
-/** How long the setup waits for a single broker, which may be down. */
-const BROKER_TIMEOUT_MS = 3000;
-const POLL_MS = 20;
+/** How often a worker asks whether its plain topic can become a queue now, for example after an upgrade. */
+const ADOPTION_RETRY_MS = 60_000;
+const DEFINES_ALWAYS = process.env['SLUICE_QUEUES'] !== undefined;
 
 export class QueueSetup {
   readonly #cluster: Cluster;
@@ -42,7 +20,9 @@ export class QueueSetup {
   readonly #groupId: string;
   readonly #options: QueueOptions<unknown>;
   readonly #signal: AbortSignal;
-  #hasCreatedTopic = false;
+  readonly #plain: PlainSetup;
+  #isQueue = false;
+  #adopting: Promise<string | null> | undefined;
 
   constructor(cluster: Cluster, topic: string, options: QueueOptions<unknown>, signal: AbortSignal) {
     this.#cluster = cluster;
@@ -50,233 +30,152 @@ export class QueueSetup {
     this.#groupId = options.groupId ?? topic;
     this.#options = options;
     this.#signal = signal;
+    this.#plain = new PlainSetup(cluster, topic, options, signal);
   }
 
   /** Creates the topic if it is missing. */
   readonly topic: () => Promise<void> = once(async () => {
-    if (this.#options.setup === false || (await this.#exists(this.#topic))) return;
-    const configs: Record<string, string> = (await this.#isAllSluice()) ? { [DELAYED_DELIVERY]: 'true' } : {};
-    this.#hasCreatedTopic = await this.#create({
-      name: this.#topic,
-      partitions: this.#options.partitions ?? 1,
-      configs,
-    });
+    if (this.#options.setup === false) return;
+    const option = topicConfigs(this.#options)[0]?.option;
+    if (option !== undefined) await this.require(option);
+    else if ((await this.#define(this.#definition({ adopts: false }))) !== null) await this.#plain.topic();
   });
 
   /** Makes sure that the brokers hold back jobs for later. Without that, they would run at once. */
   async delays(option: string): Promise<void> {
-    if (!(await this.#isAllSluice())) throw needsSluice(option, 'delivery at a given time');
-    await this.#enableDelays();
+    await this.topic();
+    if (!this.#isQueue) await this.#plain.delays(option);
   }
 
-  readonly #enableDelays = once(async () => {
-    await this.topic();
-    if (this.#options.setup === false || this.#hasCreatedTopic) return;
-    await this.#enable(this.#topic, DELAYED_DELIVERY).catch((error: unknown) => {
-      const remedy = `Let an administrator set ${DELAYED_DELIVERY}=true for the topic, and use setup: false.`;
-      throw isDenied(error) ? explained(error, 'a job for later needs a config of the topic', remedy) : error;
-    });
-  });
-
-  /** Makes sure that the topic is a queue, which `option` needs. */
+  /** Makes sure that the topic is a queue, which `option` needs. Rejects with NEEDS_SLUICE or NOT_A_QUEUE. */
   async require(option: string): Promise<void> {
-    if (!(await this.#isAllSluice())) throw needsSluice(option, 'job queues');
-    await this.topic();
-    if (this.#options.setup !== false) await this.#enable(this.#topic, 'sluice.queue.enable');
-  }
-
-  async setPaused(isPaused: boolean): Promise<void> {
-    await this.require(isPaused ? 'pause' : 'resume');
-    await this.#set({ type: 'group', name: this.#groupId }, { 'sluice.queue.paused': `${isPaused}` });
+    if (this.#isQueue) return;
+    this.#adopting ??= this.#define(this.#definition({ adopts: this.#options.setup !== false })).finally(() => {
+      this.#adopting = undefined;
+    });
+    await this.#refuse(option, await this.#adopting);
   }
 
   /** Everything that workers need. */
   readonly group: () => Promise<void> = once(async () => {
     if (this.#options.setup === false) return;
-    await this.#cluster.retrying(this.#signal, async () => requireShareGroups(await this.#cluster.connection('any')));
-    const wanted = await this.#supported(wantedConfigs(this.#groupId, this.#options));
-    await this.topic();
-    const resource = { type: 'group', name: this.#groupId } as const;
-    let changes = wanted;
+    const option = this.#options.rateLimit ? 'rateLimit' : topicConfigs(this.#options)[0]?.option;
+    const whyNot = await this.#defineWithGroup(this.#options, option !== undefined);
+    if (whyNot === null) return;
+    if (option !== undefined) await this.#refuse(option, whyNot);
+    await this.#plain.group();
+    if (!DEFINES_ALWAYS) return;
+    if (!(await this.#plain.isAllSluice())) return;
+    warn(
+      `topic ${this.#topic} is no queue, because ${whyNot}. Its retention also deletes unfinished jobs, and running jobs lose their locks if the leader changes.`,
+    );
+  });
+
+  /** For as long as a worker runs. The returned function ends it. */
+  keepAdopting(): () => void {
+    const { setup, deadLetterTopic } = this.#options;
+    if (this.#isQueue || setup === false) return () => undefined;
+    // A worker that has started later may have set other options.
+    const options = deadLetterTopic === false ? { deadLetterTopic } : {};
+    const timer = this.#cluster.dependencies.clock.every(ADOPTION_RETRY_MS, () => {
+      if (this.#isQueue) timer.cancel();
+      // The worker has warned at its start, and works without it. It must not bring a deleted topic back.
+      else if (this.#cluster.lastKnownTopic(this.#topic)) this.#defineWithGroup(options, false).catch(() => undefined);
+    });
+    return () => timer.cancel();
+  }
+
+  /** For an administrator. The group then exists, so that tools show the queue before its first worker. */
+  async create(): Promise<void> {
+    await this.#refuse('createQueue', await this.#defineWithGroup(this.#options, true));
+    await startAtEarliest(this.#cluster, this.#groupId, this.#topic, this.#signal, { leavesStartToLeaders: true });
+  }
+
+  setPaused(isPaused: boolean): Promise<void> {
+    const option = isPaused ? 'pause' : 'resume';
+    return this.#change(option, [{ name: 'sluice.queue.paused', value: `${isPaused}`, option }]);
+  }
+
+  setRateLimit(rateLimit: RateLimit | false): Promise<void> {
+    return this.#change('rateLimit', rateConfigs(rateLimit));
+  }
+
+  /** Always asks the controller, because a broker may not have seen the opposite change yet. */
+  async #change(option: string, configs: readonly WantedConfig[]): Promise<void> {
+    await this.require(option);
+    const definition = { topic: this.#topic, groupId: this.#groupId, topicConfigs: [], groupConfigs: onWire(configs) };
+    await this.#refuse(option, await this.#send(definition));
+  }
+
+  async #defineWithGroup(options: QueueOptions<unknown>, isRequired: boolean): Promise<string | null> {
+    const groupId = this.#groupId;
+    // A group with another name may only be one more reader of a topic that belongs to others.
+    const definition = { ...this.#definition({ adopts: isRequired || groupId === this.#topic }), groupId };
+    if (!DEFINES_ALWAYS && !isRequired)
+      Object.assign(definition, {
+        adopts: false,
+        creates: (await this.#define({ ...definition, adopts: false, creates: false })) === null,
+      });
+    const { whyNot, deadLetterPrefix } = await checkQueue(this.#cluster, definition, this.#signal);
+    if (whyNot !== null) return whyNot;
+    const { deadLetterTopic, rateLimit } = options;
+    if (deadLetterTopic && !deadLetterTopic.startsWith(deadLetterPrefix)) {
+      throw invalidOption(
+        `the topic for dead letters, ${deadLetterTopic}, does not begin with ${deadLetterPrefix}`,
+        PREFIX_REMEDY,
+      );
+    }
+    const wanted = [...wantedConfigs(groupId, options, deadLetterPrefix), ...rateConfigs(rateLimit)];
+    return this.#define({ ...definition, groupConfigs: onWire(wanted) });
+  }
+
+  #definition({ adopts }: { readonly adopts: boolean }): QueueDefinition {
+    const { partitions, replicationFactor, setup } = this.#options;
+    return {
+      topic: this.#topic,
+      partitions,
+      replicationFactor,
+      creates: setup !== false && (adopts || DEFINES_ALWAYS),
+      adopts,
+      topicConfigs: onWire(topicConfigs(this.#options)),
+      groupConfigs: [],
+    };
+  }
+
+  /** Resolves with the reason if the topic is no queue. */
+  async #define(definition: QueueDefinition): Promise<string | null> {
+    const checked = await checkQueue(this.#cluster, definition, this.#signal);
+    const whyNot = checked.whyNot ?? (checked.isCurrent ? null : await this.#send(definition));
+    this.#isQueue ||= whyNot === null;
+    return whyNot;
+  }
+
+  async #send(definition: QueueDefinition): Promise<string | null> {
     try {
-      const entries = await this.#describe(resource);
-      changes = wanted.filter((each) => needsChange(each, entries.get(each.name)));
-      const named = changes.find(({ name }) => name === DEAD_LETTER_TOPIC) ?? entries.get(DEAD_LETTER_TOPIC);
-      if (named?.value && !(await this.#prepareDeadLetters(named.value))) {
-        changes = changes.filter(({ name }) => name !== DEAD_LETTER_TOPIC);
-      }
-      await this.#set(resource, Object.fromEntries(changes.map(({ name, value }) => [name, value])));
+      return await defineQueue(this.#cluster, definition, this.#signal);
     } catch (error) {
       if (error instanceof SluiceError && error.code === 'INVALID_CONFIG') {
-        const remedy = 'Change the option, or the bounds group.share.min.* and group.share.max.* of the brokers.';
-        throw explained(error, 'the cluster refuses an option', remedy);
+        throw explained(error, 'the cluster refuses an option', BOUNDS_REMEDY);
       }
-      if (!isDenied(error) || error.code !== 'GROUP_AUTHORIZATION_FAILED') throw error;
-      await this.#doWithout(changes, error);
-    }
-  });
-
-  /** Leaves out the defaults that the cluster does not know. Throws NEEDS_SLUICE for such an option. */
-  async #supported(wanted: WantedConfig[]): Promise<WantedConfig[]> {
-    if (await this.#isAllSluice()) return wanted;
-    for (const { option, sluiceFeature } of wanted) {
-      if (option === undefined || sluiceFeature === undefined || isKafkaBehaviour(option, this.#options)) continue;
-      throw needsSluice(option, sluiceFeature);
-    }
-    return wanted.filter(({ sluiceFeature }) => sluiceFeature === undefined);
-  }
-
-  /** For a user who may not read or change the configs of the group. */
-  async #doWithout(changes: readonly WantedConfig[], denial: SluiceError): Promise<void> {
-    const list = changes.map(({ name, value }) => `${name}=${value}`).join(', ');
-    const remedy = `Let an administrator set ${list} for group ${this.#groupId}, and use setup: false.`;
-    const option = changes.find((each) => each.option !== undefined)?.option;
-    if (option !== undefined)
-      throw explained(denial, `${option} needs the right to change the group's configs`, remedy);
-    if (changes.some(({ name }) => name === OFFSET_RESET)) {
-      await startAtEarliest(this.#cluster, this.#groupId, this.#topic, this.#signal);
-    }
-    warn(
-      `queue ${this.#topic} may not configure its group, so it may retry without pauses and drop failed jobs. ${remedy}`,
-    );
-  }
-
-  /** Returns false if the default topic for dead letters cannot be used. */
-  async #prepareDeadLetters(name: string): Promise<boolean> {
-    try {
-      if (!(await this.#hasPrefix(name))) return false;
-      const configs = { [TAKES_DEAD_LETTERS]: 'true' };
-      const isNew = !(await this.#exists(name)) && (await this.#create({ name, partitions: 1, configs }));
-      if (!isNew) await this.#enable(name, TAKES_DEAD_LETTERS);
-      return true;
-    } catch (error) {
       if (!isDenied(error)) throw error;
-      const remedy = `Let an administrator create it with ${TAKES_DEAD_LETTERS}=true and name it in the group's ${DEAD_LETTER_TOPIC}.`;
-      if (this.#options.deadLetterTopic !== undefined) throw explained(error, 'deadLetterTopic is not usable', remedy);
-      warn(`queue ${this.#topic} may not prepare the topic ${name}, so it may drop failed jobs. ${remedy}`);
-      return false;
+      const remedy = `Ask for that right, or let an administrator create the topics and configs: sluice queues create ${this.#topic}`;
+      throw explained(error, 'nothing was changed', definition.creates ? remedy : 'Ask for that right.');
     }
   }
 
-  /** Brokers accept any name as a config, but write dead letters only to topics with their prefix. */
-  async #hasPrefix(name: string): Promise<boolean> {
-    const entries = await this.#cluster.retrying(this.#signal, async () => {
-      const connection = await this.#cluster.connection('any');
-      const { host, port } = connection.endpoint;
-      const broker = this.#cluster.brokers.find((each) => each.host === host && each.port === port);
-      const resourceName = String((broker ?? this.#cluster.brokers[0])?.id);
-      const resources = [{ resourceType: RESOURCE_TYPES.broker, resourceName, configurationKeys: [TOPIC_PREFIX] }];
-      return (await connection.request(describeApi, { resources })).results[0]?.configs;
-    });
-    const prefix = entries?.[0]?.value ?? undefined;
-    if (name.startsWith(prefix ?? DEFAULT_PREFIX)) return true;
-    const problem = `the topic for dead letters, ${name}, does not begin with ${prefix ?? DEFAULT_PREFIX}`;
-    const remedy = `Choose a deadLetterTopic that begins with the brokers' ${TOPIC_PREFIX}.`;
-    if (prefix !== undefined && this.#options.deadLetterTopic !== undefined) throw invalidOption(problem, remedy);
-    warn(`queue ${this.#topic} may not keep failed jobs: ${problem}. ${remedy}`);
-    // A user who may not read the configs of brokers may know better.
-    return prefix === undefined;
-  }
-
-  async #exists(name: string): Promise<boolean> {
-    if (this.#cluster.knownTopic(name) !== undefined) return true;
-    const { topics } = await this.#cluster.retrying(this.#signal, () => this.#cluster.fetchMetadata([name]));
-    const error = topics[0]?.errorCode ? brokerError(topics[0].errorCode, `topic ${name}`) : undefined;
-    if (error !== undefined && !error.retriable) throw error;
-    return error?.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
-  }
-
-  /** Returns false if another program was faster. */
-  async #create(topic: NewTopic): Promise<boolean> {
-    const { replicationFactor } = this.#options;
-    const [outcome] = await createTopics(this.#cluster, [{ ...topic, replicationFactor }], { signal: this.#signal });
-    if (outcome?.ok === false && outcome.error.code !== 'TOPIC_ALREADY_EXISTS') {
-      const remedy = 'Let an administrator create the topic, or ask for the right to create it.';
-      throw isDenied(outcome.error) ? explained(outcome.error, 'a topic is missing', remedy) : outcome.error;
-    }
-    // The brokers learn of a new topic one after the other.
-    await this.#untilEveryBroker({ type: 'topic', name: topic.name }, {});
-    return outcome?.ok === true;
-  }
-
-  async #enable(topic: string, config: string): Promise<void> {
-    const resource = { type: 'topic', name: topic } as const;
-    if ((await this.#describe(resource)).get(config)?.value !== 'true') await this.#set(resource, { [config]: 'true' });
-  }
-
-  async #describe(resource: ConfigResource): Promise<Map<string, ConfigEntry>> {
-    const [described] = await this.#cluster.retrying(this.#signal, async () =>
-      allOrThrow(await describeConfigs(this.#cluster, [resource], { signal: this.#signal })),
+  async #refuse(option: string, whyNot: string | null): Promise<void> {
+    if (whyNot === null) return;
+    if (!(await this.#plain.isAllSluice())) throw needsSluice(option, 'job queues');
+    throw new SluiceError(
+      'NOT_A_QUEUE',
+      `${option} needs a queue, and topic ${this.#topic} is none, because ${whyNot}`,
+      {
+        remedy: `Check the name. If the cluster and the topic allow it, this makes it a queue: sluice queues create ${this.#topic}`,
+      },
     );
-    return new Map(described!.entries.map((entry) => [entry.name, entry]));
   }
-
-  async #set(resource: ConfigResource, set: Record<string, string>): Promise<void> {
-    if (Object.keys(set).length === 0) return;
-    allOrThrow(await alterConfigs(this.#cluster, [{ ...resource, set }], { signal: this.#signal }));
-    await this.#untilEveryBroker(resource, set);
-  }
-
-  /** A leader that has not seen the configs yet would skip the first jobs, or deliver a job too early. */
-  async #untilEveryBroker({ type, name }: ConfigResource, set: Record<string, string>): Promise<void> {
-    const { clock } = this.#cluster.dependencies;
-    const deadlineMs = clock.monotonicMs() + BROKER_TIMEOUT_MS;
-    const configurationKeys = Object.keys(set);
-    const body = { resources: [{ resourceType: RESOURCE_TYPES[type], resourceName: name, configurationKeys }] };
-    const polls = this.#cluster.brokers.map(async ({ id }) => {
-      while (clock.monotonicMs() < deadlineMs && !this.#signal.aborted) {
-        const [result] = (await (await this.#cluster.connection(id)).request(describeApi, body)).results;
-        const error = result?.errorCode ? brokerError(result.errorCode, name) : undefined;
-        const isCurrent = result?.configs.every((each) => isSame(set[each.name] ?? each.value, each.value));
-        if (error === undefined ? isCurrent : !error.retriable) return;
-        await sleep(clock, POLL_MS);
-      }
-    });
-    await withTimeout(clock, BROKER_TIMEOUT_MS, Promise.allSettled(polls));
-  }
-
-  /** Any broker can become the leader, so all that respond have to be Sluice. */
-  readonly #isAllSluice = once(async () => {
-    const cluster = this.#cluster;
-    let isAll = await cluster.retrying(this.#signal, async () => {
-      await cluster.fetchMetadata([]);
-      return isSluice(await cluster.connection('any'));
-    });
-    const checks = cluster.brokers.map(async ({ id }) => {
-      if (!isSluice(await cluster.connection(id))) isAll = false;
-    });
-    await withTimeout(cluster.dependencies.clock, BROKER_TIMEOUT_MS, Promise.allSettled(checks));
-    return isAll;
-  });
 }
 
-/** A default is left out if the cluster does not have the config, as Apache Kafka before 4.4 for dead letters. */
-function needsChange({ value, option }: WantedConfig, entry: ConfigEntry | undefined): boolean {
-  if (option === undefined && (entry === undefined || entry.source === 'group')) return false;
-  return !isSame(value, entry?.value ?? null);
-}
-
-/** Brokers print the number 2 of some configs as 2.0. */
-function isSame(wanted: string | null, found: string | null): boolean {
-  return (wanted ?? '') === (found ?? '') || (!!wanted && !!found && Number(wanted) === Number(found));
-}
-
-function isDenied(error: unknown): error is SluiceError {
-  return error instanceof SluiceError && error.code.endsWith('_AUTHORIZATION_FAILED');
-}
-
-function explained(cause: SluiceError, problem: string, remedy: string): SluiceError {
-  return new SluiceError(cause.code, `${problem}: ${cause.message}`, { cause, remedy });
-}
-
-/** Runs `work` once for all callers, and again after it has failed. */
-function once<T>(work: () => Promise<T>): () => Promise<T> {
-  let result: Promise<T> | undefined;
-  return () => {
-    result ??= work().catch((error: unknown) => {
-      result = undefined;
-      throw error;
-    });
-    return result;
-  };
+function onWire(configs: readonly WantedConfig[]): QueueDefinition['groupConfigs'] {
+  return configs.map(({ name, value, option }) => ({ name, value, isDefault: option === undefined }));
 }

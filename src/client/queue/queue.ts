@@ -36,6 +36,12 @@ export interface QueueOptions<V> {
   readonly order?: 'none' | 'key';
   /** Where failed jobs go; false drops them. Default: `dlq.` and the name of the group. */
   readonly deadLetterTopic?: string | false;
+  /** For all workers of the group together; false removes it. Needs Sluice. */
+  readonly rateLimit?: RateLimit | false;
+  /** How long the id of a finished job still prevents a duplicate. Needs Sluice. Default: what the topic has, at first 0. */
+  readonly keepIdsMs?: number;
+  /** How long a finished job and its result can be looked up. Needs Sluice. Default: what the topic has, at first an hour. */
+  readonly keepFinishedMs?: number;
   /** Of a new topic. Default 1. */
   readonly partitions?: number;
   /** Of a new topic. Default: set by the broker. */
@@ -44,6 +50,12 @@ export interface QueueOptions<V> {
   readonly setup?: boolean;
   /** For the producer that adds jobs. Its `lingerMs` is 0 by default. */
   readonly producer?: Omit<ProducerOptions, 'transactionalId' | 'transactionTimeoutMs' | 'createTopics'>;
+}
+
+/** At most `max` jobs start within `perMs`. */
+export interface RateLimit {
+  readonly max: number;
+  readonly perMs: number;
 }
 
 export interface Backoff {

@@ -11,12 +11,14 @@ let calls = 0;
 /**
  * Lets a share group start with the oldest record of each partition in which it has no position yet. Unlike the config
  * `share.auto.offset.reset`, this needs only the rights that a worker has anyway. A group with members stays as it is.
+ * With `leavesStartToLeaders` the group only gets the partitions, as by the join of a worker, and that config decides.
  */
 export async function startAtEarliest(
   cluster: Cluster,
   groupId: string,
   topicName: string,
   signal: AbortSignal,
+  { leavesStartToLeaders = false } = {},
 ): Promise<void> {
   const link = new CoordinatorLink(cluster, groupId, `queue-setup-${++calls}`);
   const check = (results: readonly { errorCode: number; errorMessage: string | null }[], harmless: number): void => {
@@ -38,7 +40,10 @@ export async function startAtEarliest(
       const started = new Set(known.filter(({ startOffset }) => startOffset >= 0).map((each) => each.partitionIndex));
       const partitions = all
         .filter((partition) => !started.has(partition))
-        .map((partitionIndex) => ({ partitionIndex, startOffset: earliest[partitionIndex]!.offset }));
+        .map((partitionIndex) => ({
+          partitionIndex,
+          startOffset: leavesStartToLeaders ? -1 : earliest[partitionIndex]!.offset,
+        }));
       if (partitions.length === 0) return;
       const altered = await link.request('offsets', alterShareGroupOffsets, {
         groupId,

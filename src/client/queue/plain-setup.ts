@@ -1,0 +1,255 @@
+/**
+ * Prepares a plain topic and a share group for jobs, with Kafka's requests.
+ * What an option asks for is either done or an error. What is only a default is
+ * done if the user has the right, and otherwise a warning.
+ */
+import { SluiceError } from '../../base/errors.ts';
+import { withTimeout } from '../../base/scheduling/waiting.ts';
+import { DEAD_LETTER_TOPIC_CONFIG, isSameValue, TAKES_DEAD_LETTERS_CONFIG } from '../../config/queues.ts';
+import { describeConfigs as describeApi } from '../../protocol/apis/describe-configs.ts';
+import {
+  alterConfigs,
+  type ConfigEntry,
+  type ConfigResource,
+  describeConfigs,
+  RESOURCE_TYPES,
+} from '../admin/configs.ts';
+import { allOrThrow } from '../admin/outcome.ts';
+import { createTopics, type NewTopic } from '../admin/topics.ts';
+import type { Cluster } from '../cluster.ts';
+import { warn } from '../consumer/consumer-events.ts';
+import { brokerError, invalidOption } from '../errors.ts';
+import { isSluice, needsSluice, requireShareGroups } from '../share/broker-support.ts';
+import type { QueueOptions } from './queue.ts';
+import { BROKER_TIMEOUT_MS, untilEveryBroker } from './queue-definition.ts';
+import { OFFSET_RESET, type WantedConfig, wantedConfigs } from './queue-options.ts';
+import { startAtEarliest } from './start-at-earliest.ts';
+
+const DELAYED_DELIVERY = 'sluice.delayed.delivery.enable';
+const TOPIC_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
+const DEFAULT_PREFIX = 'dlq.';
+export const PREFIX_REMEDY = `Choose a deadLetterTopic that begins with the brokers' ${TOPIC_PREFIX}.`;
+export const BOUNDS_REMEDY = 'Change the option, or the bounds group.share.min.* and group.share.max.* of the brokers.';
+
+export class PlainSetup {
+  readonly #cluster: Cluster;
+  readonly #topic: string;
+  readonly #groupId: string;
+  readonly #options: QueueOptions<unknown>;
+  readonly #signal: AbortSignal;
+  #hasCreatedTopic = false;
+
+  constructor(cluster: Cluster, topic: string, options: QueueOptions<unknown>, signal: AbortSignal) {
+    this.#cluster = cluster;
+    this.#topic = topic;
+    this.#groupId = options.groupId ?? topic;
+    this.#options = options;
+    this.#signal = signal;
+  }
+
+  /** Creates the topic if it is missing. */
+  readonly topic: () => Promise<void> = once(async () => {
+    if (this.#options.setup === false || (await this.#exists(this.#topic))) return;
+    const configs: Record<string, string> = (await this.isAllSluice()) ? { [DELAYED_DELIVERY]: 'true' } : {};
+    this.#hasCreatedTopic = await this.#create({
+      name: this.#topic,
+      partitions: this.#options.partitions ?? 1,
+      configs,
+    });
+  });
+
+  /** Makes sure that the brokers hold back jobs for later. Without that, they would run at once. */
+  async delays(option: string): Promise<void> {
+    if (!(await this.isAllSluice())) throw needsSluice(option, 'delivery at a given time');
+    await this.#enableDelays();
+  }
+
+  readonly #enableDelays = once(async () => {
+    await this.topic();
+    if (this.#options.setup === false || this.#hasCreatedTopic) return;
+    await this.#enable(this.#topic, DELAYED_DELIVERY).catch((error: unknown) => {
+      const remedy = `Let an administrator set ${DELAYED_DELIVERY}=true for the topic, and use setup: false.`;
+      throw isDenied(error) ? explained(error, 'a job for later needs a config of the topic', remedy) : error;
+    });
+  });
+
+  /** Everything that workers need. */
+  readonly group: () => Promise<void> = once(async () => {
+    if (this.#options.setup === false) return;
+    await this.#cluster.retrying(this.#signal, async () => requireShareGroups(await this.#cluster.connection('any')));
+    const wanted = await this.#supported(wantedConfigs(this.#groupId, this.#options, DEFAULT_PREFIX));
+    await this.topic();
+    const resource = { type: 'group', name: this.#groupId } as const;
+    let changes = wanted;
+    try {
+      const entries = await this.#describe(resource);
+      changes = wanted.filter((each) => needsChange(each, entries.get(each.name)));
+      const named =
+        changes.find(({ name }) => name === DEAD_LETTER_TOPIC_CONFIG) ?? entries.get(DEAD_LETTER_TOPIC_CONFIG);
+      if (named?.value && !(await this.#prepareDeadLetters(named.value))) {
+        changes = changes.filter(({ name }) => name !== DEAD_LETTER_TOPIC_CONFIG);
+      }
+      await this.#set(resource, Object.fromEntries(changes.map(({ name, value }) => [name, value])));
+    } catch (error) {
+      if (error instanceof SluiceError && error.code === 'INVALID_CONFIG') {
+        throw explained(error, 'the cluster refuses an option', BOUNDS_REMEDY);
+      }
+      if (!isDenied(error) || error.code !== 'GROUP_AUTHORIZATION_FAILED') throw error;
+      await this.#doWithout(changes, error);
+    }
+  });
+
+  /** Leaves out the defaults that the cluster does not know. Throws NEEDS_SLUICE for such an option. */
+  async #supported(wanted: WantedConfig[]): Promise<WantedConfig[]> {
+    if (await this.isAllSluice()) return wanted;
+    const { backoff = 0, order } = this.#options;
+    if (backoff !== 0) throw needsSluice('backoff', 'pause between deliveries');
+    if (order === 'key') throw needsSluice('order', 'order per key');
+    return wanted.filter(({ name }) => !name.startsWith('sluice.'));
+  }
+
+  /** For a user who may not read or change the configs of the group. */
+  async #doWithout(changes: readonly WantedConfig[], denial: SluiceError): Promise<void> {
+    const list = changes.map(({ name, value }) => `${name}=${value}`).join(', ');
+    const remedy = `Let an administrator set ${list} for group ${this.#groupId}, and use setup: false.`;
+    const option = changes.find((each) => each.option !== undefined)?.option;
+    if (option !== undefined)
+      throw explained(denial, `${option} needs the right to change the group's configs`, remedy);
+    if (changes.some(({ name }) => name === OFFSET_RESET)) {
+      await startAtEarliest(this.#cluster, this.#groupId, this.#topic, this.#signal);
+    }
+    warn(
+      `queue ${this.#topic} may not configure its group, so it may retry without pauses and drop failed jobs. ${remedy}`,
+    );
+  }
+
+  /** Returns false if the default topic for dead letters cannot be used. */
+  async #prepareDeadLetters(name: string): Promise<boolean> {
+    try {
+      if (!(await this.#hasPrefix(name))) return false;
+      const configs = { [TAKES_DEAD_LETTERS_CONFIG]: 'true' };
+      // The right to create a topic does not include the right to look for it.
+      const exists = await this.#exists(name).catch((error: unknown) =>
+        isDenied(error) ? false : Promise.reject(error),
+      );
+      const isNew = !exists && (await this.#create({ name, partitions: 1, configs }));
+      if (!isNew) await this.#enable(name, TAKES_DEAD_LETTERS_CONFIG);
+      return true;
+    } catch (error) {
+      if (!isDenied(error)) throw error;
+      const remedy = `Let an administrator create it with ${TAKES_DEAD_LETTERS_CONFIG}=true and name it in the group's ${DEAD_LETTER_TOPIC_CONFIG}.`;
+      if (this.#options.deadLetterTopic !== undefined) throw explained(error, 'deadLetterTopic is not usable', remedy);
+      warn(`queue ${this.#topic} may not prepare the topic ${name}, so it may drop failed jobs. ${remedy}`);
+      return false;
+    }
+  }
+
+  /** Brokers accept any name as a config, but write dead letters only to topics with their prefix. */
+  async #hasPrefix(name: string): Promise<boolean> {
+    const entries = await this.#cluster.retrying(this.#signal, async () => {
+      const connection = await this.#cluster.connection('any');
+      const { host, port } = connection.endpoint;
+      const broker = this.#cluster.brokers.find((each) => each.host === host && each.port === port);
+      const resourceName = String((broker ?? this.#cluster.brokers[0])?.id);
+      const resources = [{ resourceType: RESOURCE_TYPES.broker, resourceName, configurationKeys: [TOPIC_PREFIX] }];
+      return (await connection.request(describeApi, { resources })).results[0]?.configs;
+    });
+    const prefix = entries?.[0]?.value ?? undefined;
+    if (name.startsWith(prefix ?? DEFAULT_PREFIX)) return true;
+    const problem = `the topic for dead letters, ${name}, does not begin with ${prefix ?? DEFAULT_PREFIX}`;
+    if (prefix !== undefined && this.#options.deadLetterTopic !== undefined)
+      throw invalidOption(problem, PREFIX_REMEDY);
+    warn(`queue ${this.#topic} may not keep failed jobs: ${problem}. ${PREFIX_REMEDY}`);
+    // A user who may not read the configs of brokers may know better.
+    return prefix === undefined;
+  }
+
+  async #exists(name: string): Promise<boolean> {
+    if (this.#cluster.knownTopic(name) !== undefined) return true;
+    const { topics } = await this.#cluster.retrying(this.#signal, () => this.#cluster.fetchMetadata([name]));
+    const error = topics[0]?.errorCode ? brokerError(topics[0].errorCode, `topic ${name}`) : undefined;
+    if (error !== undefined && !error.retriable) throw error;
+    return error?.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
+  }
+
+  /** Returns false if another program was faster. */
+  async #create(topic: NewTopic): Promise<boolean> {
+    const { replicationFactor } = this.#options;
+    const [outcome] = await createTopics(this.#cluster, [{ ...topic, replicationFactor }], { signal: this.#signal });
+    if (outcome?.ok === false && outcome.error.code !== 'TOPIC_ALREADY_EXISTS') {
+      const remedy = 'Let an administrator create the topic, or ask for the right to create it.';
+      throw isDenied(outcome.error) ? explained(outcome.error, 'a topic is missing', remedy) : outcome.error;
+    }
+    // The brokers learn of a new topic one after the other.
+    await this.#untilEveryBroker({ type: 'topic', name: topic.name }, {});
+    return outcome?.ok === true;
+  }
+
+  async #enable(topic: string, config: string): Promise<void> {
+    const resource = { type: 'topic', name: topic } as const;
+    if ((await this.#describe(resource)).get(config)?.value !== 'true') await this.#set(resource, { [config]: 'true' });
+  }
+
+  async #describe(resource: ConfigResource): Promise<Map<string, ConfigEntry>> {
+    const [described] = await this.#cluster.retrying(this.#signal, async () =>
+      allOrThrow(await describeConfigs(this.#cluster, [resource], { signal: this.#signal })),
+    );
+    return new Map(described!.entries.map((entry) => [entry.name, entry]));
+  }
+
+  async #set(resource: ConfigResource, set: Record<string, string>): Promise<void> {
+    if (Object.keys(set).length === 0) return;
+    allOrThrow(await alterConfigs(this.#cluster, [{ ...resource, set }], { signal: this.#signal }));
+    await this.#untilEveryBroker(resource, set);
+  }
+
+  #untilEveryBroker({ type, name }: ConfigResource, set: Record<string, string>): Promise<void> {
+    const configurationKeys = Object.keys(set);
+    const body = { resources: [{ resourceType: RESOURCE_TYPES[type], resourceName: name, configurationKeys }] };
+    return untilEveryBroker(this.#cluster, this.#signal, async (connection) => {
+      const [result] = (await connection.request(describeApi, body)).results;
+      if (result?.errorCode) return !brokerError(result.errorCode, name).retriable;
+      return result?.configs.every((each) => isSameValue(set[each.name] ?? each.value, each.value)) === true;
+    });
+  }
+
+  /** Any broker can become the leader, so all that respond have to be Sluice. */
+  readonly isAllSluice: () => Promise<boolean> = once(async () => {
+    const cluster = this.#cluster;
+    let isAll = await cluster.retrying(this.#signal, async () => {
+      await cluster.fetchMetadata([]);
+      return isSluice(await cluster.connection('any'));
+    });
+    const checks = cluster.brokers.map(async ({ id }) => {
+      if (!isSluice(await cluster.connection(id))) isAll = false;
+    });
+    await withTimeout(cluster.dependencies.clock, BROKER_TIMEOUT_MS, Promise.allSettled(checks));
+    return isAll;
+  });
+}
+
+/** A default is left out if the cluster does not have the config, as Apache Kafka before 4.4 for dead letters. */
+function needsChange({ value, option }: WantedConfig, entry: ConfigEntry | undefined): boolean {
+  if (option === undefined && (entry === undefined || entry.source === 'group')) return false;
+  return !isSameValue(value, entry?.value ?? null);
+}
+
+export function isDenied(error: unknown): error is SluiceError {
+  return error instanceof SluiceError && error.code.endsWith('_AUTHORIZATION_FAILED');
+}
+
+export function explained(cause: SluiceError, problem: string, remedy: string): SluiceError {
+  return new SluiceError(cause.code, `${problem}: ${cause.message}`, { cause, remedy });
+}
+
+/** Runs `work` once for all callers, and again after it has failed. */
+export function once<T>(work: () => Promise<T>): () => Promise<T> {
+  let result: Promise<T> | undefined;
+  return () => {
+    result ??= work().catch((error: unknown) => {
+      result = undefined;
+      throw error;
+    });
+    return result;
+  };
+}

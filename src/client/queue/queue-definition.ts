@@ -1,0 +1,69 @@
+/** Sends SluiceDefineQueue. */
+import { sleep, withTimeout } from '../../base/scheduling/waiting.ts';
+import { sluiceDefineQueue } from '../../protocol/apis/sluice-define-queue.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { Encodable } from '../../protocol/schema.ts';
+import { withController } from '../admin/with-controller.ts';
+import type { BrokerConnection } from '../broker-connection.ts';
+import type { Cluster } from '../cluster.ts';
+import { brokerError } from '../errors.ts';
+
+export type QueueDefinition = Encodable<typeof sluiceDefineQueue.request>;
+
+interface Checked {
+  readonly whyNot: string | null;
+  readonly isCurrent: boolean;
+  readonly deadLetterPrefix: string;
+}
+
+/** How long the setup waits for a single broker, which may be down. */
+export const BROKER_TIMEOUT_MS = 3000;
+const POLL_MS = 20;
+
+/** Asks one broker, and changes nothing. */
+export function checkQueue(cluster: Cluster, definition: QueueDefinition, signal: AbortSignal): Promise<Checked> {
+  return cluster.retrying(signal, async () => send(await cluster.connection('any'), definition, true));
+}
+
+/** Resolves with null when the brokers have the queue, or else with the reason why the topic is none. */
+export async function defineQueue(
+  cluster: Cluster,
+  definition: QueueDefinition,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const { whyNot } = await withController(cluster, { signal }, (connection) => send(connection, definition, false));
+  if (whyNot !== null) return whyNot;
+  await cluster.retrying(signal, () => cluster.fetchMetadata([]));
+  await untilEveryBroker(cluster, signal, async (connection) => (await send(connection, definition, true)).isCurrent);
+  return null;
+}
+
+async function send(
+  connection: BrokerConnection,
+  definition: QueueDefinition,
+  validateOnly: boolean,
+): Promise<Checked> {
+  if (!connection.versions.serves(sluiceDefineQueue)) {
+    return { whyNot: 'a broker is Apache Kafka or an older Sluice', isCurrent: false, deadLetterPrefix: '' };
+  }
+  const response = await connection.request(sluiceDefineQueue, { ...definition, validateOnly });
+  if (response.errorCode === ErrorCode.NONE) return response;
+  throw brokerError(response.errorCode, `queue ${definition.topic}`, response.errorMessage);
+}
+
+/** A leader that has not seen a change yet would skip the first jobs, or deliver a job too early. */
+export async function untilEveryBroker(
+  cluster: Cluster,
+  signal: AbortSignal,
+  isCurrent: (connection: BrokerConnection) => Promise<boolean>,
+): Promise<void> {
+  const { clock } = cluster.dependencies;
+  const deadlineMs = clock.monotonicMs() + BROKER_TIMEOUT_MS;
+  const polls = cluster.brokers.map(async ({ id }) => {
+    while (clock.monotonicMs() < deadlineMs && !signal.aborted) {
+      if (await isCurrent(await cluster.connection(id))) return;
+      await sleep(clock, POLL_MS);
+    }
+  });
+  await withTimeout(clock, BROKER_TIMEOUT_MS, Promise.allSettled(polls));
+}
