@@ -84,7 +84,8 @@ for (const [title, from, to] of CASES) {
       [],
     );
     const keys = lines.map((line) => line.split(' ')[3]);
-    for (const key of second.before) assert.equal(keys.filter((each) => each === key).length, PARTITIONS.length, key);
+    for (const key of new Set([...second.before, ...keys]))
+      assert.equal(keys.filter((each) => each === key).length, PARTITIONS.length, key);
     assert.equal((await restored.admin().groupOffsets('billing'))[0]!.offset, BigInt(second.count));
     const user = target.security?.clientSecurity('java');
     const login = user && {

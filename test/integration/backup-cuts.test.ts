@@ -13,7 +13,7 @@ import { pruneBackups } from '../../src/backup/prune.ts';
 import { backupSource } from '../../src/backup/restore/backup-source.ts';
 import { restoreFrom } from '../../src/backup/restore/restore.ts';
 
-import { neededSegments } from '../../src/backup/series.ts';
+import { listSeries, neededSegments } from '../../src/backup/series.ts';
 import type { BackupStore } from '../../src/backup/store.ts';
 import { verifyBackups, withoutExpired } from '../../src/backup/verify.ts';
 import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
@@ -243,13 +243,22 @@ test('automatic backups keep few objects, and a new cluster with the same id lea
   assert.deepEqual(await valuesOf(await restored(context, await findBackupStore(store.location))), values);
 });
 
-test('a broker makes backups by itself, without credentials and excluded topics', async (context) => {
+test('a broker makes backups by itself, without credentials and excluded topics, and its clone elsewhere', async (context) => {
   const url = `file://${temporary()}`;
-  const source = await start(context, { ...tieredAt(url), 'sluice.backup.exclude.topics': 'logs.*' });
+  const [disk, copy] = [temporary(), temporary()];
+  const source = await start(context, { ...tieredAt(url), 'sluice.backup.exclude.topics': 'logs.*' }, disk);
   for (const name of [topic, 'logs.web']) await source.write('a', name);
   await source.admin.createUsers([{ name: 'alice', password: 'secret' }]);
   await source.admin.alterConfigs([{ type: 'broker', name: '', set: { 'sluice.backup.interval.ms': '1' } }]);
   const { topics, credentials, notes } = await eventually(async () => newest(await findBackupStore(url)));
   assert.deepEqual([topics.map(({ name }) => name), credentials], [[topic], []]);
   assert.match(notes.join(), /Users are not saved/);
+  await source.close();
+  cpSync(disk, copy, { recursive: true });
+  await start(context, tieredAt(url), copy);
+  const counts = await eventually(async () => {
+    const [original, clone] = await listSeries(openObjectStore(url));
+    return [(await newest(original!.store)).topics.length, (await newest(clone!.store)).topics.length];
+  });
+  assert.deepEqual(counts, [1, 2]);
 });
