@@ -304,6 +304,9 @@ function newValue(name: BrokerOptionName): string {
   return name === 'max.connections.per.ip.overrides' ? '127.0.0.9:5' : otherValue(brokerOptions[name]);
 }
 
+/** Brokers with a simulated store make no backups. backup-cuts.test.ts and the shop use real ones. */
+const isBackupOption = (name: string): boolean => name.startsWith('sluice.backup.');
+
 const changeable = brokerOptionNames.filter(
   (name) =>
     brokerOptions[name].mode !== 'read-only' &&
@@ -312,6 +315,9 @@ const changeable = brokerOptionNames.filter(
     name !== 'sluice.zookeeper.migration.confirm' &&
     // Clients must not make a broker read files.
     name !== 'config.providers' &&
+    // This cluster has no schema registry.
+    !(name in schemaRegistryOptions) &&
+    !isBackupOption(name) &&
     !isSecurityOption(name),
 );
 /** Options are changed in so many groups, because neighbours in the table can hide each other's effects. */
@@ -380,6 +386,7 @@ it('brokers read an option if and only if it is declared to have an effect', asy
       isForOffsetExpiry(name) ||
       isZooKeeperOption(name) ||
       isRaftOption(name) ||
+      isBackupOption(name) ||
       isRegistryOption(name) ||
       READ_BY_COMMAND.has(name);
     if (honoured && !reads.has(name) && !isReadIndirectly(name) && !isReadElsewhere) unread.push(name);
