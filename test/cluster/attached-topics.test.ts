@@ -313,6 +313,9 @@ test('a restore frees the disks while it runs, and continues after the bucket ha
   const damaged = objectsIn(root, /\/0\/.*\.log/).at(-1)!;
   const [manifest, log] = [last, damaged].map((path) => readFileSync(path));
   rmSync(last);
+  await refuses(/events-1 lacks the offsets/, 'restore', url);
+  // Without the description, the last upload looks unfinished.
+  rmSync(objectsIn(root, /\/1\/.*\.json$/)[0]!);
   writeFileSync(damaged, Buffer.from(log!).fill(0xff, 60, 70));
   await refuses(/is corrupt/, 'restore', url);
   await eventually(

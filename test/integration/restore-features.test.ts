@@ -1,11 +1,12 @@
 /** What a restore does for queues, schemas and groups, and how it joins a backup with a bucket. */
 import assert from 'node:assert/strict';
+import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { eventually, until } from '../../src/base/until.test-support.ts';
 import { avro } from '../../src/index.ts';
 import { blocksOf } from '../deploy/recipes.ts';
-import { TieredSite } from '../harness/object-store/tiered-node.ts';
+import { TIERED, TieredSite } from '../harness/object-store/tiered-node.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { SCHEMA_REGISTRY } from '../harness/sluice/test-broker.ts';
 
@@ -173,6 +174,45 @@ describe('a restore', { concurrency: 2 }, () => {
       `backup restore ${source.backups} --tier ${source.site.url}`,
       /clicks has transactions from after/,
     );
+  });
+
+  it('does not continue a backup with the uploads of a cluster whose disks were rolled back', async (context) => {
+    const [first, target] = await Promise.all([start(context), start(context)]);
+    const { site, backups } = first;
+    await first.admin.createTopic({ name: 'clicks' });
+    await first.stop();
+    cpSync(first.dataDirectory, join(site.home, 'snapshot'), { recursive: true });
+    const second = await site.start('data');
+    await second.client.producer().send({ topic: 'clicks', value: 'undone' });
+    await new SluiceCommand({ brokers: second.address }).output(['backup', 'create', backups]);
+    await second.stop();
+    const third = await site.start('snapshot');
+    await third.configure('clicks', TIERED);
+    await third.send('clicks', 'other', 'newer');
+    await target.refuses(`backup restore ${backups} --tier ${site.url}`, /the bucket has other records of clicks/);
+  });
+
+  it('from a bucket adds the last records, schemas and offsets of an automatic backup', async (context) => {
+    const source = await start(context, { 'sluice.backup.interval.ms': '1000' });
+    const config = { 'sluice.remote.storage.attach.urls': source.site.url };
+    const [target, reader] = await Promise.all([start(context), start(context, config)]);
+    const { site } = source;
+    const folder = await source.create('payments');
+    for (const field of ['cents', 'euros'])
+      await source.writeAvro('payments', field).then(() => source.untilTiered('payments'));
+    await source.configure('payments', { ...TIERED, 'local.retention.ms': '3600000' });
+    await source.writeAvro('payments', 'local');
+    await source.commit('billing', 'payments', 3n);
+    const manifests = () => site.paths('sluice-backups').filter((path) => path.endsWith('Z.jsonl'));
+    await eventually(async () => assert.match(readFileSync(join(site.bucket, manifests().at(-1)!), 'utf8'), /billing/));
+    await source.stop();
+    await target.sluice(`tier restore ${site.url}`);
+    assert.equal(await target.decode('payments'), '{"cents":1990}\n{"euros":1990}\n{"local":1990}');
+    assert.deepEqual(await target.offsets('billing'), ['payments:3']);
+    await reader.sluice(`tier attach ${site.url} --as archive`);
+    assert.equal(await reader.decode('archive'), '{"cents":1990}\n{"euros":1990}');
+    for (const path of site.paths(`${folder}/0/${'1'.padStart(20, '0')}`)) rmSync(join(site.bucket, path));
+    await reader.refuses(`tier restore ${site.url}`, /payments-0 lacks the offsets 1 to 1/);
   });
 
   it('works in each way of the manual', async (context) => {

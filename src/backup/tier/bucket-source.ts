@@ -1,11 +1,14 @@
 /** The segments in a bucket as the source of a restore, together with a backup if there is one. */
+
+import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { listTopics } from '../../client/admin/topics.ts';
 import { isTopicOption } from '../../config/topic-options.ts';
 import { RESTORE_ID_CONFIG } from '../../config/topic-policy.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
+import { storedCrc } from '../../records/batch.ts';
 import { resolveSegments } from '../../storage/remote/resolve-segments.ts';
 import { endOf, type LogEnd } from '../../storage/remote/scan-partition.ts';
-import { type ClusterJob, matchesAny, someOf } from '../job.ts';
+import { type ClusterJob, MAX_PARALLEL, matchesAny, someOf } from '../job.ts';
 import type { Configs, SavedTopic } from '../manifest.ts';
 import { restoreFrom } from '../restore/restore.ts';
 import {
@@ -96,27 +99,34 @@ export async function withNewerRecords(
     selected.filter(({ topicId }) => saved.has(topicId)),
     options,
   );
-  const topics = scanned.map((topic): SourceTopic => {
-    const old = saved.get(topic.topicId)!;
-    if (fits(topic, old)) return { ...joinTopic(topic, old, 'backup'), restoreId: restoreIdOf(topic, backup) };
-    return {
-      ...old,
-      gaps: [
-        `the bucket has other records of ${old.name} than the backup, and only those of the backup can be restored`,
-      ],
-    };
-  });
+  const topics = await inParallel(
+    scanned,
+    { limit: MAX_PARALLEL, signal: job.signal },
+    async (topic, signal): Promise<SourceTopic> => {
+      const old = saved.get(topic.topicId)!;
+      if (await fits(store, topic, old, signal))
+        return { ...joinTopic(topic, old, 'backup'), restoreId: restoreIdOf(topic, backup) };
+      return {
+        ...old,
+        gaps: [
+          `the bucket has other records of ${old.name} than the backup, and only those of the backup can be restored`,
+        ],
+      };
+    },
+  );
   return { ...sourceOf(store, topics, backup), flagsToContinue: backup.flagsToContinue };
 }
 
 /** The backup adds the records that were not uploaded, if they belong to the same log. */
-export function topicOfBucket(
+export async function topicOfBucket(
+  { signal }: ClusterJob,
+  store: ObjectStore,
   topic: ScannedTopic,
   backup: Source | undefined,
   { lostRecords }: BucketOptions,
-): SourceTopic {
+): Promise<SourceTopic> {
   const saved = backup?.manifest.topics.find(({ id }) => id === topic.topicId);
-  const fitting = saved !== undefined && !lostRecords && fits(topic, saved) ? saved : undefined;
+  const fitting = saved !== undefined && !lostRecords && (await fits(store, topic, saved, signal)) ? saved : undefined;
   const joined = {
     ...joinTopic(topic, fitting, 'bucket'),
     restoreId: restoreIdOf(topic, backup),
@@ -197,8 +207,28 @@ async function scanTopics(
   return topics;
 }
 
-function fits({ partitions }: StoredTopic, saved: SavedTopic): boolean {
-  return saved.partitions.every((each, at) => isSameLog(partitions[at] ?? EMPTY_LOG, each));
+/** After a rollback of the disks, other records can have the same offsets and epochs. So it also compares one batch. */
+async function fits(
+  store: ObjectStore,
+  { partitions }: StoredTopic,
+  saved: SavedTopic,
+  signal: AbortSignal,
+): Promise<boolean> {
+  for (const [at, each] of saved.partitions.entries()) {
+    const log = partitions[at] ?? EMPTY_LOG;
+    if (!isSameLog(log, each)) return false;
+    const file = each.files.findLast(
+      ({ endOffset, lastChecksum }) => lastChecksum !== undefined && endOffset <= log.endOffset,
+    );
+    if (file === undefined) continue;
+    const last = { baseOffset: file.endOffset - 1, endOffset: file.endOffset };
+    const part = log.parts.find(
+      ({ baseOffset, endOffset }) => baseOffset < last.endOffset && endOffset >= last.endOffset,
+    );
+    for await (const bytes of part ? readSegmentPart(store, { ...part, ...last }, signal) : [])
+      if (storedCrc(bytes, 0) !== file.lastChecksum) return false;
+  }
+  return true;
 }
 
 /** `leading` decides about the configs, and whether the records come back that were deleted after the backup. */

@@ -1,7 +1,7 @@
 /** Copies tiered topics from their bucket. */
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import { type ClusterJob, someOf } from '../job.ts';
-import type { RestoredTopic } from '../restore/scope.ts';
+import type { RestoredTopic, SourceTopic } from '../restore/scope.ts';
 import { type BucketOptions, restoreFromBucket, scanBucket, topicOfBucket } from './bucket-source.ts';
 
 export async function restoreTier(
@@ -10,7 +10,8 @@ export async function restoreTier(
   options: BucketOptions,
 ): Promise<RestoredTopic[]> {
   const scanned = await scanBucket(job, store, options);
-  const topics = scanned.topics.map((topic) => topicOfBucket(topic, scanned.backup, options));
+  const topics: SourceTopic[] = [];
+  for (const topic of scanned.topics) topics.push(await topicOfBucket(job, store, topic, scanned.backup, options));
   const backup = scanned.backup?.manifest;
   if (backup === undefined)
     job.note('Without a backup of these topics, there are no group offsets, and only the records that were uploaded.');
