@@ -5,14 +5,14 @@ import type { Cluster } from './cluster.ts';
 import { brokerError } from './errors.ts';
 
 /** What a coordinator is responsible for, with the key type in requests. */
-const KEY_TYPES = { group: 0, 'transactional id': 1 } as const;
-export type CoordinatedKind = keyof typeof KEY_TYPES;
+const KEY_TYPES = { group: 0, 'transactional id': 1, 'share partition': 2 } as const;
+export type CoordinatedKind = 'group' | 'transactional id';
 
 /** The broker that coordinates a group or a transactional id. Rejects with the error that a broker returned. Does not retry. */
 export async function findCoordinator(
   cluster: Cluster,
   key: string,
-  kind: CoordinatedKind = 'group',
+  kind: keyof typeof KEY_TYPES = 'group',
 ): Promise<BrokerId> {
   const connection = await cluster.connection('any');
   const takesList = connection.versions.choose(findCoordinatorApi) >= findCoordinatorApi.since.keyList;

@@ -64,7 +64,7 @@ async function save(job: SavingJob, { topics, last }: SavedScope): Promise<Saved
   });
   if (inexact.length > 0) {
     job.note(
-      `The brokers reveal only the oldest unfinished job of each partition. After a restore, all later jobs of these share groups run again: ${someOf(inexact.sort())}`,
+      `Without ClusterAction, these brokers reveal only the start offsets of share groups. After a restore, the later jobs run again, also finished ones: ${someOf(inexact.sort())}`,
     );
   }
   return queues.flat().length === 0 ? undefined : queues.flat();

@@ -1,7 +1,6 @@
 /** Copies the progress of a share group out of one cluster, and into another that has the same records at the same offsets. */
 import type { Offset, TopicPartition } from '../../base/units.ts';
 import { withCoordinator } from '../../client/admin/groups.ts';
-import { storedPositions } from '../../client/admin/queue-counts.ts';
 import { brokerError } from '../../client/errors.ts';
 import {
   MAX_PROGRESS_PARTITIONS,
@@ -11,10 +10,10 @@ import {
 import { sluiceImportProgress } from '../../protocol/apis/sluice-import-progress.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { type ClusterJob, inChunks } from '../job.ts';
+import { readKafkaProgress } from './kafka-progress.ts';
 
 type Calls = Pick<ClusterJob, 'cluster' | 'signal'>;
 
-/** Apache Kafka and earlier releases reveal only the start offsets. The result is then not exact. */
 export async function exportProgress(
   { cluster, signal }: Calls,
   groupId: string,
@@ -28,20 +27,10 @@ export async function exportProgress(
       if (response.errorCode === ErrorCode.NONE) return response.progress;
       throw brokerError(response.errorCode, `group ${groupId}`, response.errorMessage);
     });
-    if (exported === undefined)
-      return { progress: await startOffsets({ cluster, signal }, groupId, wanted), isExact: false };
+    if (exported === undefined) return readKafkaProgress({ cluster, signal }, groupId, wanted);
     progress.push(...exported);
   }
   return { progress, isExact: true };
-}
-
-function startOffsets({ cluster, signal }: Calls, groupId: string, wanted: readonly TopicPartition[]) {
-  return cluster.retrying(signal, async () =>
-    (await storedPositions(cluster, groupId, wanted)).map(({ topic, partition, startOffset, error }) => {
-      if (error !== undefined) throw error;
-      return { topic, partition, startOffset, stateBatches: [] };
-    }),
-  );
 }
 
 /** Replaces the progress in these partitions. The group must have no members, and the logs must have the records already. */
