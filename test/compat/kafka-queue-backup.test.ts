@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { until } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
@@ -24,7 +24,7 @@ async function work(client: Client, expected: readonly string[]): Promise<void> 
   const ran: string[] = [];
   await using queue = client.queue<string>('jobs', { setup: false });
   void queue.process((job) => void ran.push(job.value));
-  await until(() => ran.includes(expected.at(-1)!), { timeoutMs: 60_000 });
+  await eventually(async () => assert.ok(ran.includes(expected.at(-1)!)), { timeoutMs: 60_000 });
   assert.deepEqual(ran, expected);
 }
 

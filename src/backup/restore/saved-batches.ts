@@ -19,7 +19,8 @@ export async function* savedBatches(
 ): AsyncGenerator<Buffer> {
   for (const { partition, file, from } of filesOf(topic, extent)) {
     let left = extent === 'sample' ? SAMPLE_BATCHES : Infinity;
-    for await (const content of source.read(topic, partition, file, signal)) {
+    const pieces = source.read(topic, partition, file, signal);
+    for await (const content of extent === 'sample' ? untilDamage(pieces) : pieces) {
       signal.throwIfAborted();
       for (let at = 0, size = 0; at < content.length && left > 0; at += size) {
         size = wholeBatchBytes(content, at);
@@ -33,6 +34,15 @@ export async function* savedBatches(
       }
       if (left < SAMPLE_BATCHES) break;
     }
+  }
+}
+
+/** One bad segment must not hold back the other records. The copy reports it, or the readers of an attached topic do. */
+async function* untilDamage(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  try {
+    yield* pieces;
+  } catch (error) {
+    if (!(error instanceof SluiceError) || error.code !== 'OBJECT_DAMAGED') throw error;
   }
 }
 
