@@ -24,7 +24,8 @@ import {
   withinSavedRecords,
   writeManifest,
 } from './manifest.ts';
-import { BACKUP_PARTS, type BackupPart, type SavingJob } from './parts.ts';
+import { BACKUP_PARTS } from './parts/all.ts';
+import type { BackupPart, SavingJob } from './parts.ts';
 import { NO_SETTINGS, saveSettings } from './save-settings.ts';
 import { checkSelection, isInternal, type Selection } from './select-topics.ts';
 import { readRecordFile, verifyFiles } from './verify.ts';

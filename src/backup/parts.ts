@@ -2,7 +2,6 @@
 import type { Check } from '../client/arguments.ts';
 import type { ClusterJob } from './job.ts';
 import type { Manifest, SavedTopic } from './manifest.ts';
-import { queuesPart } from './parts/queues.ts';
 import type { RestorePart } from './restore/scope.ts';
 
 export interface SavingJob extends ClusterJob {
@@ -26,5 +25,3 @@ export interface BackupPart<Saved = unknown> extends RestorePart {
   /** Undefined if there is nothing to save. */
   save(job: SavingJob, scope: SavedScope): Promise<Saved | undefined>;
 }
-
-export const BACKUP_PARTS: readonly BackupPart[] = [queuesPart];

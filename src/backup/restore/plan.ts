@@ -10,8 +10,8 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { type ClusterJob, inChunks, someOf } from '../job.ts';
 import type { Configs, SavedTopic } from '../manifest.ts';
+import { BACKUP_PARTS } from '../parts/all.ts';
 import { consumerGroupsPart } from '../parts/consumer-groups.ts';
-import { BACKUP_PARTS } from '../parts.ts';
 import type { Settings } from '../save-settings.ts';
 import { savedBatches } from './saved-batches.ts';
 import {
