@@ -15,8 +15,9 @@ import { hasSegmentObjects, loadManifest } from '../../storage/remote/segment-ob
 import type { PartitionCatalog } from '../catalog/catalog.ts';
 import { sharedEndOffset } from '../catalog/lineage.ts';
 import type { TieredLog } from './decisions.ts';
+import { unlessDamaged } from './read-twice.ts';
 import { MAX_SEGMENTS_PER_ROUND, type RemovalContext } from './removal-context.ts';
-import { findSegment, unlessDamaged } from './survey.ts';
+import { findSegment } from './survey.ts';
 
 const { COPY_SEGMENT_STARTED, COPY_SEGMENT_FINISHED } = RemoteSegmentState;
 

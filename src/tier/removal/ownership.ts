@@ -11,7 +11,7 @@ import type { Timestamp } from '../../base/units.ts';
 import { listObjects, type ObjectInfo } from '../../object-store/object-store.ts';
 import type { TierContext } from '../tier-context.ts';
 import { soleSinceMs } from './kept-objects.ts';
-import { readTwice } from './survey.ts';
+import { readTwice } from './read-twice.ts';
 
 interface Claim {
   /** Also those of replaced disks, because a clone may be older than their replacement. */

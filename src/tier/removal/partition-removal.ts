@@ -32,6 +32,7 @@ import {
   type TieredLog,
 } from './decisions.ts';
 import { soleSinceMs } from './kept-objects.ts';
+import { unlessDamaged } from './read-twice.ts';
 import {
   firstOf,
   MAX_SEGMENTS_PER_ROUND,
@@ -39,7 +40,7 @@ import {
   ROUNDS_FOR_LATE_OBJECTS,
   removeSegment,
 } from './removal-context.ts';
-import { readDescription, type Survey, surveyPartition, unlessDamaged } from './survey.ts';
+import { readDescription, type Survey, surveyPartition } from './survey.ts';
 import { Sweeper } from './sweeper.ts';
 
 /** A few are usual, because followers take a new start offset with their next fetch. */

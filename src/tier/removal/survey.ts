@@ -3,7 +3,6 @@
  * that was given up gets no manifest. So an unknown segment that is incomplete is a leftover. A complete one comes from a cluster
  * with the same ids, such as a clone, unless the catalog has lost records.
  */
-import { SluiceError } from '../../base/errors.ts';
 import type { Offset } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { listObjects, type ObjectInfo } from '../../object-store/object-store.ts';
@@ -16,6 +15,7 @@ import {
 import type { RemoteSegment, RemoteSegmentName, TopicIdPartition } from '../../storage/remote/remote-segment.ts';
 import type { PartitionCatalog } from '../catalog/catalog.ts';
 import { soleSinceMs } from './kept-objects.ts';
+import { readTwice } from './read-twice.ts';
 import type { RemovalContext } from './removal-context.ts';
 
 export interface UnknownObject {
@@ -94,17 +94,4 @@ export function readDescription(
   signal: AbortSignal,
 ): Promise<PartitionDescription | undefined> {
   return readTwice(descriptionName(partition), () => loadDescription(store, partition, signal));
-}
-
-/** For an object without a checksum, two reads must agree. Undefined if there is none, or if it is damaged. */
-export async function readTwice<T>(key: string, load: () => Promise<T>): Promise<T | undefined> {
-  const read = () => load().catch(unlessDamaged);
-  const [first, second] = await Promise.all([read(), read()]);
-  if (JSON.stringify(first) === JSON.stringify(second)) return first;
-  throw new SluiceError('OBJECT_STORE_UNAVAILABLE', `two reads of ${key} differ`);
-}
-
-export function unlessDamaged(error: unknown): undefined {
-  const codes = ['OBJECT_DAMAGED', 'OBJECT_NOT_FOUND', 'UNSUPPORTED_REMOTE_SEGMENT'];
-  if (!(error instanceof SluiceError && codes.includes(error.code))) throw error;
 }
