@@ -129,11 +129,20 @@ export type {
   AddOptions,
   Backoff,
   JobHandler,
+  JobInfo,
+  JobPage,
+  JobStateName,
+  ListJobsOptions,
+  NamedQueue,
   NewJob,
   ProcessOptions,
   Queue,
   QueueCloseOptions,
   QueueOptions,
+  ResultOptions,
+  ScheduleInfo,
+  ScheduleOptions,
+  ScheduleTimes,
 } from './client/queue/queue.ts';
 export type { RegistryAuth, RegistryOptions } from './client/schemas/registry-options.ts';
 export type { SchemaReference } from './client/schemas/registry-types.ts';

@@ -1,7 +1,8 @@
 /** Records to send. A record is checked and measured before the buffer accepts it. */
 import { SluiceError } from '../../base/errors.ts';
 import type { Timestamp } from '../../base/units.ts';
-import { maxRecordBytesOf } from '../../records/builder.ts';
+import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
+import { maxRecordBytesOf, type NewHeader, type NewRecord } from '../../records/builder.ts';
 import { shown } from '../arguments.ts';
 
 /** A record to send. Strings are sent as UTF-8. */
@@ -55,6 +56,25 @@ export function recordBytes({ topic, partition, key, value, headers, timestamp }
       contentBytes(header.value ?? null, 'value of a header');
   }
   return bytes;
+}
+
+/** Throws a SluiceError RECORD_TOO_LARGE. */
+export function checkRecordSize(bytes: number, maxRequestBytes: number): void {
+  if (bytes + BATCH_HEADER_BYTES <= maxRequestBytes) return;
+  const message = `a record of ${bytes} bytes exceeds maxRequestBytes, which is ${maxRequestBytes}`;
+  throw new SluiceError('RECORD_TOO_LARGE', message, { remedy: 'Send smaller records, or raise maxRequestBytes.' });
+}
+
+export function toNewRecord({ key, value, headers = [] }: ProducerRecord, timestamp: Timestamp): NewRecord {
+  return { key: toBytes(key), value: toBytes(value), headers: toHeaders(headers), timestamp };
+}
+
+export function toBytes(content: Uint8Array | string | null | undefined): Uint8Array | null {
+  return typeof content === 'string' ? Buffer.from(content) : (content ?? null);
+}
+
+export function toHeaders(headers: NonNullable<ProducerRecord['headers']>): NewHeader[] {
+  return headers.map(({ key, value }) => ({ key, value: toBytes(value) }));
 }
 
 function contentBytes(content: Uint8Array | string | null, what: string): number {

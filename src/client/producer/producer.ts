@@ -7,8 +7,6 @@ import { SluiceError } from '../../base/errors.ts';
 import { onAbort } from '../../base/scheduling/waiting.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
-import type { NewHeader } from '../../records/builder.ts';
 import { requireCodec } from '../../records/compression/codecs.ts';
 import { shown } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
@@ -19,7 +17,7 @@ import { type ProducerOptions, type ResolvedProducerOptions, resolveProducerOpti
 import { PartitionQueue } from './partition-queue.ts';
 import { choosePartitioner, type Partitioner } from './partitioner.ts';
 import type { AcknowledgedBatch, BatchOutcome, PendingBatch } from './pending-batch.ts';
-import { type ProducerRecord, recordBytes } from './producer-record.ts';
+import { checkRecordSize, type ProducerRecord, recordBytes, toBytes, toHeaders } from './producer-record.ts';
 import { bufferFull, SendBuffer, type SpaceListener } from './send-buffer.ts';
 import { notAcknowledged, Sender } from './sender.ts';
 import type { SenderCounters } from './sender-counters.ts';
@@ -30,6 +28,8 @@ export interface Receipt extends TopicPartition {
   /** -1 if the broker did not return it, with acks 0 or for a duplicate. */
   readonly offset: Offset;
   readonly timestamp: Timestamp;
+  /** Only of a job with an id: the receipt describes the job that the queue had already. */
+  readonly isDuplicate?: boolean;
 }
 
 export interface ProducerTotals {
@@ -347,10 +347,7 @@ export class Producer implements AsyncDisposable {
     if (this.#closed || this.#cluster.closing.aborted) throw clientClosed();
     this.#transactions?.onRecord();
     const bytes = recordBytes(record);
-    if (bytes + BATCH_HEADER_BYTES > this.#options.maxRequestBytes) {
-      const message = `a record of ${bytes} bytes exceeds maxRequestBytes, which is ${this.#options.maxRequestBytes}`;
-      throw new SluiceError('RECORD_TOO_LARGE', message, { remedy: 'Send smaller records, or raise maxRequestBytes.' });
-    }
+    checkRecordSize(bytes, this.#options.maxRequestBytes);
     if (this.#buffer.bytes > this.#options.bufferBytes * MAX_OVERFILL) {
       throw bufferFull(`${this.#buffer.bytes} bytes are not acknowledged`);
     }
@@ -550,12 +547,4 @@ function settle(callback: DeliveryCallback, outcome: BatchOutcome, record: SentR
 /** Whether a broker did not answer in time, or not at all. More specific errors are reported unchanged. */
 function isTimeout(error: unknown): error is SluiceError {
   return error instanceof SluiceError && error.code === 'REQUEST_TIMED_OUT';
-}
-
-function toBytes(content: Uint8Array | string | null | undefined): Uint8Array | null {
-  return typeof content === 'string' ? Buffer.from(content) : (content ?? null);
-}
-
-function toHeaders(headers: NonNullable<ProducerRecord['headers']>): NewHeader[] {
-  return headers.map(({ key, value }) => ({ key, value: toBytes(value) }));
 }

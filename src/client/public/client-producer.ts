@@ -96,9 +96,14 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   readonly #pusher: MetricsPusher<ProducerMetrics> | undefined;
   #chosenSink: RecordSink | undefined;
 
-  constructor(cluster: Cluster, { key, value, ...options }: ClientProducerOptions<K, V>, onClosed: () => void) {
+  constructor(
+    cluster: Cluster,
+    { key, value, ...options }: ClientProducerOptions<K, V>,
+    onClosed: () => void,
+    create = (settings: ProducerOptions): Producer => new Producer(cluster, settings),
+  ) {
     checkOptions({ key, value }, { key: serializer, value: serializer });
-    this.#producer = new Producer(cluster, options);
+    this.#producer = create(options);
     this.#cluster = cluster;
     this.#schemas = SchemaSends.for(cluster, key, value);
     this.#key = this.#schemas?.key ?? key;
@@ -358,6 +363,7 @@ function headerList(headers: NonNullable<OutgoingRecord<unknown, unknown>['heade
   return Object.entries(headers).map(([key, value]) => ({ key, value }));
 }
 
-function toReceipt({ topic, partition, offset, timestamp }: InnerReceipt): Receipt {
-  return { topic, partition, offset: BigInt(offset), timestamp };
+function toReceipt({ topic, partition, offset, timestamp, isDuplicate }: InnerReceipt): Receipt {
+  const receipt = { topic, partition, offset: BigInt(offset), timestamp };
+  return isDuplicate ? Object.assign(receipt, { isDuplicate }) : receipt;
 }

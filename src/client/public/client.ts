@@ -10,7 +10,7 @@ import { PROCESSING_TIMEOUT_MS } from '../consumer/consumer.ts';
 import type { ConsumerOptions } from '../consumer/consumer-options.ts';
 import type { ClusterOptions } from '../options.ts';
 import type { ProducerOptions } from '../producer/options.ts';
-import type { Queue, QueueOptions } from '../queue/queue.ts';
+import type { NamedQueue, Queue, QueueOptions } from '../queue/queue.ts';
 import type { ShareConsumer, ShareConsumerOptions } from '../share/share-consumer.ts';
 import { ClientConsumer, type ClientConsumerOptions } from './client-consumer.ts';
 import { ClientProducer, type ClientProducerOptions } from './client-producer.ts';
@@ -95,16 +95,27 @@ export class Client implements AsyncDisposable {
    * A queue of jobs in the topic with this name. Its code is loaded now, so that other programs do not need it. Because of
    * that, a wrong option is an error of the first call.
    */
-  queue<V = unknown>(name: string, options: QueueOptions<V> = {}): Queue<V> {
+  queue<V = unknown, R = unknown>(name: string, options: QueueOptions<V> = {}): Queue<V, R> {
     checked('name', name, text);
     checked('options', options, anObject);
-    const loading = import('../queue/job-queue.ts').then(({ JobQueue }) => new JobQueue(this.#cluster, name, options));
+    const loading = import('../queue/job-queue.ts').then(
+      ({ JobQueue }) => new JobQueue<V, R>(this.#cluster, name, options),
+    );
     const loaded = loading.catch(() => undefined);
-    const queue: Queue<V> = {
+    const queue: Queue<V, R> = {
       name,
       add: (value, settings) => loading.then((inner) => inner.add(value, settings)),
       addAll: (jobs) => loading.then((inner) => inner.addAll(jobs)),
       process: (handler, settings) => loading.then((inner) => inner.process(handler, settings)),
+      get: (id) => loading.then((inner) => inner.get(id)),
+      cancel: (id) => loading.then((inner) => inner.cancel(id)),
+      list: (settings) => loading.then((inner) => inner.list(settings)),
+      result: (id, settings) => loading.then((inner) => inner.result(id, settings)),
+      schedule: (...declaration) => loading.then((inner) => inner.schedule(...declaration)),
+      unschedule: (schedule) => loading.then((inner) => inner.unschedule(schedule)),
+      schedules: () => loading.then((inner) => inner.schedules()),
+      pause: () => loading.then((inner) => inner.pause()),
+      resume: () => loading.then((inner) => inner.resume()),
       close: async (settings) => {
         await (await loaded)?.close(settings);
         this.#open.delete(queue);
@@ -115,6 +126,14 @@ export class Client implements AsyncDisposable {
     this.#open.set(queue, (timeoutMs) => queue.close({ timeoutMs }));
     this.#working.set(queue, async (timeoutMs) => (await loaded)?.stopWorkers(timeoutMs));
     return queue;
+  }
+
+  /** The same as `queue`, with a type of value for each name of a job. */
+  namedQueue<Jobs extends object, R = unknown>(
+    name: string,
+    options: QueueOptions<Jobs[keyof Jobs]> = {},
+  ): NamedQueue<Jobs, R> {
+    return this.queue<Jobs[keyof Jobs], R>(name, options) as NamedQueue<Jobs, R>;
   }
 
   /** A member of a share group that acknowledges records itself. It is loaded like a queue. */

@@ -2,71 +2,61 @@
 import { SluiceError } from '../../base/errors.ts';
 import { onAbort, withTimeout } from '../../base/scheduling/waiting.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import {
-  DELAYED_OFFSET_HEADER,
-  DELAYED_UNTIL_HEADER,
-  DELIVER_AT_HEADER,
-  deliveryTimeProblem,
-} from '../../records/delivery-time.ts';
 import { unlessAborted } from '../abort.ts';
-import {
-  anObject,
-  atLeast,
-  callback,
-  checked,
-  checkOptions,
-  fields,
-  iterable,
-  must,
-  optional,
-  text,
-} from '../arguments.ts';
+import { abortSignal, anObject, atLeast, checked, checkOptions, fields, iterable, optional } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
-import { invalidOption } from '../errors.ts';
 import { ClientProducer, type OutgoingRecord, type Receipt } from '../public/client-producer.ts';
 import { json, type Serde, string } from '../public/serializers.ts';
+import { toHandler } from './handlers.ts';
+import { formatUid } from './job.ts';
+import { cancelJob, checkListOptions, getJob, listJobs } from './job-lookup.ts';
+import { JobProducer } from './job-producer.ts';
+import { type JobRecord, SCHEDULE_OPTIONS, shortText, toJobRecord } from './job-record.ts';
+import { JobResults } from './job-results.ts';
 import type {
   AddedJob,
   AddOptions,
   JobHandler,
+  JobInfo,
+  JobPage,
+  ListJobsOptions,
   NewJob,
   ProcessOptions,
   QueueCloseOptions,
   QueueOptions,
+  ResultOptions,
+  ScheduleInfo,
+  ScheduleOptions,
+  ScheduleTimes,
 } from './queue.ts';
+import { QueueLeaders } from './queue-leaders.ts';
 import { checkProcessOptions, checkQueueOptions } from './queue-options.ts';
 import { QueueSetup } from './queue-setup.ts';
+import { checkTimes, listSchedules, putSchedule, removeSchedule } from './schedules.ts';
 import { Worker } from './worker.ts';
 
 const closeOptions = optional(fields<QueueCloseOptions>({}, { timeoutMs: atLeast(0) }));
-const aValue = must('a value', (value) => value !== undefined && value !== null);
-const ADD_OPTIONS = {
-  key: text,
-  headers: must(
-    'an object or a list',
-    (value) => typeof value === 'object' && value !== null && !(value instanceof Map),
-  ),
-  delayMs: must('a finite number', Number.isFinite),
-  at: must('a date, or milliseconds since the epoch', (value) =>
-    Number.isFinite(value instanceof Date ? +value : value),
-  ),
-};
 
-export class JobQueue<V> {
+type Needs = Pick<JobRecord<unknown>, 'delayOption' | 'queueOption'>;
+
+export class JobQueue<V, R = unknown> {
   readonly #cluster: Cluster;
   readonly #name: string;
   readonly #options: QueueOptions<V>;
   readonly #serde: Serde<V>;
   readonly #producer: ClientProducer<string, V>;
+  readonly #leaders: QueueLeaders;
+  readonly #results: JobResults;
   readonly #workers = new Set<Worker<V>>();
   readonly #stopping = new AbortController();
   #setup: QueueSetup;
-  /** The topic that `#hasTopic` and `#hasDelays` speak of. */
+  /** The topic that `#hasTopic`, `#hasDelays` and `#isQueue` speak of. */
   #topicId: Uuid | undefined;
   /** The calls of `add` that wait for the setup, in their order. Undefined if there are none. */
   #preparing: Promise<unknown> | undefined;
   #hasTopic = false;
   #hasDelays = false;
+  #isQueue = false;
   #nextPartition: number;
   #isClosed = false;
 
@@ -79,7 +69,14 @@ export class JobQueue<V> {
     this.#serde = options.value ?? json();
     this.#setup = new QueueSetup(cluster, name, options, cluster.closing);
     const producing = { lingerMs: 0, ...options.producer, createTopics: false, key: string, value: this.#serde };
-    this.#producer = new ClientProducer(cluster, producing, () => undefined);
+    this.#producer = new ClientProducer(
+      cluster,
+      producing,
+      () => undefined,
+      (settings) => new JobProducer(cluster, name, settings),
+    );
+    this.#leaders = new QueueLeaders(cluster, name, options.groupId);
+    this.#results = new JobResults(this.#leaders);
     // Programs that add one job each must not all choose the same partition.
     this.#nextPartition = Math.floor(cluster.dependencies.random.fraction() * 2 ** 20);
   }
@@ -87,24 +84,23 @@ export class JobQueue<V> {
   async add(value: V, options?: AddOptions): Promise<AddedJob> {
     const record = this.#toRecord(value, options);
     try {
-      return toAddedJob(
-        await this.#whenPrepared(delayOptionOf(options), () => this.#producer.send(this.#placed(record))),
-      );
+      return toAddedJob(record, await this.#whenPrepared(record, () => this.#producer.send(this.#placed(record))));
     } catch (error) {
       throw this.#afterFailure(error);
     }
   }
 
   async addAll(jobs: Iterable<NewJob<V>>): Promise<AddedJob[]> {
-    let delayOption: string | undefined;
     const records = Array.from(checked('jobs', jobs, iterable), (job, index) => {
       const { value, ...options } = checked(`jobs[${index}]`, job, anObject, 'Pass each job as { value }.');
-      delayOption ??= delayOptionOf(options);
       return this.#toRecord(value, options);
     });
+    const delayOption = records.find((record) => record.delayOption)?.delayOption;
+    const queueOption = records.find((record) => record.queueOption)?.queueOption;
     const send = (): Promise<Receipt[]> => this.#producer.sendAll(records.map((record) => this.#placed(record)));
     try {
-      return (await this.#whenPrepared(delayOption, send)).map(toAddedJob);
+      const receipts = await this.#whenPrepared({ delayOption, queueOption }, send);
+      return receipts.map((receipt, index) => toAddedJob(records[index]!, receipt));
     } catch (error) {
       throw this.#afterFailure(error);
     }
@@ -112,7 +108,7 @@ export class JobQueue<V> {
 
   /** If the topic was deleted, the next job creates it again. */
   #afterFailure(error: unknown): unknown {
-    if (error instanceof SluiceError && error.code.startsWith('UNKNOWN_TOPIC')) this.#forgetSetup();
+    if (error instanceof SluiceError && /^(UNKNOWN_TOPIC|NOT_A_QUEUE)/.test(error.code)) this.#forgetSetup();
     return error;
   }
 
@@ -121,6 +117,7 @@ export class JobQueue<V> {
     this.#topicId = undefined;
     this.#hasTopic = false;
     this.#hasDelays = false;
+    this.#isQueue = false;
   }
 
   /** A recreated topic may lack the config for delayed delivery. */
@@ -132,16 +129,18 @@ export class JobQueue<V> {
   }
 
   /** Calls `send` in the order of the calls, even if an earlier one needs more setup than a later one. */
-  #whenPrepared<T>(delayOption: string | undefined, send: () => Promise<T>): Promise<T> {
+  #whenPrepared<T>({ delayOption, queueOption }: Needs, send: () => Promise<T>): Promise<T> {
     if (this.#isClosed) throw this.#closedError();
     this.#checkTopicId();
-    const isPrepared = this.#hasTopic && (delayOption === undefined || this.#hasDelays);
+    const isPrepared =
+      this.#hasTopic && (delayOption === undefined || this.#hasDelays) && (queueOption === undefined || this.#isQueue);
     if (isPrepared && this.#preparing === undefined) return send();
-    const prepared = Promise.all([this.#setup.topic(), delayOption && this.#setup.delays(delayOption)]);
+    const prepared = this.#prepare({ delayOption, queueOption });
     const turn = Promise.allSettled([prepared, this.#preparing]).then(async () => {
       await prepared;
       this.#hasTopic = true;
       this.#hasDelays ||= delayOption !== undefined;
+      this.#isQueue ||= queueOption !== undefined;
       return { sent: send() };
     });
     const leave = (): void => {
@@ -152,48 +151,33 @@ export class JobQueue<V> {
     return turn.then(({ sent }) => sent);
   }
 
-  #toRecord(value: V, options: AddOptions | undefined): OutgoingRecord<string, V> {
-    const topic = this.#name;
-    checked('value', value, aValue);
-    if (options === undefined) return { topic, value };
-    checkOptions(checked('options', options, anObject), ADD_OPTIONS);
-    const { key, delayMs, at } = options;
-    const headers = withoutDelayHeaders(options.headers);
-    if (delayMs === undefined && at === undefined) return { topic, key, value, headers };
-    if (delayMs !== undefined && at !== undefined) throw invalidOption('a job has both delayMs and at', 'Remove one.');
-    if (delayOptionOf(options) === undefined) return { topic, key, value, headers };
-    const nowMs = this.#cluster.dependencies.clock.wallMs();
-    const atMs = Math.ceil(at === undefined ? nowMs + delayMs! : Number(at));
-    if (deliveryTimeProblem(atMs, nowMs) !== undefined) {
-      const problem = atMs > nowMs ? 'is more than a year ahead' : 'looks like seconds, or like a delay';
-      const remedy = 'Give delayMs as milliseconds from now, or at as a Date or milliseconds since 1970.';
-      throw invalidOption(`${delayOptionOf(options)} ${Number(at ?? delayMs)} ${problem}`, remedy);
-    }
-    const others = Array.isArray(headers)
-      ? headers
-      : Object.entries(headers ?? {}).map(([key, value]) => ({ key, value }));
-    return {
-      topic,
-      key,
-      value,
-      headers: [...others, { key: DELIVER_AT_HEADER, value: String(atMs) }],
-    };
+  async #prepare({ delayOption, queueOption }: Needs): Promise<void> {
+    const setup = this.#setup;
+    if (queueOption !== undefined) await setup.require(queueOption);
+    await Promise.all([setup.topic(), delayOption && setup.delays(delayOption)]);
+  }
+
+  #toRecord(value: V, options: AddOptions | undefined): JobRecord<V> {
+    return toJobRecord(this.#cluster.dependencies.clock, this.#name, value, options);
   }
 
   /**
    * Jobs without a key take turns among the partitions. The producer would fill a batch of one partition first, while the
    * workers of the others are idle.
    */
-  #placed(record: OutgoingRecord<string, V>): OutgoingRecord<string, V> {
-    if (record.key !== undefined || this.#options.producer?.partitioner !== undefined) return record;
+  #placed(record: JobRecord<V>): OutgoingRecord<string, V> {
+    if ((record.key ?? record.id) !== undefined || this.#options.producer?.partitioner !== undefined) return record;
     const partitions = this.#cluster.lastKnownTopic(this.#name)?.partitions;
     if (partitions === undefined || partitions.length < 2) return record;
     const { partition, leader } = partitions[this.#nextPartition++ % partitions.length]!;
     return leader < 0 ? record : { ...record, partition };
   }
 
-  async process(handler: JobHandler<V>, options: ProcessOptions<V> = {}): Promise<void> {
-    checked('handler', handler, callback);
+  async process(
+    handlers: JobHandler<V> | Readonly<Record<string, JobHandler<V>>>,
+    options: ProcessOptions<V> = {},
+  ): Promise<void> {
+    const handler = toHandler(handlers);
     checkProcessOptions(checked('options', options, anObject));
     if (this.#isClosed) throw this.#closedError();
     const signals = [this.#stopping.signal, options.signal];
@@ -219,6 +203,64 @@ export class JobQueue<V> {
     }
   }
 
+  async get(id: string): Promise<JobInfo<V, R> | undefined> {
+    checked('id', id, shortText);
+    return this.#asQueue('get', () => getJob(this.#leaders, { key: string, value: this.#serde }, id));
+  }
+
+  async cancel(id: string): Promise<boolean> {
+    checked('id', id, shortText);
+    return this.#asQueue('cancel', () => cancelJob(this.#leaders, id));
+  }
+
+  async list(options: ListJobsOptions): Promise<JobPage<V, R>> {
+    checkListOptions(options);
+    return this.#asQueue('list', () => listJobs(this.#leaders, { key: string, value: this.#serde }, options));
+  }
+
+  async result(id: string, options: ResultOptions = {}): Promise<R> {
+    checked('id', id, shortText);
+    checkOptions(checked('options', options, anObject), { timeoutMs: atLeast(0), signal: abortSignal });
+    if (this.#isClosed) throw this.#closedError();
+    return (await this.#results.of(id, options, this.#setup.require('result'))) as R;
+  }
+
+  async schedule(name: string, when: ScheduleTimes, value: V, options: ScheduleOptions = {}): Promise<void> {
+    checked('name', name, shortText);
+    checkTimes(when);
+    checkOptions(checked('options', options, anObject), SCHEDULE_OPTIONS);
+    const job = this.#toRecord(value, { ...options, name: options.name ?? name });
+    return this.#asQueue('schedule', () => putSchedule(this.#leaders, this.#serde, { name, when, job }));
+  }
+
+  async unschedule(name: string): Promise<boolean> {
+    checked('name', name, shortText);
+    return this.#asQueue('unschedule', () => removeSchedule(this.#leaders, name));
+  }
+
+  schedules(): Promise<ScheduleInfo[]> {
+    return this.#asQueue('schedules', () => listSchedules(this.#leaders));
+  }
+
+  pause(): Promise<void> {
+    return this.#asQueue('pause', () => this.#setup.setPaused(true));
+  }
+
+  resume(): Promise<void> {
+    return this.#asQueue('resume', () => this.#setup.setPaused(false));
+  }
+
+  /** For a call that works only if the brokers know the topic as a queue. */
+  async #asQueue<T>(call: string, run: () => Promise<T>): Promise<T> {
+    if (this.#isClosed) throw this.#closedError();
+    try {
+      await this.#setup.require(call);
+      return await run();
+    } catch (error) {
+      throw this.#afterFailure(error);
+    }
+  }
+
   /** The handlers that still run can add jobs. */
   async stopWorkers(timeoutMs: number): Promise<void> {
     this.#stopping.abort();
@@ -232,7 +274,7 @@ export class JobQueue<V> {
     await this.stopWorkers(timeoutMs);
     this.#isClosed = true;
     if (this.#preparing !== undefined) await withTimeout(this.#cluster.dependencies.clock, timeoutMs, this.#preparing);
-    await this.#producer.close({ timeoutMs });
+    await Promise.all([this.#producer.close({ timeoutMs }), this.#results.close()]);
   }
 
   #closedError(): SluiceError {
@@ -240,18 +282,12 @@ export class JobQueue<V> {
   }
 }
 
-/** A handler may pass the headers of its job on to the next one. With those of a job for later, both would have one id. */
-function withoutDelayHeaders(headers: AddOptions['headers']): AddOptions['headers'] {
-  if (!Array.isArray(headers)) return headers;
-  return headers.filter((header) => header?.key !== DELAYED_OFFSET_HEADER && header?.key !== DELAYED_UNTIL_HEADER);
-}
-
-/** The name of the option that makes this a job for later. */
-function delayOptionOf(options: AddOptions | undefined): string | undefined {
-  if (options?.at !== undefined) return 'at';
-  return options?.delayMs !== undefined && options.delayMs > 0 ? 'delayMs' : undefined;
-}
-
-function toAddedJob({ topic, partition, offset, timestamp }: Receipt): AddedJob {
-  return { id: `${partition}-${offset}`, topic, partition, offset, timestamp };
+function toAddedJob(
+  { id, dueMs }: JobRecord<unknown>,
+  receipt: Receipt & { readonly isDuplicate?: boolean },
+): AddedJob {
+  const { topic, partition, offset, timestamp, isDuplicate = false } = receipt;
+  const position = `${partition}-${offset}`;
+  const uid = formatUid(topic, position, isDuplicate ? timestamp : (dueMs ?? timestamp));
+  return { id: id ?? position, uid, isDuplicate, topic, partition, offset, timestamp };
 }

@@ -1,6 +1,7 @@
 /** A job as its handler sees it. */
 import type { Timestamp } from '../../base/units.ts';
-import { DELAYED_OFFSET_HEADER } from '../../records/delivery-time.ts';
+import { DELAYED_OFFSET_HEADER, DELAYED_UNTIL_HEADER, DELIVER_AT_HEADER } from '../../records/delivery-time.ts';
+import { JOB_HEADER_PREFIX, type JobHeaders } from '../../records/job-headers.ts';
 import type { RecordHeader } from '../../records/reader.ts';
 import type { ReceivedRecord } from '../public/received-record.ts';
 import type { RecordLock } from '../share/record-lock.ts';
@@ -8,8 +9,14 @@ import { checkedPause, type ReleaseOptions } from '../share/share-record.ts';
 import { reasonOf } from './reason.ts';
 
 export interface Job<V> {
-  /** Partition and offset, such as `0-17`. It is what `add` has returned, in every attempt. */
+  /** The job's own id, or else its partition and offset, such as `0-17`. It is what `add` has returned. */
   readonly id: string;
+  /** The same in every attempt, and unique across queues, also if one is created again. Use it as a key against duplicates. */
+  readonly uid: string;
+  readonly name: string | undefined;
+  readonly priority: number;
+  /** The time for which a schedule has added the job, in milliseconds since the epoch. */
+  readonly scheduledAt: Timestamp | undefined;
   readonly value: V;
   readonly key: string | null;
   /** 1 at the first attempt. */
@@ -39,9 +46,11 @@ export class HeldJob<V> implements Job<V> {
   /** Set by the worker before it calls the handler. */
   value!: V;
   readonly #lock: RecordLock;
+  readonly #options: JobHeaders;
   #decision: Decision | undefined;
 
-  constructor(record: ReceivedRecord<string, V>, lock: RecordLock) {
+  constructor(record: ReceivedRecord<string, V>, lock: RecordLock, options: JobHeaders) {
+    this.#options = options;
     this.record = record;
     this.attempt = lock.deliveryCount;
     this.#lock = lock;
@@ -57,8 +66,23 @@ export class HeldJob<V> implements Job<V> {
   }
 
   get id(): string {
-    // A job for later is delivered as a copy at another offset.
-    return `${this.record.partition}-${this.record.header(DELAYED_OFFSET_HEADER) ?? this.#lock.offset}`;
+    return idOf(this.record, this.#options);
+  }
+
+  get uid(): string {
+    return uidOf(this.record, this.#options);
+  }
+
+  get name(): string | undefined {
+    return this.#options.name;
+  }
+
+  get priority(): number {
+    return this.#options.priority;
+  }
+
+  get scheduledAt(): Timestamp | undefined {
+    return this.#options.scheduled?.atMs;
   }
 
   get key(): string | null {
@@ -66,11 +90,11 @@ export class HeldJob<V> implements Job<V> {
   }
 
   get timestamp(): Timestamp {
-    return this.record.timestamp;
+    return Math.max(this.record.timestamp, this.#options.dueMs ?? -1);
   }
 
   get headers(): readonly RecordHeader[] {
-    return this.record.headers;
+    return this.record.headers.filter(({ key }) => key !== DELIVER_AT_HEADER && !key.startsWith(JOB_HEADER_PREFIX));
   }
 
   get signal(): AbortSignal {
@@ -87,4 +111,23 @@ export class HeldJob<V> implements Job<V> {
     const text = reason === undefined || reason === null ? undefined : reasonOf(reason);
     this.#decision = { isFinal: true, pauseMs: undefined, reason: text };
   }
+}
+
+export function idOf(record: ReceivedRecord<string, unknown>, { id }: JobHeaders): string {
+  return id ?? addedPosition(record);
+}
+
+export function uidOf(record: ReceivedRecord<string, unknown>, { dueMs }: JobHeaders): string {
+  const time = dueMs ?? record.header(DELAYED_UNTIL_HEADER)?.toString() ?? record.timestamp;
+  return formatUid(record.topic, addedPosition(record), time);
+}
+
+/** The time tells apart two jobs at one position, after a topic was created again or has lost its end. */
+export function formatUid(topic: string, position: string, time: Timestamp | string): string {
+  return `${topic}:${position}:${time}`;
+}
+
+/** In a topic that is not a queue, a job for later is delivered as a copy at another offset. */
+function addedPosition(record: ReceivedRecord<string, unknown>): string {
+  return `${record.partition}-${record.header(DELAYED_OFFSET_HEADER) ?? record.offset}`;
 }

@@ -4,7 +4,7 @@ import type { OutgoingRecord, Receipt } from '../public/client-producer.ts';
 import type { Serde } from '../public/serializers.ts';
 import type { Job } from './job.ts';
 
-export interface Queue<V> extends AsyncDisposable {
+export interface Queue<V, R = unknown> extends AsyncDisposable {
   readonly name: string;
   /** Resolves when the job is stored. Rejects like a producer's `send`, and with NEEDS_SLUICE. */
   add(value: V, options?: AddOptions): Promise<AddedJob>;
@@ -13,10 +13,55 @@ export interface Queue<V> extends AsyncDisposable {
   /**
    * Calls `handler` for jobs until the queue is closed, and then resolves. A job is done when the handler resolves, and is
    * tried again if it throws. Rejects only if the worker cannot continue, for example without the right to read.
+   * An object has a handler for each name of a job.
    */
-  process(handler: JobHandler<V>, options?: ProcessOptions<V>): Promise<void>;
+  process(handler: JobHandler<V> | Readonly<Record<string, JobHandler<V>>>, options?: ProcessOptions<V>): Promise<void>;
+  /** Undefined if the job is unknown, or finished and no longer kept. This and the calls up to `resume` need Sluice. */
+  get(id: string): Promise<JobInfo<V, R> | undefined>;
+  /** The job does not start any more. If it runs, its signal fires. False if it is unknown or finished. */
+  cancel(id: string): Promise<boolean>;
+  /** One page of the jobs in a state, by partition and offset. */
+  list(options: ListJobsOptions): Promise<JobPage<V, R>>;
+  /** Waits for what the handler returns. Rejects with JOB_FAILED, JOB_CANCELLED, JOB_NOT_FOUND or RESULT_NOT_KEPT. */
+  result(id: string, options?: ResultOptions): Promise<R>;
+  /** The brokers add one job for each time, however many programs declare it. Replaces a schedule with the same name. */
+  schedule(name: string, when: ScheduleTimes, value: V, options?: ScheduleOptions): Promise<void>;
+  /** False if there is no such schedule. The jobs that it has added stay. */
+  unschedule(name: string): Promise<boolean>;
+  schedules(): Promise<ScheduleInfo[]>;
+  /** No worker of the group gets jobs until `resume`. Workers finish the jobs that they have. */
+  pause(): Promise<void>;
+  resume(): Promise<void>;
   /** Takes no more jobs, waits for the running ones, and gives the others back. A handler must not wait for it. */
   close(options?: QueueCloseOptions): Promise<void>;
+}
+
+/** A queue whose jobs have names. `Jobs` has the type of the value for each name. */
+export interface NamedQueue<Jobs, R = unknown>
+  extends Omit<Queue<Jobs[keyof Jobs], R>, 'add' | 'addAll' | 'process' | 'schedule'> {
+  add<Name extends keyof Jobs & string>(
+    value: Jobs[Name],
+    options: AddOptions & { readonly name: Name },
+  ): Promise<AddedJob>;
+  addAll(
+    jobs: Iterable<{ [Name in keyof Jobs]: NewJob<Jobs[Name]> & { readonly name: Name } }[keyof Jobs]>,
+  ): Promise<AddedJob[]>;
+  process(
+    handlers: { readonly [Name in keyof Jobs]: JobHandler<Jobs[Name]> },
+    options?: ProcessOptions<Jobs[keyof Jobs]>,
+  ): Promise<void>;
+  schedule<Name extends keyof Jobs & string>(
+    name: Name,
+    when: ScheduleTimes,
+    value: Jobs[Name],
+    options?: Omit<ScheduleOptions, 'name'>,
+  ): Promise<void>;
+  schedule<Name extends keyof Jobs & string>(
+    name: string,
+    when: ScheduleTimes,
+    value: Jobs[Name],
+    options: ScheduleOptions & { readonly name: Name },
+  ): Promise<void>;
 }
 
 export type JobHandler<V> = (job: Job<V>) => unknown;
@@ -68,6 +113,16 @@ export interface Backoff {
 }
 
 export interface AddOptions {
+  /** Nothing is added while a job with this id is unfinished, or has finished within `keepIdsMs`. Needs Sluice. */
+  readonly id?: string;
+  /** Chooses the handler. */
+  readonly name?: string;
+  /** From 1, which runs first, to 10. Default 5. Needs Sluice. */
+  readonly priority?: number;
+  /** From 1 to 100. Default: those of the queue. Needs Sluice. */
+  readonly attempts?: number;
+  /** Default: that of the queue. Needs Sluice. */
+  readonly backoff?: number | Backoff;
   /** Chooses the partition, and the jobs that keep their order with `order: 'key'`. */
   readonly key?: string;
   readonly headers?: OutgoingRecord<string, unknown>['headers'];
@@ -82,8 +137,75 @@ export interface NewJob<V> extends AddOptions {
 }
 
 export interface AddedJob extends Receipt {
-  /** Partition and offset, such as `0-17`. */
+  /** The job's own id, or else its partition and offset, such as `0-17`. */
   readonly id: string;
+  /** Unique across queues, also if one is deleted and created again. */
+  readonly uid: string;
+  /** Whether the queue had a job with this id already. The other fields then describe that job. */
+  readonly isDuplicate: boolean;
+}
+
+export type JobStateName = 'waiting' | 'delayed' | 'running' | 'retrying' | 'done' | 'dead' | 'cancelled';
+
+/** Times are milliseconds since the epoch. */
+export interface JobInfo<V, R = unknown> {
+  readonly id: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: bigint;
+  readonly state: JobStateName;
+  /** How many have begun. */
+  readonly attempts: number;
+  readonly priority: number;
+  /** This and the fields up to `addedAt` are missing if retention has deleted the record of a finished job. */
+  readonly uid?: string;
+  readonly name?: string;
+  readonly key?: string;
+  /** Missing if it cannot be decoded. */
+  readonly value?: V;
+  readonly addedAt?: number;
+  readonly dueAt?: number;
+  readonly finishedAt?: number;
+  /** Why the last attempt has failed. */
+  readonly reason?: string;
+  readonly progress?: unknown;
+  readonly result?: R;
+}
+
+export interface ListJobsOptions {
+  readonly state: JobStateName;
+  /** Up to 1000. Default 100. */
+  readonly limit?: number;
+  /** That of the page before. */
+  readonly cursor?: string;
+}
+
+export interface JobPage<V, R = unknown> {
+  readonly jobs: JobInfo<V, R>[];
+  /** Undefined on the last page. */
+  readonly cursor: string | undefined;
+}
+
+export interface ResultOptions {
+  /** After this time the call rejects with REQUEST_TIMED_OUT, and the job continues. Default: no limit. */
+  readonly timeoutMs?: number;
+  /** When it fires, the call rejects with ABORTED. */
+  readonly signal?: AbortSignal;
+}
+
+/** The default time zone is UTC. `everyMs` counts from 1970, so an hour means every full hour. */
+export type ScheduleTimes = { readonly cron: string; readonly timeZone?: string } | { readonly everyMs: number };
+
+/** For the jobs of a schedule. Their `name` is that of the schedule by default. */
+export type ScheduleOptions = Pick<AddOptions, 'name' | 'priority' | 'attempts' | 'backoff' | 'headers'>;
+
+export interface ScheduleInfo {
+  readonly name: string;
+  readonly cron?: string;
+  readonly timeZone?: string;
+  readonly everyMs?: number;
+  /** Milliseconds since the epoch. */
+  readonly nextAt: number;
 }
 
 export interface ProcessOptions<V> {

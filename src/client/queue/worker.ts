@@ -2,6 +2,7 @@
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { withTimeout } from '../../base/scheduling/waiting.ts';
+import { jobHeadersOf } from '../../records/job-headers.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';
@@ -88,7 +89,11 @@ export class Worker<V> {
       onRecord: (batch, cursor, lock) => {
         this.#arrivedMs ??= clock.monotonicMs();
         const schemas = this.#schemas?.of(batch);
-        const job = new HeldJob(new ReceivedRecord(batch, cursor, schemas ?? deserializers), lock);
+        const job = new HeldJob(
+          new ReceivedRecord(batch, cursor, schemas ?? deserializers),
+          lock,
+          jobHeadersOf(cursor),
+        );
         this.#waiting.push({ job, schemas, sinceMs: this.#arrivedMs });
       },
       onRecordsEnd: () => {

@@ -1,0 +1,13 @@
+/** The defaults of the pauses between attempts, for a queue and for a single job. */
+import type { Backoff } from './queue.ts';
+
+const DEFAULT_BACKOFF = { delayMs: 1000, multiplier: 2, maxDelayMs: 60_000 } as const;
+
+export function completeBackoff(backoff: number | Backoff = DEFAULT_BACKOFF): Required<Backoff> {
+  const given: Backoff = typeof backoff === 'number' ? { delayMs: backoff, multiplier: 1 } : backoff;
+  return {
+    delayMs: given.delayMs,
+    multiplier: given.multiplier ?? DEFAULT_BACKOFF.multiplier,
+    maxDelayMs: given.maxDelayMs ?? Math.max(given.delayMs, DEFAULT_BACKOFF.maxDelayMs),
+  };
+}

@@ -1,0 +1,197 @@
+/** Finds, lists and cancels the jobs of a queue. */
+
+import { MAX_JOBS_PER_REQUEST } from '../../protocol/apis/job-limits.ts';
+import { type DescribedJob, JobAction, JobState } from '../../protocol/apis/sluice-jobs.ts';
+import { jobHeadersOf, positionOf } from '../../records/job-headers.ts';
+import { anObject, checked, checkOptions, must, oneOf } from '../arguments.ts';
+import { FetchedBatch } from '../consumer/fetched-batch.ts';
+import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';
+import { SchemaReads } from '../schemas/schema-reads.ts';
+import { between } from '../share/limits.ts';
+import { idOf, uidOf } from './job.ts';
+import type { JobInfo, JobPage, JobStateName, ListJobsOptions } from './queue.ts';
+import type { QueueLeaders } from './queue-leaders.ts';
+
+export interface FoundJob extends DescribedJob {
+  readonly partition: number;
+}
+
+const STATES: readonly JobStateName[] = ['waiting', 'delayed', 'running', 'retrying', 'done', 'dead', 'cancelled'];
+const DEFAULT_LIMIT = 100;
+const LIST_OPTIONS = {
+  state: oneOf(...STATES),
+  limit: between(1, MAX_JOBS_PER_REQUEST),
+  cursor: must('the cursor of a page', (value) => typeof value === 'string' && /^\d{1,9}-\d{1,15}$/.test(value)),
+};
+
+export async function getJob<V, R>(
+  leaders: QueueLeaders,
+  by: Deserializers<string, V>,
+  id: string,
+): Promise<JobInfo<V, R> | undefined> {
+  const job = await findJob(leaders, id, JobAction.get);
+  return job && (await describeJobs<V, R>(leaders, by, [job]))[0];
+}
+
+/** Of several jobs with the id, it returns the unfinished one, or else the one that has finished last. */
+export async function findJob(leaders: QueueLeaders, id: string, action: JobAction): Promise<FoundJob | undefined> {
+  const found: FoundJob[] = [];
+  await search(leaders, id, async (partition) => {
+    const { jobs } = await leaders.ask(partition, { action, ids: [id] });
+    for (const job of jobs) found.push({ ...job, partition });
+    return jobs.some((job) => !isFinished(job));
+  });
+  return found.find((job) => !isFinished(job)) ?? found.sort((left, right) => right.timeMs - left.timeMs)[0];
+}
+
+export function cancelJob(leaders: QueueLeaders, id: string): Promise<boolean> {
+  return search(leaders, id, async (partition) => {
+    let attempts = 0;
+    const { count } = await leaders.retrying({}, async () => {
+      const connection = await leaders.connection(partition);
+      attempts++;
+      return leaders.askOn(connection, partition, { action: JobAction.cancel, ids: [id] });
+    });
+    if (count > 0 || attempts === 1) return count > 0;
+    // An earlier attempt may have cancelled the job and lost its response.
+    const { jobs } = await leaders.ask(partition, { action: JobAction.wait, ids: [id] });
+    return jobs[0]?.state === JobState.cancelled;
+  });
+}
+
+/** Visits the partitions that may have the job. If no visit succeeds, it looks for partitions that were added. */
+async function search(
+  leaders: QueueLeaders,
+  id: string,
+  visit: (partition: number) => Promise<boolean>,
+): Promise<boolean> {
+  const only = positionOf(id)?.partition;
+  const visitAll = async (partitions: number[]): Promise<boolean> =>
+    (await Promise.all(partitions.filter((each) => each === (only ?? each)).map(visit))).includes(true);
+  const known = await leaders.partitions(false);
+  if (only !== undefined && only < known.length) return visit(only);
+  return (await visitAll(known)) || visitAll((await leaders.partitions(true)).slice(known.length));
+}
+
+/** Throws a SluiceError INVALID_ARGUMENT or INVALID_OPTION. */
+export function checkListOptions(options: ListJobsOptions): void {
+  checkOptions(checked('options', options, anObject), LIST_OPTIONS);
+  checked('state', options.state, LIST_OPTIONS.state);
+}
+
+export async function listJobs<V, R>(
+  leaders: QueueLeaders,
+  by: Deserializers<string, V>,
+  options: ListJobsOptions,
+): Promise<JobPage<V, R>> {
+  const { state, limit = DEFAULT_LIMIT, cursor = '0-0' } = options;
+  const count = (await leaders.partitions(true)).length;
+  const found: FoundJob[] = [];
+  let { partition, offset } = positionOf(cursor)!;
+  while (partition < count && found.length < limit) {
+    const request = { action: JobAction.list, state: JobState[state], offset, limit: limit - found.length };
+    const page = await leaders.ask(partition, request);
+    for (const job of page.jobs) found.push({ ...job, partition });
+    if (page.offset < 0) partition++;
+    offset = Math.max(0, page.offset);
+  }
+  return {
+    jobs: await describeJobs(leaders, by, found),
+    cursor: partition < count ? `${partition}-${offset}` : undefined,
+  };
+}
+
+export function stateOf({ state }: DescribedJob): JobStateName {
+  return STATES.find((name) => JobState[name] === state) ?? 'dead';
+}
+
+export function isFinished(job: DescribedJob): boolean {
+  return ['done', 'dead', 'cancelled'].includes(stateOf(job));
+}
+
+/** Undefined for bytes that are not JSON, which another client may have sent. */
+export function fromJson(bytes: Buffer | null): unknown {
+  return bytes === null ? undefined : unlessUnreadable(() => JSON.parse(bytes.toString()));
+}
+
+async function describeJobs<V, R>(
+  { cluster, topic }: QueueLeaders,
+  by: Deserializers<string, V>,
+  jobs: readonly FoundJob[],
+): Promise<JobInfo<V, R>[]> {
+  let onLoaded: (() => void) | undefined;
+  const loaded = (): Promise<void> =>
+    new Promise((resolve) => {
+      onLoaded = resolve;
+    });
+  const reads = SchemaReads.for(cluster, by, () => onLoaded?.());
+  const infos: JobInfo<V, R>[] = [];
+  try {
+    for (const job of jobs) {
+      const batch = batchOf(topic, job);
+      // `retrying` limits the time.
+      while (batch !== undefined && reads?.isReady(batch) === false) await cluster.retrying(undefined, loaded);
+      infos.push({ ...describeState<R>(topic, job), ...(batch && describeRecord(batch, reads?.of(batch) ?? by)) });
+    }
+    return infos;
+  } finally {
+    reads?.close();
+  }
+}
+
+function describeState<R>(topic: string, job: FoundJob): JobInfo<never, R> {
+  const { partition, offset, attempts, priority, timeMs } = job;
+  const state = stateOf(job);
+  return {
+    id: job.id ?? `${partition}-${offset}`,
+    topic,
+    partition,
+    offset: BigInt(offset),
+    state,
+    attempts,
+    priority,
+    dueAt: state === 'delayed' || state === 'retrying' ? timeMs : undefined,
+    finishedAt: isFinished(job) ? timeMs : undefined,
+    reason: job.reason ?? undefined,
+    progress: fromJson(job.progress),
+    result: fromJson(job.result) as R | undefined,
+  };
+}
+
+function describeRecord<V>(batch: FetchedBatch, by: Deserializers<string, V>): Partial<JobInfo<V, never>> {
+  const cursor = batch.cursor();
+  if (!cursor.next()) return {};
+  const options = jobHeadersOf(cursor);
+  const record = new ReceivedRecord(batch, cursor, by);
+  return {
+    id: idOf(record, options),
+    uid: uidOf(record, options),
+    name: options.name,
+    key: record.key ?? undefined,
+    // A job that is dead because of its value must not make the list fail.
+    value: unlessUnreadable(() => record.value ?? undefined),
+    addedAt: record.timestamp,
+  };
+}
+
+function batchOf(topic: string, { partition, record: bytes }: FoundJob): FetchedBatch | undefined {
+  if (bytes === null) return undefined;
+  const source = {
+    topic,
+    partition,
+    bytes,
+    highWatermark: -1,
+    aborted: [],
+    checkCrcs: false,
+    maxUncompressedBytes: undefined,
+  };
+  return new FetchedBatch(source, 0, bytes.length, { from: 0, before: Infinity });
+}
+
+function unlessUnreadable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,78 @@
+/** The producer of a queue. It produces jobs without an id like any record, and gives the others to `UniqueJobs`. */
+import { Fifo } from '../../base/collections/fifo.ts';
+import { withTimeout } from '../../base/scheduling/waiting.ts';
+import { JOB_ID_HEADER } from '../../records/job-headers.ts';
+import type { Cluster } from '../cluster.ts';
+import { type ProducerOptions, resolveProducerOptions } from '../producer/options.ts';
+import { type DeliveryCallback, Producer, type ProducerCloseOptions } from '../producer/producer.ts';
+import type { ProducerRecord } from '../producer/producer-record.ts';
+import { QueueLeaders } from './queue-leaders.ts';
+import { UniqueJobs } from './unique-jobs.ts';
+
+interface KeyedJob {
+  readonly id: string | undefined;
+  readonly record: ProducerRecord;
+  readonly callback: DeliveryCallback;
+}
+
+export class JobProducer extends Producer {
+  readonly #cluster: Cluster;
+  readonly #unique: UniqueJobs;
+  /** Jobs with keys must not overtake each other, so those in flight either all have ids or have none. The next wait here. */
+  readonly #keyed = new Fifo<KeyedJob>();
+  #keyedInFlight = 0;
+  #keyedHaveIds = false;
+  #isSendingKeyed = false;
+  #onKeyedSent: (() => void)[] = [];
+
+  constructor(cluster: Cluster, topic: string, options: ProducerOptions) {
+    super(cluster, options);
+    this.#cluster = cluster;
+    this.#unique = new UniqueJobs(new QueueLeaders(cluster, topic), resolveProducerOptions(options));
+  }
+
+  override deliver(record: ProducerRecord, callback: DeliveryCallback): void {
+    const id = record.headers?.find((header) => header?.key === JOB_ID_HEADER)?.value?.toString();
+    if (record.key === undefined || record.key === null) {
+      this.#send(id, record, callback);
+      return;
+    }
+    this.#keyed.push({ id, record, callback });
+    this.#sendKeyed();
+  }
+
+  #send(id: string | undefined, record: ProducerRecord, callback: DeliveryCallback): void {
+    if (id === undefined) super.deliver(record, callback);
+    else this.#unique.add(id, record, callback);
+  }
+
+  #sendKeyed(): void {
+    // A job that fails at once must not start a nested loop.
+    if (this.#isSendingKeyed) return;
+    this.#isSendingKeyed = true;
+    while (this.#keyed.length > 0) {
+      const { id, record, callback } = this.#keyed.first!;
+      if (this.#keyedInFlight > 0 && this.#keyedHaveIds !== (id !== undefined)) break;
+      this.#keyed.shift();
+      this.#keyedHaveIds = id !== undefined;
+      this.#keyedInFlight++;
+      this.#send(id, record, (error, receipt) => {
+        callback(error, receipt);
+        if (--this.#keyedInFlight === 0) this.#sendKeyed();
+      });
+    }
+    this.#isSendingKeyed = false;
+    while (this.#keyed.length === 0 && this.#onKeyedSent.length > 0) this.#onKeyedSent.pop()!();
+  }
+
+  override async close({ timeoutMs = Infinity }: ProducerCloseOptions = {}): Promise<void> {
+    const { clock } = this.#cluster.dependencies;
+    let leftMs = timeoutMs;
+    if (this.#keyed.length > 0) {
+      const endMs = clock.monotonicMs() + timeoutMs;
+      await withTimeout(clock, timeoutMs, new Promise<void>((resolve) => this.#onKeyedSent.push(resolve)));
+      leftMs = Math.max(0, Math.floor(endMs - clock.monotonicMs()));
+    }
+    await Promise.all([this.#unique.close(leftMs), super.close({ timeoutMs: leftMs })]);
+  }
+}

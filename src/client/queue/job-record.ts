@@ -1,0 +1,144 @@
+/** Checks a new job, and turns its options into the headers of its record. */
+import type { Clock } from '../../base/clock.ts';
+import type { Timestamp } from '../../base/units.ts';
+import { MAX_PAUSE_MS } from '../../protocol/apis/delivery-failure.ts';
+import {
+  FIRST_PRIORITY,
+  LAST_PRIORITY,
+  MAX_ATTEMPTS,
+  MAX_BACKOFF_MULTIPLIER,
+  MAX_JOB_ID_BYTES,
+} from '../../protocol/apis/job-limits.ts';
+import {
+  DELAYED_OFFSET_HEADER,
+  DELAYED_UNTIL_HEADER,
+  DELIVER_AT_HEADER,
+  deliveryTimeProblem,
+} from '../../records/delivery-time.ts';
+import {
+  formatBackoff,
+  JOB_ATTEMPTS_HEADER,
+  JOB_BACKOFF_HEADER,
+  JOB_HEADER_PREFIX,
+  JOB_ID_HEADER,
+  JOB_NAME_HEADER,
+  JOB_PRIORITY_HEADER,
+  positionOf,
+} from '../../records/job-headers.ts';
+import { anObject, type Check, checked, checkOptions, either, fields, must, text } from '../arguments.ts';
+import { invalidOption } from '../errors.ts';
+import type { ProducerRecord } from '../producer/producer-record.ts';
+import { between } from '../share/limits.ts';
+import { completeBackoff } from './backoff.ts';
+import type { AddOptions, Backoff, ScheduleOptions } from './queue.ts';
+
+type Header = NonNullable<ProducerRecord['headers']>[number];
+
+export interface JobRecord<V> {
+  readonly topic: string;
+  readonly value: V;
+  readonly key?: string;
+  readonly headers?: readonly Header[];
+  readonly id?: string;
+  readonly dueMs?: Timestamp;
+  /** The name of the option that makes this a job for later. */
+  readonly delayOption?: string;
+  /** The name of an option that works only if the brokers know the topic as a queue. */
+  readonly queueOption?: string;
+}
+
+/** UTF-8 has one replacement for all of them, so different ids would become equal. */
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+export const shortText: Check = must(
+  `a string of 1 to ${MAX_JOB_ID_BYTES} bytes`,
+  (value) =>
+    typeof value === 'string' &&
+    value !== '' &&
+    Buffer.byteLength(value) <= MAX_JOB_ID_BYTES &&
+    !LONE_SURROGATE.test(value),
+);
+
+const aValue = must('a value', (value) => value !== undefined && value !== null);
+const pause = between(0, MAX_PAUSE_MS);
+const multiplier = must(
+  `a number from 1 to ${MAX_BACKOFF_MULTIPLIER}`,
+  (value) => typeof value === 'number' && value >= 1 && value <= MAX_BACKOFF_MULTIPLIER,
+);
+
+export const SCHEDULE_OPTIONS: Record<keyof ScheduleOptions, Check> = {
+  name: shortText,
+  priority: between(FIRST_PRIORITY, LAST_PRIORITY),
+  attempts: between(1, MAX_ATTEMPTS),
+  backoff: either(
+    'milliseconds up to a day, or an object with delayMs',
+    pause,
+    fields<Backoff>({ delayMs: pause }, { multiplier, maxDelayMs: pause }),
+  ),
+  headers: must(
+    'an object or a list',
+    (value) => typeof value === 'object' && value !== null && !(value instanceof Map),
+  ),
+};
+
+const ADD_OPTIONS = {
+  ...SCHEDULE_OPTIONS,
+  id: shortText,
+  key: text,
+  delayMs: must('a finite number', Number.isFinite),
+  at: must('a date, or milliseconds since the epoch', (value) =>
+    Number.isFinite(value instanceof Date ? +value : value),
+  ),
+};
+
+const QUEUE_OPTIONS = ['id', 'priority', 'attempts', 'backoff'] as const;
+
+/** Throws a SluiceError INVALID_ARGUMENT or INVALID_OPTION. */
+export function toJobRecord<V>(clock: Clock, topic: string, value: V, options: AddOptions | undefined): JobRecord<V> {
+  checked('value', value, aValue);
+  if (options === undefined) return { topic, value };
+  checkOptions(checked('options', options, anObject), ADD_OPTIONS);
+  const { key, id, name, priority, attempts, backoff, delayMs, at } = options;
+  if (id !== undefined && positionOf(id) !== undefined) {
+    throw invalidOption(`the id ${id} looks like the partition and offset of a job`, `Add a prefix, as in job-${id}.`);
+  }
+  if (delayMs !== undefined && at !== undefined) throw invalidOption('a job has both delayMs and at', 'Remove one.');
+  const delayOption = delayOptionOf(options);
+  const dueMs = delayOption === undefined ? undefined : dueTime(options, clock.wallMs());
+  const headers = ownHeaders(options.headers);
+  if (id !== undefined) headers.push({ key: JOB_ID_HEADER, value: id });
+  if (name !== undefined) headers.push({ key: JOB_NAME_HEADER, value: name });
+  if (priority !== undefined) headers.push({ key: JOB_PRIORITY_HEADER, value: String(priority) });
+  if (attempts !== undefined) headers.push({ key: JOB_ATTEMPTS_HEADER, value: String(attempts) });
+  if (backoff !== undefined) headers.push({ key: JOB_BACKOFF_HEADER, value: formatBackoff(completeBackoff(backoff)) });
+  if (dueMs !== undefined) headers.push({ key: DELIVER_AT_HEADER, value: String(dueMs) });
+  const queueOption = QUEUE_OPTIONS.find((option) => options[option] !== undefined);
+  return { topic, value, key, headers, id, dueMs, delayOption, queueOption };
+}
+
+function delayOptionOf({ at, delayMs }: AddOptions): string | undefined {
+  if (at !== undefined) return 'at';
+  return delayMs !== undefined && delayMs > 0 ? 'delayMs' : undefined;
+}
+
+function dueTime(options: AddOptions, nowMs: Timestamp): Timestamp {
+  const { at, delayMs } = options;
+  const dueMs = Math.ceil(at === undefined ? nowMs + delayMs! : Number(at));
+  if (deliveryTimeProblem(dueMs, nowMs) === undefined) return dueMs;
+  const problem = dueMs > nowMs ? 'is more than a year ahead' : 'looks like seconds, or like a delay';
+  const remedy = 'Give delayMs as milliseconds from now, or at as a Date or milliseconds since 1970.';
+  throw invalidOption(`${delayOptionOf(options)} ${Number(at ?? delayMs)} ${problem}`, remedy);
+}
+
+/** A handler may pass the headers of its record on to the next job. With those of the queue, both would have one id. */
+function ownHeaders(headers: AddOptions['headers']): Header[] {
+  if (headers === undefined) return [];
+  const list: Header[] = Array.isArray(headers)
+    ? headers
+    : Object.entries(headers).map(([key, value]) => ({ key, value }));
+  return list.filter((header) => {
+    // The producer reports a malformed header.
+    const key = String(header?.key);
+    return key !== DELAYED_OFFSET_HEADER && key !== DELAYED_UNTIL_HEADER && !key.startsWith(JOB_HEADER_PREFIX);
+  });
+}

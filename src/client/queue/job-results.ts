@@ -1,0 +1,177 @@
+/** Waits for jobs to finish. All calls for one partition share a request that waits, on a connection of its own. */
+import { getOrCreate } from '../../base/collections/maps.ts';
+import { SluiceError } from '../../base/errors.ts';
+import { onAbort } from '../../base/scheduling/waiting.ts';
+import { MAX_JOBS_PER_REQUEST, MAX_RESULT_BYTES } from '../../protocol/apis/job-limits.ts';
+import { type DescribedJob, JobAction } from '../../protocol/apis/sluice-jobs.ts';
+import { unlessAborted } from '../abort.ts';
+import { type BrokerConnection, ping } from '../broker-connection.ts';
+import { aborted, clientClosed, mayRetry } from '../errors.ts';
+import { findJob, fromJson, isFinished, stateOf } from './job-lookup.ts';
+import type { ResultOptions } from './queue.ts';
+import type { QueueLeaders } from './queue-leaders.ts';
+
+interface Waiter {
+  resolve(job: DescribedJob | undefined): void;
+  reject(error: unknown): void;
+}
+
+const WAIT_MS = 10_000;
+/** If the ids need several requests, only the last can wait. */
+const BRIEF_WAIT_MS = 100;
+
+let watchers = 0;
+
+export class JobResults {
+  readonly #leaders: QueueLeaders;
+  readonly #watchers = new Map<number, PartitionWatcher>();
+  readonly #calls = new Set<AbortController>();
+
+  constructor(leaders: QueueLeaders) {
+    this.#leaders = leaders;
+  }
+
+  /** The time limit and the signal also apply to the wait for `prepared`. */
+  async of(id: string, { timeoutMs = Infinity, signal }: ResultOptions, prepared: Promise<void>): Promise<unknown> {
+    const { cluster, topic } = this.#leaders;
+    const about = `job ${id} of queue ${topic}`;
+    const call = new AbortController();
+    const onTimeout = (): void => {
+      const advice = { retriable: true, remedy: 'The job continues. Wait again, or check that the queue has workers.' };
+      call.abort(new SluiceError('REQUEST_TIMED_OUT', `${about} has not finished within ${timeoutMs} ms`, advice));
+    };
+    const timer = timeoutMs === Infinity ? undefined : cluster.dependencies.clock.after(timeoutMs, onTimeout);
+    if (signal?.aborted) call.abort(aborted(signal));
+    const detach = signal && onAbort(signal, () => call.abort(aborted(signal)));
+    this.#calls.add(call);
+    try {
+      const finished = prepared.then(() => this.#finished(id, call.signal));
+      return resultOf(about, await unlessAborted(finished, [call.signal]));
+    } catch (error) {
+      throw call.signal.aborted ? call.signal.reason : error;
+    } finally {
+      timer?.cancel();
+      detach?.();
+      this.#calls.delete(call);
+    }
+  }
+
+  async #finished(id: string, signal: AbortSignal): Promise<DescribedJob | undefined> {
+    const job = await findJob(this.#leaders, id, JobAction.wait);
+    if (job === undefined || isFinished(job)) return job;
+    signal.throwIfAborted();
+    const { partition } = job;
+    return getOrCreate(this.#watchers, partition, () => new PartitionWatcher(this.#leaders, partition)).wait(
+      id,
+      signal,
+    );
+  }
+
+  /** The calls that still wait reject with CLIENT_CLOSED. */
+  async close(): Promise<void> {
+    for (const call of this.#calls) call.abort(clientClosed());
+    const { cluster } = this.#leaders;
+    await Promise.all(
+      [...this.#watchers.values()].map(({ connectionName }) => cluster.closeConnections(connectionName)),
+    );
+  }
+}
+
+class PartitionWatcher {
+  readonly connectionName = `results-${++watchers}`;
+  readonly #leaders: QueueLeaders;
+  readonly #partition: number;
+  readonly #waiters = new Map<string, Set<Waiter>>();
+  #waitingOn: BrokerConnection | undefined;
+  #isRunning = false;
+
+  constructor(leaders: QueueLeaders, partition: number) {
+    this.#leaders = leaders;
+    this.#partition = partition;
+  }
+
+  /** Resolves with undefined if the job is unknown. It never settles after the signal has fired. */
+  wait(id: string, signal: AbortSignal): Promise<DescribedJob | undefined> {
+    return new Promise((resolve, reject) => {
+      const waiter = { resolve, reject };
+      getOrCreate(this.#waiters, id, () => new Set()).add(waiter);
+      onAbort(signal, () => {
+        this.#remove(id, waiter);
+        if (this.#waiters.size === 0) this.#interrupt();
+      });
+      if (this.#isRunning) this.#interrupt();
+      else void this.#run();
+    });
+  }
+
+  #remove(id: string, waiter: Waiter): void {
+    const waiters = this.#waiters.get(id);
+    if (waiters?.delete(waiter) && waiters.size === 0) this.#waiters.delete(id);
+  }
+
+  /** The leader ends a wait when another request arrives. If the connection fails, the wait reports it. */
+  #interrupt(): void {
+    if (this.#waitingOn !== undefined) ping(this.#waitingOn).catch(() => undefined);
+    this.#waitingOn = undefined;
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    while (this.#waiters.size > 0) {
+      await this.#leaders
+        .retrying({ timeoutMs: Infinity }, () => this.#poll())
+        .catch((error: unknown) => {
+          if (mayRetry(error)) return;
+          for (const waiters of this.#waiters.values()) for (const { reject } of waiters) reject(error);
+          this.#waiters.clear();
+        });
+    }
+    this.#isRunning = false;
+  }
+
+  async #poll(): Promise<void> {
+    if (this.#waiters.size === 0) return;
+    const connection = await this.#leaders.connection(this.#partition, this.connectionName);
+    // A later call may mean a new job with the same id, so it waits for the next response.
+    const rest = [...this.#waiters].map(([id, waiters]) => ({ id, waiters: [...waiters] }));
+    const lastWaitMs = rest.length > MAX_JOBS_PER_REQUEST ? BRIEF_WAIT_MS : WAIT_MS;
+    while (rest.length > 0) {
+      const asked = rest.splice(0, MAX_JOBS_PER_REQUEST);
+      const request = {
+        action: JobAction.wait,
+        ids: asked.map(({ id }) => id),
+        maxWaitMs: rest.length > 0 ? 0 : lastWaitMs,
+      };
+      this.#waitingOn = connection;
+      const { jobs } = await this.#leaders.askOn(connection, this.#partition, request).finally(() => {
+        this.#waitingOn = undefined;
+      });
+      const known = new Map(jobs.map((job) => [job.id, job]));
+      for (const { id, waiters } of asked) {
+        const job = known.get(id);
+        if (job !== undefined && !isFinished(job)) continue;
+        for (const waiter of waiters) {
+          this.#remove(id, waiter);
+          waiter.resolve(job);
+        }
+      }
+    }
+  }
+}
+
+function resultOf(about: string, job: DescribedJob | undefined): unknown {
+  if (job === undefined) {
+    throw new SluiceError('JOB_NOT_FOUND', `there is no ${about}`, {
+      remedy: 'Check the id. To keep finished jobs longer, raise keepFinishedMs and sluice.queue.keep.finished.jobs.',
+    });
+  }
+  const state = stateOf(job);
+  if (state === 'cancelled') throw new SluiceError('JOB_CANCELLED', `${about} was cancelled`);
+  if (state === 'dead')
+    throw new SluiceError('JOB_FAILED', `${about} has failed: ${job.reason ?? 'no reason was given'}`);
+  const result = fromJson(job.result);
+  if (job.result === null || result !== undefined) return result;
+  throw new SluiceError('RESULT_NOT_KEPT', `${about} is done, but its result was not kept`, {
+    remedy: `Let the handler return a value whose JSON has at most ${MAX_RESULT_BYTES} bytes.`,
+  });
+}

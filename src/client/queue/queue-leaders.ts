@@ -1,0 +1,84 @@
+/** Requests to the leaders of a queue's partitions. */
+import { SluiceError } from '../../base/errors.ts';
+import { type SluiceJobsResponse, sluiceJobs } from '../../protocol/apis/sluice-jobs.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { RequestBody } from '../api-types.ts';
+import type { BrokerConnection } from '../broker-connection.ts';
+import type { Cluster, RetryingOptions } from '../cluster.ts';
+import { brokerError, mayRetry } from '../errors.ts';
+
+type JobsBody = RequestBody<typeof sluiceJobs>;
+export type JobsRequest = Pick<JobsBody, 'action'> & Partial<JobsBody>;
+
+interface Outcome {
+  readonly errorCode: number;
+  readonly errorMessage: string | null;
+}
+
+export class QueueLeaders {
+  readonly cluster: Cluster;
+  readonly topic: string;
+  readonly #groupId: string;
+
+  constructor(cluster: Cluster, topic: string, groupId: string = topic) {
+    this.cluster = cluster;
+    this.topic = topic;
+    this.#groupId = groupId;
+  }
+
+  /** With `isFresh` it asks the cluster, because the topic may have grown. */
+  async partitions(isFresh: boolean): Promise<number[]> {
+    if (isFresh) await this.retrying({}, () => this.cluster.fetchMetadata([this.topic]));
+    return (await this.cluster.topic(this.topic)).partitions.map(({ partition }) => partition);
+  }
+
+  /** Sends SluiceJobs, with retries. */
+  ask(partition: number, request: JobsRequest): Promise<SluiceJobsResponse> {
+    return this.retrying({}, async () => this.askOn(await this.connection(partition), partition, request));
+  }
+
+  async askOn(connection: BrokerConnection, partition: number, request: JobsRequest): Promise<SluiceJobsResponse> {
+    const body = { topic: this.topic, partition, groupId: this.#groupId, ids: [], ...request };
+    const timeoutMs = this.cluster.options.connection.requestTimeoutMs + (request.maxWaitMs ?? 0);
+    return this.checked(await connection.request(sluiceJobs, body, { timeoutMs }));
+  }
+
+  /** Looks the leaders up again after each failure. */
+  retrying<T>(options: RetryingOptions, attempt: () => Promise<T>): Promise<T> {
+    return this.cluster.retrying(options, () =>
+      attempt().catch((error: unknown) => {
+        const isMissing = error instanceof SluiceError && error.code === 'BROKER_NOT_AVAILABLE';
+        if (isMissing || mayRetry(error)) this.cluster.forgetTopic(this.topic);
+        throw isMissing ? this.#noLeader() : error;
+      }),
+    );
+  }
+
+  async connection(partition: number, connectionName?: string): Promise<BrokerConnection> {
+    const leader = (await this.cluster.topic(this.topic)).partitions[partition]?.leader ?? -1;
+    if (leader < 0) throw this.#noLeader();
+    return this.cluster.connection(leader, connectionName);
+  }
+
+  /** Throws the error of a response. */
+  checked<T extends Outcome>(response: T): T {
+    const { errorCode, errorMessage } = response;
+    if (errorCode === ErrorCode.NONE) return response;
+    if (errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION) throw notAQueue(this.topic);
+    const error = brokerError(errorCode, `queue ${this.topic}`, errorMessage);
+    if (errorCode !== ErrorCode.POLICY_VIOLATION) throw error;
+    throw new SluiceError('QUEUE_FULL', error.message, {
+      remedy: 'Let the workers catch up, remove what is not needed, or raise the limit.',
+    });
+  }
+
+  #noLeader(): SluiceError {
+    return brokerError(ErrorCode.LEADER_NOT_AVAILABLE, `queue ${this.topic}`);
+  }
+}
+
+export function notAQueue(topic: string): SluiceError {
+  return new SluiceError('NOT_A_QUEUE', `the brokers do not know the topic ${topic} as a queue`, {
+    remedy: `Run sluice queues create ${topic}, or finish the upgrade of the brokers.`,
+  });
+}

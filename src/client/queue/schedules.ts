@@ -1,0 +1,82 @@
+/** Declares the schedules of a queue. The leader of its first partition keeps them, and adds their jobs. */
+import { SluiceError } from '../../base/errors.ts';
+import { MAX_SCHEDULE_BYTES, MIN_EVERY_MS } from '../../protocol/apis/job-limits.ts';
+import { JobAction } from '../../protocol/apis/sluice-jobs.ts';
+import { buildBatch } from '../../records/builder.ts';
+import { anObject, checked, checkOptions, wholeNumber } from '../arguments.ts';
+import type { Cluster } from '../cluster.ts';
+import { invalidOption } from '../errors.ts';
+import { type ProducerRecord, recordBytes, toNewRecord } from '../producer/producer-record.ts';
+import { type Serializer, serialized, string } from '../public/serializers.ts';
+import { SchemaSends } from '../schemas/schema-sends.ts';
+import { type JobRecord, shortText } from './job-record.ts';
+import type { ScheduleInfo, ScheduleTimes } from './queue.ts';
+import type { QueueLeaders } from './queue-leaders.ts';
+
+type Times = Pick<ScheduleInfo, 'cron' | 'timeZone' | 'everyMs'>;
+
+export interface NewSchedule<V> {
+  readonly name: string;
+  readonly when: ScheduleTimes;
+  readonly job: JobRecord<V>;
+}
+
+const PARTITION = 0;
+
+/** Throws a SluiceError INVALID_ARGUMENT or INVALID_OPTION. The leader checks the expression and the time zone. */
+export function checkTimes(when: Times): void {
+  checkOptions(checked('when', when, anObject), {
+    cron: shortText,
+    timeZone: shortText,
+    everyMs: wholeNumber(MIN_EVERY_MS),
+  });
+  if ((when.cron === undefined) === (when.everyMs === undefined))
+    throw invalidOption('a schedule needs either cron or everyMs');
+  if (when.cron === undefined && when.timeZone !== undefined) {
+    throw invalidOption('timeZone has no effect with everyMs', 'Remove timeZone, or use cron.');
+  }
+}
+
+export async function putSchedule<V>(
+  leaders: QueueLeaders,
+  by: Serializer<V>,
+  { name, when, job }: NewSchedule<V>,
+): Promise<void> {
+  const serializedJob = await serializeJob(leaders.cluster, by, job);
+  const bytes = recordBytes(serializedJob);
+  if (bytes > MAX_SCHEDULE_BYTES) {
+    throw new SluiceError('RECORD_TOO_LARGE', `the job of schedule ${name} has ${bytes} bytes`, {
+      remedy: `Keep it below ${MAX_SCHEDULE_BYTES} bytes.`,
+    });
+  }
+  // Without a time, every worker declares the same bytes.
+  const record = buildBatch({ records: [toNewRecord(serializedJob, 0)] });
+  await leaders.ask(PARTITION, { action: JobAction.schedule, schedule: { ...when, name, record } });
+}
+
+export async function removeSchedule(leaders: QueueLeaders, name: string): Promise<boolean> {
+  return (await leaders.ask(PARTITION, { action: JobAction.unschedule, ids: [name] })).count > 0;
+}
+
+export async function listSchedules(leaders: QueueLeaders): Promise<ScheduleInfo[]> {
+  const { schedules } = await leaders.ask(PARTITION, { action: JobAction.schedules });
+  return schedules.map(({ name, cron, timeZone, everyMs, nextMs: nextAt }) =>
+    cron === null ? { name, everyMs, nextAt } : { name, cron, timeZone: timeZone ?? 'UTC', nextAt },
+  );
+}
+
+async function serializeJob<V>(cluster: Cluster, by: Serializer<V>, job: JobRecord<V>): Promise<ProducerRecord> {
+  const { topic, value, headers } = job;
+  const schemas = SchemaSends.for(cluster, string, by);
+  const serialize = (): ProducerRecord => ({
+    topic,
+    headers: schemas?.value?.headers(topic, value, headers) ?? headers,
+    value: serialized(schemas?.value ?? by, value, topic, 'value'),
+  });
+  try {
+    if (schemas === undefined || schemas.mayPass(job)) return serialize();
+    return await new Promise((resolve, reject) => schemas.defer([job], () => resolve(serialize()), reject));
+  } finally {
+    await schemas?.close(Infinity);
+  }
+}
