@@ -69,7 +69,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'object-store': `object-store open-object-store operations store-url`,
   protocol: `codec consumer-protocol error-codes frames message-errors reader schema varint versions apis/*
     codec/interpret state/*`,
-  queues: `dead-letters/broker-dead-letters delay/delayed-delivery share/acknowledgement-batches
+  queues: `dead-letters/broker-dead-letters delay/delayed-delivery jobs/job-ledgers
+    share/acknowledgement-batches
     share/acquisition share/deliveries share/lost-states share/share-fetch share/share-partition
     share/share-partitions upkeep/*`,
   records: `* compression/codec-numbers compression/codecs`,

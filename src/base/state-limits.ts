@@ -13,6 +13,7 @@ export const HEAP_PERCENT = {
   shareSessions: 2,
   sharePartitions: 4,
   shareWindows: 6,
+  jobTables: 20,
   groups: 14,
   transactionalIds: 4,
   transactionalOffsets: 5,

@@ -15,6 +15,7 @@ import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.
 import { sluiceMove } from '../protocol/apis/sluice-move.ts';
 import { BrokerDeadLetters } from '../queues/dead-letters/broker-dead-letters.ts';
 import { DelayedDelivery } from '../queues/delay/delayed-delivery.ts';
+import { JobLedgers } from '../queues/jobs/job-ledgers.ts';
 import { LostStates } from '../queues/share/lost-states.ts';
 import { SharePartitions } from '../queues/share/share-partitions.ts';
 import { SoleReplicaFlush } from '../queues/upkeep/sole-replica-flush.ts';
@@ -93,6 +94,15 @@ function createQueues(node: NodeContext, core: Core) {
     maxSessions: () => config().get('group.share.max.share.sessions'),
     memory: stateLimits.shareSessions,
   });
+  const groupConfigs = (groupId: string) => configsOf(image(), RESOURCE_TYPE.GROUP, groupId);
+  const settingsOf = (groupId: string) => cachedShareGroupSettings(config(), groupConfigs(groupId));
+  const ledgers = new JobLedgers({
+    clock,
+    settingsOf,
+    memory: stateLimits.jobTables,
+    states: shareStates,
+    hasOffsetReset: (groupId) => groupConfigs(groupId).has('share.auto.offset.reset'),
+  });
   const partitions = new SharePartitions({
     clock,
     replicas,
@@ -100,7 +110,7 @@ function createQueues(node: NodeContext, core: Core) {
     windowLimit: stateLimits.shareWindows,
     states: shareStates,
     deadLetters,
-    settingsOf: (groupId) => cachedShareGroupSettings(config(), configsOf(image(), RESOURCE_TYPE.GROUP, groupId)),
+    settingsOf,
   });
   let metrics: QueueMetrics | undefined;
   const feature: Feature = {
@@ -118,8 +128,8 @@ function createQueues(node: NodeContext, core: Core) {
     close: () => deadLetters.close(),
   };
   return {
-    services: { queues: { sessions, partitions, delays } },
-    features: [delays, new LostStates(core), new SoleReplicaFlush(clock), feature],
+    services: { queues: { sessions, partitions, ledgers, delays } },
+    features: [delays, new LostStates(core), new SoleReplicaFlush(clock), feature, ledgers],
   };
 }
 

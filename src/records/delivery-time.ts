@@ -23,6 +23,8 @@ const TIME_WITH_ZONE = /[T ]\d\d:\d\d.*(?:Z|[+-]\d\d(?::?\d\d)?)$/i;
  * refuses it from clients.
  */
 export const COPIES_SEQUENCE = 0x534c4459;
+/** The same for the jobs that the schedules of a queue add. */
+export const SCHEDULED_SEQUENCE = 0x534c5343;
 
 /**
  * The delivery time of the cursor's record: undefined without the header, NaN if it is malformed. The last header counts.
@@ -73,4 +75,8 @@ export function deliveryTimeProblem(dueMs: Timestamp | undefined, nowMs: Timesta
 
 export function holdsCopies(bytes: Buffer, at: number): boolean {
   return batch.baseSequence(bytes, at) === COPIES_SEQUENCE && batch.producerId(bytes, at) === batch.NO_PRODUCER_ID;
+}
+
+export function holdsScheduledJobs(bytes: Buffer, at: number): boolean {
+  return batch.baseSequence(bytes, at) === SCHEDULED_SEQUENCE && batch.producerId(bytes, at) === batch.NO_PRODUCER_ID;
 }

@@ -10,7 +10,7 @@ import { ErrorCode } from '../protocol/error-codes.ts';
 import { attributes, codecOf, exactMaxTimestamp, NO_TIMESTAMP } from './batch.ts';
 import { CODECS } from './compression/codec-numbers.ts';
 import { CorruptRecords } from './corrupt-records.ts';
-import { deliveryTimeOf, deliveryTimeProblem, holdsCopies } from './delivery-time.ts';
+import { deliveryTimeOf, deliveryTimeProblem, holdsCopies, holdsScheduledJobs } from './delivery-time.ts';
 import { setMaxTimestamp } from './patch-batch.ts';
 import { openRecords } from './reader.ts';
 
@@ -68,7 +68,7 @@ export function topicReadsRecords(rules: RecordRules, codec: number): boolean {
  * the maximum timestamp of the header in place, like Kafka, and returns undefined.
  */
 export function validateRecords(bytes: Buffer, at: number, rules: RecordRules): BatchError | undefined {
-  if (rules.delaysDelivery === true && holdsCopies(bytes, at)) {
+  if (rules.delaysDelivery === true && (holdsCopies(bytes, at) || holdsScheduledJobs(bytes, at))) {
     return { errorCode: ErrorCode.INVALID_RECORD, message: 'this sequence number is reserved for delayed records' };
   }
   try {

@@ -12,6 +12,8 @@ export interface BatchRange {
   /** The end of a batch. */
   readonly upTo: Offset;
   readonly skipsAborted: boolean;
+  /** The reader follows the end of the log. */
+  readonly allowsCopy?: boolean;
 }
 
 /**
@@ -32,11 +34,13 @@ export function visitBatches(
     minOneBatch: true,
     upTo,
     collectAborted: skipsAborted,
+    allowsCopy: range.allowsCopy === true,
   });
   if (!read.ok) throw new SluiceError(errorName(read.errorCode), read.message);
+  const records = read.copy ?? read.region;
   // The topic was compacted before it had the option.
-  if (read.region === undefined) return upTo;
-  const bytes = loadBatches(read.region);
+  if (records === undefined) return upTo;
+  const bytes = loadBatches(records);
   const budget = new InflationBudget();
   for (let at = 0; at < bytes.length && matchesChecksum(bytes, at); at += batch.batchBytes(bytes, at)) {
     const [offset, producer] = [batch.baseOffset(bytes, at), batch.producerId(bytes, at)];

@@ -266,7 +266,7 @@ export class Log {
       maxMessageBytes: config.maxMessageBytes,
       maxRecordBytes: config.maxRecordBytes,
       validatesRecords: config.validatesRecords,
-      delaysDelivery: config.delaysDelivery,
+      delaysDelivery: config.delaysDelivery === true || config.queue !== undefined,
       segmentBytes: config.segmentBytes,
       timestampType: config.timestampType,
       timestampBeforeMaxMs: config.timestampBeforeMaxMs,

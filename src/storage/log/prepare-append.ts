@@ -71,17 +71,23 @@ interface CheckedParts {
 }
 
 const DEFAULT_TRANSACTION_VERSION = 0;
+const unlimitedConfigs = new WeakMap<LogConfig, LogConfig>();
 
 export function refuseAppend(errorCode: ErrorCode, message: string): AppendRefused {
   return { ok: false, errorCode, message };
 }
 
-/** The copy of a delayed record must be accepted, although it is larger than its original, or the limits have changed. */
+/** The copies of delayed records and the facts of a queue must be accepted, whatever limits the topic has for clients. */
 export function configForAppend(config: LogConfig, { origin }: LeaderAppendOptions): LogConfig {
-  if (config.delaysDelivery !== true || origin === 'client') return config;
+  if (origin === 'client' || (config.delaysDelivery !== true && config.queue === undefined)) return config;
+  if (!unlimitedConfigs.has(config)) unlimitedConfigs.set(config, withoutLimits(config));
+  return unlimitedConfigs.get(config)!;
+}
+
+function withoutLimits(config: LogConfig): LogConfig {
   const sizes = { maxMessageBytes: Infinity, maxRecordBytes: Infinity, segmentBytes: Infinity };
   const times = { timestampBeforeMaxMs: -1, timestampAfterMaxMs: -1 };
-  return { ...config, ...sizes, ...times, delaysDelivery: false, compactPolicy: false };
+  return { ...config, ...sizes, ...times, delaysDelivery: false, queue: undefined, compactPolicy: false };
 }
 
 /** Returns an outcome if a batch is out of sequence or a duplicate, and undefined if the batches can be appended. */

@@ -1,0 +1,90 @@
+/** The value of a fact batch in the log of a queue, after its version. docs/internals/job-ledger.md explains it. */
+import { STATE_BATCH } from '../apis/state-batch.ts';
+import { array, bool, bytes, type Decoded, int8, int16, int32, int64, message, string, struct } from '../schema.ts';
+
+const OPTIONAL = { nullable: '0+', default: null } as const;
+
+/** Null for the unnamed table. Empty for the group with the topic's name, so that a copy of the topic can have another name. */
+const group = string('0+', { nullable: '0+' });
+const holder = struct('0+', { memberId: string('0+'), principal: string('0+') }, OPTIONAL);
+
+/** What a group had finished when its table began, or was reset. */
+const SEED = {
+  /** The table has seen no record below. */
+  scanFrom: int64('0+'),
+  startOffset: int64('0+'),
+  /** The seed says nothing about later records. */
+  endOffset: int64('0+'),
+  atMs: int64('0+'),
+  /** A delayed record has the state of its copy. */
+  followsCopies: bool('0+'),
+  stateBatches: array('0+', STATE_BATCH),
+};
+
+const SCHEDULE = {
+  name: string('0+'),
+  cron: string('0+', OPTIONAL),
+  timeZone: string('0+', OPTIONAL),
+  everyMs: int64('0+'),
+  /** Only later times get a job. */
+  lastMs: int64('0+'),
+  /** A batch of one record. Null removes the schedule. */
+  record: bytes('0+', OPTIONAL),
+};
+
+export const TableEvent = { changes: 0, begin: 1, takeUnnamed: 2, reset: 3, forget: 4 } as const;
+
+export const jobFacts = message('JobFacts', '0', '0+', {
+  /** The first part of the latest complete snapshot, or -1. */
+  snapshotOffset: int64('0+'),
+  tables: array('0+', {
+    group,
+    event: int8('0+'),
+    seed: struct('0+', SEED, OPTIONAL),
+    /** The table must have read the log up to here before this applies. */
+    indexedTo: int64('0+'),
+    /** Of the running jobs among the changes. */
+    holder,
+    changes: array('0+', {
+      firstOffset: int64('0+'),
+      count: int32('0+'),
+      state: int8('0+'),
+      attempts: int16('0+'),
+      losses: int16('0+'),
+      timeMs: int64('0+'),
+      reason: string('0+', OPTIONAL),
+      progress: bytes('0+', OPTIONAL),
+      result: bytes('0+', OPTIONAL),
+    }),
+  }),
+  schedules: array('0+', SCHEDULE),
+  snapshotPart: struct(
+    '0+',
+    {
+      /** The snapshot has the state before this offset, at which its first part is. */
+      firstOffset: int64('0+'),
+      isLast: bool('0+'),
+      retainFrom: int64('0+'),
+      /** Each has one field. Pages and locks belong to the table before them. */
+      items: array('0+', {
+        table: struct(
+          '0+',
+          { group, seed: struct('0+', SEED), indexedTo: int64('0+'), knownTo: int64('0+') },
+          OPTIONAL,
+        ),
+        /** Little-endian. A column of zeros is empty. */
+        page: struct('0+', { columns: array('0+', bytes('0+')) }, OPTIONAL),
+        lock: struct('0+', { offset: int64('0+'), holder }, OPTIONAL),
+        schedule: struct('0+', SCHEDULE, OPTIONAL),
+      }),
+    },
+    OPTIONAL,
+  ),
+});
+
+export type JobFacts = Decoded<typeof jobFacts>;
+export type TableFact = JobFacts['tables'][number];
+export type ChangeFact = TableFact['changes'][number];
+export type Seed = NonNullable<TableFact['seed']>;
+export type ScheduleFact = JobFacts['schedules'][number];
+export type SnapshotItem = Partial<NonNullable<JobFacts['snapshotPart']>['items'][number]>;

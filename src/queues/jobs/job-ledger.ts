@@ -1,0 +1,307 @@
+/** The jobs of one partition of a queue, for as long as this broker leads it and its memory agrees with its log. */
+import type { Clock } from '../../base/clock.ts';
+import { messageOf, SluiceError } from '../../base/errors.ts';
+import { WakeUp } from '../../base/scheduling/wake-up.ts';
+import type { Offset } from '../../base/units.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import { type Seed, TableEvent } from '../../protocol/state/job-facts.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { FactWriter } from './fact-writer.ts';
+import { findGroupStart, type GroupStart, type GroupStartDependencies } from './group-start.ts';
+import { JobReader } from './job-reader.ts';
+import type { LedgerParts } from './ledger-parts.ts';
+import type { JobTable, Ledger } from './ledger-types.ts';
+import { Replay } from './replay.ts';
+import { Schedules } from './schedules.ts';
+import { JOBS_HOLD, Snapshots } from './snapshots.ts';
+import { isFinished, type Table, type TableOwner } from './table.ts';
+import { Tables } from './tables.ts';
+
+/** Groups on one partition. */
+const MAX_TABLES = 1000;
+const DELETED = 'its record was deleted';
+const NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER;
+
+export class JobLedger implements Ledger, LedgerParts {
+  readonly source: Partition;
+  readonly clock: Clock;
+  readonly state: Tables;
+  readonly writer: FactWriter;
+  readonly schedules: Schedules;
+  readonly snapshots = new Snapshots(this);
+  /** The jobs that `addJobs` has appended and that a table has yet to index, by id, ascending. */
+  readonly unindexedIds = new Map<string, Offset>();
+  /** Ids can be checked once all tables have indexed to here. */
+  idsKnownAt: Offset = 0;
+  isLoaded = false;
+  isClosed = false;
+  /** Why it has closed, or cannot read new jobs. */
+  failure: string | undefined;
+  readonly #dependencies: GroupStartDependencies;
+  readonly #stopListening: (() => void)[];
+  readonly #watchers = new Map<Offset, Set<() => void>>();
+  #catchingUp: Promise<void> | undefined;
+  #isIndexScheduled = false;
+
+  constructor(source: Partition, dependencies: GroupStartDependencies) {
+    this.source = source;
+    this.clock = dependencies.clock;
+    this.#dependencies = dependencies;
+    this.state = new Tables(source, this.#tableOwner(), dependencies);
+    this.writer = new FactWriter(source, this.clock, {
+      onAppended: (bytes) => {
+        this.state.seenBytes += bytes;
+        this.snapshots.noteFact();
+      },
+      onFailed: (message) => this.close(message),
+    });
+    this.schedules = new Schedules(source, this.clock, this.writer);
+    let epoch = source.state.leaderEpoch;
+    this.#stopListening = [
+      source.onReadable(() => this.#scheduleIndex()),
+      source.onDropped(() => this.close('a write to the log has failed')),
+      source.onLeadershipChange((isLeader, leaderEpoch) => {
+        // If no other broker has led in between, the tables are still right.
+        if (isLeader && leaderEpoch <= epoch + 1) epoch = leaderEpoch;
+        else this.close();
+      }),
+    ];
+  }
+
+  #tableOwner(): TableOwner {
+    return {
+      store: (table, offset, change) => {
+        if (this.state.all.get(table.group) !== table) return;
+        this.writer.addChange(table, offset, change);
+        if (this.#watchers.size > 0 && isFinished(change.state))
+          for (const wake of this.#watchers.get(offset) ?? []) wake();
+      },
+      details: async (table, offset) => {
+        await this.committed();
+        return new JobReader(this).locateDetails(table, offset)();
+      },
+    };
+  }
+
+  /** Never rejects. The ledger is loaded or closed afterwards. */
+  async load(): Promise<void> {
+    try {
+      // Facts of an earlier leader count even if it has not seen their commit.
+      if ((await this.committed()) !== ErrorCode.NONE) return this.close();
+      this.idsKnownAt = this.source.highWatermark;
+      const snapshot = await new Replay(this).run(this.idsKnownAt);
+      if (this.isClosed) return;
+      if (snapshot !== undefined) void this.snapshots.adopt(snapshot);
+      this.snapshots.noteFact();
+      this.isLoaded = true;
+      this.schedules.run();
+      void this.index();
+    } catch (error) {
+      this.close(messageOf(error));
+    }
+  }
+
+  async prepareRead(offset: Offset): Promise<void> {
+    await new Promise<void>((resolve) => this.clock.afterTurn(resolve));
+    if (!this.isClosed) await this.source.load(Math.max(offset, this.source.startOffset), { collectAborted: true });
+    if (this.isClosed) throw new SluiceError('NOT_LEADER_OR_FOLLOWER', 'this broker no longer leads the partition');
+  }
+
+  #scheduleIndex(): void {
+    if (this.#isIndexScheduled || this.failure !== undefined) return;
+    this.#isIndexScheduled = true;
+    WakeUp.of(this.clock).respond(() => {
+      this.#isIndexScheduled = false;
+      void this.index();
+    });
+  }
+
+  /** Lets the tables take the committed records. Returns a promise if that needs more than one read from memory. */
+  index(): Promise<void> | undefined {
+    if (!this.isLoaded || this.isClosed) return undefined;
+    const { source, state } = this;
+    const { log } = source;
+    let isBehind = false;
+    for (const table of state.all.values()) {
+      if (!state.canIndex(table)) continue;
+      const isAtHand = table.indexedTo >= log.localStartOffset && source.warm(table.indexedTo) === undefined;
+      if (!isAtHand || this.#indexNext(table)) isBehind ||= state.canIndex(table);
+    }
+    // This lets the log keep its next writes in memory.
+    log.read(log.endOffset, { maxBytes: 0, minOneBatch: false, upTo: log.endOffset, allowsCopy: true });
+    this.#afterIndex();
+    if (!isBehind) return undefined;
+    this.#catchingUp ??= this.#catchUp().finally(() => {
+      this.#catchingUp = undefined;
+      this.#scheduleIndex();
+    });
+    return this.#catchingUp;
+  }
+
+  async #catchUp(): Promise<void> {
+    const goal = this.source.highWatermark;
+    for (const table of this.state.all.values()) {
+      while (table.indexedTo < goal && this.state.canIndex(table)) {
+        const from = table.indexedTo;
+        await this.prepareRead(from).catch(() => undefined);
+        if (this.isClosed) return;
+        if (table.indexedTo === from && !this.#indexNext(table)) break;
+      }
+    }
+  }
+
+  #indexNext(table: Table): boolean {
+    try {
+      this.state.indexNext(table, this.state.readableEnd(table));
+      return true;
+    } catch (error) {
+      this.failure = messageOf(error);
+      return false;
+    }
+  }
+
+  #afterIndex(): void {
+    const indexedTo = this.state.lowest('indexedTo');
+    if (indexedTo >= this.source.lastStableOffset) this.failure = undefined;
+    for (const [id, offset] of this.unindexedIds) {
+      if (offset >= indexedTo) break;
+      this.unindexedIds.delete(id);
+    }
+    this.snapshots.writeIfGrown();
+  }
+
+  /** Call it every second. */
+  maintain(): void {
+    if (!this.isLoaded || this.isClosed) return;
+    this.state.evict();
+    this.failure = undefined;
+    void this.index();
+    // Only a broker that does not know queues deletes unfinished jobs.
+    this.#cancelBelow(this.source.startOffset);
+    try {
+      if (!this.isClosed) this.snapshots.releaseExpired();
+    } catch (error) {
+      this.failure = messageOf(error);
+    }
+  }
+
+  async table(groupId: string, { begins }: { readonly begins: boolean }): Promise<Table | ErrorCode | undefined> {
+    const { state } = this;
+    const name = state.nameOf(groupId);
+    if (!state.all.has(name)) {
+      const start = await findGroupStart(this.source, { groupId, begins }, this.#dependencies);
+      if (typeof start !== 'object') return start;
+      const errorCode = await (state.all.has(name) ? this.committed() : this.#begin(name, start));
+      if (errorCode !== ErrorCode.NONE) return errorCode;
+    }
+    // The first wait may be for reads that began before this table.
+    await this.#indexFor(name);
+    await this.#indexFor(name);
+    const table = state.all.get(name);
+    return this.isClosed || table === undefined || table.indexedTo < table.seededAt ? NOT_LEADER : table;
+  }
+
+  #indexFor(name: string): Promise<void> | undefined {
+    const reading = this.index();
+    const table = this.state.all.get(name);
+    return table !== undefined && this.state.canIndex(table) ? reading : undefined;
+  }
+
+  *tables(): Iterable<readonly [string | null, JobTable]> {
+    for (const table of this.state.all.values()) yield [this.state.groupIdOf(table), table];
+  }
+
+  committed(): Promise<ErrorCode> {
+    return this.writer.committed();
+  }
+
+  async #begin(name: string, start: GroupStart): Promise<ErrorCode> {
+    if (this.state.all.size >= MAX_TABLES) return ErrorCode.GROUP_MAX_SIZE_REACHED;
+    const unnamed = this.state.all.get(null);
+    const takes = unnamed !== undefined && (start.hasProgress || start.startOffset <= unnamed.startOffset);
+    return this.#commitEvent(name, takes ? TableEvent.takeUnnamed : TableEvent.begin, this.#seedOf(start));
+  }
+
+  #seedOf(start: GroupStart): Seed {
+    const { startOffset: logStart, highWatermark: endOffset, log } = this.source;
+    const startOffset = Math.min(Math.max(start.startOffset, logStart), endOffset);
+    const stateBatches = start.stateBatches.map((each) => ({ ...each, notBeforeMs: each.notBeforeMs ?? -1 }));
+    const followsCopies = log.config.delaysDelivery === true && (startOffset > logStart || stateBatches.length > 0);
+    // Jobs for later may lie below the start.
+    const scanFrom = followsCopies ? logStart : Math.min(startOffset, this.state.lowest('startOffset'));
+    return { scanFrom, startOffset, endOffset, atMs: this.clock.wallMs(), followsCopies, stateBatches };
+  }
+
+  async reset(groupId: string, startOffset: Offset): Promise<ErrorCode> {
+    const name = this.state.nameOf(groupId);
+    const start = { startOffset, stateBatches: [], hasProgress: true };
+    if (!this.state.all.has(name)) {
+      if (!this.state.all.has(null)) return this.#begin(name, start);
+      void this.#begin(name, { ...start, startOffset: 0 });
+    }
+    const seed = { ...this.#seedOf(start), scanFrom: this.source.startOffset, followsCopies: false };
+    return this.#commitEvent(name, TableEvent.reset, seed);
+  }
+
+  forget(groupId: string): Promise<ErrorCode> {
+    const name = this.state.nameOf(groupId);
+    return this.state.all.has(name) ? this.#commitEvent(name, TableEvent.forget, null) : this.committed();
+  }
+
+  #commitEvent(group: string, event: number, seed: Seed | null): Promise<ErrorCode> {
+    const table = this.state.all.get(group);
+    table?.close();
+    this.writer.addEvent({ group, event, seed, indexedTo: table?.indexedTo ?? 0, holder: null, changes: [] });
+    this.state.applyEvent({ group, event, seed });
+    if (event === TableEvent.reset) this.idsKnownAt = this.source.highWatermark;
+    this.#wakeWatchers();
+    this.#scheduleIndex();
+    return this.committed();
+  }
+
+  async cancelBelow(offset: Offset): Promise<ErrorCode> {
+    if (offset <= this.source.startOffset) return ErrorCode.NONE;
+    if (offset > this.source.highWatermark) return ErrorCode.OFFSET_OUT_OF_RANGE;
+    await this.index();
+    this.#cancelBelow(offset);
+    return this.snapshots.write();
+  }
+
+  #cancelBelow(offset: Offset): void {
+    const nowMs = this.clock.wallMs();
+    for (const table of this.state.all.values()) {
+      for (const row of table.rows(table.startOffset)) {
+        if (row.offset >= offset) break;
+        if (!isFinished(row.state)) table.cancel(row, nowMs, DELETED);
+      }
+    }
+  }
+
+  /** Calls `wake` when one of the jobs may have finished, until the returned function is called. */
+  watch(offsets: readonly Offset[], wake: () => void): () => void {
+    for (const offset of offsets) this.#watchers.set(offset, (this.#watchers.get(offset) ?? new Set()).add(wake));
+    return () => {
+      for (const offset of offsets) {
+        const watchers = this.#watchers.get(offset);
+        if (watchers?.delete(wake) && watchers.size === 0) this.#watchers.delete(offset);
+      }
+    };
+  }
+
+  #wakeWatchers(): void {
+    for (const watchers of this.#watchers.values()) for (const wake of watchers) wake();
+  }
+
+  close(failure?: string): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.failure = failure;
+    for (const stop of this.#stopListening) stop();
+    // A follower deletes only what its leader has deleted.
+    this.source.log.retainFrom(JOBS_HOLD, 0);
+    this.writer.close();
+    this.schedules.close();
+    for (const table of this.state.all.values()) table.close();
+    this.#wakeWatchers();
+  }
+}

@@ -1,0 +1,44 @@
+/** The times at which a schedule adds a job. */
+import type * as Croner from 'croner';
+import { loadPackage } from '../../base/process/load-package.ts';
+import type { Timestamp } from '../../base/units.ts';
+import { MIN_EVERY_MS } from '../../protocol/apis/job-limits.ts';
+import type { ScheduleFact } from '../../protocol/state/job-facts.ts';
+
+/** The first time after `afterMs`; Infinity if there is none. */
+export type NextTime = (afterMs: Timestamp) => Timestamp;
+
+/** Each missed time of this period gets its job. Of older ones only the latest does. */
+const CATCH_UP_MS = 5 * 60_000;
+const MAX_CRON_LENGTH = 256;
+
+/** Throws if the times are invalid. */
+export function timesOf({ cron, timeZone, everyMs }: Pick<ScheduleFact, 'cron' | 'timeZone' | 'everyMs'>): NextTime {
+  if (cron === null) {
+    if (!Number.isSafeInteger(everyMs) || everyMs < MIN_EVERY_MS)
+      throw new Error(`everyMs must be at least ${MIN_EVERY_MS}`);
+    return (afterMs) => (Math.floor(afterMs / everyMs) + 1) * everyMs;
+  }
+  // With a colon, the library would read a date.
+  if (cron.length > MAX_CRON_LENGTH || cron.includes(':'))
+    throw new Error('cron must be a pattern such as "30 2 * * *"');
+  if (timeZone !== null) new Intl.DateTimeFormat('en', { timeZone });
+  const { Cron } = loadPackage('croner') as typeof Croner;
+  // Without a function, it starts no timer.
+  const pattern = new Cron(cron, timeZone === null ? { utcOffset: 0 } : { timezone: timeZone });
+  return (afterMs) => pattern.nextRun(new Date(afterMs))?.getTime() ?? Infinity;
+}
+
+/** The first time from `dueMs` on that still gets a job. */
+export function skipMissed(next: NextTime, dueMs: Timestamp, nowMs: Timestamp): Timestamp {
+  const oldMs = nowMs - CATCH_UP_MS;
+  let latest = dueMs;
+  // No time lies between `high` and `oldMs`.
+  for (let high = oldMs; latest < high; ) {
+    const middle = Math.floor((latest + high) / 2);
+    const found = next(middle);
+    if (found > middle && found <= oldMs) latest = found;
+    else high = middle;
+  }
+  return latest;
+}

@@ -1,0 +1,180 @@
+/** Adds a job at each time of a schedule. The job itself records its time, so a new leader neither repeats nor skips one. */
+import type { Clock, Timer } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Timestamp } from '../../base/units.ts';
+import { MAX_JOB_ID_BYTES, MAX_SCHEDULE_BYTES, MAX_SCHEDULES } from '../../protocol/apis/job-limits.ts';
+import type { ScheduleFact, SnapshotItem } from '../../protocol/state/job-facts.ts';
+import { BatchWriter, buildBatch } from '../../records/builder.ts';
+import { DELIVER_AT_HEADER, SCHEDULED_SEQUENCE } from '../../records/delivery-time.ts';
+import { JOB_ID_HEADER, JOB_SCHEDULED_HEADER, type JobHeaders, jobHeadersOf } from '../../records/job-headers.ts';
+import { openRecords, readRecords } from '../../records/reader.ts';
+import { ALL_REPLICAS } from '../../replication/acknowledgements.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { FactWriter } from './fact-writer.ts';
+import { type NextTime, skipMissed, timesOf } from './schedule-times.ts';
+
+export type ScheduledTime = NonNullable<JobHeaders['scheduled']>;
+export type Declaration = Omit<ScheduleFact, 'lastMs'>;
+
+interface Schedule extends ScheduleFact {
+  /** Both are computed on first use. */
+  next?: NextTime;
+  nextMs?: Timestamp | undefined;
+}
+
+/** How soon a jump of the clock is noticed, and a refused job is tried again. */
+const MAX_SLEEP_MS = 1000;
+const MAX_JOBS_IN_TURN = 200;
+const MAX_BATCH_BYTES = 32 * 1024;
+const DROPPED_HEADERS = new Set([JOB_ID_HEADER, JOB_SCHEDULED_HEADER, DELIVER_AT_HEADER]);
+
+export class Schedules {
+  /** Why a job that is due could not be added. */
+  problem: string | undefined;
+  readonly #source: Partition;
+  readonly #clock: Clock;
+  readonly #writer: FactWriter;
+  readonly #byName = new Map<string, Schedule>();
+  #timer: Timer | undefined;
+
+  constructor(source: Partition, clock: Clock, writer: FactWriter) {
+    this.#source = source;
+    this.#clock = clock;
+    this.#writer = writer;
+  }
+
+  /** Returns why it is refused. The same declaration again changes nothing, and other times count from now. */
+  declare(declaration: Declaration): string | undefined {
+    const { name, cron, timeZone, everyMs } = declaration;
+    if (name === '' || Buffer.byteLength(name) > MAX_JOB_ID_BYTES)
+      return `its name must have 1 to ${MAX_JOB_ID_BYTES} bytes`;
+    const known = this.#byName.get(name);
+    if (known === undefined && this.#byName.size >= MAX_SCHEDULES)
+      return `a queue has at most ${MAX_SCHEDULES} schedules`;
+    const hasSameTimes = known?.cron === cron && known.timeZone === timeZone && known.everyMs === everyMs;
+    const lastMs = hasSameTimes ? known.lastMs : Math.max(this.#clock.wallMs(), known?.lastMs ?? 0);
+    let record: Buffer;
+    try {
+      record = templateOf(declaration.record);
+      if (!hasSameTimes && timesOf(declaration)(lastMs) === Infinity) return `"${cron}" has no time in the future`;
+    } catch (error) {
+      return messageOf(error);
+    }
+    if (!hasSameTimes || !record.equals(known.record!)) this.#store({ name, cron, timeZone, everyMs, lastMs, record });
+    return undefined;
+  }
+
+  remove(name: string): boolean {
+    const known = this.#byName.get(name);
+    if (known !== undefined) this.#store({ ...known, record: null });
+    return known !== undefined;
+  }
+
+  #store(fact: ScheduleFact): void {
+    this.apply(fact);
+    this.#writer.append({ schedules: [fact] });
+    this.run();
+  }
+
+  /** `nextMs` is -1 if there is no next time. */
+  list(): (Declaration & { readonly nextMs: Timestamp })[] {
+    return [...this.#byName.values()].map((each) => ({
+      ...each,
+      nextMs: nextMsOf(each) < Infinity ? nextMsOf(each) : -1,
+    }));
+  }
+
+  apply(fact: ScheduleFact): void {
+    if (fact.record === null) this.#byName.delete(fact.name);
+    else this.#byName.set(fact.name, { ...fact, record: Buffer.from(fact.record) });
+  }
+
+  noteJob({ name, atMs }: ScheduledTime): void {
+    const schedule = this.#byName.get(name);
+    if (schedule === undefined) return;
+    schedule.lastMs = Math.max(schedule.lastMs, atMs);
+    schedule.nextMs = undefined;
+  }
+
+  *save(): Generator<SnapshotItem> {
+    for (const schedule of this.#byName.values()) yield { schedule: { ...schedule } };
+  }
+
+  /** Adds the jobs that are due, now and until `close`. */
+  readonly run = (): void => {
+    this.#timer?.cancel();
+    this.problem = undefined;
+    const nowMs = this.#clock.wallMs();
+    let sleepMs = MAX_SLEEP_MS;
+    let jobs = 0;
+    for (const schedule of this.#byName.values()) {
+      try {
+        if (jobs < MAX_JOBS_IN_TURN && nextMsOf(schedule) <= nowMs) jobs += this.#addJobs(schedule, nowMs);
+        sleepMs = Math.min(sleepMs, nextMsOf(schedule) - nowMs);
+      } catch (error) {
+        this.problem = `schedule ${schedule.name}: ${messageOf(error)}`;
+      }
+    }
+    if (this.#byName.size > 0)
+      this.#timer = this.#clock.after(Math.max(1, sleepMs), this.run, { keepsProcessAlive: false });
+  };
+
+  #addJobs(schedule: Schedule, nowMs: Timestamp): number {
+    const { key, value, headers } = [...readRecords(schedule.record!, 0)][0]!;
+    const jobs = new BatchWriter();
+    let { lastMs } = schedule;
+    let atMs = skipMissed(schedule.next!, nextMsOf(schedule), nowMs);
+    for (
+      ;
+      atMs <= nowMs && jobs.count < MAX_JOBS_IN_TURN && jobs.bytes < MAX_BATCH_BYTES;
+      atMs = schedule.next!(atMs)
+    ) {
+      jobs.append(nowMs, key, value, [
+        ...headers,
+        { key: JOB_SCHEDULED_HEADER, value: Buffer.from(`${atMs}:${schedule.name}`) },
+      ]);
+      lastMs = atMs;
+    }
+    const outcome = this.#source.append(
+      jobs.finish({ baseSequence: SCHEDULED_SEQUENCE }),
+      { origin: 'coordinator' },
+      ALL_REPLICAS,
+    );
+    if (!outcome.ok) throw new Error(outcome.message);
+    // A failed write or flush closes the ledger.
+    outcome.durable?.catch(() => undefined);
+    schedule.lastMs = lastMs;
+    schedule.nextMs = atMs;
+    return jobs.count;
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#byName.clear();
+  }
+}
+
+function nextMsOf(schedule: Schedule): Timestamp {
+  schedule.next ??= timesOf(schedule);
+  schedule.nextMs ??= schedule.next(schedule.lastMs);
+  return schedule.nextMs;
+}
+
+/** Equal jobs have equal bytes, whenever they were declared. */
+function templateOf(sent: Buffer | null): Buffer {
+  if (sent === null || sent.length > MAX_SCHEDULE_BYTES)
+    throw new Error(`its job must have at most ${MAX_SCHEDULE_BYTES} bytes`);
+  const [record, another] = readRecords(sent, 0, { maxUncompressedBytes: MAX_SCHEDULE_BYTES });
+  if (record === undefined || another !== undefined) throw new Error('it must have one job');
+  const headers = record.headers.filter(({ key }) => !DROPPED_HEADERS.has(key));
+  return buildBatch({ records: [{ key: record.key, value: record.value, headers, timestamp: 0 }] });
+}
+
+export function scheduledTimesIn(bytes: Buffer, at: number): ScheduledTime[] {
+  const times: ScheduledTime[] = [];
+  for (const cursor = openRecords(bytes, at); cursor.next(); ) {
+    const { scheduled } = jobHeadersOf(cursor);
+    if (scheduled !== undefined) times.push(scheduled);
+  }
+  return times;
+}

@@ -1,0 +1,38 @@
+/** The control batches in which the leader of a queue stores what has become of its jobs. Consumers skip them. */
+import type { Timestamp } from '../base/units.ts';
+import { decodeWhole, encodeWith, joinParts, writeMessage } from '../protocol/codec.ts';
+import type { Encodable } from '../protocol/schema.ts';
+import { type JobFacts, jobFacts } from '../protocol/state/job-facts.ts';
+import * as batch from './batch.ts';
+import { buildBatch } from './builder.ts';
+import { ControlType, controlKey, controlTypeAt } from './control.ts';
+import { CorruptRecords } from './corrupt-records.ts';
+import { openRecords } from './reader.ts';
+
+export type NewFacts = Encodable<typeof jobFacts>;
+
+const VERSION = 0;
+const KEY = controlKey(ControlType.JOB_FACTS);
+
+export function buildFactBatch(facts: NewFacts, timestamp: Timestamp): Buffer {
+  const parts = encodeWith(false, (writer) => {
+    writer.int16(VERSION);
+    writeMessage(writer, jobFacts, VERSION, facts);
+  });
+  return buildBatch({ control: true, records: [{ key: KEY, value: joinParts(parts), timestamp }] });
+}
+
+/** Undefined for other batches. The result does not refer to `bytes`. Throws if the facts cannot be read. */
+export function factsIn(bytes: Buffer, at: number): JobFacts | undefined {
+  if (!batch.isControl(batch.attributes(bytes, at))) return undefined;
+  const cursor = openRecords(bytes, at);
+  if (!cursor.next()) return undefined;
+  if (controlTypeAt(cursor.bytes, cursor.keyAt, cursor.keyLength) !== ControlType.JOB_FACTS) return undefined;
+  return decodeFacts(Buffer.from(cursor.view(cursor.valueAt, cursor.valueLength) ?? []));
+}
+
+export function decodeFacts(value: Buffer): JobFacts {
+  const version = value.length < 2 ? -1 : value.readInt16BE(0);
+  if (version !== VERSION) throw new CorruptRecords(`the state of the jobs has the unknown version ${version}`);
+  return decodeWhole(jobFacts, VERSION, value, 2);
+}
