@@ -50,6 +50,8 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'SluiceDescribeCompactionResponse: unknown to Kafka': 'only for the request above',
   'SluiceMoveRequest: unknown to Kafka': 'only for controllers that announce it',
   'SluiceMoveResponse: unknown to Kafka': 'only for the request above',
+  'SluiceRecordSchemaIdsRequest: unknown to Kafka': 'only for controllers that announce it',
+  'SluiceRecordSchemaIdsResponse: unknown to Kafka': 'only for the request above',
   'SluiceRestoreRecordsRequest: unknown to Kafka': 'only for brokers that announce it',
   'SluiceRestoreRecordsResponse: unknown to Kafka': 'only for the request above',
   'SluiceHoldCommitsRequest: unknown to Kafka': 'only for brokers that announce it',
