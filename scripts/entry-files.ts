@@ -70,6 +70,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   protocol: `codec consumer-protocol error-codes frames message-errors reader schema varint versions apis/*
     codec/interpret state/*`,
   queues: `dead-letters/broker-dead-letters delay/delayed-delivery jobs/job-ledgers
+    jobs/add-jobs jobs/job-ledger jobs/job-queries
     share/acknowledgement-batches
     share/acquisition share/deliveries share/lost-states share/share-fetch share/share-partition
     share/share-partitions upkeep/*`,

@@ -58,6 +58,8 @@ export interface Connection {
   throttle(delayMs: number): void;
   /** The same until `end` resolves, which must not reject. Connections without a socket do not have it. */
   pauseUntil?(end: Promise<unknown>): void;
+  /** Tells the request that holds all others back when one of them waits, until the returned function is called. */
+  onHeldBack?(listener: () => void): () => void;
   /** Stops reading requests, and closes the connection after the responses to those in flight. */
   close(): void;
   /** Calls `listener` once when the connection is closed, or at once if it is. */
@@ -160,6 +162,7 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   #receiver: UpgradeReceiver | undefined;
   /** The next request, if it waits for the response to an earlier one. */
   #heldBack: Buffer | undefined;
+  #heldBackListener: (() => void) | undefined;
   /** Of the request that is being passed to the handler. */
   #apiKey = 0;
   #isStopping = false;
@@ -317,6 +320,14 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
     if (!this.authenticated) this.#deps.loginMemory.evictExcess();
   };
 
+  onHeldBack(listener: () => void): () => void {
+    this.#heldBackListener = listener;
+    if (this.#heldBack !== undefined) listener();
+    return () => {
+      this.#heldBackListener = undefined;
+    };
+  }
+
   get #hasUnservedBytes(): boolean {
     return this.#reader.heldBytes > 0 || this.#heldBack !== undefined;
   }
@@ -458,7 +469,10 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
         }
         this.#apiKey = apiKeyAt(frame, 0);
         this.#heldBack = this.#order.mayBegin(this.#apiKey) ? undefined : frame;
-        if (this.#heldBack !== undefined) break;
+        if (this.#heldBack !== undefined) {
+          this.#heldBackListener?.();
+          break;
+        }
         if (!this.authenticated) this.#checkUnauthenticatedLimit(frame);
         this.#serve(frame);
         if (!this.#mayServe()) this.#flush();

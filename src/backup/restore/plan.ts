@@ -120,8 +120,10 @@ async function checkSource(job: PlanningJob, { source, topics }: RestoreScope): 
 }
 
 async function endsLaterTransaction(job: ClusterJob, source: Source, topic: RestoredTopic): Promise<boolean> {
-  for await (const each of savedBatches(job, source, topic, 'later'))
-    if (batch.isControl(batch.attributes(each, 0))) return true;
+  for await (const each of savedBatches(job, source, topic, 'later')) {
+    const bits = batch.attributes(each, 0);
+    if (batch.isControl(bits) && batch.isTransactional(bits)) return true;
+  }
   return false;
 }
 

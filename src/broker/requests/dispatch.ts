@@ -14,6 +14,7 @@ import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import type { Reply } from '../../network/reply-queue.ts';
 import { apiVersions } from '../../protocol/apis/api-versions.ts';
 import { produce } from '../../protocol/apis/produce.ts';
+import { sluiceAddJobs } from '../../protocol/apis/sluice-add-jobs.ts';
 import { joinParts } from '../../protocol/codec.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import {
@@ -180,7 +181,8 @@ class Dispatch {
     if (usage !== undefined) {
       // As in Kafka, the time of requests without a response does not count.
       if (expectsNoResponse(request)) usage.exempt();
-      if (api.key === produce.key) throttleOnArrival(connection, usage, usage.countProduced(frame.length));
+      if (api.key === produce.key || api.key === sluiceAddJobs.key)
+        throttleOnArrival(connection, usage, usage.countProduced(frame.length));
     }
     const intercepted = interceptor?.intercept(api.name);
     const reply = intercepted === undefined ? this.#route(request) : this.#routeAfter(intercepted, request);

@@ -86,10 +86,12 @@ import {
   handleReadShareGroupStateSummary,
   handleWriteShareGroupState,
 } from './handlers/share-group-state.ts';
+import { handleSluiceAddJobs } from './handlers/sluice-add-jobs.ts';
 import { handleSluiceDefineQueue } from './handlers/sluice-define-queue.ts';
 import { handleSluiceDescribeCompaction } from './handlers/sluice-describe-compaction.ts';
 import { handleSluiceDescribeQueues } from './handlers/sluice-describe-queues.ts';
 import { handleSluiceHoldCommits } from './handlers/sluice-hold-commits.ts';
+import { handleSluiceJobs } from './handlers/sluice-jobs.ts';
 import { handleSluiceMove } from './handlers/sluice-move.ts';
 import { handleSluiceExportProgress, handleSluiceImportProgress } from './handlers/sluice-progress.ts';
 import { handleSluiceQuery } from './handlers/sluice-query.ts';
@@ -207,6 +209,8 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleSluiceRecordSchemaIds,
   handleSluiceDefineQueue,
   handleSluiceDescribeQueues,
+  handleSluiceAddJobs,
+  handleSluiceJobs,
   handleSluiceExportProgress,
   handleSluiceImportProgress,
   handleSluiceRestoreRecords,

@@ -7,11 +7,14 @@ import type { HoldsBack } from '../../network/request-order.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { offsetCommit } from '../../protocol/apis/offset-commit.ts';
 import { produce } from '../../protocol/apis/produce.ts';
+import { sluiceAddJobs } from '../../protocol/apis/sluice-add-jobs.ts';
 import { sluiceRestoreRecords } from '../../protocol/apis/sluice-restore-records.ts';
 
 export function holdsBack(apiKey: number, peer: PeerRole): HoldsBack {
   // They append in the order of their arrival, and only their responses wait.
   if (apiKey === produce.key || apiKey === offsetCommit.key || apiKey === sluiceRestoreRecords.key) return 'other APIs';
+  // A client has only one in flight for each partition.
+  if (apiKey === sluiceAddJobs.key) return 'other APIs';
   // A Fetch that waits has nothing to show to later requests. Those of a node are made for unrelated callers.
   return apiKey === fetch.key || peer === 'node' ? 'none' : 'all';
 }

@@ -1,3 +1,4 @@
+import { sluiceAddJobs } from '../../protocol/apis/sluice-add-jobs.ts';
 import { sluiceDefineQueue } from '../../protocol/apis/sluice-define-queue.ts';
 import { sluiceDescribeCompaction } from '../../protocol/apis/sluice-describe-compaction.ts';
 import { sluiceDescribeQueues } from '../../protocol/apis/sluice-describe-queues.ts';
@@ -6,6 +7,7 @@ import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
 import { sluiceHoldCommits } from '../../protocol/apis/sluice-hold-commits.ts';
 import { sluiceImportProgress } from '../../protocol/apis/sluice-import-progress.ts';
 import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
+import { sluiceJobs } from '../../protocol/apis/sluice-jobs.ts';
 import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
 import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
 import { sluiceReadSchemas } from '../../protocol/apis/sluice-read-schemas.ts';
@@ -124,6 +126,8 @@ const OWN_APIS = [
   sluiceImportUsers,
   sluiceDefineQueue,
   sluiceDescribeQueues,
+  sluiceAddJobs,
+  sluiceJobs,
   sluiceExportProgress,
   sluiceImportProgress,
   sluiceReadSchemas,

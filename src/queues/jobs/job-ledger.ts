@@ -176,7 +176,8 @@ export class JobLedger implements Ledger, LedgerParts {
     this.state.evict();
     this.failure = undefined;
     void this.index();
-    // Only a broker that does not know queues deletes unfinished jobs.
+    if (this.source.log.isDiskFull) return;
+    // Only DeleteRecords on a full disk, or a broker that does not know queues, leaves such jobs.
     this.#cancelBelow(this.source.startOffset);
     try {
       if (!this.isClosed) this.snapshots.releaseExpired();
@@ -199,6 +200,14 @@ export class JobLedger implements Ledger, LedgerParts {
     await this.#indexFor(name);
     const table = state.all.get(name);
     return this.isClosed || table === undefined || table.indexedTo < table.seededAt ? NOT_LEADER : table;
+  }
+
+  /** Lets a query see all committed jobs, and what the group had finished before the topic was a queue. */
+  async prepareQuery(groupId: string): Promise<void> {
+    const { state, source } = this;
+    // All queues of earlier releases have delayed delivery. For others, the share coordinator is not worth the wait.
+    if (source.log.config.delaysDelivery === true && state.all.has(null)) await this.table(groupId, { begins: false });
+    await this.index();
   }
 
   #indexFor(name: string): Promise<void> | undefined {
@@ -262,6 +271,11 @@ export class JobLedger implements Ledger, LedgerParts {
   async cancelBelow(offset: Offset): Promise<ErrorCode> {
     if (offset <= this.source.startOffset) return ErrorCode.NONE;
     if (offset > this.source.highWatermark) return ErrorCode.OFFSET_OUT_OF_RANGE;
+    if (this.source.log.isDiskFull) {
+      // The deletion must make room first. A replay finds the state of all later jobs without a snapshot, but no schedules.
+      const keepsSchedules = this.schedules.isEmpty || offset <= this.writer.snapshotOffset;
+      return keepsSchedules ? ErrorCode.NONE : ErrorCode.KAFKA_STORAGE_ERROR;
+    }
     await this.index();
     this.#cancelBelow(offset);
     return this.snapshots.write();

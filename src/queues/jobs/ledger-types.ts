@@ -53,7 +53,7 @@ export interface JobTableListener {
 export interface JobTable {
   /** A copy. */
   row(offset: Offset): JobRow | undefined;
-  /** Ascending. Use it up within one turn. */
+  /** Ascending. The table may change between two rows. */
   rows(from: Offset): Iterable<JobRow>;
   /** Changes the row at once, and stores that soon. A finished job stays as it is. */
   change(offset: Offset, change: JobChange): void;

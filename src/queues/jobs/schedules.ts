@@ -43,6 +43,10 @@ export class Schedules {
     this.#writer = writer;
   }
 
+  get isEmpty(): boolean {
+    return this.#byName.size === 0;
+  }
+
   /** Returns why it is refused. The same declaration again changes nothing, and other times count from now. */
   declare(declaration: Declaration): string | undefined {
     const { name, cron, timeZone, everyMs } = declaration;

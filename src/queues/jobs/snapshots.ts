@@ -54,7 +54,8 @@ export class Snapshots {
     const { state, writer, source } = this.#ledger;
     if (this.#writing !== undefined || source.log.isDiskFull) return;
     const limitBytes = Math.max(MIN_GROWTH_BYTES, GROWTH_PER_SNAPSHOT_BYTE * this.#last.bytes);
-    if (state.seenBytes - this.#seenAtSnapshot >= limitBytes) void this.write();
+    const isDeleted = writer.snapshotOffset >= 0 && writer.snapshotOffset < source.startOffset;
+    if (isDeleted || state.seenBytes - this.#seenAtSnapshot >= limitBytes) void this.write();
     else if (writer.snapshotOffset >= 0 && state.seenBytes - this.#seenAtFact >= MAX_BYTES_WITHOUT_FACT)
       writer.append({});
   }

@@ -113,7 +113,7 @@ export class RangeCheck implements CheckedRange {
     this.#checkIndex(at, lastOffset);
     const bits = batch.attributes(bytes, at);
     if (batch.isTransactional(bits)) this.hasTransactions = true;
-    if (batch.isControl(bits)) this.markers.set(baseOffset, batch.producerId(bytes, at));
+    if (batch.isControl(bits) && batch.isTransactional(bits)) this.markers.set(baseOffset, batch.producerId(bytes, at));
     const epoch = this.#segment.epochAt(baseOffset);
     if (epoch >= 0 && epoch !== batch.leaderEpoch(bytes, at)) batch.setOffsetAndEpoch(bytes, at, baseOffset, epoch);
     if (at === 0 || at - this.positions.at(-1)! >= MARK_INTERVAL_BYTES) {

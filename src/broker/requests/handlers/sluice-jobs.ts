@@ -1,0 +1,136 @@
+/** SluiceJobs (21346), version 0: the jobs and schedules of one partition of a queue. A response shows only what is committed. */
+import { withTimeout } from '../../../base/scheduling/waiting.ts';
+import { MAX_JOB_WAIT_MS, MAX_JOBS_PER_REQUEST } from '../../../protocol/apis/job-limits.ts';
+import { JobAction, type SluiceJobsRequest, sluiceJobs } from '../../../protocol/apis/sluice-jobs.ts';
+import { ErrorCode } from '../../../protocol/error-codes.ts';
+import type { Encodable } from '../../../protocol/schema.ts';
+import type { JobLedger } from '../../../queues/jobs/job-ledger.ts';
+import { JobQueries } from '../../../queues/jobs/job-queries.ts';
+import { ResourceType } from '../../../security/acl-types.ts';
+import { Operation } from '../../../security/operations.ts';
+import { WAITING_REQUEST_BYTES } from '../../admission/waiting-memory.ts';
+import type { BrokerServices } from '../../services.ts';
+import { handler, type RequestContext } from '../handler.ts';
+import { findLedger, readFailure } from '../job-requests.ts';
+import { onCluster, type Right } from '../rights.ts';
+
+type Result = Partial<Encodable<typeof sluiceJobs.response>>;
+
+interface Call {
+  readonly services: BrokerServices;
+  readonly request: SluiceJobsRequest;
+  readonly context: RequestContext;
+  readonly ledger: JobLedger;
+  readonly queries: JobQueries;
+}
+
+const READS: unknown[] = [JobAction.get, JobAction.list, JobAction.wait, JobAction.schedules];
+const WRITES: unknown[] = [JobAction.cancel, JobAction.schedule, JobAction.unschedule];
+const ON_TOPIC = { resourceType: ResourceType.topic, name: 'topic' };
+const RIGHTS: Right[] = [
+  { operation: Operation.read, ...ON_TOPIC, appliesTo: ({ action }) => READS.includes(action) },
+  { operation: Operation.write, ...ON_TOPIC, appliesTo: ({ action }) => WRITES.includes(action) },
+  onCluster(Operation.clusterAction, {
+    appliesTo: ({ action }) => !READS.includes(action) && !WRITES.includes(action),
+  }),
+];
+
+const EMPTY = { jobs: [], schedules: [] };
+const MAX_COMMIT_WAIT_MS = 10_000;
+const WAITING_ID_BYTES = 600;
+
+export const handleSluiceJobs = (services: BrokerServices) =>
+  handler(
+    sluiceJobs,
+    RIGHTS,
+    async (request, context) => {
+      if (request.ids.length > MAX_JOBS_PER_REQUEST) return { ...EMPTY, ...invalid('too many ids') };
+      const ledger = await findLedger(services, request);
+      if (typeof ledger === 'number') return { ...EMPTY, errorCode: ledger };
+      try {
+        await ledger.prepareQuery(request.groupId);
+        if (ledger.isClosed) return { ...EMPTY, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+        const result = await act({
+          services,
+          request,
+          context,
+          ledger,
+          queries: new JobQueries(ledger, request.groupId),
+        });
+        const errorCode =
+          (await withTimeout(services.clock, MAX_COMMIT_WAIT_MS, ledger.committed())) ?? ErrorCode.REQUEST_TIMED_OUT;
+        return errorCode === ErrorCode.NONE ? { ...EMPTY, ...result } : { ...EMPTY, errorCode };
+      } catch (error) {
+        return { ...EMPTY, ...readFailure(ledger, error) };
+      }
+    },
+    { onlyForSluice: true },
+  );
+
+async function act(call: Call): Promise<Result> {
+  const { ledger, queries } = call;
+  const { action, groupId, ids, state, offset, limit } = call.request;
+  switch (action) {
+    case JobAction.get: {
+      const found = queries.find(ids);
+      const jobs = await queries.describe(found, { withRecords: true });
+      return jobs.length < found.length ? invalid('these jobs are too large for one response') : { jobs };
+    }
+    case JobAction.list:
+      return queries.list(state, offset, Math.min(Math.max(1, limit), MAX_JOBS_PER_REQUEST));
+    case JobAction.wait:
+      await waitForJobs(call);
+      return { jobs: await queries.describe(queries.find(ids), { withRecords: false }) };
+    case JobAction.schedules:
+      return { schedules: ledger.schedules.list() };
+    case JobAction.cancel: {
+      const count = queries.cancel(ids);
+      const errorMessage = 'the job waits behind a full queue or an open transaction';
+      return count === undefined ? { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, errorMessage } : { count };
+    }
+    case JobAction.schedule:
+      return declare(call);
+    case JobAction.unschedule:
+      return { count: ids.filter((name) => ledger.schedules.remove(name)).length };
+    case JobAction.summary:
+      return queries.summary();
+    case JobAction.reset:
+      return { errorCode: await ledger.reset(groupId, offset) };
+    case JobAction.forget:
+      return { errorCode: await ledger.forget(groupId) };
+    default:
+      return invalid(`the action ${action} is unknown`);
+  }
+}
+
+async function waitForJobs({ services, request, context, ledger, queries }: Call): Promise<void> {
+  const { cancellation, connection } = context;
+  const offsets = queries.unfinishedOffsets(request.ids);
+  if (offsets === undefined || request.maxWaitMs <= 0 || cancellation.cancelled || cancellation.stopping) return;
+  const memory = services.stateLimits.waitingRequests;
+  const bytes = WAITING_REQUEST_BYTES + offsets.length * WAITING_ID_BYTES;
+  if (!memory.tryTake(bytes, 'low')) return;
+  let stops: ((() => void) | undefined)[] = [];
+  const woken = new Promise<void>((wake) => {
+    stops = [ledger.watch(offsets, wake), cancellation.onCancel(wake), connection.onHeldBack?.(wake)];
+  });
+  await withTimeout(services.clock, Math.min(request.maxWaitMs, MAX_JOB_WAIT_MS), woken);
+  for (const stop of stops) stop?.();
+  memory.release(bytes);
+}
+
+async function declare({ services: { topicSchemas }, request, ledger }: Call): Promise<Result> {
+  const { schedule, partition, topic } = request;
+  if (schedule === null || partition !== 0) return invalid('partition 0 takes the schedules of a queue');
+  const demand = topicSchemas.demandOf(topic);
+  const [refused] =
+    demand === null ? [] : await topicSchemas.check([{ target: ledger.source, demand, records: schedule.record }]);
+  if (refused !== undefined) return { errorCode: refused.errorCode, errorMessage: refused.message };
+  if (ledger.isClosed) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+  const problem = ledger.schedules.declare(schedule);
+  return problem === undefined ? {} : invalid(`the schedule is invalid: ${problem}`);
+}
+
+function invalid(errorMessage: string): Result {
+  return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
+}
