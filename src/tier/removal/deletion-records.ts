@@ -18,6 +18,7 @@ const MAX_SEEN_DELETIONS = 10_000;
 
 export class DeletionRecords {
   readonly #context: RemovalContext;
+  readonly #delayMs: number;
   /** When this broker has applied the deletion of each topic. */
   readonly #seenAtMs = new BoundedMap<Uuid, Timestamp>(MAX_SEEN_DELETIONS);
   /** What the catalog has, by the prefix of the partition. */
@@ -30,6 +31,7 @@ export class DeletionRecords {
 
   constructor(context: RemovalContext) {
     this.#context = context;
+    this.#delayMs = context.config().get('sluice.remote.storage.delete.delay.ms');
   }
 
   onDeleted(topicId: Uuid): void {
@@ -76,7 +78,7 @@ export class DeletionRecords {
       return undefined;
     }
     this.#unexplained.delete(partitionPrefix(partition));
-    if (!isPurged && Math.max(clock.wallMs() - deletedAtMs!, 0) < this.#delayMs()) return undefined;
+    if (!isPurged && Math.max(clock.wallMs() - deletedAtMs!, 0) < this.#delayMs) return undefined;
     if (!isForced && (await dependents.need(partition))) return undefined;
     return isPurged ? 'sluice tier purge was run' : 'its topic was deleted';
   }
@@ -118,15 +120,11 @@ export class DeletionRecords {
 
   #announce({ topic, topicId }: TopicIdPartition): void {
     const { logger, store } = this.#context;
-    if (this.#delayMs() === 0 || this.#announced.has(topicId)) return;
+    if (this.#delayMs === 0 || this.#announced.has(topicId)) return;
     this.#announced.set(topicId, true);
     logger.info(`The objects of the deleted topic ${topic} stay for the grace period`, {
-      delayMs: this.#delayMs(),
+      delayMs: this.#delayMs,
       remedy: `To get the topic back, run "sluice tier restore ${store.location} --topic=${topicId}".`,
     });
-  }
-
-  #delayMs(): number {
-    return this.#context.config().get('sluice.remote.storage.delete.delay.ms');
   }
 }
