@@ -3,7 +3,7 @@
  * folder. Before you add a file, see whether the code that needs it belongs in that module.
  */
 export const ENTRY_FILES: Readonly<Record<string, string>> = {
-  backup: `automatic save-settings
+  backup: `automatic save-settings series
     create job manifest open-backup-store prune store verify tier/attach-tier tier/restore-tier
     tier/stored-topics
     point-in-time restore/backup-source restore/restore restore/saved-batches restore/scope tier/bucket-source`,
@@ -95,7 +95,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     producers/transaction-verification recovery/clean-shutdown recovery/incarnations remote/downloads
     remote/manifest remote/object-names remote/partition-description remote/range-cache remote/remote-log
     remote/remote-segment remote/resolve-segments remote/scan-partition remote/segment-objects
-    remote/segment-source remote/stored-segment remote/transfer-threads segment/batch-cursor
+    remote/segment-source remote/store-notes remote/stored-segment remote/transfer-threads segment/batch-cursor
     segment/binary-search segment/offset-index segment/time-index verify/verify`,
   tier: `missing-store tier tier-figures catalog/catalog catalog/check-records catalog/metadata-records
     removal/dependents catalog/cluster-metadata-topic
