@@ -72,7 +72,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   queues: `dead-letters/broker-dead-letters delay/delayed-delivery jobs/job-ledgers
     jobs/add-jobs jobs/job-ledger jobs/job-queries
     share/acknowledgement-batches
-    share/acquisition share/deliveries share/lost-states share/share-fetch share/share-partition
+    share/acquisition share/group-partition share/lost-states share/share-fetch delivery/permits
     share/share-partitions upkeep/*`,
   records: `* compression/codec-numbers compression/codecs`,
   registry: `* checker/schema-checker store/cluster-store store/schema-coordinator store/schema-store

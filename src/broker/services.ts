@@ -10,6 +10,7 @@ import type { ShareStateClient } from '../coordinator/share/share-state-client.t
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { DelayedDelivery } from '../queues/delay/delayed-delivery.ts';
+import type { Permits } from '../queues/delivery/permits.ts';
 import type { JobLedgers } from '../queues/jobs/job-ledgers.ts';
 import type { SharePartitions } from '../queues/share/share-partitions.ts';
 import type { SchemaCoordinator } from '../registry/store/schema-coordinator.ts';
@@ -106,6 +107,7 @@ export interface FeatureServices {
   readonly queues: {
     readonly sessions: ShareSessions;
     readonly partitions: SharePartitions;
+    readonly permits: Pick<Permits, 'take'>;
     readonly ledgers: JobLedgers;
     readonly delays: Pick<DelayedDelivery, 'waiting'>;
   };

@@ -172,6 +172,9 @@ export class BrokerRole {
     const last = quorum.image().brokers.get(nodeId);
     const previousBrokerEpoch = logs.beginIncarnation(incarnationId, last);
     lifecycle.onStop(() => this.membership.leave());
+    lifecycle.onStop(async () => {
+      for (const feature of this.#services.features) await feature.prepareStop?.();
+    });
     lifecycle.onCancel(() => {
       this.membership.cancelJoin();
       controllerGateway.stopRetries();

@@ -15,6 +15,7 @@ import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.
 import { sluiceMove } from '../protocol/apis/sluice-move.ts';
 import { BrokerDeadLetters } from '../queues/dead-letters/broker-dead-letters.ts';
 import { DelayedDelivery } from '../queues/delay/delayed-delivery.ts';
+import { Permits } from '../queues/delivery/permits.ts';
 import { JobLedgers } from '../queues/jobs/job-ledgers.ts';
 import { LostStates } from '../queues/share/lost-states.ts';
 import { SharePartitions } from '../queues/share/share-partitions.ts';
@@ -103,8 +104,11 @@ function createQueues(node: NodeContext, core: Core) {
     states: shareStates,
     hasOffsetReset: (groupId) => groupConfigs(groupId).has('share.auto.offset.reset'),
   });
+  const permits = new Permits({ clock, random, image, replicas, ledgers, settingsOf, brokers: node.nodes.brokers });
   const partitions = new SharePartitions({
     clock,
+    ledgers,
+    permits,
     replicas,
     memory: stateLimits.sharePartitions,
     windowLimit: stateLimits.shareWindows,
@@ -120,7 +124,10 @@ function createQueues(node: NodeContext, core: Core) {
       return metrics.read();
     },
     advertised: [QUEUE_FEATURE],
+    onPartitionChanged: (source) => partitions.onPartitionChanged(source),
+    onMetadataUpdate: () => partitions.wakeQueues(),
     problems: () => partitions.problems(),
+    prepareStop: () => partitions.copyProgress(),
     stopServing: () => {
       partitions.close();
       shareStates.stopRetries();
@@ -128,7 +135,7 @@ function createQueues(node: NodeContext, core: Core) {
     close: () => deadLetters.close(),
   };
   return {
-    services: { queues: { sessions, partitions, ledgers, delays } },
+    services: { queues: { sessions, partitions, permits, ledgers, delays } },
     features: [delays, new LostStates(core), new SoleReplicaFlush(clock), feature, ledgers],
   };
 }

@@ -29,6 +29,8 @@ export interface Feature {
   /** What it cannot do at the moment. It is called every second, and reads only memory. */
   problems?(): Iterable<Problem>;
   metrics?(): Promise<readonly Family[]>;
+  /** The controlled shutdown begins next, so the broker still leads its partitions. It must end soon, and not reject. */
+  prepareStop?(): Promise<void>;
   /** The listeners close next. It ends the waits of requests, which would delay them. */
   stopServing?(): void;
   /** Also called if the feature has not started. */

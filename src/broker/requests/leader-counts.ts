@@ -20,7 +20,9 @@ export async function readLeaderCounts(
     () => ErrorCode.COORDINATOR_NOT_AVAILABLE,
   );
   if (typeof counts === 'number') return counts;
-  const { count: delayed, nextDueMs = -1, problem: delayProblem = null } = queues.delays.waiting(source);
+  const copies = queues.delays.waiting(source);
+  const { count: delayed, nextDueMs = -1 } = counts.delays ?? copies;
+  const delayProblem = copies.problem ?? null;
   const deadLetterProblem = counts.deadLetterProblem?.message ?? null;
   return { ...counts, failures: [...counts.failures], delayed, nextDueMs, delayProblem, deadLetterProblem };
 }

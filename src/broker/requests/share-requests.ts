@@ -1,5 +1,7 @@
 /** What ShareFetch and ShareAcknowledge have in common: the checks of the member, acknowledgements, and results by partition. */
 import type { Uuid } from '../../base/uuid.ts';
+import type { QueueStatus } from '../../protocol/apis/queue-tags.ts';
+import type { ShareFetchRequest } from '../../protocol/apis/share-fetch.ts';
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts';
 import {
   type AcknowledgementBatch,
@@ -8,8 +10,7 @@ import {
   shareError,
 } from '../../queues/share/acknowledgement-batches.ts';
 import type { AcquiredRecords } from '../../queues/share/acquisition.ts';
-import type { AcknowledgeOutcome } from '../../queues/share/deliveries.ts';
-import { SharePartition } from '../../queues/share/share-partition.ts';
+import type { AcknowledgeOutcome, GroupPartition, LostJobs, QueueCalls } from '../../queues/share/group-partition.ts';
 import { ResourceType } from '../../security/acl-types.ts';
 import { Operation } from '../../security/operations.ts';
 import type { BrokerServices } from '../services.ts';
@@ -21,6 +22,7 @@ import { partitionKey, type ShareSession } from './share-sessions.ts';
 /** The length of a UUID with hyphens. */
 const MAX_MEMBER_ID_LENGTH = 36;
 const NO_LEADER: CurrentLeader = { leaderId: 0, leaderEpoch: 0 };
+const NAMED_TWICE = shareError(ErrorCode.INVALID_REQUEST, 'The request names a partition of a queue twice.');
 
 export interface ShareMember {
   readonly groupId: string;
@@ -43,6 +45,9 @@ export interface PartitionResult {
   acknowledgeError: ShareError | undefined;
   fetchError: ShareError | undefined;
   acquired: AcquiredRecords | undefined;
+  queue: QueueCalls | undefined;
+  readonly lost: LostJobs;
+  hasAcknowledgements: boolean;
 }
 
 /** The checks that come before the session. As in Kafka, the leader does not check that the group has this member. */
@@ -95,7 +100,7 @@ export class ShareRequest {
   }
 
   /** Returns the share partition if the member may read it here. `known` saves the search. */
-  find(topicId: Uuid, partition: number, known: SharePartition | undefined): SharePartition | ShareError {
+  find(topicId: Uuid, partition: number, known: GroupPartition | undefined): GroupPartition | ShareError {
     const { topics, queues } = this.#services;
     const topic = topics.topicName(topicId);
     if (topic === undefined) return shareError(ErrorCode.UNKNOWN_TOPIC_ID);
@@ -113,9 +118,37 @@ export class ShareRequest {
       acknowledgeError: undefined,
       fetchError: undefined,
       acquired: undefined,
+      queue: undefined,
+      lost: [],
+      hasAcknowledgements: false,
     };
     this.#results.set(topicId, partitions.set(partitionIndex, result));
     return result;
+  }
+
+  /** Call it before `acknowledge`. Returns what the response must wait for. */
+  claim({ topics }: ShareFetchRequest): Promise<void>[] {
+    const { member, partitions: entries } = this.#session;
+    const waits: Promise<void>[] = [];
+    for (const { topicId, partitions } of member.keepsLocks ? topics : []) {
+      for (const { partitionIndex, heldOffsets } of partitions) {
+        if (heldOffsets === null) continue;
+        const result = this.resultOf(topicId, partitionIndex);
+        const settle = (error: ShareError | undefined): void => {
+          result.fetchError ??= error;
+        };
+        const entry = entries.get(partitionKey(topicId, partitionIndex));
+        const found = result.queue === undefined ? this.find(topicId, partitionIndex, entry?.shared) : NAMED_TWICE;
+        if (isError(found)) settle(found);
+        if (isError(found) || found.queue === undefined) continue;
+        if (entry !== undefined) entry.shared = found;
+        result.queue = found.queue;
+        const outcome = found.queue.claim(member, heldOffsets, result.lost);
+        if (outcome instanceof Promise) waits.push(outcome.then(settle));
+        else settle(outcome);
+      }
+    }
+    return waits;
   }
 
   /** Applies the acknowledgements at once. Returns the writes of the state that the response must wait for. */
@@ -129,7 +162,7 @@ export class ShareRequest {
         const settle = (error: ShareError | undefined): void => {
           result.acknowledgeError ??= error;
         };
-        const outcome = checkBatches(batches, isRenewAck) ?? this.#acknowledge(topicId, partitionIndex, batches);
+        const outcome = checkBatches(batches, isRenewAck) ?? this.#acknowledge(topicId, result, batches);
         if (outcome instanceof Promise) writes.push(outcome.then(settle));
         else settle(outcome);
       }
@@ -137,11 +170,32 @@ export class ShareRequest {
     return writes;
   }
 
-  #acknowledge(topicId: Uuid, partition: number, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {
-    const { memberId, partitions } = this.#session;
-    const found = this.find(topicId, partition, partitions.get(partitionKey(topicId, partition))?.shared);
-    if (found instanceof SharePartition) return batches.length === 0 ? undefined : found.acknowledge(memberId, batches);
-    return batches.length === 0 && found.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER ? undefined : found;
+  #acknowledge(topicId: Uuid, result: PartitionResult, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {
+    const { member, partitions } = this.#session;
+    const { partitionIndex } = result;
+    const found = this.find(topicId, partitionIndex, partitions.get(partitionKey(topicId, partitionIndex))?.shared);
+    if (isError(found)) {
+      return batches.length === 0 && found.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER ? undefined : found;
+    }
+    result.queue = found.queue;
+    if (batches.length === 0) return undefined;
+    // A queue works offset by offset, and limits their number for each call.
+    if (found.queue !== undefined && result.hasAcknowledgements) return NAMED_TWICE;
+    result.hasAcknowledgements = true;
+    return found.acknowledge(member, batches, result.lost);
+  }
+
+  /** After an error, it may not be committed that the jobs are lost. */
+  queueStatusOf({
+    queue,
+    lost,
+    fetchError,
+    acknowledgeError,
+    hasAcknowledgements,
+  }: PartitionResult): QueueStatus | null {
+    if (queue === undefined || !this.#session.member.keepsLocks) return null;
+    const isUncertain = acknowledgeError !== undefined || (fetchError !== undefined && !hasAcknowledgements);
+    return { lost: isUncertain ? [] : lost, limit: queue.limit };
   }
 
   /** The response without an error of its own. `encode` gets the leader for a result whose error says that it has moved. */

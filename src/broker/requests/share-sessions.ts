@@ -1,6 +1,7 @@
 /**
  * Share sessions (KIP-932): the partitions that a member fetches from this broker, and a counter that ShareFetch and
- * ShareAcknowledge both advance. A session ends with the connection that opened it, but any connection can use it.
+ * ShareAcknowledge both advance. A session ends with the connection that opened it, but any connection of its principal
+ * can use it.
  */
 
 import type { Clock } from '../../base/clock.ts';
@@ -11,8 +12,11 @@ import type { Connection } from '../../network/connection.ts';
 import { sessionKey } from '../../network/session-slots.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { type ShareError, shareError } from '../../queues/share/acknowledgement-batches.ts';
+import type { Member } from '../../queues/share/acquisition.ts';
+import type { GroupPartition, SessionEnd } from '../../queues/share/group-partition.ts';
 import type { ShareFetch } from '../../queues/share/share-fetch.ts';
-import type { SharePartition } from '../../queues/share/share-partition.ts';
+import { formatPrincipal } from '../../security/principal.ts';
+import { principalOf } from './connection-principal.ts';
 
 export const OPENING_EPOCH = 0;
 export const CLOSING_EPOCH = -1;
@@ -27,14 +31,14 @@ export interface SessionPartition {
   readonly topicId: Uuid;
   readonly partition: number;
   /** Where the member has last fetched. */
-  shared: SharePartition | undefined;
-  /** The next response names the partition even without records, because it is new or had an error. */
+  shared: GroupPartition | undefined;
+  /** The next response names the partition even without records, because it is new, or had an error or a limit. */
   mustReport: boolean;
 }
 
 export class ShareSession {
   readonly groupId: string;
-  readonly memberId: string;
+  readonly member: Member;
   /** The epoch of the next request. */
   epoch = 1;
   readonly partitions = new Map<string, SessionPartition>();
@@ -42,9 +46,9 @@ export class ShareSession {
   /** The open sessions of its connection. */
   readonly siblings: Set<ShareSession>;
 
-  constructor(groupId: string, memberId: string, siblings: Set<ShareSession>) {
+  constructor(groupId: string, member: Member, siblings: Set<ShareSession>) {
     this.groupId = groupId;
-    this.memberId = memberId;
+    this.member = member;
     this.siblings = siblings;
   }
 }
@@ -54,6 +58,10 @@ export function partitionKey(topicId: Uuid, partition: number): string {
 }
 
 const NO_ROOM = shareError(ErrorCode.SHARE_SESSION_LIMIT_REACHED, 'The broker has no memory for more share sessions.');
+const OTHER_PRINCIPAL = shareError(
+  ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  'Another principal has opened the share session of this member.',
+);
 const SESSIONS = sessionKey<Set<ShareSession>>('share sessions');
 
 export class ShareSessions {
@@ -79,9 +87,11 @@ export class ShareSessions {
   }
 
   /** Replaces the member's session, if it has one. The member keeps its locks. */
-  open(groupId: string, memberId: string, connection: Connection): ShareSession | ShareError {
+  open(groupId: string, memberId: string, connection: Connection, keepsLocks = false): ShareSession | ShareError {
     const key = keyOf(groupId, memberId);
     const previous = this.#sessions.get(key);
+    const principal = formatPrincipal(principalOf(connection));
+    if (previous !== undefined && previous.member.principal !== principal) return OTHER_PRINCIPAL;
     if (previous === undefined && this.#sessions.size >= this.#maxSessions()) {
       const message = `The broker has ${this.#sessions.size} share sessions. Raise group.share.max.share.sessions.`;
       return shareError(ErrorCode.SHARE_SESSION_LIMIT_REACHED, message);
@@ -91,7 +101,7 @@ export class ShareSessions {
     if (previous !== undefined) this.#remove(previous);
     const known = connection.state.get(SESSIONS);
     const siblings = known ?? new Set();
-    const session = new ShareSession(groupId, memberId, siblings);
+    const session = new ShareSession(groupId, { memberId, principal, keepsLocks }, siblings);
     siblings.add(session);
     this.#sessions.set(key, session);
     if (known === undefined) {
@@ -106,9 +116,10 @@ export class ShareSessions {
   }
 
   /** Finds the session of a request that does not open one, and advances its epoch. */
-  resume(groupId: string, memberId: string, epoch: number): ShareSession | ShareError {
+  resume(groupId: string, memberId: string, epoch: number, connection: Connection): ShareSession | ShareError {
     const session = this.#sessions.get(keyOf(groupId, memberId));
     if (session === undefined) return shareError(ErrorCode.SHARE_SESSION_NOT_FOUND);
+    if (session.member.principal !== formatPrincipal(principalOf(connection))) return OTHER_PRINCIPAL;
     if (epoch === CLOSING_EPOCH) return session;
     if (epoch !== session.epoch) return shareError(ErrorCode.INVALID_SHARE_SESSION_EPOCH);
     session.epoch = epoch === MAX_EPOCH ? 1 : epoch + 1;
@@ -139,13 +150,13 @@ export class ShareSessions {
   }
 
   /** Releases what the member holds in the partitions of the session. */
-  close(session: ShareSession, cause: 'closed' | 'disconnected'): void {
+  close(session: ShareSession, cause: SessionEnd): void {
     this.#remove(session);
-    for (const { shared } of session.partitions.values()) shared?.releaseAll(session.memberId, cause);
+    for (const { shared } of session.partitions.values()) shared?.releaseAll(session.member, cause);
   }
 
   #remove(session: ShareSession): void {
-    const key = keyOf(session.groupId, session.memberId);
+    const key = keyOf(session.groupId, session.member.memberId);
     this.#sessions.delete(key);
     this.#memory.release(sessionBytesOf(key) + session.partitions.size * PARTITION_BYTES);
     this.#partitionCount -= session.partitions.size;

@@ -30,6 +30,8 @@ export const LANES = {
   shareState: { maxConnections: 8 },
   /** Dead letters wait for the followers of their partitions. */
   deadLetters: { maxConnections: 8 },
+  /** Workers wait for the permits of a queue's rate limit. The peer answers at once. */
+  permits: { maxConnections: 2 },
   /** Commands of the schema registry wait for their checks, for the followers of `_schemas`, and for its copies. */
   schemaWrites: { maxConnections: 8 },
   /** A client of the registry waits for the latest records of `_schemas`. The peer answers at once. */

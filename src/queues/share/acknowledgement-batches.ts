@@ -1,5 +1,9 @@
 /** The acknowledgements that a request has for one partition, and the checks that they must all pass. */
+
+import type { Offset } from '../../base/units.ts';
+import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { MAX_PAUSE_MS } from '../../protocol/apis/delivery-failure.ts';
+import type { JobDetails } from '../../protocol/apis/queue-tags.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { type OffsetRange, RecordState, type ShareWindow, sizeOf } from './share-window.ts';
 
@@ -10,6 +14,7 @@ export interface AcknowledgementBatch extends OffsetRange {
   readonly acknowledgeTypes: readonly number[];
   readonly failure?: { readonly pauseMs: number; readonly reason: string | null } | null;
   readonly unattempted?: boolean;
+  readonly details?: readonly JobDetails[];
 }
 
 export interface ShareError {
@@ -21,6 +26,12 @@ export interface ShareError {
 export function shareError(errorCode: ErrorCode, message: string | null = null): ShareError {
   return { errorCode, message };
 }
+
+export const NOT_LEADER: ShareError = shareError(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+export const NOT_DELIVERED: ShareError = shareError(
+  ErrorCode.INVALID_RECORD_STATE,
+  'This leader has not delivered the records.',
+);
 
 /** The checks that need no state. `isRenewal` is the flag of the request. */
 export function checkBatches(batches: readonly AcknowledgementBatch[], isRenewal: boolean): ShareError | undefined {
@@ -58,12 +69,19 @@ export function checkLocks(window: ShareWindow, memberId: string, offsets: Offse
     return shareError(isEmpty ? ErrorCode.INVALID_RECORD_STATE : ErrorCode.INVALID_REQUEST, message);
   }
   const other = window.slice(firstOffset, lastOffset).find((range) => range.memberId !== memberId);
-  if (other === undefined) return undefined;
-  const message =
-    other.state === RecordState.acquired
-      ? `Another member holds offset ${other.firstOffset}. The lock of this member may have expired.`
-      : `Offset ${other.firstOffset} is not acquired: it is already acknowledged, or its lock has expired.`;
+  return other && notHeld(other.firstOffset, other.state === RecordState.acquired);
+}
+
+export function notHeld(offset: Offset, isHeldByOther: boolean): ShareError {
+  const message = isHeldByOther
+    ? `Another member holds offset ${offset}. The lock of this member may have expired.`
+    : `Offset ${offset} is not acquired: it is already acknowledged, or its lock has expired.`;
   return shareError(ErrorCode.INVALID_RECORD_STATE, message);
+}
+
+export function checkRenewal(batch: AcknowledgementBatch, settings: ShareGroupSettings): ShareError | undefined {
+  if (settings.allowsRenewal || !batch.acknowledgeTypes.includes(AcknowledgeType.renew)) return undefined;
+  return shareError(ErrorCode.INVALID_RECORD_STATE, 'The group has share.renew.acknowledge.enable=false.');
 }
 
 /** Calls `visit` for each run of offsets with the same type. */

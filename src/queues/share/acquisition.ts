@@ -21,15 +21,24 @@ import { ReadBatches } from './read-batches.ts';
 import { type OffsetRange, RecordState, type ShareWindow, sizeOf, type WindowRange } from './share-window.ts';
 import type { WindowMemory } from './window-memory.ts';
 
+export interface Member {
+  readonly memberId: string;
+  readonly principal: string;
+  /** On queues, its locks are stored, and it claims them after a disconnect or from a new leader. */
+  readonly keepsLocks: boolean;
+}
+
 /** What a fetch still asks for. An acquisition subtracts what it takes. */
 export interface Demand {
-  readonly memberId: string;
+  readonly member: Member;
   maxRecords: number;
   maxBytes: number;
   /** The response has no records yet, so its first batch may exceed `maxBytes`. */
   isEmpty: boolean;
   /** The member may get a record for which `needsWholeMember` is true. */
   takesSuspect: boolean;
+  /** The member has a job of a queue that may crash it, and gets no second one. */
+  holdsSuspect: boolean;
   /** `maxRecords` is exact (KIP-1206). Otherwise the member also gets the rest of the last batch. */
   readonly isExact: boolean;
   /** The member prefers acquired ranges of about this size. */
@@ -46,6 +55,10 @@ export interface AcquiredRange {
 export interface AcquiredRecords {
   readonly records: ReplyPart;
   readonly ranges: readonly AcquiredRange[];
+  /** The commit of the locks. The records go out after it, and only if it succeeds. */
+  readonly stored?: Promise<ErrorCode> | undefined;
+  /** Call it when they go out. */
+  readonly onSent?: () => void;
 }
 
 export interface AcquisitionSource {
@@ -259,9 +272,9 @@ export class Acquisition {
       this.#window.block(run);
       return;
     }
-    const { memberId, batchSize, isExact } = this.#demand;
+    const { member, batchSize, isExact } = this.#demand;
     const locks = this.#window.count(RecordState.acquired) + sizeOf(run);
-    this.#window.acquire(run, memberId, lockedUntilMs);
+    this.#window.acquire(run, member.memberId, lockedUntilMs);
     assert(this.#window.count(RecordState.acquired) === locks, 'a member gets only records that were available');
     this.#count += sizeOf(run);
     this.#wanted -= sizeOf(run);

@@ -5,23 +5,24 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import type { Clock, Timer } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { StateLimit } from '../../base/state-limits.ts';
 import type { Offset } from '../../base/units.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { NO_DELIVERY_TIME, type StateBatch, type StoredShareState } from '../../coordinator/share/share-state-store.ts';
-import { MAX_PAUSE_MS, MAX_REASON_LENGTH } from '../../protocol/apis/delivery-failure.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { MAX_PAUSE_MS } from '../../protocol/apis/delivery-failure.ts';
 import {
   type AcknowledgementBatch,
   AcknowledgeType,
   checkLocks,
+  checkRenewal,
   forEachRun,
   type ShareError,
-  shareError,
 } from './acknowledgement-batches.ts';
+import { Alarm } from './alarm.ts';
 import type { DeadLetterWriter, DeadRange } from './dead-letters.ts';
-import { pauseAfterMs } from './delivery-rules.ts';
+import { CLOSED, DISCONNECTED, EXPIRED, type Failure, failureOf, pauseAfterMs } from './delivery-rules.ts';
+import type { AcknowledgeOutcome, SessionEnd } from './group-partition.ts';
 import { KeyOrder } from './key-order.ts';
 import { FailureHistory } from './queue-counts.ts';
 import { type OffsetRange, RecordState, ShareWindow, sizeOf, type WindowRange } from './share-window.ts';
@@ -36,25 +37,6 @@ export interface DeliveriesDependencies extends StateWriterDependencies {
   readonly deadLetters: DeadLetterWriter;
 }
 
-export type AcknowledgeOutcome = ShareError | undefined | Promise<ShareError | undefined>;
-
-interface Failure {
-  readonly kind: 'released' | 'rejected' | 'unacknowledged' | 'returned';
-  readonly reason?: string | undefined;
-  /** Default: the pause of the group. */
-  readonly pauseMs?: number | undefined;
-}
-
-const EXPIRED: Failure = {
-  kind: 'unacknowledged',
-  reason: 'The lock expired before the worker acknowledged the record.',
-};
-const DISCONNECTED: Failure = { kind: 'unacknowledged', reason: 'The worker disconnected while it held the record.' };
-const CLOSED: Failure = { kind: 'returned', reason: 'The worker closed while it held the record.', pauseMs: 0 };
-/** A pause ends by the wall clock, which can jump past its end while a timer runs. */
-const MAX_TIMER_MS = 10_000;
-const NEVER = Number.POSITIVE_INFINITY;
-
 export class Deliveries {
   readonly window: ShareWindow;
   readonly memory: WindowMemory;
@@ -65,13 +47,13 @@ export class Deliveries {
   readonly #dependencies: DeliveriesDependencies;
   #keys: KeyOrder | undefined;
   /** One timer for all locks and pauses. */
-  #timer: Timer | undefined;
-  #timerMs = NEVER;
+  readonly #alarm: Alarm;
   #isClosed = false;
 
   /** `startOffset` is the stored one, if there is one. */
   constructor(stored: StoredShareState, startOffset: Offset, dependencies: DeliveriesDependencies) {
     this.#dependencies = dependencies;
+    this.#alarm = new Alarm(dependencies.clock, this.#expire);
     this.stateEpoch = stored.stateEpoch;
     this.deadLetters = dependencies.deadLetters;
     this.window = new ShareWindow(startOffset, stored.stateBatches, (batch) => this.#storedPause(batch));
@@ -120,11 +102,8 @@ export class Deliveries {
   acknowledge(memberId: string, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {
     const settings = this.#dependencies.settings();
     for (const batch of batches) {
-      const error = checkLocks(this.window, memberId, batch);
+      const error = checkLocks(this.window, memberId, batch) ?? checkRenewal(batch, settings);
       if (error !== undefined) return error;
-      if (!settings.allowsRenewal && batch.acknowledgeTypes.includes(AcknowledgeType.renew)) {
-        return shareError(ErrorCode.INVALID_RECORD_STATE, 'The group has share.renew.acknowledge.enable=false.');
-      }
     }
     let onlyRenews = true;
     for (const batch of batches) {
@@ -142,18 +121,11 @@ export class Deliveries {
     else if (type === AcknowledgeType.gap) window.complete(offsets, RecordState.archived);
     else if (type === AcknowledgeType.renew) window.renew(offsets, this.beginLock(settings));
     else if (type === AcknowledgeType.release && batch.unattempted === true) window.undoAcquire(offsets);
-    else {
-      const { pauseMs = -1, reason = null } = batch.failure ?? {};
-      this.#fail(window.slice(offsets.firstOffset, offsets.lastOffset), {
-        kind: type === AcknowledgeType.reject ? 'rejected' : 'released',
-        reason: reason?.slice(0, MAX_REASON_LENGTH),
-        pauseMs: pauseMs < 0 ? undefined : pauseMs,
-      });
-    }
+    else this.#fail(window.slice(offsets.firstOffset, offsets.lastOffset), failureOf(type, batch));
   }
 
   /** Ends the locks of a member whose session has ended. */
-  releaseAll(memberId: string, cause: 'closed' | 'disconnected'): void {
+  releaseAll(memberId: string, cause: SessionEnd): void {
     const held = this.window.select(RecordState.acquired, (range) => range.memberId === memberId);
     this.#fail(held, cause === 'closed' ? CLOSED : DISCONNECTED);
     void this.writer.store();
@@ -162,13 +134,13 @@ export class Deliveries {
   /** Returns when a lock that begins now ends. */
   beginLock({ recordLockDurationMs }: ShareGroupSettings): number {
     const untilMs = this.#dependencies.clock.monotonicMs() + recordLockDurationMs;
-    this.#runTimerBy(untilMs);
+    this.#alarm.ringBy(untilMs);
     return untilMs;
   }
 
   close(error: ShareError): void {
     this.#isClosed = true;
-    this.#timer?.cancel();
+    this.#alarm.close();
     this.memory.close();
     this.writer.close(error);
     this.deadLetters.close();
@@ -189,7 +161,7 @@ export class Deliveries {
       const isSuspect = failure.kind === 'unacknowledged' || (failure.kind === 'returned' && range.isSuspect);
       // The wall clock counts whole milliseconds, and a part of this one has passed.
       this.window.release(range, pauseMs > 0 ? nowMs + pauseMs + 1 : 0, isSuspect);
-      if (pauseMs > 0) this.#runTimerBy(clock.monotonicMs() + pauseMs + 1);
+      if (pauseMs > 0) this.#alarm.ringBy(clock.monotonicMs() + pauseMs + 1);
     }
   }
 
@@ -216,27 +188,16 @@ export class Deliveries {
     this.#dependencies.onProgress();
   }
 
-  #runTimerBy(monotonicMs: number): void {
-    if (monotonicMs >= this.#timerMs) return;
-    const { clock } = this.#dependencies;
-    const nowMs = clock.monotonicMs();
-    this.#timer?.cancel();
-    this.#timerMs = Math.min(monotonicMs, nowMs + MAX_TIMER_MS);
-    const delayMs = Math.max(1, Math.ceil(this.#timerMs - nowMs));
-    this.#timer = clock.after(delayMs, this.#expire, { keepsProcessAlive: false });
-  }
-
   #setTimer(): void {
     const { clock } = this.#dependencies;
     const pauseEndMs = this.window.earliestMs(RecordState.paused) - clock.wallMs() + clock.monotonicMs();
-    this.#runTimerBy(Math.min(this.window.earliestMs(RecordState.acquired), pauseEndMs));
+    this.#alarm.ringBy(Math.min(this.window.earliestMs(RecordState.acquired), pauseEndMs));
   }
 
   readonly #expire = (): void => {
     const { window } = this;
     const { clock, onProgress } = this.#dependencies;
     const [monotonicMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
-    this.#timerMs = NEVER;
     for (const range of window.select(RecordState.paused, ({ untilMs }) => untilMs <= wallMs)) window.resume(range);
     this.#fail(
       window.select(RecordState.acquired, ({ untilMs }) => untilMs <= monotonicMs),

@@ -1,6 +1,7 @@
-/** How many records a member gets together, and how long a failed record waits. */
+/** How a delivery can fail, how long a failed record waits, and how many records a member gets together. */
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
-import { MAX_PAUSE_MS } from '../../protocol/apis/delivery-failure.ts';
+import { MAX_PAUSE_MS, MAX_REASON_LENGTH } from '../../protocol/apis/delivery-failure.ts';
+import { type AcknowledgementBatch, AcknowledgeType } from './acknowledgement-batches.ts';
 import { sizeOf, type WindowRange } from './share-window.ts';
 
 /**
@@ -11,8 +12,37 @@ export const MAX_UNFINISHED_RECORDS = 12_000;
 /** As in Kafka, the first deliveries are never made smaller. */
 const MIN_FULL_DELIVERIES = 2;
 
+export interface Failure {
+  readonly kind: 'released' | 'rejected' | 'unacknowledged' | 'returned';
+  readonly reason?: string | undefined;
+  /** Default: the pause of the group. */
+  readonly pauseMs?: number | undefined;
+}
+
+export const EXPIRED: Failure = {
+  kind: 'unacknowledged',
+  reason: 'The lock expired before the worker acknowledged the record.',
+};
+export const DISCONNECTED: Failure = {
+  kind: 'unacknowledged',
+  reason: 'The worker disconnected while it held the record.',
+};
+export const CLOSED: Failure = { kind: 'returned', reason: 'The worker closed while it held the record.', pauseMs: 0 };
+
+/** `type` is release or reject. */
+export function failureOf(type: number, { failure }: AcknowledgementBatch): Failure {
+  const { pauseMs = -1, reason = null } = failure ?? {};
+  return {
+    kind: type === AcknowledgeType.reject ? 'rejected' : 'released',
+    reason: reason?.slice(0, MAX_REASON_LENGTH),
+    pauseMs: pauseMs < 0 ? undefined : pauseMs,
+  };
+}
+
+type Backoff = Pick<ShareGroupSettings, 'retryBackoffMs' | 'retryBackoffMaxMs' | 'retryBackoffMultiplier'>;
+
 /** The pause after the delivery with this number has failed. */
-export function pauseAfterMs(deliveryCount: number, settings: ShareGroupSettings): number {
+export function pauseAfterMs(deliveryCount: number, settings: Backoff): number {
   const { retryBackoffMs, retryBackoffMaxMs, retryBackoffMultiplier } = settings;
   if (retryBackoffMs === 0 || deliveryCount === 0) return 0;
   const grownMs = Math.round(retryBackoffMs * retryBackoffMultiplier ** (deliveryCount - 1));

@@ -28,6 +28,8 @@ export interface QueueCounts {
   /** The latest failures, newest first. */
   readonly failures: readonly DeliveryFailure[];
   readonly deadLetterProblem: DeadLetterProblem | undefined;
+  /** Only for a queue. On other topics, delayed delivery counts them. */
+  readonly delays?: { readonly count: number; readonly nextDueMs: Timestamp | undefined } | undefined;
 }
 
 /** For a range of records, `offset` is the first one. */

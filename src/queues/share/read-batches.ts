@@ -1,7 +1,18 @@
 /** Steps through the batches that a read has found. Of a file, it reads only their headers, unless a caller asks for more. */
 import { type FileRegion, isFileRegion, type ReplyPart } from '../../base/files/file-region.ts';
-import { BATCH_HEADER_BYTES, batchBytes, MAGIC_V2, magic } from '../../records/batch.ts';
+import type { Offset, Timestamp } from '../../base/units.ts';
+import {
+  attributes,
+  BATCH_HEADER_BYTES,
+  baseTimestamp,
+  batchBytes,
+  MAGIC_V2,
+  magic,
+  maxTimestamp,
+  usesAppendTime,
+} from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
+import type { Partition } from '../../replication/partition.ts';
 
 /** For smaller batches, one read for many headers is cheaper than a system call for each. */
 const SMALL_BATCH_BYTES = 2048;
@@ -71,5 +82,24 @@ export class ReadBatches {
       throw new CorruptRecords('a segment ends within a batch');
     }
     return target;
+  }
+}
+
+/** The first timestamp of the batch with `offset`, or -1. */
+export async function firstTimestampAt(source: Partition, offset: Offset, upTo: Offset): Promise<Timestamp> {
+  await source.load(Math.max(offset, source.startOffset));
+  const options = { maxBytes: BATCH_HEADER_BYTES, minOneBatch: true, upTo };
+  const read = source.readRecords(Math.max(offset, source.startOffset), options, false);
+  if (!read.ok || read.region === undefined) return -1;
+  const batches = new ReadBatches(read.region);
+  try {
+    if (!batches.next()) return -1;
+    const { bytes, at } = batches;
+    return usesAppendTime(attributes(bytes, at)) ? maxTimestamp(bytes, at) : baseTimestamp(bytes, at);
+  } catch {
+    // A fetch reports the damage. The counts are right without this time.
+    return -1;
+  } finally {
+    batches.release();
   }
 }

@@ -1,12 +1,13 @@
 /** The part of a ShareFetch request that acquires records, and waits if there are none. */
 import { type Deadlines, type Expiring, NO_DEADLINE } from '../../base/scheduling/deadlines.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
-import { type ShareError, shareError } from './acknowledgement-batches.ts';
+import { NOT_LEADER, type ShareError, shareError } from './acknowledgement-batches.ts';
 import type { AcquiredRecords, Demand } from './acquisition.ts';
-import type { SharePartition, WaitingFetch } from './share-partition.ts';
+import type { GroupPartition, WaitingFetch } from './group-partition.ts';
 
 export interface FetchTarget {
-  readonly shared: SharePartition;
+  readonly shared: GroupPartition;
   /** The result. Both stay undefined if the partition has nothing. */
   acquired: AcquiredRecords | undefined;
   error: ShareError | undefined;
@@ -34,7 +35,24 @@ export class ShareFetch implements WaitingFetch, Expiring {
   }
 
   /** Fills the targets. Returns undefined if that needs no wait. */
-  start(): Promise<void> | undefined {
+  start(): Promise<unknown> | undefined {
+    return this.#acquire()?.then(() => this.#storeLocks()) ?? this.#storeLocks();
+  }
+
+  #storeLocks(): Promise<unknown> | undefined {
+    const commits: Promise<void>[] = [];
+    for (const target of this.#targets) {
+      const commit = target.acquired?.stored?.then((errorCode) => {
+        if (errorCode === ErrorCode.NONE) return;
+        target.acquired = undefined;
+        target.error = NOT_LEADER;
+      });
+      if (commit !== undefined) commits.push(commit);
+    }
+    return commits.length > 1 ? Promise.all(commits) : commits[0];
+  }
+
+  #acquire(): Promise<void> | undefined {
     const { maxWaitMs, cancellation, deadlines } = this.#wait;
     const isLast = maxWaitMs <= 0;
     if (cancellation.cancelled || cancellation.stopping || this.#attempt(isLast) || isLast) return undefined;
@@ -98,16 +116,20 @@ export class ShareFetch implements WaitingFetch, Expiring {
    */
   #choose(): readonly FetchTarget[] {
     const targets = this.#targets;
-    const { memberId } = this.#demand;
+    const { member } = this.#demand;
+    const { memberId } = member;
+    this.#demand.holdsSuspect = targets.some(({ shared }) => shared.queue?.holdsSuspect(member));
     this.#demand.takesSuspect = false;
-    this.isHeldBack = targets.some(({ shared }) => shared.isHeldBy(memberId, 'suspect'));
+    this.isHeldBack = targets.some(({ shared }) => shared.suspects?.isHeldBy(memberId, 'suspect'));
     if (this.isHeldBack) return [];
-    const target = targets.find(({ shared, error }) => error === undefined && shared.nextSuspect() !== undefined);
+    const target = targets.find(
+      ({ shared, error }) => error === undefined && shared.suspects?.nextSuspect() !== undefined,
+    );
+    this.isHeldBack = target !== undefined || this.#demand.holdsSuspect;
     if (target === undefined) return targets;
-    this.isHeldBack = true;
-    const isFree = !targets.some(({ shared }) => shared.isHeldBy(memberId, 'any'));
-    if (!isFree && target.shared.nextSuspect() !== 'overdue') return [];
-    if (isFree) target.shared.noteFreeMember();
+    const isFree = !targets.some(({ shared }) => shared.suspects?.isHeldBy(memberId, 'any'));
+    if (!isFree && target.shared.suspects?.nextSuspect() !== 'overdue') return [];
+    if (isFree) target.shared.suspects?.noteFreeMember();
     this.#demand.takesSuspect = true;
     return [target];
   }

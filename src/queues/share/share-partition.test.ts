@@ -173,7 +173,10 @@ describe('acknowledgements', () => {
       await queue.fetch('a', { maxRecords: 1, isExact: true });
       await queue.fetch('b');
       const batches = [0, 1].map((offset) => ({ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [accept] }));
-      assert.equal((await queue.shared().acknowledge('a', batches))?.errorCode, ErrorCode.INVALID_RECORD_STATE);
+      assert.equal(
+        (await queue.shared().acknowledge(queue.member('a'), batches, []))?.errorCode,
+        ErrorCode.INVALID_RECORD_STATE,
+      );
       await queue.advance(LOCK_MS);
       assert.deepEqual(offsetsOf(await queue.fetch('c')), [0, 1]);
     }));
@@ -284,7 +287,7 @@ describe('pauses', () => {
       let delivered = 0;
       for (let jobs = await queue.fetch('a'); jobs.length > 0; jobs = await queue.fetch('a')) {
         const range = { firstOffset: delivered, lastOffset: delivered + jobs.length - 1, acknowledgeTypes: [release] };
-        void queue.shared().acknowledge('a', [range]);
+        void queue.shared().acknowledge(queue.member('a'), [range], []);
         delivered += jobs.length;
       }
       assert.equal(delivered, MAX_UNFINISHED_RECORDS);

@@ -9,8 +9,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { Problem, ProblemKind } from '../../base/problem.ts';
 import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { StateLimit } from '../../base/state-limits.ts';
-import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
-import { partitionName } from '../../base/units.ts';
+import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import {
   NO_START_OFFSET,
@@ -20,17 +19,31 @@ import {
   type StoredShareState,
 } from '../../coordinator/share/share-state-store.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
-import { attributes, BATCH_HEADER_BYTES, baseTimestamp, maxTimestamp, usesAppendTime } from '../../records/batch.ts';
 import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { type AcknowledgementBatch, type ShareError, shareError } from './acknowledgement-batches.ts';
-import { type AcquiredRecords, Acquisition, type Demand, nextReadOffset, readableEndOffset } from './acquisition.ts';
+import { type AcknowledgementBatch, NOT_DELIVERED, NOT_LEADER, type ShareError } from './acknowledgement-batches.ts';
+import {
+  type AcquiredRecords,
+  Acquisition,
+  type Demand,
+  type Member,
+  nextReadOffset,
+  readableEndOffset,
+} from './acquisition.ts';
 import type { DeadLetters } from './dead-letters.ts';
-import { type AcknowledgeOutcome, Deliveries } from './deliveries.ts';
+import { Deliveries } from './deliveries.ts';
 import { needsWholeMember } from './delivery-rules.ts';
+import {
+  type AcknowledgeOutcome,
+  type GroupPartition,
+  type SessionEnd,
+  type SuspectCalls,
+  WaitingFetches,
+} from './group-partition.ts';
+import { DEAD_LETTERS, NO_RECORDS, NO_STATE, problemOf } from './problems.ts';
 import type { QueueCounts } from './queue-counts.ts';
-import { ReadBatches } from './read-batches.ts';
-import { RecordState } from './share-window.ts';
+import { firstTimestampAt } from './read-batches.ts';
+import { RecordState, storedEndOffset } from './share-window.ts';
 import { errorForMember, isFencing, STATE_RETRY_MS } from './state-writer.ts';
 import { type UnreadCount, UnreadJobs } from './unread-jobs.ts';
 
@@ -43,42 +56,14 @@ export interface SharePartitionDependencies {
   readonly settingsOf: (groupId: string) => ShareGroupSettings;
 }
 
-export interface WaitingFetch {
-  /** It waits for its member to become free, and not only for records. */
-  readonly isHeldBack: boolean;
-  retry(): void;
-}
-
 /** After this many reads of records that nobody can get, other requests have their turn. */
 const MAX_READS_IN_TURN = 4;
-const NOT_LEADER = shareError(ErrorCode.NOT_LEADER_OR_FOLLOWER);
 
-const NO_STATE: ProblemKind = {
-  check: 'queue-state',
-  severity: 'error',
-  summary: 'Queues deliver nothing, because their state cannot be read or stored',
-  remedy: 'Bring back the leaders and in-sync replicas of __share_group_state. The broker tries again.',
-};
-const NO_RECORDS: ProblemKind = {
-  check: 'queue-records',
-  severity: 'error',
-  summary: 'Queues cannot read their records',
-  remedy: 'Check the disk with "sluice log verify", and the object store with "sluice tier status".',
-};
-const DEAD_LETTERS: ProblemKind = {
-  check: 'dead-letters',
-  severity: 'error',
-  summary: 'Dead letters wait',
-  remedy: 'Remove this cause. No dead letter is lost, but the queue stops when too many wait.',
-  hasRemedyInMessage: true,
-};
-
-export class SharePartition {
+export class SharePartition implements GroupPartition, SuspectCalls {
   readonly key: SharePartitionKey;
   readonly source: Partition;
-  /** In the order in which they began to wait. */
-  readonly waiting = new Set<WaitingFetch>();
-  /** Set by each use, and cleared by whoever looks for idle share partitions. */
+  readonly waiting: WaitingFetches;
+  readonly suspects: SuspectCalls = this;
   wasUsed = true;
   readonly #dependencies: SharePartitionDependencies;
   readonly #wakeUp: WakeUp;
@@ -96,7 +81,6 @@ export class SharePartition {
   #stateFailure: ShareStateFailure | undefined;
   #logFailure: string | undefined;
   #isClosed = false;
-  #isWakeScheduled = false;
   #isWarming = false;
   #warmOffset: Offset = -1;
   #suspectWaitsSinceMs: number | undefined;
@@ -106,9 +90,10 @@ export class SharePartition {
     this.source = source;
     this.#dependencies = dependencies;
     this.#wakeUp = WakeUp.of(dependencies.clock);
+    this.waiting = new WaitingFetches(dependencies.clock, () => this.#mayHaveRecords());
     this.#leaderEpoch = source.state.leaderEpoch;
     this.#stopListening = [
-      source.onReadable(this.#wake),
+      source.onReadable(this.waiting.wake),
       source.onLeadershipChange((isLeader, leaderEpoch) => {
         // If no other broker has led in between, the window and its locks are still right.
         if (isLeader && leaderEpoch === this.#leaderEpoch + 1) this.#leaderEpoch = leaderEpoch;
@@ -125,7 +110,6 @@ export class SharePartition {
     return this.waiting.size === 0 && this.#loading === undefined && this.#deliveries?.isIdle !== false;
   }
 
-  /** Why a fetch cannot wait for records. */
   get error(): ShareError | undefined {
     return this.#error;
   }
@@ -139,7 +123,6 @@ export class SharePartition {
     if (this.#error !== undefined && !this.#isClosed) this.#allowLoad();
   }
 
-  /** Returns undefined if there is nothing to acquire now. The fetches in `waiting` are retried when that may have changed. */
   acquire(demand: Demand): AcquiredRecords | ErrorCode | undefined {
     this.wasUsed = true;
     const deliveries = this.#ready();
@@ -166,12 +149,11 @@ export class SharePartition {
     }
     this.#logFailure = typeof outcome === 'number' ? errorName(outcome) : undefined;
     if (window.hasChanges) void writer.store();
-    if (outcome === 'again') this.#dependencies.clock.afterTurn(this.#wake);
-    else if (outcome !== undefined && demand.takesSuspect) this.#wake();
+    if (outcome === 'again') this.#dependencies.clock.afterTurn(this.waiting.wake);
+    else if (outcome !== undefined && demand.takesSuspect) this.waiting.wake();
     return outcome === 'again' ? undefined : outcome;
   }
 
-  /** An estimate of what an acquisition could return, up to about `maxBytes`. */
   readableBytes(maxBytes: number): number {
     const deliveries = this.#ready();
     if (deliveries === undefined) return 0;
@@ -186,18 +168,16 @@ export class SharePartition {
     return read.ok ? Math.min(read.availableBytes ?? maxBytes, maxBytes) : maxBytes;
   }
 
-  acknowledge(memberId: string, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {
+  acknowledge({ memberId }: Member, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {
     this.wasUsed = true;
-    if (this.#deliveries === undefined) {
-      return shareError(ErrorCode.INVALID_RECORD_STATE, 'This leader has not delivered the records.');
-    }
-    this.#wake();
+    if (this.#deliveries === undefined) return NOT_DELIVERED;
+    this.waiting.wake();
     return this.#deliveries.acknowledge(memberId, batches);
   }
 
-  releaseAll(memberId: string, cause: 'closed' | 'disconnected'): void {
+  releaseAll({ memberId }: Member, cause: SessionEnd): void {
     this.#deliveries?.releaseAll(memberId, cause);
-    this.#wake();
+    this.waiting.wake();
   }
 
   /** Whether the member has a lock here, or a lock on a record that needs the whole member. */
@@ -284,21 +264,14 @@ export class SharePartition {
     return this.#unread.count({ from, upTo, skipsAborted: this.#settings().isReadCommitted });
   }
 
-  /** The first reason why jobs wait. */
   get problem(): Problem | undefined {
     if (this.#isClosed) return undefined;
+    const of = (kind: ProblemKind, message: string) => problemOf(kind, this.key.groupId, this.source, message);
     const state = this.#deliveries?.writer.failure ?? this.#stateFailure;
-    if (state !== undefined) return this.#problemOf(NO_STATE, state.message ?? errorName(state.errorCode));
-    if (this.#logFailure !== undefined) return this.#problemOf(NO_RECORDS, this.#logFailure);
+    if (state !== undefined) return of(NO_STATE, state.message ?? errorName(state.errorCode));
+    if (this.#logFailure !== undefined) return of(NO_RECORDS, this.#logFailure);
     const unwritten = this.#deliveries?.deadLetters.problem;
-    return unwritten && this.#problemOf(DEAD_LETTERS, unwritten.message);
-  }
-
-  #problemOf(kind: ProblemKind, message: string): Problem {
-    const { topic, partition } = this.source;
-    const group = this.key.groupId;
-    const subject = `${partitionName(topic, partition)} of ${group}`;
-    return { kind, subject, failure: { message }, fields: { group, topic, partition } };
+    return unwritten && of(DEAD_LETTERS, unwritten.message);
   }
 
   /** Forgets all locks. The next leader delivers those records again. */
@@ -347,26 +320,10 @@ export class SharePartition {
     this.#warmOffset = offset;
     void warming.then(() => {
       this.#isWarming = false;
-      this.#wake();
+      this.waiting.wake();
     });
     return true;
   }
-
-  readonly #wake = (): void => {
-    if (this.#isWakeScheduled || this.waiting.size === 0) return;
-    this.#isWakeScheduled = true;
-    this.#wakeUp.respond(this.#retryWaiting);
-  };
-
-  readonly #retryWaiting = (): void => {
-    this.#isWakeScheduled = false;
-    let mayHaveRecords = this.#mayHaveRecords();
-    for (const fetch of this.waiting) {
-      if (!mayHaveRecords && !fetch.isHeldBack) continue;
-      fetch.retry();
-      mayHaveRecords = this.#mayHaveRecords();
-    }
-  };
 
   #mayHaveRecords(): boolean {
     const deliveries = this.#deliveries;
@@ -384,7 +341,7 @@ export class SharePartition {
           keepsProcessAlive: false,
         });
       }
-      this.#wake();
+      this.waiting.wake();
       return error;
     });
     return this.#loading;
@@ -394,7 +351,7 @@ export class SharePartition {
     this.#retryTimer?.cancel();
     this.#retryTimer = undefined;
     this.#error = undefined;
-    this.#wake();
+    this.waiting.wake();
   };
 
   /** Fetches wait through errors that pass: Java's consumer gives up on COORDINATOR_NOT_AVAILABLE. */
@@ -484,7 +441,7 @@ export class SharePartition {
           deliveryCompleteCount,
           stateBatches,
         }),
-      onProgress: this.#wake,
+      onProgress: this.waiting.wake,
       onFenced: () => this.#unload(),
     });
   }
@@ -493,29 +450,6 @@ export class SharePartition {
     this.#deliveries?.close(NOT_LEADER);
     this.#deliveries = undefined;
     this.#isUnverified = true;
-    this.#wake();
-  }
-}
-
-function storedEndOffset({ startOffset, stateBatches }: StoredShareState): Offset {
-  return Math.max(startOffset, (stateBatches.at(-1)?.lastOffset ?? -1) + 1);
-}
-
-/** The first timestamp of the batch with `offset`, or -1. */
-async function firstTimestampAt(source: Partition, offset: Offset, upTo: Offset): Promise<Timestamp> {
-  await source.load(Math.max(offset, source.startOffset));
-  const options = { maxBytes: BATCH_HEADER_BYTES, minOneBatch: true, upTo };
-  const read = source.readRecords(Math.max(offset, source.startOffset), options, false);
-  if (!read.ok || read.region === undefined) return -1;
-  const batches = new ReadBatches(read.region);
-  try {
-    if (!batches.next()) return -1;
-    const { bytes, at } = batches;
-    return usesAppendTime(attributes(bytes, at)) ? maxTimestamp(bytes, at) : baseTimestamp(bytes, at);
-  } catch {
-    // A fetch reports the damage. The counts are right without this time.
-    return -1;
-  } finally {
-    batches.release();
+    this.waiting.wake();
   }
 }

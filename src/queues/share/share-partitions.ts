@@ -2,15 +2,22 @@
 
 import type { Timer } from '../../base/clock.ts';
 import type { Problem } from '../../base/problem.ts';
+import { withTimeout } from '../../base/scheduling/waiting.ts';
 import { noStateLimit, type StateLimit } from '../../base/state-limits.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { Partition } from '../../replication/partition.ts';
 import type { Replicas } from '../../replication/replicas.ts';
+import { BatchCache } from '../delivery/job-records.ts';
+import { QueuePartition, type QueuePartitionDependencies } from '../delivery/queue-partition.ts';
 import { type ShareError, shareError } from './acknowledgement-batches.ts';
+import type { GroupPartition } from './group-partition.ts';
 import type { QueueCounts } from './queue-counts.ts';
 import { SharePartition, type SharePartitionDependencies } from './share-partition.ts';
 
-export interface SharePartitionsDependencies extends SharePartitionDependencies {
+export interface SharePartitionsDependencies
+  extends SharePartitionDependencies,
+    Omit<QueuePartitionDependencies, 'batches'> {
   readonly replicas: Pick<Replicas, 'findById'>;
   readonly memory?: StateLimit;
 }
@@ -18,17 +25,20 @@ export interface SharePartitionsDependencies extends SharePartitionDependencies 
 /** With a few ranges of records in flight. */
 const SHARE_PARTITION_BYTES = 5000;
 const IDLE_MS = 5 * 60_000;
+const MAX_LAST_COPY_MS = 1000;
 
 export class SharePartitions {
   readonly settingsOf: SharePartitionDependencies['settingsOf'];
-  readonly #dependencies: SharePartitionsDependencies;
-  readonly #loaded = new Map<string, SharePartition>();
+  readonly #dependencies: SharePartitionsDependencies & QueuePartitionDependencies;
+  readonly #loaded = new Map<string, GroupPartition>();
+  /** The partitions that have had a `SharePartition`. */
+  readonly #plain = new WeakSet<Partition>();
   readonly #memory: StateLimit;
   #idleTimer: Timer | undefined;
   #isClosed = false;
 
   constructor(dependencies: SharePartitionsDependencies) {
-    this.#dependencies = dependencies;
+    this.#dependencies = { ...dependencies, batches: new BatchCache() };
     this.settingsOf = dependencies.settingsOf;
     this.#memory = dependencies.memory ?? noStateLimit(dependencies.clock);
     this.#memory.recountWith(() => this.#sizes());
@@ -39,7 +49,7 @@ export class SharePartitions {
   }
 
   /** Returns an error unless this broker leads the partition. */
-  open(groupId: string, topicId: Uuid, partition: number): SharePartition | ShareError {
+  open(groupId: string, topicId: Uuid, partition: number): GroupPartition | ShareError {
     const name = nameOf(groupId, topicId, partition);
     const known = this.#loaded.get(name);
     if (known?.isClosed === false) return known;
@@ -50,7 +60,13 @@ export class SharePartitions {
     if (known === undefined && !this.#memory.tryTake(bytesOf(name), 'high')) {
       return shareError(ErrorCode.UNKNOWN_SERVER_ERROR, 'The broker has no memory for more share partitions.');
     }
-    const opened = new SharePartition({ groupId, topicId, partition }, source, this.#dependencies);
+    const isPlain = source.log.config.queue === undefined;
+    if (isPlain) this.#plain.add(source);
+    const opened = new (isPlain ? SharePartition : QueuePartition)(
+      { groupId, topicId, partition },
+      source,
+      this.#dependencies,
+    );
     this.#loaded.set(name, opened);
     this.#idleTimer ??= clock.every(IDLE_MS, () => this.#unloadIdle(), { keepsProcessAlive: false });
     return opened;
@@ -61,7 +77,7 @@ export class SharePartitions {
     const name = nameOf(groupId, topicId, partition);
     const wasLoaded = this.#loaded.has(name);
     const opened = this.open(groupId, topicId, partition);
-    if (!(opened instanceof SharePartition)) return opened.errorCode;
+    if ('errorCode' in opened) return opened.errorCode;
     const counts = await opened.describe();
     // Questions about groups that do not exist must not use up the limit. Others may have begun to wait for the same load.
     if (!wasLoaded && (typeof counts === 'number' || counts.startOffset < 0) && opened.isIdle) {
@@ -69,6 +85,23 @@ export class SharePartitions {
       opened.close();
     }
     return counts;
+  }
+
+  /** A topic can become a queue. The share coordinator gets the writes that are under way before the ledger's read. */
+  onPartitionChanged(source: Partition): void {
+    if (source.log.config.queue === undefined || !this.#plain.delete(source)) return;
+    for (const each of this.#loaded.values()) if (each.source === source && each.queue === undefined) each.close();
+  }
+
+  /** A queue may have been resumed, or have got higher limits or its replicas back. */
+  wakeQueues(): void {
+    for (const { queue, waiting } of this.#loaded.values()) if (queue !== undefined) waiting.wake();
+  }
+
+  /** Before a clean stop, brings the share state of queues up to date. */
+  async copyProgress(): Promise<void> {
+    const copies = [...this.#loaded.values()].flatMap(({ queue }) => queue?.copyProgress() ?? []);
+    if (copies.length > 0) await withTimeout(this.#dependencies.clock, MAX_LAST_COPY_MS, Promise.all(copies), () => []);
   }
 
   *problems(): Iterable<Problem> {

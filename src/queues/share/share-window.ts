@@ -13,7 +13,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import type { Offset } from '../../base/units.ts';
-import type { StateBatch } from '../../coordinator/share/share-state-store.ts';
+import type { StateBatch, StoredShareState } from '../../coordinator/share/share-state-store.ts';
 
 export const RecordState = {
   available: 0,
@@ -438,4 +438,8 @@ function storedBatchOf({ firstOffset, lastOffset, state, deliveryCount, untilMs 
   if (endedCount === 0) return undefined;
   const notBeforeMs = state === paused ? untilMs : undefined;
   return { firstOffset, lastOffset, deliveryState: available, deliveryCount: endedCount, notBeforeMs };
+}
+
+export function storedEndOffset({ startOffset, stateBatches }: StoredShareState): Offset {
+  return Math.max(startOffset, (stateBatches.at(-1)?.lastOffset ?? -1) + 1);
 }

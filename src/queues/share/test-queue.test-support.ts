@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import { isFileRegion, type ReplyPart } from '../../base/files/file-region.ts';
 import { silentLogger } from '../../base/logging/logger.ts';
+import { seededRandom } from '../../base/random.ts';
 import { Deadlines } from '../../base/scheduling/deadlines.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { StateLimit } from '../../base/state-limits.ts';
@@ -16,11 +17,13 @@ import { Partition } from '../../replication/partition.ts';
 import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
 import { newLog, testDependencies } from '../../storage/log/log.test-support.ts';
 import type { LogConfig } from '../../storage/log/log-config.ts';
+import { Permits } from '../delivery/permits.ts';
+import { JobLedgers } from '../jobs/job-ledgers.ts';
 import type { AcknowledgementBatch } from './acknowledgement-batches.ts';
-import type { Demand } from './acquisition.ts';
+import type { Demand, Member } from './acquisition.ts';
 import type { DeadRange } from './dead-letters.ts';
+import type { GroupPartition, LostJobs } from './group-partition.ts';
 import { type FetchTarget, ShareFetch } from './share-fetch.ts';
-import { SharePartition } from './share-partition.ts';
 import { SharePartitions } from './share-partitions.ts';
 import { StoredOffsets } from './stored-offsets.test-support.ts';
 
@@ -67,6 +70,11 @@ export class TestQueue {
   settings: ShareGroupSettings;
   stateEpoch = 1;
   writes = 0;
+  /** Of all members. */
+  keepsLocks = false;
+  readonly lost: LostJobs = [];
+  fetchedBytes = 0;
+  readonly ledgers: JobLedgers;
   /** The share coordinator responds with this. */
   storeError: ErrorCode | undefined;
   readonly #deadlines = new Deadlines(this.clock);
@@ -89,12 +97,26 @@ export class TestQueue {
       );
     });
     this.stored = this.sources.map(() => new StoredOffsets(-1));
-    this.#partitions = new SharePartitions({
+    const shared = {
       clock,
-      windowLimit: this.windowLimit,
-      replicas: { findById: (_, partition) => this.sources[partition]! },
+      replicas: { findById: (_: unknown, partition: number) => this.sources[partition]! },
       states: this.#store(),
       settingsOf: () => this.settings,
+    };
+    const ledgers = new JobLedgers(shared);
+    const noCluster = () => assert.fail('there is no other broker');
+    this.ledgers = ledgers;
+    this.#partitions = new SharePartitions({
+      ...shared,
+      ledgers,
+      permits: new Permits({
+        ...shared,
+        ledgers,
+        random: seededRandom(1),
+        image: noCluster,
+        brokers: { request: noCluster },
+      }),
+      windowLimit: this.windowLimit,
       deadLetters: {
         isEnabled: () => true,
         open: (_, source) => ({
@@ -135,9 +157,13 @@ export class TestQueue {
     };
   }
 
-  shared(partition = 0): SharePartition {
+  member(memberId: string): Member {
+    return { memberId, principal: 'User:worker', keepsLocks: this.keepsLocks };
+  }
+
+  shared(partition = 0): GroupPartition {
     const shared = this.#partitions.open('g', TOPIC_ID, partition);
-    assert.ok(shared instanceof SharePartition);
+    assert.ok(!('errorCode' in shared));
     return shared;
   }
 
@@ -176,7 +202,8 @@ export class TestQueue {
       (_, index): FetchTarget => ({ shared: this.shared(index), acquired: undefined, error: undefined }),
     );
     const demand = {
-      memberId,
+      member: this.member(memberId),
+      holdsSuspect: false,
       maxRecords: 500,
       maxBytes: 2 ** 20,
       isEmpty: true,
@@ -193,6 +220,10 @@ export class TestQueue {
       fetch.cancel();
     }
     await waiting;
+    for (const { acquired } of targets) {
+      acquired?.onSent?.();
+      this.fetchedBytes += acquired?.records.length ?? 0;
+    }
     return targets.flatMap(jobsOf);
   }
 
@@ -204,16 +235,19 @@ export class TestQueue {
     extra: Partial<AcknowledgementBatch> = {},
   ): Promise<ErrorCode[]> {
     const outcomes = jobs.map(({ partition, offset }) =>
-      this.shared(partition).acknowledge(memberId, [
-        { firstOffset: offset, lastOffset: offset, acknowledgeTypes: [type], ...extra },
-      ]),
+      this.shared(partition).acknowledge(
+        this.member(memberId),
+        [{ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [type], ...extra }],
+        this.lost,
+      ),
     );
     await this.settle();
     return (await Promise.all(outcomes)).flatMap((error) => (error === undefined ? [] : [error.errorCode]));
   }
 
   async disconnect(memberId: string): Promise<void> {
-    for (const partition of this.sources.keys()) this.shared(partition).releaseAll(memberId, 'disconnected');
+    for (const partition of this.sources.keys())
+      this.shared(partition).releaseAll(this.member(memberId), 'disconnected');
     await this.settle();
   }
 
@@ -224,6 +258,7 @@ export class TestQueue {
 
   close(): void {
     this.#partitions.close();
+    this.ledgers.close();
     for (const { log } of this.sources) log.abandon();
   }
 }

@@ -15,17 +15,18 @@ export const handleShareAcknowledge = (services: BrokerServices) =>
     if (epoch === OPENING_EPOCH) {
       return refusal(shareError(ErrorCode.INVALID_SHARE_SESSION_EPOCH, 'Only ShareFetch can open a share session.'));
     }
-    const session = services.queues.sessions.resume(member.groupId, member.memberId, epoch);
+    const session = services.queues.sessions.resume(member.groupId, member.memberId, epoch, context.connection);
     if (isError(session)) return refusal(session);
     const served = new ShareRequest(services, session, context);
     const writes = served.acknowledge(request);
     if (epoch === CLOSING_EPOCH) services.queues.sessions.close(session, 'closed');
     const respond = () =>
-      served.response(({ partitionIndex, acknowledgeError }, currentLeader) => ({
-        partitionIndex,
-        errorCode: acknowledgeError?.errorCode ?? ErrorCode.NONE,
-        errorMessage: messageFor(acknowledgeError),
+      served.response((result, currentLeader) => ({
+        partitionIndex: result.partitionIndex,
+        errorCode: result.acknowledgeError?.errorCode ?? ErrorCode.NONE,
+        errorMessage: messageFor(result.acknowledgeError),
         currentLeader,
+        queue: served.queueStatusOf(result),
       }));
     return writes.length === 0 ? respond() : Promise.all(writes).then(respond);
   });

@@ -3,9 +3,11 @@
  * the exact limit (KIP-1206) and renewal (KIP-1222).
  */
 import { NO_DEADLINE } from '../../../base/scheduling/deadlines.ts';
+import { QueueLimit } from '../../../protocol/apis/queue-tags.ts';
 import { type ShareFetchRequest, type ShareFetchResponse, shareFetch } from '../../../protocol/apis/share-fetch.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { type ShareError, shareError } from '../../../queues/share/acknowledgement-batches.ts';
+import type { Member } from '../../../queues/share/acquisition.ts';
 import { type FetchTarget, ShareFetch } from '../../../queues/share/share-fetch.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler, type RequestContext } from '../handler.ts';
@@ -57,13 +59,13 @@ function checkRequest(request: ShareFetchRequest): ShareError | undefined {
 function sessionOf(
   { queues }: BrokerServices,
   { groupId, memberId }: ShareMember,
-  { shareSessionEpoch: epoch, topics, forgottenTopicsData }: ShareFetchRequest,
+  { shareSessionEpoch: epoch, topics, forgottenTopicsData, keepsLocks }: ShareFetchRequest,
   { connection }: RequestContext,
 ): ShareSession | ShareError {
   const session =
     epoch === OPENING_EPOCH
-      ? queues.sessions.open(groupId, memberId, connection)
-      : queues.sessions.resume(groupId, memberId, epoch);
+      ? queues.sessions.open(groupId, memberId, connection, keepsLocks)
+      : queues.sessions.resume(groupId, memberId, epoch, connection);
   if (isError(session) || epoch === CLOSING_EPOCH) return session;
   for (const { topicId, partitions } of topics) {
     for (const { partitionIndex } of partitions) {
@@ -99,12 +101,12 @@ function serve(
   context: RequestContext,
 ): ShareFetchResponse | Promise<ShareFetchResponse> {
   const served = new ShareRequest(services, session, context);
-  const waits = served.acknowledge(request);
+  const waits = served.claim(request).concat(served.acknowledge(request));
   const isClosing = request.shareSessionEpoch === CLOSING_EPOCH;
   if (isClosing) services.queues.sessions.close(session, 'closed');
   const targets = isClosing || request.isRenewAck ? [] : targetsOf(served, session);
   if (targets.length > 0 && request.maxRecords > 0 && request.maxBytes > 0) {
-    const fetch = createFetch(services, targets, { request, context, memberId: session.memberId });
+    const fetch = createFetch(services, targets, { request, context, member: session.member });
     const waiting = fetch.start();
     if (waiting !== undefined) {
       session.fetches.add(fetch);
@@ -136,7 +138,7 @@ function targetsOf(served: ShareRequest, session: ShareSession): Target[] {
 function createFetch(
   { config, queues }: BrokerServices,
   targets: readonly Target[],
-  { request, context, memberId }: { request: ShareFetchRequest; context: RequestContext; memberId: string },
+  { request, context, member }: { request: ShareFetchRequest; context: RequestContext; member: Member },
 ): ShareFetch {
   const { maxRecords, batchSize, maxWaitMs } = request;
   const quotaBytes = context.usage?.maxFetchBytes ?? Number.POSITIVE_INFINITY;
@@ -144,7 +146,7 @@ function createFetch(
   const isExact = request.shareAcquireMode === AcquireMode.exact;
   return new ShareFetch(
     targets,
-    { memberId, maxRecords, maxBytes, isEmpty: true, takesSuspect: false, isExact, batchSize },
+    { member, maxRecords, maxBytes, isEmpty: true, takesSuspect: false, holdsSuspect: false, isExact, batchSize },
     {
       minBytes: Math.min(request.minBytes, maxBytes),
       maxWaitMs,
@@ -162,28 +164,37 @@ function responseOf(
 ): ShareFetchResponse {
   let bytes = 0;
   for (const { entry, shared, acquired, error } of targets) {
-    if (acquired === undefined && error === undefined && !entry.mustReport) continue;
+    const hasLimit = (shared.queue?.limit ?? QueueLimit.none) !== QueueLimit.none;
+    if (acquired === undefined && error === undefined && !hasLimit && !entry.mustReport) continue;
     const result = served.resultOf(entry.topicId, entry.partition);
+    // The member repeats a claim that has failed, which frees these jobs.
+    const isUnclaimed = result.fetchError !== undefined && shared.queue !== undefined;
+    result.queue = shared.queue;
+    result.fetchError ??= error;
+    entry.mustReport = error !== undefined || hasLimit;
+    acquired?.onSent?.();
+    if (acquired === undefined || isUnclaimed) continue;
     result.acquired = acquired;
-    result.fetchError = error;
-    entry.mustReport = error !== undefined;
-    if (acquired === undefined) continue;
     const { topic, traffic } = shared.source;
     bytes += acquired.records.length;
     replicas.statistics.topic(topic).bytesOut += acquired.records.length;
     traffic.bytesOut += acquired.records.length;
     traffic.requests++;
   }
-  const response = served.response(({ partitionIndex, fetchError, acknowledgeError, acquired }, currentLeader) => ({
-    partitionIndex,
-    errorCode: fetchError?.errorCode ?? ErrorCode.NONE,
-    errorMessage: messageFor(fetchError),
-    acknowledgeErrorCode: acknowledgeError?.errorCode ?? ErrorCode.NONE,
-    acknowledgeErrorMessage: messageFor(acknowledgeError),
-    currentLeader,
-    records: acquired?.records ?? NO_RECORDS,
-    acquiredRecords: acquired?.ranges ?? [],
-  }));
+  const response = served.response((result, currentLeader) => {
+    const { partitionIndex, fetchError, acknowledgeError, acquired } = result;
+    return {
+      partitionIndex,
+      errorCode: fetchError?.errorCode ?? ErrorCode.NONE,
+      errorMessage: messageFor(fetchError),
+      acknowledgeErrorCode: acknowledgeError?.errorCode ?? ErrorCode.NONE,
+      acknowledgeErrorMessage: messageFor(acknowledgeError),
+      currentLeader,
+      records: acquired?.records ?? NO_RECORDS,
+      acquiredRecords: acquired?.ranges ?? [],
+      queue: served.queueStatusOf(result),
+    };
+  });
   response.throttleTimeMs = usage?.countAcquired(bytes) ?? 0;
   return response;
 }

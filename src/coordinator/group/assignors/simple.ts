@@ -22,13 +22,22 @@ interface Seat {
   room: number;
 }
 
-/** If all members subscribe to the same topics, these are balanced together. Otherwise each topic is on its own. */
+/**
+ * If all members subscribe to the same topics, these are balanced together. Otherwise each topic is on its own. Each subscriber
+ * of a queue gets all its partitions, so that no job waits for a dead or busy worker.
+ */
 export function assignShared(
   members: ReadonlyMap<string, ShareMemberSpec>,
   assignable: TopicPartitions,
+  queues: ReadonlySet<Uuid> = new Set(),
 ): GroupAssignment {
   const all = Array.from(members, ([memberId, spec]) => ({ memberId, ...spec, draft: new Map() as DraftAssignment }));
+  for (const { subscribedTopicIds, draft } of all) {
+    for (const topicId of queues)
+      if (subscribedTopicIds.has(topicId)) draft.set(topicId, new Set(assignable.get(topicId)));
+  }
   const topics = [...assignable]
+    .filter(([topicId]) => !queues.has(topicId))
     .map(([topicId, partitions]) => {
       const subscribers = all.filter(({ subscribedTopicIds }) => subscribedTopicIds.has(topicId));
       return { topicId, partitions, subscribers };

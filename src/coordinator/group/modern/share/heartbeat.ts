@@ -18,7 +18,7 @@ import { admit, checkSize, findMember } from '../admission.ts';
 import { inEpoch, JOINING_EPOCH, LEAVING_EPOCH, sameTopics } from '../member.ts';
 import { samePartitions, toTopicPartitionList } from '../partitions.ts';
 import { isRequestError, type RequestError, requestError } from '../request-error.ts';
-import { newShareMember, type ShareGroup, type ShareMember } from './share-group.ts';
+import { newShareMember, queuesAmong, type ShareGroup, type ShareMember } from './share-group.ts';
 import type { Initialization, ShareGroups, StartOffsets } from './share-groups.ts';
 
 const MAX_MEMBER_ID_LENGTH = 36;
@@ -154,7 +154,8 @@ function assign(group: ShareGroup, members: readonly ShareMember[], image: Metad
     const assignment = group.targets.get(member.memberId) ?? NO_PARTITIONS;
     return [member.memberId, { subscribedTopicIds: topicIdsOf(member, image), assignment }] as const;
   });
-  return assignShared(new Map(specs), group.statePartitions.initialized);
+  const { initialized } = group.statePartitions;
+  return assignShared(new Map(specs), initialized, queuesAmong(initialized, image));
 }
 
 /** The target can be older than the member's subscription, until the assignment interval has passed. */

@@ -1,6 +1,7 @@
 /** A share group (KIP-932). Its members may share partitions, so they take a new assignment at once and revoke nothing. */
 import type { Uuid } from '../../../../base/uuid.ts';
-import type { MetadataImage } from '../../../../metadata/image.ts';
+import { isQueue } from '../../../../config/queues.ts';
+import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../../../../metadata/image.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
 import * as schemas from '../../../../protocol/state/share-group-records.ts';
 import { type CoordinatorRecord, recordKind } from '../../../runtime/record-kind.ts';
@@ -47,6 +48,8 @@ export class ShareGroup extends ModernGroup<ShareMember, TopicPartitions> {
   #statePartitions = NO_STATE_PARTITIONS;
   /** Every heartbeat asks for it. Undefined after a record was replayed. */
   #hasUnassigned: boolean | undefined;
+  /** A topic can become a queue. */
+  #checkedConfigs: MetadataImage['configs'] | undefined;
 
   get statePartitions(): StatePartitions {
     return this.#statePartitions;
@@ -56,13 +59,20 @@ export class ShareGroup extends ModernGroup<ShareMember, TopicPartitions> {
     return this.isEmpty ? 'Empty' : 'Stable';
   }
 
-  /** Whether a subscribed topic has initialized partitions that the target assignment lacks. */
-  hasUnassignedPartitions({ topics }: MetadataImage): boolean {
+  /** Whether a subscribed topic has initialized partitions that the target assignment lacks, or for a queue that of a member. */
+  hasUnassignedPartitions(image: MetadataImage): boolean {
+    const { topics, configs } = image;
+    if (configs !== this.#checkedConfigs) this.#hasUnassigned = undefined;
+    this.#checkedConfigs = configs;
     this.#hasUnassigned ??= [...this.#statePartitions.initialized].some(([topicId, partitions]) => {
       const topic = topics.byId.get(topicId);
       if (topic === undefined || !this.isSubscribedTo(topic.name)) return false;
       const assigned = new Set([...this.targets.values()].flatMap((target) => [...(target.get(topicId) ?? [])]));
-      return assigned.size < partitions.size;
+      const isPartial = ({ memberId, subscribedTopicNames }: ShareMember): boolean =>
+        subscribedTopicNames.has(topic.name) && (this.targets.get(memberId)?.get(topicId)?.size ?? 0) < partitions.size;
+      return (
+        assigned.size < partitions.size || (isQueueTopic(topicId, image) && [...this.members.values()].some(isPartial))
+      );
     });
     return this.#hasUnassigned;
   }
@@ -146,4 +156,13 @@ export class ShareGroup extends ModernGroup<ShareMember, TopicPartitions> {
       };
     }
   }
+}
+
+export function queuesAmong(topics: TopicPartitions, image: MetadataImage): Set<Uuid> {
+  return new Set([...topics.keys()].filter((topicId) => isQueueTopic(topicId, image)));
+}
+
+function isQueueTopic(topicId: Uuid, image: MetadataImage): boolean {
+  const topic = image.topics.byId.get(topicId);
+  return topic !== undefined && isQueue(configsOf(image, RESOURCE_TYPE.TOPIC, topic.name));
 }
