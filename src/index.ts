@@ -123,7 +123,7 @@ export {
   type Serializer,
   string,
 } from './client/public/serializers.ts';
-export type { Job } from './client/queue/job.ts';
+export type { Job, PostponeOptions } from './client/queue/job.ts';
 export type {
   AddedJob,
   AddOptions,
@@ -139,6 +139,7 @@ export type {
   Queue,
   QueueCloseOptions,
   QueueOptions,
+  RateLimit,
   ResultOptions,
   ScheduleInfo,
   ScheduleOptions,

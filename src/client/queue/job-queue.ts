@@ -194,11 +194,13 @@ export class JobQueue<V, R = unknown> {
       handler,
     });
     this.#workers.add(worker);
+    const stopAdopting = this.#setup.keepAdopting();
     const detach = options.signal && onAbort(options.signal, () => worker.stop(Infinity));
     try {
       await worker.done;
     } finally {
       detach?.();
+      stopAdopting();
       this.#workers.delete(worker);
     }
   }

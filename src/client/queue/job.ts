@@ -1,11 +1,15 @@
 /** A job as its handler sees it. */
 import type { Timestamp } from '../../base/units.ts';
+import { MAX_PROGRESS_BYTES } from '../../protocol/apis/job-limits.ts';
 import { DELAYED_OFFSET_HEADER, DELAYED_UNTIL_HEADER, DELIVER_AT_HEADER } from '../../records/delivery-time.ts';
 import { JOB_HEADER_PREFIX, type JobHeaders } from '../../records/job-headers.ts';
 import type { RecordHeader } from '../../records/reader.ts';
+import { atLeast, checked, fields, must } from '../arguments.ts';
 import type { ReceivedRecord } from '../public/received-record.ts';
+import { needsSluice } from '../share/broker-support.ts';
 import type { RecordLock } from '../share/record-lock.ts';
 import { checkedPause, type ReleaseOptions } from '../share/share-record.ts';
+import { notAQueue } from './queue-leaders.ts';
 import { reasonOf } from './reason.ts';
 
 export interface Job<V> {
@@ -24,7 +28,7 @@ export interface Job<V> {
   /** When the job was added, or became due, in milliseconds since the epoch. */
   readonly timestamp: Timestamp;
   readonly headers: readonly RecordHeader[];
-  /** Fires when this attempt does not count any more, because its lock is lost or its time is over. */
+  /** Fires when this attempt does not count any more, because the job is cancelled, its lock is lost or its time is over. */
   readonly signal: AbortSignal;
   /** The record of the job, with its bytes. */
   readonly record: ReceivedRecord<string, V>;
@@ -32,10 +36,20 @@ export interface Job<V> {
   retry(options?: ReleaseOptions): void;
   /** When the handler ends, the job has failed for good and becomes a dead letter. */
   reject(reason?: string | Error): void;
+  /** When the handler ends, the job waits for this time, up to a day. That costs no attempt. Needs Sluice. */
+  postpone(options: PostponeOptions): void;
+  /** Within about a second, `get` shows this value. Its JSON can have 1 KiB. Needs Sluice. */
+  progress(value: unknown): void;
 }
 
+export interface PostponeOptions {
+  readonly delayMs: number;
+}
+
+const postponeOptions = fields<PostponeOptions>({ delayMs: atLeast(0) }, {});
+
 export interface Decision {
-  readonly isFinal: boolean;
+  readonly action: 'retry' | 'reject' | 'postpone';
   readonly pauseMs: number | undefined;
   readonly reason: string | undefined;
 }
@@ -103,13 +117,46 @@ export class HeldJob<V> implements Job<V> {
 
   retry(options?: ReleaseOptions): void {
     const pauseMs = checkedPause(this.#lock, options);
-    this.#decision = { isFinal: false, pauseMs, reason: options?.reason ?? undefined };
+    this.#decision = { action: 'retry', pauseMs, reason: options?.reason ?? undefined };
   }
 
   /** Takes any reason, because an error here would retry a job that must not run again. */
   reject(reason?: unknown): void {
     const text = reason === undefined || reason === null ? undefined : reasonOf(reason);
-    this.#decision = { isFinal: true, pauseMs: undefined, reason: text };
+    this.#decision = { action: 'reject', pauseMs: undefined, reason: text };
+  }
+
+  postpone(options: PostponeOptions): void {
+    this.#requireQueue('postpone');
+    const pauseMs = checkedPause(this.#lock, checked('options', options, postponeOptions));
+    this.#decision = { action: 'postpone', pauseMs, reason: undefined };
+  }
+
+  progress(value: unknown): void {
+    this.#requireQueue('progress');
+    const json = toJson(value, MAX_PROGRESS_BYTES);
+    checked(
+      'progress',
+      value,
+      must(`JSON of at most ${MAX_PROGRESS_BYTES} bytes`, () => json.length > 0),
+    );
+    this.#lock.progress = json;
+  }
+
+  #requireQueue(call: string): void {
+    const { isQueue, isOnSluice, topic } = this.#lock.partition;
+    if (!isQueue) throw isOnSluice ? notAQueue(topic) : needsSluice(call, 'job queues');
+  }
+}
+
+/** Empty if the value has no JSON of this size. */
+export function toJson(value: unknown, maxBytes: number): Buffer {
+  try {
+    // The JSON of a large file would take seconds.
+    const text = ArrayBuffer.isView(value) && value.byteLength > maxBytes ? '' : (JSON.stringify(value) ?? '');
+    return Buffer.from(Buffer.byteLength(text) > maxBytes ? '' : text);
+  } catch {
+    return Buffer.alloc(0);
   }
 }
 

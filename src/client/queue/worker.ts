@@ -2,6 +2,7 @@
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { withTimeout } from '../../base/scheduling/waiting.ts';
+import { MAX_RESULT_BYTES } from '../../protocol/apis/job-limits.ts';
 import { jobHeadersOf } from '../../records/job-headers.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
@@ -11,7 +12,7 @@ import { type BatchSchemas, SchemaReads } from '../schemas/schema-reads.ts';
 import { DEFAULT_MAX_BYTES, DEFAULT_MAX_WAIT_MS } from '../share/limits.ts';
 import { findTracing } from '../share/share-consumer.ts';
 import { ShareFetcher } from '../share/share-fetcher.ts';
-import { HeldJob } from './job.ts';
+import { HeldJob, toJson } from './job.ts';
 import { Prefetch } from './prefetch.ts';
 import type { JobHandler, ProcessOptions } from './queue.ts';
 import { reasonOf } from './reason.ts';
@@ -33,6 +34,8 @@ interface Entry<V> {
 const DEFAULT_PREFETCH = 1000;
 const DEFAULT_TIMEOUT_MS = 30 * 60_000;
 const CHECK_MS = 250;
+/** If no check has run for this time, something has blocked the event loop. */
+const BLOCKED_MS = 2 * CHECK_MS;
 /** Handlers that do no I/O follow each other in one turn of the event loop, which holds up acknowledgements and renewals. */
 const MAX_TURN_MS = 10;
 /** A job that has not started after this time goes back to the queue, where another worker may be idle. */
@@ -58,6 +61,9 @@ export class Worker<V> {
   #arrivedMs: number | undefined;
   /** When the first job of this turn of the event loop started. */
   #turnStartMs: number | undefined;
+  #isSorted = true;
+  #checkedMs: number;
+  #isCatchingUp = false;
   #isStopping = false;
   #hasWarned = false;
   #hasWarnedOfSchema = false;
@@ -71,6 +77,7 @@ export class Worker<V> {
     const { clock } = cluster.dependencies;
     this.#cluster = cluster;
     this.#settings = settings;
+    this.#checkedMs = clock.monotonicMs();
     this.#concurrency = settings.concurrency ?? 1;
     this.#prefetch = new Prefetch(this.#concurrency, settings.prefetch ?? DEFAULT_PREFETCH);
     const tracing = findTracing(cluster, groupId);
@@ -81,11 +88,13 @@ export class Worker<V> {
       topics: [topic],
       limitsRecords: true,
       renewsLocks: true,
+      keepsLocks: true,
       maxWaitMs: DEFAULT_MAX_WAIT_MS,
       maxBytes: DEFAULT_MAX_BYTES,
     };
     this.#fetcher = new ShareFetcher(cluster, fetching, {
-      wanted: () => this.#concurrency + this.#prefetch.jobs - this.#running.size - this.#waitingCount,
+      wanted: () =>
+        this.#isCatchingUp ? 0 : this.#concurrency + this.#prefetch.jobs - this.#running.size - this.#waitingCount,
       onRecord: (batch, cursor, lock) => {
         this.#arrivedMs ??= clock.monotonicMs();
         const schemas = this.#schemas?.of(batch);
@@ -94,10 +103,12 @@ export class Worker<V> {
           lock,
           jobHeadersOf(cursor),
         );
+        this.#isSorted &&= job.priority >= (this.#waiting.at(-1)?.job.priority ?? 0);
         this.#waiting.push({ job, schemas, sinceMs: this.#arrivedMs });
       },
       onRecordsEnd: () => {
         this.#arrivedMs = undefined;
+        if (!this.#isSorted) this.#sortByPriority();
         if (this.#isStopping) this.#handBack(Infinity);
         this.#startJobs();
       },
@@ -122,7 +133,11 @@ export class Worker<V> {
     for (const { job } of this.#waiting.splice(0).slice(this.#nextWaiting)) HeldJob.lockOf(job).handBack();
     this.#nextWaiting = 0;
     const reason = 'the worker was closed before the job was done';
-    for (const entry of this.#running) this.#giveUp(entry, new SluiceError('CLIENT_CLOSED', reason));
+    for (const entry of this.#running) {
+      // A deploy is not the job's fault, so it costs no attempt.
+      HeldJob.lockOf(entry.job).handBack();
+      this.#giveUp(entry, new SluiceError('CLIENT_CLOSED', reason));
+    }
     await this.#fetcher.close();
     if (this.#failure !== undefined) throw this.#failure;
   }
@@ -133,6 +148,7 @@ export class Worker<V> {
       this.#onIdle = resolve;
       this.#startJobs();
     });
+    await this.#fetcher.confirmSuccesses();
   }
 
   /** Takes no more jobs. After `timeoutMs` it gives up those that still run. A later call can shorten the time. */
@@ -150,19 +166,47 @@ export class Worker<V> {
     return this.#waiting.length - this.#nextWaiting;
   }
 
+  #sortByPriority(): void {
+    this.#waiting = this.#waiting
+      .slice(this.#nextWaiting)
+      .sort((left, right) => left.job.priority - right.job.priority);
+    this.#nextWaiting = 0;
+    this.#isSorted = true;
+  }
+
+  /**
+   * After a handler has blocked the event loop, the next one may do so too. Together they could outlast a lock, so first the
+   * brokers learn what is done, and get back the jobs that cannot start. Returns whether jobs have to wait for that.
+   */
+  #catchUpIfBlocked(nowMs: number): boolean {
+    if (this.#isCatchingUp || nowMs - this.#checkedMs < BLOCKED_MS) return this.#isCatchingUp;
+    this.#isCatchingUp = true;
+    void this.#fetcher.catchUp().then(() => {
+      this.#isCatchingUp = false;
+      this.#checkedMs = this.#cluster.dependencies.clock.monotonicMs();
+      this.#startJobs();
+    });
+    this.#prefetch.reset();
+    this.#handBack(nowMs, this.#concurrency - this.#running.size);
+    return true;
+  }
+
   #startJobs(): void {
     const { clock } = this.#cluster.dependencies;
     while (this.#running.size < this.#concurrency && this.#nextWaiting < this.#waiting.length) {
       if (this.#waiting[this.#nextWaiting]!.schemas?.isLoading) break;
       const nowMs = clock.monotonicMs();
+      if (this.#catchUpIfBlocked(nowMs)) break;
       if (this.#turnStartMs === undefined) {
         this.#turnStartMs = nowMs;
         clock.afterTurn(this.#nextTurn);
       } else if (nowMs - this.#turnStartMs > MAX_TURN_MS) break;
       const entry = this.#waiting[this.#nextWaiting++]!;
       entry.sinceMs = nowMs;
+      const lock = HeldJob.lockOf(entry.job);
       if (entry.schemas?.failure !== undefined) this.#stopWithoutSchema(entry.job, entry.schemas.failure);
-      else if (HeldJob.lockOf(entry.job).isHeld && this.#decode(entry.job)) void this.#runJob(entry);
+      else if (lock.loss !== undefined || lock.expiresAtMs <= nowMs) lock.handBack();
+      else if (lock.isHeld && this.#decode(entry.job)) void this.#runJob(entry);
     }
     if (this.#nextWaiting > this.#waitingCount) {
       this.#waiting = this.#waiting.slice(this.#nextWaiting);
@@ -217,32 +261,39 @@ export class Worker<V> {
     const { job } = entry;
     this.#running.add(entry);
     let thrown: { readonly error: unknown } | undefined;
+    let result: unknown;
     try {
-      await this.#handler(job);
+      result = await this.#handler(job);
     } catch (error) {
       // A handler that throws at once must not start the next job on the same stack.
       thrown = await { error };
     }
     if (!this.#running.delete(entry)) return;
     this.#prefetch.onFinished(clock.monotonicMs() - entry.sinceMs);
-    this.#acknowledge(job, thrown);
+    this.#acknowledge(job, result, thrown);
     this.#startJobs();
   }
 
-  #acknowledge(job: HeldJob<V>, thrown: { readonly error: unknown } | undefined): void {
+  #acknowledge(job: HeldJob<V>, result: unknown, thrown: { readonly error: unknown } | undefined): void {
     const lock = HeldJob.lockOf(job);
     if (lock.loss !== undefined) {
-      this.#report(lock.loss, job);
+      // If the broker has ended the lock, it has counted the attempt itself.
+      lock.handBack();
+      if (lock.loss.code !== 'JOB_CANCELLED') this.#report(lock.loss, job);
       return;
     }
     const decision = HeldJob.decisionOf(job);
-    const done = this.#settings.onError && ((error: unknown) => error !== undefined && this.#report(error, job));
+    const done =
+      this.#settings.onError &&
+      ((error?: SluiceError) => error !== undefined && error.code !== 'JOB_CANCELLED' && this.#report(error, job));
     if (decision === undefined && thrown === undefined) {
+      if (result !== undefined && lock.partition.isQueue) lock.result = toJson(result, MAX_RESULT_BYTES);
       lock.accept(done);
       return;
     }
     const reason = decision?.reason ?? (thrown && reasonOf(thrown.error));
-    if (decision?.isFinal) lock.reject(reason, done);
+    if (decision?.action === 'reject') lock.reject(reason, done);
+    else if (decision?.action === 'postpone') lock.postpone(decision.pauseMs!, done);
     else lock.release(decision?.pauseMs, reason, done);
     if (thrown !== undefined) this.#report(thrown.error, job);
     if (!lock.partition.isOnSluice && !this.#hasWarned) {
@@ -264,6 +315,8 @@ export class Worker<V> {
   #check(): void {
     const nowMs = this.#cluster.dependencies.clock.monotonicMs();
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = this.#settings;
+    const isCatchingUp = this.#catchUpIfBlocked(nowMs);
+    this.#checkedMs = nowMs;
     this.#prefetch.nextPeriod();
     for (const entry of this.#running) {
       // The set is in the order of the starts.
@@ -275,7 +328,7 @@ export class Worker<V> {
       );
     }
     // Another worker would wait for the registry too.
-    if (!this.#waiting[this.#nextWaiting]?.schemas?.isLoading) this.#handBack(nowMs);
+    if (!isCatchingUp && !this.#waiting[this.#nextWaiting]?.schemas?.isLoading) this.#handBack(nowMs);
     if (this.#waitingCount > 0 || this.#running.size < this.#concurrency) this.#startJobs();
   }
 
@@ -287,13 +340,13 @@ export class Worker<V> {
     this.#report(lock.abort(error), entry.job);
   }
 
-  /** Gives back the jobs that have waited too long at this time. */
-  #handBack(nowMs: number): void {
+  /** Gives back the jobs that have waited too long at this time, except the first `kept`. */
+  #handBack(nowMs: number, kept = 0): void {
     if (this.#waitingCount === 0) return;
-    this.#waiting = this.#waiting.slice(this.#nextWaiting).filter(({ job, sinceMs }) => {
+    this.#waiting = this.#waiting.slice(this.#nextWaiting).filter(({ job, sinceMs }, index) => {
       const lock = HeldJob.lockOf(job);
       const limitMs = lock.partition.isOnSluice ? MAX_WAITING_MS : MAX_WAITING_ON_KAFKA_MS;
-      if (nowMs - sinceMs < limitMs || !lock.canHandBack) return true;
+      if (index < kept || nowMs - sinceMs < limitMs || !lock.canHandBack) return true;
       lock.handBack();
       this.#prefetch.reset();
       return false;

@@ -1,6 +1,7 @@
 /** Acknowledgements, and their form in requests. */
 import type { SluiceError } from '../../base/errors.ts';
 import type { Offset } from '../../base/units.ts';
+import type { JobDetails } from '../../protocol/apis/queue-tags.ts';
 
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const;
 export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeType];
@@ -9,10 +10,12 @@ export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeT
 export interface Failure {
   readonly pauseMs: number;
   readonly reason: string | null;
+  /** Sluice does not count this delivery. */
+  readonly isUnattempted?: boolean;
 }
 
-/** Marks the release of a record that the program has not seen. Sluice does not count that delivery. */
-export const UNATTEMPTED: Failure = { pauseMs: -1, reason: null };
+/** Marks the release of a record that the program has not seen. */
+export const UNATTEMPTED: Failure = { pauseMs: -1, reason: null, isUnattempted: true };
 
 /** Called once: without an error if the broker has confirmed the acknowledgement. */
 export type OnAcknowledged = (error: SluiceError | undefined) => void;
@@ -22,6 +25,7 @@ export interface AcknowledgedRange {
   readonly lastOffset: Offset;
   readonly type: AcknowledgeType;
   readonly failure: Failure | null;
+  readonly details?: JobDetails;
 }
 
 export interface AcknowledgementBatch {
@@ -30,6 +34,7 @@ export interface AcknowledgementBatch {
   readonly acknowledgeTypes: readonly number[];
   readonly failure: Failure | null;
   readonly unattempted: boolean;
+  readonly details: JobDetails[];
 }
 
 /** Sorts the acknowledgements, and joins equal neighbours into ranges. */
@@ -38,16 +43,23 @@ export function toBatches(acknowledgements: AcknowledgedRange[]): Acknowledgemen
   const batches: AcknowledgementBatch[] = [];
   let last: AcknowledgementBatch | undefined;
   let lastFailure: Failure | null = null;
-  for (const { firstOffset, lastOffset, type, failure } of acknowledgements) {
+  for (const { firstOffset, lastOffset, type, failure, details } of acknowledgements) {
     if (last !== undefined && last.acknowledgeTypes[0] === type && lastFailure === failure) {
       if (firstOffset <= last.lastOffset + 1) {
         last.lastOffset = Math.max(last.lastOffset, lastOffset);
+        if (details !== undefined) last.details.push(details);
         continue;
       }
     }
-    const unattempted = failure === UNATTEMPTED;
     lastFailure = failure;
-    last = { firstOffset, lastOffset, acknowledgeTypes: [type], failure: unattempted ? null : failure, unattempted };
+    last = {
+      firstOffset,
+      lastOffset,
+      acknowledgeTypes: [type],
+      failure: failure === UNATTEMPTED ? null : failure,
+      unattempted: failure?.isUnattempted === true,
+      details: details === undefined ? [] : [details],
+    };
     batches.push(last);
   }
   return batches;

@@ -1,7 +1,11 @@
-/** The locks that a member holds in one partition at one broker, and its acknowledgements that are not sent yet. */
+/**
+ * The locks that a member holds in one partition at one broker, and its acknowledgements that are not confirmed yet.
+ * Those of a queue outlast the session: the member claims them in the next one, also at another broker.
+ */
 import type { SluiceError } from '../../base/errors.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import type { QueueStatus } from '../../protocol/apis/queue-tags.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import { brokerError } from '../errors.ts';
 import { type AcknowledgedRange, AcknowledgeType, type Failure, type OnAcknowledged } from './acknowledgements.ts';
@@ -19,7 +23,13 @@ export interface Acknowledgement extends AcknowledgedRange {
   readonly done: OnAcknowledged | undefined;
 }
 
-/** After these errors the broker has no locks in the partition. A new leader starts without any. */
+/** Tells a leader which jobs the member holds. The leader renews these locks, and ends the member's others. */
+export interface Claim {
+  readonly offsets: Offset[];
+  confirm(status: QueueStatus | null, renewedUntilMs: number): void;
+}
+
+/** After these errors the broker has no locks in the partition. Except in a queue, a new leader starts without any. */
 export const LEADER_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.FENCED_LEADER_EPOCH,
@@ -33,6 +43,9 @@ const RENEWALS_DISABLED = /not enabled|share\.renew\.acknowledge\.enable/;
 
 /** With a reason of the greatest length in each, a request stays below a few megabytes. */
 const MAX_ACKNOWLEDGEMENTS_PER_REQUEST = 2000;
+const MAX_RESULT_BYTES_PER_REQUEST = 1024 * 1024;
+/** How long after the time of its lock a job waits for a leader. Its topic may be deleted. */
+const MAX_OUTAGE_MS = 60 * 60_000;
 
 export class LockedPartition implements SharedPartition, LockOwner {
   readonly topic: string;
@@ -40,6 +53,10 @@ export class LockedPartition implements SharedPartition, LockOwner {
   readonly partition: number;
   readonly locks = new Map<Offset, RecordLock>();
   isOnSluice = false;
+  /** Whether the leader stores the locks of this member. */
+  isQueue = false;
+  /** Whether another broker has the locks now. This object only removes the partition from the old session. */
+  hasMoved = false;
   /** Whether the member fetches this partition from this broker. */
   isWanted = false;
   /** Whether the broker's session contains it. */
@@ -49,6 +66,9 @@ export class LockedPartition implements SharedPartition, LockOwner {
   #renewals: Acknowledgement[] = [];
   /** Each of these lists is sent again in a request of its own. */
   #repeated: Acknowledgement[][] = [];
+  readonly #inFlight = new Set<Acknowledgement[]>();
+  /** Stands for the claim that is due. The response to an earlier one does not count. */
+  #dueClaim: object | undefined = {};
 
   constructor({ topic, topicId, partition }: SharedPartition, wakeUp: () => void) {
     this.topic = topic;
@@ -61,8 +81,68 @@ export class LockedPartition implements SharedPartition, LockOwner {
     return this.#finished.length > 0 || this.#renewals.length > 0 || this.#repeated.length > 0;
   }
 
+  /** Whether requests must wait until the leader has confirmed a claim. */
+  get isSuspended(): boolean {
+    return this.isQueue && this.needsClaim;
+  }
+
+  get needsClaim(): boolean {
+    return this.#dueClaim !== undefined;
+  }
+
+  get canAcknowledge(): boolean {
+    return this.hasAcknowledgements && !this.isSuspended;
+  }
+
+  get hasUnconfirmed(): boolean {
+    return this.hasAcknowledgements || this.#inFlight.size > 0;
+  }
+
+  get holdsJobs(): boolean {
+    return this.isQueue && (this.locks.size > 0 || this.hasUnconfirmed);
+  }
+
+  /** Whether a finished job would run again if the member left now. */
+  get hasUnconfirmedSuccess(): boolean {
+    return this.isQueue && this.#unconfirmed().some(({ type }) => type === AcknowledgeType.ACCEPT);
+  }
+
+  #unconfirmed(): Acknowledgement[] {
+    return [this.#finished, ...this.#repeated, ...this.#inFlight].flat();
+  }
+
+  /** The session has ended, or its broker does not lead the partition any more. */
+  interrupt(why: string, cause?: unknown): void {
+    this.requireClaim();
+    if (!this.isQueue) this.loseAll(why, cause);
+    // A broker that hangs may never respond.
+    else for (const acknowledgements of this.#inFlight) this.repeat(acknowledgements);
+  }
+
+  requireClaim(): void {
+    this.#dueClaim = {};
+  }
+
+  beginClaim(): Claim {
+    const due = this.#dueClaim;
+    const locks = [...this.locks.values()];
+    const offsets = new Set([...this.locks.keys(), ...this.#unconfirmed().map(({ firstOffset }) => firstOffset)]);
+    const confirm = (status: QueueStatus | null, renewedUntilMs: number): void => {
+      if (this.#dueClaim !== due) return;
+      this.#dueClaim = undefined;
+      if (status === null) return;
+      const lost = lostJobs(status);
+      for (const lock of locks) {
+        lock.expiresAtMs = renewedUntilMs;
+        if (lock.isHeld) applyLoss(lock, lost);
+      }
+    };
+    return { offsets: [...offsets].sort((left, right) => left - right), confirm };
+  }
+
   /** A fetch cannot carry renewals, and a partition that it names joins the session. */
   get fitsIntoFetch(): boolean {
+    if (this.isSuspended) return true;
     return this.#renewals.length === 0 && this.#repeated.length === 0 && (this.isWanted || this.#finished.length === 0);
   }
 
@@ -73,7 +153,16 @@ export class LockedPartition implements SharedPartition, LockOwner {
     done: OnAcknowledged | undefined,
   ): void {
     const { offset, expiresAtMs } = lock;
-    this.add({ firstOffset: offset, lastOffset: offset, type, failure, expiresAtMs, lock, done });
+    this.add({
+      firstOffset: offset,
+      lastOffset: offset,
+      type,
+      failure,
+      expiresAtMs,
+      lock,
+      done,
+      details: lock.takeDetails(),
+    });
   }
 
   add(acknowledgement: Acknowledgement): void {
@@ -83,34 +172,51 @@ export class LockedPartition implements SharedPartition, LockOwner {
 
   /** The acknowledgements for the next request. Renewals go alone, because a group may refuse them all. */
   take(): Acknowledgement[] {
+    if (this.isQueue && this.#repeated.length > 0) this.#dropOutdated();
     const waiting = this.#renewals.length > 0 ? this.#renewals : this.#finished;
-    return this.#repeated.shift() ?? waiting.splice(0, MAX_ACKNOWLEDGEMENTS_PER_REQUEST);
+    const taken = this.#repeated.shift() ?? waiting.splice(0, countForRequest(waiting));
+    this.#inFlight.add(taken);
+    return taken;
+  }
+
+  /** A release that the broker has applied without confirming it must not end the next delivery of its job. */
+  #dropOutdated(): void {
+    const isCurrent = ({ type, firstOffset }: Acknowledgement): boolean =>
+      type !== AcknowledgeType.RELEASE || !this.locks.has(firstOffset);
+    this.#repeated = this.#repeated.map((list) => list.filter(isCurrent)).filter((list) => list.length > 0);
   }
 
   /** Takes back acknowledgements that the broker may not have applied. */
   repeat(acknowledgements: Acknowledgement[]): void {
-    this.#repeated.push(acknowledgements);
+    if (!this.#inFlight.delete(acknowledgements)) return;
+    // The copy makes a late response to the first request meaningless.
+    this.#repeated.push([...acknowledgements]);
   }
 
-  confirm(acknowledgements: readonly Acknowledgement[], renewedUntilMs: number): void {
+  confirm(acknowledgements: Acknowledgement[], renewedUntilMs: number, status: QueueStatus | null): void {
+    if (!this.#inFlight.delete(acknowledgements)) return;
+    const lost = lostJobs(status);
     for (const { type, lock, done } of acknowledgements) {
       if (type === AcknowledgeType.RENEW && lock !== undefined) {
         lock.isRenewing = false;
         lock.expiresAtMs = renewedUntilMs;
       }
-      done?.(type === AcknowledgeType.RENEW ? lock?.loss : undefined);
+      // A repeated release or rejection finds no lock either.
+      const isLost = lock !== undefined && (lock.isHeld || type === AcknowledgeType.ACCEPT) && applyLoss(lock, lost);
+      done?.(isLost || type === AcknowledgeType.RENEW ? lock?.loss : undefined);
     }
   }
 
   /** Returns whether the broker needs time before they are sent again. */
   refuse(acknowledgements: Acknowledgement[], code: number, message: string | null): boolean {
+    if (!this.#inFlight.delete(acknowledgements)) return false;
     const error = brokerError(code, partitionName(this.topic, this.partition), message);
     const isAboutRecord = code === ErrorCode.INVALID_RECORD_STATE || code === ErrorCode.INVALID_REQUEST;
     if (LEADER_ERRORS.has(code)) {
-      fail(acknowledgements, 'the broker does not lead the partition any more', error);
-      this.loseAll('the broker does not lead the partition any more', error);
+      this.#repeated.push(acknowledgements);
+      this.interrupt('the broker does not lead the partition any more', error);
     } else if (isRetriable(code as ErrorCode)) {
-      this.repeat(acknowledgements);
+      this.#repeated.push(acknowledgements);
       return true;
     } else if (acknowledgements[0]?.type === AcknowledgeType.RENEW && RENEWALS_DISABLED.test(message ?? '')) {
       // The locks last until their time is over.
@@ -127,10 +233,12 @@ export class LockedPartition implements SharedPartition, LockOwner {
 
   /** Gives up locks whose time is over, and renews those that end before `renewBeforeMs`. */
   checkLocks(nowMs: number, renewBeforeMs: number): void {
-    this.#dropWaiting(nowMs, 'its time was over before the broker could be reached');
+    const overMs = this.isQueue ? nowMs - MAX_OUTAGE_MS : nowMs;
+    this.#dropWaiting(overMs, 'its time was over before the broker could be reached');
     for (const lock of this.locks.values()) {
-      if (lock.expiresAtMs <= nowMs) lock.lose('its time is over');
-      else if (lock.expiresAtMs <= renewBeforeMs && !lock.isRenewing) lock.renew();
+      if (lock.expiresAtMs <= overMs) lock.lose('its time is over');
+      else if (lock.expiresAtMs <= nowMs) lock.doubt();
+      if (lock.isHeld && lock.expiresAtMs <= renewBeforeMs && !lock.isRenewing) lock.renew();
     }
   }
 
@@ -149,6 +257,30 @@ export class LockedPartition implements SharedPartition, LockOwner {
     this.#repeated = this.#repeated.map(rest).filter((list) => list.length > 0);
     fail(over, why, cause);
   }
+}
+
+function countForRequest(waiting: readonly Acknowledgement[]): number {
+  const most = Math.min(waiting.length, MAX_ACKNOWLEDGEMENTS_PER_REQUEST);
+  let count = 0;
+  for (let bytes = 0; count < most && bytes < MAX_RESULT_BYTES_PER_REQUEST; count++)
+    bytes += waiting[count]!.details?.result?.length ?? 0;
+  return count;
+}
+
+/** For each lost job, whether it was cancelled. */
+type LostJobs = ReadonlyMap<Offset, boolean> | undefined;
+
+function lostJobs(status: QueueStatus | null): LostJobs {
+  return status?.lost.length ? new Map(status.lost.map(({ offset, isCancelled }) => [offset, isCancelled])) : undefined;
+}
+
+/** Returns whether the job is one of the lost. */
+function applyLoss(lock: RecordLock, lost: LostJobs): boolean {
+  const isCancelled = lost?.get(lock.offset);
+  if (isCancelled === undefined) return false;
+  if (isCancelled) lock.cancel();
+  else lock.lose('the broker has ended it');
+  return true;
 }
 
 function fail(acknowledgements: readonly Acknowledgement[], why: string, cause: unknown): void {

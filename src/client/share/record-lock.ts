@@ -2,11 +2,13 @@
 import { SluiceError } from '../../base/errors.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import { MAX_REASON_LENGTH } from '../../protocol/apis/delivery-failure.ts';
+import type { JobDetails } from '../../protocol/apis/queue-tags.ts';
 import { AcknowledgeType, type Failure, type OnAcknowledged, UNATTEMPTED } from './acknowledgements.ts';
 
 /** The partition of a lock, at the broker that has given it. */
 export interface LockOwner extends TopicPartition {
   readonly isOnSluice: boolean;
+  readonly isQueue: boolean;
   readonly locks: Map<Offset, RecordLock>;
   acknowledge(lock: RecordLock, type: AcknowledgeType, failure: Failure | null, done: OnAcknowledged | undefined): void;
 }
@@ -18,6 +20,9 @@ export class RecordLock {
   /** Counted from the response, so the lock has surely ended at the broker by then. */
   expiresAtMs: number;
   isRenewing = false;
+  /** Of a job. The next acknowledgement carries them. */
+  progress: Buffer | null = null;
+  result: Buffer | null = null;
   #isHeld = true;
   #loss: SluiceError | undefined;
   /** Created at the first access, because it costs more than all the rest of a short job. */
@@ -45,6 +50,12 @@ export class RecordLock {
     return this.#controller.signal;
   }
 
+  takeDetails(): JobDetails | undefined {
+    const { offset, progress, result } = this;
+    this.progress = null;
+    return (progress ?? result) === null ? undefined : { offset, progress, result };
+  }
+
   /** Apache Kafka counts every delivery. To hand back a later one there could use up a record's last attempt. */
   get canHandBack(): boolean {
     return this.partition.isOnSluice || this.deliveryCount === 1;
@@ -67,6 +78,26 @@ export class RecordLock {
     this.#finish(AcknowledgeType.RELEASE, UNATTEMPTED, undefined);
   }
 
+  /** Releases a job for later, without an attempt. */
+  postpone(pauseMs: number, done?: OnAcknowledged): void {
+    this.#finish(AcknowledgeType.RELEASE, { ...UNATTEMPTED, pauseMs }, done);
+  }
+
+  /** Fires the signal. The lock stays until the handler ends, so that the next job of its key waits. */
+  cancel(): void {
+    this.#interrupt(
+      this.#loss ?? new SluiceError('JOB_CANCELLED', 'the job was cancelled', { remedy: 'Stop the work on this job.' }),
+    );
+  }
+
+  /**
+   * The time is over, but a new leader of the queue may still have the lock. A handler that has the signal is told to stop.
+   * Any other handler does all its work, so its success can still count.
+   */
+  doubt(): void {
+    if (this.#controller !== undefined) this.#interrupt(this.#loss ?? this.#lost('its time is over'));
+  }
+
   renew(done?: OnAcknowledged): void {
     if (!this.#isHeld) {
       done?.(this.#loss ?? this.#lost('it is acknowledged already'));
@@ -84,6 +115,10 @@ export class RecordLock {
   abort(error: SluiceError): SluiceError {
     if (this.#isHeld) this.partition.locks.delete(this.offset);
     this.#isHeld = false;
+    return this.#interrupt(error);
+  }
+
+  #interrupt(error: SluiceError): SluiceError {
     this.#loss ??= error;
     this.#controller?.abort(this.#loss);
     return this.#loss;

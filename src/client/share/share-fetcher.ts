@@ -6,9 +6,10 @@
 import type { Timer } from '../../base/clock.ts';
 import { getOrCreate } from '../../base/collections/maps.ts';
 import type { SluiceError } from '../../base/errors.ts';
-import { backoffMs, withTimeout } from '../../base/scheduling/waiting.ts';
+import { backoffMs, sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../../base/units.ts';
 import { newUuid } from '../../base/uuid.ts';
+import { QueueLimit } from '../../protocol/apis/queue-tags.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
 import type { Cluster } from '../cluster.ts';
@@ -16,7 +17,7 @@ import { warn } from '../consumer/consumer-events.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
 import { asSluiceError, brokerError, clientClosed, mayRetry } from '../errors.ts';
 import { readAcquired } from './acquired-records.ts';
-import { LEADER_ERRORS, type SharedPartition } from './locked-partition.ts';
+import { LEADER_ERRORS, type LockedPartition, type SharedPartition } from './locked-partition.ts';
 import type { RecordLock } from './record-lock.ts';
 import { type Assignment, ShareMember } from './share-member.ts';
 import { type SessionHost, type SessionSettings, ShareSession } from './share-session.ts';
@@ -43,6 +44,18 @@ const CHECK_LOCKS_MS = 100;
 const CLOSE_TIMEOUT_MS = 5000;
 /** The search for leaders starts with the shortest backoff again after this time without a failure. */
 const CALM_MS = 5000;
+/** After the event loop was blocked: the time to read what has arrived meanwhile, and the longest wait for the brokers. */
+const READ_BACKLOG_MS = 10;
+const CATCH_UP_TIMEOUT_MS = 2000;
+
+/** The limits that nobody has asked for, unlike a pause or a rate. */
+const LIMIT_WARNINGS: ReadonlyMap<number, string> = new Map([
+  [QueueLimit.locks, 'its workers hold as many as they may. Raise share.partition.max.record.locks of the group'],
+  [
+    QueueLimit.tableFull,
+    'the leader tracks as many as it may. Cancel jobs, or raise sluice.queue.max.jobs of the topic',
+  ],
+]);
 
 let fetchers = 0;
 
@@ -55,6 +68,7 @@ export class ShareFetcher {
   readonly #sessions = new Map<BrokerId, ShareSession>();
   readonly #lockTimer: Timer;
   readonly #warnedCodes = new Set<number>();
+  readonly #warnedLimits = new Set<number>();
   /** Conditions that `close` and `stopFetching` wait for. Each pass checks them. */
   #waiters: { readonly isMet: () => boolean; readonly resolve: () => void }[] = [];
   #assignment: Assignment = [];
@@ -65,7 +79,8 @@ export class ShareFetcher {
   #firstSession = 0;
   #isPassDue = false;
   #isStopped = false;
-  #hasFailed = false;
+  /** After a failure, and in the last step of closing. */
+  #hasEnded = false;
   #leaving: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
@@ -115,22 +130,52 @@ export class ShareFetcher {
           this.#firstSession = (first + index + 1) % sessions.length;
         }
       }
-      if (!this.#hasFailed) session.send(Math.max(0, maxRecords));
+      if (!this.#hasEnded) session.send(Math.max(0, maxRecords));
     }
     if (this.#waiters.length > 0) this.#resolveWaiters();
   };
 
   #resolveWaiters(): void {
-    const met = this.#waiters.filter(({ isMet }) => this.#hasFailed || isMet());
+    const met = this.#waiters.filter(({ isMet }) => this.#hasEnded || isMet());
     this.#waiters = this.#waiters.filter((each) => !met.includes(each));
     for (const { resolve } of met) resolve();
   }
 
   #untilNoSession(test: (session: ShareSession) => boolean, timeoutMs: number): Promise<void> {
-    const isMet = (): boolean => ![...this.#sessions.values()].some(test);
+    return this.#until(() => ![...this.#sessions.values()].some(test), timeoutMs);
+  }
+
+  async #until(isMet: () => boolean, timeoutMs: number): Promise<void> {
     const met = new Promise<void>((resolve) => this.#waiters.push({ isMet, resolve }));
     this.wakeUp();
-    return withTimeout(this.#cluster.dependencies.clock, timeoutMs, met);
+    await withTimeout(this.#cluster.dependencies.clock, timeoutMs, met);
+    this.#waiters = this.#waiters.filter((each) => each.isMet !== isMet);
+  }
+
+  #partitions(): LockedPartition[] {
+    return [...this.#sessions.values()].flatMap((session) => [...session.partitions.values()]);
+  }
+
+  /** Renews all locks, and resolves when the brokers have confirmed that and all acknowledgements. */
+  async catchUp(): Promise<void> {
+    const { clock } = this.#cluster.dependencies;
+    await sleep(clock, READ_BACKLOG_MS);
+    for (const partition of this.#partitions()) partition.checkLocks(clock.monotonicMs(), Infinity);
+    await this.#until(
+      () => !this.#partitions().some((each) => each.hasUnconfirmed && !each.isSuspended),
+      CATCH_UP_TIMEOUT_MS,
+    );
+  }
+
+  /** Waits, for up to the time of a lock, until a leader knows of every job that is done. */
+  confirmSuccesses(): Promise<void> {
+    const lockMs = Math.max(0, ...[...this.#sessions.values()].map((session) => session.lockMs));
+    return this.#until(() => !this.#partitions().some((each) => each.hasUnconfirmedSuccess), lockMs);
+  }
+
+  /** A member that takes no more records still follows the leaders of the jobs that it holds. */
+  get #followsLeaders(): boolean {
+    return !this.#isStopped || (!this.#hasEnded && this.#partitions().some((each) => each.holdsJobs));
   }
 
   #checkLocks(): void {
@@ -146,8 +191,14 @@ export class ShareFetcher {
     const routing = ++this.#routings;
     const routes: [BrokerId, SharedPartition][] = [];
     let isComplete = true;
+    // A member that joins again has no assignment for a moment.
+    const held = this.#partitions().filter((each) => each.holdsJobs && !this.#isAssigned(each));
+    const wanted = [
+      ...this.#assignment,
+      ...held.map(({ topicId, partition }) => ({ topicId, partitions: [partition] })),
+    ];
     try {
-      for (const { topicId, partitions } of this.#assignment) {
+      for (const { topicId, partitions } of wanted) {
         let topic = await this.#cluster.topicWithId(topicId);
         if (refreshes && topic !== undefined) {
           await this.#cluster.fetchMetadata([topic.name]);
@@ -162,17 +213,27 @@ export class ShareFetcher {
     } catch (error) {
       return mayRetry(error) ? this.#routeLater() : this.#fail(error);
     }
-    if (routing !== this.#routings || this.#isStopped) return;
-    for (const session of this.#sessions.values()) {
-      for (const partition of session.partitions.values()) partition.isWanted = false;
+    if (routing !== this.#routings || !this.#followsLeaders) return;
+    for (const partition of this.#partitions()) {
+      partition.isWanted = false;
+      const id = this.#cluster.lastKnownTopic(partition.topic)?.id ?? partition.topicId;
+      if (id !== partition.topicId && !this.#isAssigned(partition)) partition.loseAll('its topic was deleted');
     }
-    for (const [leader, partition] of routes) this.#sessionAt(leader).want(partition);
+    for (const [leader, partition] of routes) {
+      const next = this.#sessionAt(leader);
+      for (const session of this.#sessions.values()) session.moveTo(next, partition);
+      next.want(partition);
+    }
     if (!isComplete) this.#routeLater();
     this.wakeUp();
   }
 
+  #isAssigned({ topicId, partition }: SharedPartition): boolean {
+    return this.#assignment.some((each) => each.topicId === topicId && each.partitions.includes(partition));
+  }
+
   #routeLater(): void {
-    if (this.#routeTimer !== undefined || this.#isStopped) return;
+    if (this.#routeTimer !== undefined || !this.#followsLeaders) return;
     const { clock, random } = this.#cluster.dependencies;
     if (clock.monotonicMs() - this.#routeFailedMs > CALM_MS) this.#routeFailures = 0;
     this.#routeFailedMs = clock.monotonicMs();
@@ -209,13 +270,19 @@ export class ShareFetcher {
       if (LEADER_ERRORS.has(errorCode) && this.#cluster.learnLeader(hint, endpoints)) void this.#route(false);
       else this.#routeLater();
     },
+    onStarved: ({ topic, partition }, limit) => {
+      const why = LIMIT_WARNINGS.get(limit);
+      if (why === undefined || this.#warnedLimits.has(limit)) return;
+      this.#warnedLimits.add(limit);
+      warn(`group ${this.#settings.groupId} gets no more jobs of ${partitionName(topic, partition)}, because ${why}.`);
+    },
     onUnreachable: () => this.#routeLater(),
     fail: (error) => this.#fail(error),
   };
 
   #fail(error: unknown): void {
-    if (this.#hasFailed) return;
-    this.#hasFailed = true;
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
     this.#isStopped = true;
     this.wakeUp();
     if (this.#closing === undefined) this.#receiver.onFailure(asSluiceError(error));
@@ -233,7 +300,6 @@ export class ShareFetcher {
 
   #stop(): void {
     this.#isStopped = true;
-    this.#routeTimer?.cancel();
     this.#leaving ??= this.#member.leave(CLOSE_TIMEOUT_MS);
   }
 
@@ -245,16 +311,20 @@ export class ShareFetcher {
 
   async #close(): Promise<void> {
     this.#stop();
-    const sessions = [...this.#sessions.values()];
     // The end of a session would not release the records of partitions that have left it.
-    for (const { locks } of sessions.flatMap((session) => [...session.partitions.values()])) {
+    for (const { locks } of this.#partitions()) {
       for (const lock of [...locks.values()]) {
-        lock.release(undefined, undefined);
+        if (this.#settings.keepsLocks) lock.handBack();
+        else lock.release(undefined, undefined);
         lock.lose('the consumer is closed');
       }
     }
     await this.#untilNoSession((session) => session.isAcknowledging, CLOSE_TIMEOUT_MS);
+    this.#hasEnded = true;
     this.#lockTimer.cancel();
+    this.#routeTimer?.cancel();
+    this.#resolveWaiters();
+    const sessions = [...this.#sessions.values()];
     await Promise.all([...sessions.map((each) => each.close(CLOSE_TIMEOUT_MS)), this.#leaving]);
     const { connectionName } = this.#settings;
     await Promise.all(

@@ -14,6 +14,7 @@ import { SluiceError } from '../../base/errors.ts';
 import { backoffMs } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import type { QueueStatus } from '../../protocol/apis/queue-tags.ts';
 import { shareAcknowledge } from '../../protocol/apis/share-acknowledge.ts';
 import { shareFetch } from '../../protocol/apis/share-fetch.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
@@ -24,7 +25,14 @@ import { brokerError, mayRetry } from '../errors.ts';
 import { AcknowledgeType, toBatches } from './acknowledgements.ts';
 import type { Acquisition } from './acquired-records.ts';
 import { isSluice, requireShareGroups } from './broker-support.ts';
-import { type Acknowledgement, LEADER_ERRORS, LockedPartition, type SharedPartition } from './locked-partition.ts';
+import { FetchPace, LINGER_MS } from './fetch-pace.ts';
+import {
+  type Acknowledgement,
+  type Claim,
+  LEADER_ERRORS,
+  LockedPartition,
+  type SharedPartition,
+} from './locked-partition.ts';
 
 export interface SessionSettings {
   readonly groupId: string;
@@ -32,6 +40,8 @@ export interface SessionSettings {
   readonly connectionName: string;
   /** Whether the broker keeps to `maxRecords` even in the middle of a batch (KIP-1206). */
   readonly limitsRecords: boolean;
+  /** Whether the leaders of queues store the member's locks, and the member claims them after an outage. */
+  readonly keepsLocks?: boolean;
   readonly maxWaitMs: number;
   readonly maxBytes: number;
 }
@@ -44,6 +54,8 @@ export interface SessionHost {
   onAcquired(partition: LockedPartition, acquisition: Acquisition): void;
   /** The session fetches the partition no more until it is assigned again. */
   onPartitionError(partition: SharedPartition, response: PartitionResponse, whole: FetchResponse): void;
+  /** A fetch has waited in vain. `limit` is a `QueueLimit`. */
+  onStarved(partition: SharedPartition, limit: number): void;
   /** The partitions of this broker may have other leaders by now. */
   onUnreachable(): void;
   fail(error: unknown): void;
@@ -65,10 +77,12 @@ const MAX_EPOCH = 2 ** 31 - 1;
 const MAX_REFUSED_EPOCHS = 8;
 /** How long an acknowledgement can wait behind a fetch on Apache Kafka. */
 const BRIEF_WAIT_MS = 20;
-/** A broker that is this late with a fetch may hang. */
+/** A broker that is this late with a response may hang. */
 const OVERDUE_MS = 1000;
 /** Until a response contains the duration of the group. */
 const DEFAULT_LOCK_MS = 30_000;
+/** Renewals carry the progress of jobs, and their responses the cancellations. */
+const RENEW_JOBS_MS = 1000;
 
 export class ShareSession {
   readonly partitions = new Map<string, LockedPartition>();
@@ -84,10 +98,15 @@ export class ShareSession {
   readonly #connections: Record<Lane, BrokerConnection | undefined> = { fetch: undefined, acknowledge: undefined };
   /** Whether a lane is connecting, waiting for a response, or pausing after a failure. */
   readonly #isBusy: Record<Lane, boolean> = { fetch: false, acknowledge: false };
+  readonly #pace = new FetchPace();
+  #isLingering = false;
+  /** After a claim, the member fetches only when the leader knows how its earlier jobs have ended. */
+  #isCatchingUp = false;
   #requestsInFlight = 0;
   #isOnSluice = false;
   #isFetching = false;
   #fetchOverdueAtMs = Infinity;
+  #acknowledgeOverdueAtMs = Infinity;
   #isOpen = false;
   #isClosed = false;
   #nextEpoch = OPEN;
@@ -107,12 +126,32 @@ export class ShareSession {
     known.isWanted = true;
   }
 
+  /** Gives the locks in a partition of a queue to the session at its new leader. */
+  moveTo(next: ShareSession, { topicId, partition }: SharedPartition): void {
+    const key = keyOf(topicId, partition);
+    const moving = this.partitions.get(key);
+    if (next === this || !moving?.isQueue) return;
+    const rest = new LockedPartition(moving, () => this.#host.wakeUp());
+    rest.hasMoved = true;
+    rest.isInSession = moving.isInSession;
+    this.partitions.set(key, rest);
+    moving.interrupt('the partition has another leader');
+    next.partitions.get(key)?.loseAll('the partition has had another leader');
+    next.partitions.set(key, moving);
+    next.lockMs = this.lockMs;
+  }
+
   get wantsRecords(): boolean {
     return this.#some((each) => each.isWanted);
   }
 
   get canFetch(): boolean {
-    return !this.#isBusy.fetch && this.wantsRecords;
+    return !this.#isBusy.fetch && !this.#isLingering && !this.#mustCatchUp() && this.wantsRecords;
+  }
+
+  #mustCatchUp(): boolean {
+    this.#isCatchingUp &&= this.#some((each) => each.hasUnconfirmed && !each.isSuspended);
+    return this.#isCatchingUp;
   }
 
   /** Whether a fetch is in flight that may still bring records. */
@@ -126,18 +165,22 @@ export class ShareSession {
 
   /** Sends the requests that are due. With `maxRecords` 0 it only acknowledges. */
   send(maxRecords: number): void {
-    if (this.#isClosed) return;
+    if (this.#isClosed || this.#isLingering) return;
     this.#checkConnection();
-    const hasAcknowledgements = this.#some((each) => each.hasAcknowledgements);
+    const hasAcknowledgements = this.#some((each) => each.canAcknowledge);
+    const mustClaim = this.#some((each) => each.isWanted && each.holdsJobs && (each.needsClaim || !this.#isOpen));
     if (!this.#isOpen) {
-      const isDue = maxRecords > 0 || hasAcknowledgements;
-      if (isDue && this.#requestsInFlight === 0 && this.#isReady('fetch')) void this.#fetch(maxRecords, false);
+      const isDue = maxRecords > 0 || hasAcknowledgements || mustClaim;
+      if (isDue && this.#requestsInFlight === 0 && this.#isReady('fetch'))
+        void this.#fetch(mustClaim ? 0 : maxRecords, false);
       return;
     }
+    if (mustClaim && this.#isReady('fetch')) void this.#fetch(0, false);
     if (!this.#isOnSluice && this.#requestsInFlight > 0) return;
     const fetches = maxRecords > 0 && this.#isReady('fetch');
     const acknowledges = hasAcknowledgements && !this.#isBusy.acknowledge;
-    const isCombined = fetches && acknowledges && this.hasBacklog && !this.#some((each) => !each.fitsIntoFetch);
+    const isAnsweredSoon = this.hasBacklog || this.#pace.lingers;
+    const isCombined = fetches && acknowledges && isAnsweredSoon && !this.#some((each) => !each.fitsIntoFetch);
     if (acknowledges && !isCombined && this.#isReady('acknowledge')) void this.#acknowledge();
     if (fetches && (this.#isOnSluice || isCombined || !hasAcknowledgements)) void this.#fetch(maxRecords, isCombined);
   }
@@ -151,8 +194,11 @@ export class ShareSession {
       this.#host.onUnreachable();
       this.#host.wakeUp();
     }
-    const renewBeforeMs = renews ? nowMs + (this.lockMs * 2) / 3 : -Infinity;
-    for (const partition of this.partitions.values()) partition.checkLocks(nowMs, renewBeforeMs);
+    if (nowMs > this.#acknowledgeOverdueAtMs) this.#host.onUnreachable();
+    for (const partition of this.partitions.values()) {
+      const ageMs = Math.min(this.lockMs / 3, partition.isQueue ? RENEW_JOBS_MS : Infinity);
+      partition.checkLocks(nowMs, renews ? nowMs + this.lockMs - ageMs : -Infinity);
+    }
   }
 
   /** Ends the session. If the request fails, the broker ends it with the connection. */
@@ -170,16 +216,22 @@ export class ShareSession {
     return false;
   }
 
-  /** The broker releases the member's records when the connection that opened the session ends. */
+  /** The broker releases the member's records when the connection that opened the session ends, and jobs soon after. */
   #checkConnection(): void {
     if (this.#connections.fetch?.usable !== false) return;
     this.#connections.fetch = undefined;
     this.#lose('the connection to the broker has ended');
+    // A request that hangs on the other connection would hold up the claim.
+    if (this.#some((each) => each.holdsJobs)) void this.#connections.acknowledge?.close(0);
+    this.#host.wakeUp();
   }
 
   #lose(why: string): void {
     this.#isOpen = false;
-    for (const partition of this.partitions.values()) partition.loseAll(why);
+    for (const partition of this.partitions.values()) {
+      if (this.#isClosed) partition.loseAll(why);
+      else partition.interrupt(why);
+    }
   }
 
   /** Whether a request can be sent at once. If the lane has no connection, it starts to connect. */
@@ -224,7 +276,7 @@ export class ShareSession {
   #begin(withAcknowledgements: boolean): Request {
     const sent: Sent = new Map();
     for (const partition of withAcknowledgements ? this.partitions.values() : []) {
-      if (partition.hasAcknowledgements) sent.set(partition, partition.take());
+      if (partition.canAcknowledge) sent.set(partition, partition.take());
     }
     const epoch = this.#isOpen ? this.#nextEpoch : OPEN;
     this.#nextEpoch = after(epoch);
@@ -252,9 +304,10 @@ export class ShareSession {
     return this.#occupy('fetch', async () => {
       const connection = this.#connections.fetch!;
       const request = this.#begin(withAcknowledgements);
-      const maxWaitMs = this.#maxWaitMs();
+      const claims = this.#beginClaims(request.epoch);
+      const maxWaitMs = claims.size > 0 ? 0 : this.#maxWaitMs();
       const timeoutMs = this.#cluster.options.connection.requestTimeoutMs + maxWaitMs;
-      const body = this.#fetchBody(request, maxRecords, maxWaitMs);
+      const body = this.#fetchBody(request, claims, { maxRecords, maxWaitMs });
       this.#isFetching = true;
       this.#fetchOverdueAtMs = this.#cluster.dependencies.clock.monotonicMs() + maxWaitMs + OVERDUE_MS;
       this.expectedRecords = this.hasBacklog ? maxRecords : 0;
@@ -269,7 +322,13 @@ export class ShareSession {
       if (request.epoch === OPEN) this.#isOpen = !this.#isClosed;
       const pauses = this.#onAccepted(request, response.acquisitionLockTimeoutMs, (partition) => {
         const found = findPartition(response.responses, partition);
-        return found && { errorCode: found.acknowledgeErrorCode, errorMessage: found.acknowledgeErrorMessage };
+        return (
+          found && {
+            errorCode: found.acknowledgeErrorCode,
+            errorMessage: found.acknowledgeErrorMessage,
+            queue: found.queue,
+          }
+        );
       });
       const named = body.topics.flatMap(({ topicId, partitions }) =>
         partitions.map(({ partitionIndex }) => keyOf(topicId, partitionIndex)),
@@ -278,10 +337,52 @@ export class ShareSession {
       for (const { topicId, partitions } of body.forgottenTopicsData) {
         for (const each of partitions) this.partitions.get(keyOf(topicId, each))!.isInSession = false;
       }
+      this.#confirmClaims(claims, response);
       const count = this.#isClosed ? 0 : this.#readRecords(response);
-      if (maxRecords > 0) this.hasBacklog = count >= maxRecords;
+      if (maxRecords > 0) this.#onFetched(count, maxRecords);
+      if (maxWaitMs > 0 && count === 0) this.#reportLimits(response);
       return pauses;
     });
+  }
+
+  /** A claim without offsets frees the jobs of a response that was lost. */
+  #beginClaims(epoch: number): Map<LockedPartition, Claim> {
+    const claims = new Map<LockedPartition, Claim>();
+    if (!this.#settings.keepsLocks) return claims;
+    for (const each of this.partitions.values()) {
+      if (epoch === OPEN) each.requireClaim();
+      if (each.isWanted && each.needsClaim && (this.#isOnSluice || each.isQueue)) claims.set(each, each.beginClaim());
+    }
+    return claims;
+  }
+
+  #confirmClaims(claims: ReadonlyMap<LockedPartition, Claim>, { responses }: FetchResponse): void {
+    for (const [partition, claim] of claims) {
+      const found = findPartition(responses, partition);
+      if (found !== undefined && found.errorCode !== ErrorCode.NONE) continue;
+      claim.confirm(found?.queue ?? null, this.#cluster.dependencies.clock.monotonicMs() + this.lockMs);
+      this.#isCatchingUp ||= partition.holdsJobs;
+    }
+  }
+
+  #onFetched(count: number, maxRecords: number): void {
+    const { clock } = this.#cluster.dependencies;
+    this.hasBacklog = count >= maxRecords;
+    if (!this.#some((each) => each.isQueue)) return;
+    this.#pace.onResponse(count, this.hasBacklog, clock.monotonicMs());
+    if (!this.#pace.lingers) return;
+    this.#isLingering = true;
+    clock.after(LINGER_MS, () => {
+      this.#isLingering = false;
+      this.#host.wakeUp();
+    });
+  }
+
+  #reportLimits({ responses }: FetchResponse): void {
+    for (const partition of this.partitions.values()) {
+      const limit = findPartition(responses, partition)?.queue?.limit;
+      if (limit) this.#host.onStarved(partition, limit);
+    }
   }
 
   #maxWaitMs(): number {
@@ -291,11 +392,17 @@ export class ShareSession {
     return Math.min(this.#settings.maxWaitMs, mayWait ? Infinity : BRIEF_WAIT_MS);
   }
 
-  #fetchBody({ epoch, sent }: Request, maxRecords: number, maxWaitMs: number) {
-    const { groupId, memberId, maxBytes, limitsRecords } = this.#settings;
+  #fetchBody(
+    { epoch, sent }: Request,
+    claims: ReadonlyMap<LockedPartition, Claim>,
+    { maxRecords, maxWaitMs }: { maxRecords: number; maxWaitMs: number },
+  ) {
+    const { groupId, memberId, maxBytes, limitsRecords, keepsLocks = false } = this.#settings;
     const all = [...this.partitions.values()];
     if (epoch === OPEN) for (const each of all) each.isInSession = false;
-    const named = all.filter((each) => sent.has(each) || (maxRecords > 0 && each.isWanted && !each.isInSession));
+    const named = all.filter(
+      (each) => sent.has(each) || claims.has(each) || (maxRecords > 0 && each.isWanted && !each.isInSession),
+    );
     const forgotten = all.filter((each) => each.isInSession && !each.isWanted);
     return {
       groupId,
@@ -307,7 +414,11 @@ export class ShareSession {
       maxRecords,
       batchSize: maxRecords,
       shareAcquireMode: limitsRecords ? 1 : 0,
-      topics: byTopic(named, (each) => withBatches(each, sent)),
+      topics: byTopic(named, (each) => ({
+        ...withBatches(each, sent),
+        heldOffsets: claims.get(each)?.offsets ?? null,
+      })),
+      keepsLocks,
       forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
     };
   }
@@ -319,10 +430,13 @@ export class ShareSession {
     for (const { topicId, partitions } of response.responses) {
       for (const each of partitions) {
         const partition = this.partitions.get(keyOf(topicId, each.partitionIndex));
-        if (partition === undefined) continue;
+        if (partition === undefined || partition.hasMoved) continue;
+        partition.isQueue ||= each.queue !== null;
         partition.isOnSluice = this.#isOnSluice;
         if (each.errorCode !== ErrorCode.NONE) {
-          if (LEADER_ERRORS.has(each.errorCode)) partition.loseAll('the broker does not lead the partition any more');
+          if (LEADER_ERRORS.has(each.errorCode)) partition.interrupt('the broker does not lead the partition any more');
+          // The leader may have locked jobs that this response leaves out.
+          else partition.requireClaim();
           partition.isWanted = false;
           this.#host.onPartitionError(partition, each, response);
         } else if (each.acquiredRecords.length > 0) {
@@ -349,7 +463,12 @@ export class ShareSession {
       };
       // A worker that is busy with long jobs does not fetch. The broker would close that connection as idle, and end its locks.
       const lane = body.isRenewAck && !this.#isBusy.fetch ? 'fetch' : 'acknowledge';
-      const response = await this.#response(request, this.#connections[lane]!.request(shareAcknowledge, body));
+      this.#acknowledgeOverdueAtMs = this.#cluster.dependencies.clock.monotonicMs() + OVERDUE_MS;
+      const response = await this.#response(request, this.#connections[lane]!.request(shareAcknowledge, body)).finally(
+        () => {
+          this.#acknowledgeOverdueAtMs = Infinity;
+        },
+      );
       if (response.errorCode !== ErrorCode.NONE) return this.#onRefused(request, response);
       return this.#onAccepted(request, response.acquisitionLockTimeoutMs, (partition) =>
         findPartition(response.responses, partition),
@@ -366,8 +485,8 @@ export class ShareSession {
     const renewedUntilMs = this.#cluster.dependencies.clock.monotonicMs() + this.lockMs;
     let pauses = false;
     for (const [partition, acknowledgements] of request.sent) {
-      const { errorCode, errorMessage } = resultOf(partition) ?? MISSING_RESULT;
-      if (errorCode === ErrorCode.NONE) partition.confirm(acknowledgements, renewedUntilMs);
+      const { errorCode, errorMessage, queue = null } = resultOf(partition) ?? MISSING_RESULT;
+      if (errorCode === ErrorCode.NONE) partition.confirm(acknowledgements, renewedUntilMs, queue);
       else if (partition.refuse(acknowledgements, errorCode, errorMessage)) pauses = true;
     }
     if (this.#isClosed) this.#lose('the consumer is closed');
@@ -398,6 +517,7 @@ export class ShareSession {
 interface Result {
   readonly errorCode: number;
   readonly errorMessage: string | null;
+  readonly queue?: QueueStatus | null;
 }
 
 const MISSING_RESULT: Result = {
