@@ -1,11 +1,8 @@
 /** The servers and their clients. Each responds to `add` when it has written the job, and has one queue with one worker. */
-import { existsSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { join } from 'node:path';
 import { Client } from '../../src/index.ts';
+import { type Closable, library } from '../../test/harness/clients/queue-libraries.ts';
 import { kafkaClassPath } from '../../test/harness/kafka/kafka-jars.ts';
-import { clientsDirectory, projectRoot } from '../../test/harness/system/paths.ts';
-import { runSuccessfully } from '../../test/harness/system/program.ts';
+import { projectRoot } from '../../test/harness/system/paths.ts';
 import { type Product, startNodes } from '../broker/nodes.ts';
 import { type QueueBroker, type QueueSystem, rabbitMq, redis } from '../queue-brokers.ts';
 import { CONCURRENCY, type QueueServer } from './workload.ts';
@@ -26,9 +23,15 @@ export const SYSTEMS: Readonly<Record<string, System>> = {
 };
 
 const QUEUE = 'jobs';
-const INSTALL_TIMEOUT_MS = 300_000;
 /** As many as a worker of `client.queue()` takes at most. */
 const PREFETCH = 1000;
+
+let addedJobs = 0;
+
+/** Sluice and BullMQ get an id and a priority with each job. The others have no ids. */
+function nextOptions(): { id: string; priority: number } {
+  return { id: `job-${++addedJobs}`, priority: 1 + (addedJobs % 10) };
+}
 
 async function startKafka(): Promise<QueueServer> {
   const { value: classPath, reason } = await kafkaClassPath();
@@ -43,42 +46,10 @@ async function startShareGroup(product: Product): Promise<QueueServer> {
   const queue = client.queue<string>(QUEUE);
   return {
     pids: nodes.pids,
-    add: (job) => queue.add(job),
+    add: (job) => queue.add(job, product.kind === 'sluice' ? nextOptions() : undefined),
     process: async (handler) => void queue.process(handler, { concurrency: CONCURRENCY, prefetch: PREFETCH }),
     remove: () => client.close().finally(() => nodes.remove()),
   };
-}
-
-/** The parts of BullMQ and amqplib that are used here. */
-interface Libraries {
-  readonly bullmq: {
-    Queue: new (name: string, options: object) => Closable & { add(name: string, data: string): Promise<unknown> };
-    Worker: new (name: string, handler: () => Promise<void>, options: object) => Closable;
-  };
-  readonly amqplib: {
-    connect(url: string, options: object): Promise<Closable & { createConfirmChannel(): Promise<Channel> }>;
-  };
-}
-
-interface Closable {
-  close(): Promise<void>;
-}
-
-interface Channel {
-  assertQueue(name: string, options: object): Promise<unknown>;
-  sendToQueue(name: string, content: Buffer, options: object, confirmed: (error: Error | null) => void): void;
-  prefetch(count: number): Promise<unknown>;
-  consume(name: string, handler: (message: { readonly content: Buffer }) => void): Promise<unknown>;
-  ack(message: object): void;
-}
-
-async function library<Name extends keyof Libraries>(name: Name): Promise<Libraries[Name]> {
-  const directory = join(clientsDirectory, 'queues');
-  if (!existsSync(join(directory, 'node_modules', name))) {
-    const options = { workingDirectory: directory, timeoutMs: INSTALL_TIMEOUT_MS };
-    await runSuccessfully('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], options);
-  }
-  return createRequire(join(directory, 'package.json'))(name);
 }
 
 function startInstalled(system: QueueSystem): Promise<QueueBroker> {
@@ -95,7 +66,10 @@ async function startBullMq(): Promise<QueueServer> {
   let worker: Closable | undefined;
   return {
     pids: [server.pid],
-    add: (job) => queue.add('job', job),
+    add(job) {
+      const { id: jobId, priority } = nextOptions();
+      return queue.add('job', job, { jobId, priority });
+    },
     async process(handler) {
       worker = new Worker(QUEUE, async () => handler(), { connection, concurrency: CONCURRENCY });
     },

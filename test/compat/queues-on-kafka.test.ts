@@ -62,10 +62,25 @@ test('queues on Apache Kafka', { concurrency: 3 }, async (context) => {
     const queue = client.queue<number>('later');
     await assert.rejects(queue.add(1, { delayMs: 100 }), needs('delayMs'));
     await assert.rejects(queue.addAll([{ value: 2 }, { value: 3, at: new Date() }]), needs('at'));
-    assert.equal((await queue.add(4)).id, '0-0');
+    for (const each of [queue, client.queue<number>('later', { setup: false })]) {
+      for (const [name, value] of Object.entries({ id: 'a', priority: 1, attempts: 2, backoff: 5 })) {
+        await assert.rejects(each.addAll([{ value: 1 }, { value: 2, [name]: value }]), needs(name));
+      }
+      for (const call of ['get', 'cancel', 'result', 'unschedule', 'schedules', 'pause', 'resume'] as const) {
+        await assert.rejects(each[call]('a'), needs(call));
+      }
+      await assert.rejects(each.list({ state: 'done' }), needs('list'));
+      await assert.rejects(each.schedule('a', { everyMs: 1000 }, 1), needs('schedule'));
+    }
+    await assert.rejects(client.queue('later', { keepIdsMs: 1 }).add(1), needs('keepIdsMs'));
+    await assert.rejects(
+      client.queue('later', { rateLimit: { max: 1, perMs: 1000 } }).process(idle),
+      needs('rateLimit'),
+    );
+    assert.equal((await queue.add(4, { name: 'retried' })).id, '0-0');
     const errors: SluiceError[] = [];
     const onError = (error: unknown): number => errors.push(error as SluiceError);
-    const working = queue.process((job) => job.retry({ delayMs: 100 }), { onError });
+    const working = queue.process({ retried: (job) => job.retry({ delayMs: 100 }) }, { onError });
     await until('the handler has failed', () => errors.length > 0);
     await Promise.all([queue.close(), working]);
     assert.equal(errors[0]!.code, 'NEEDS_SLUICE');

@@ -91,10 +91,10 @@ describe('queues', { concurrency: true, timeout: 60_000 }, () => {
     assert.deepEqual(new Set(jobs.map(({ attempt }) => attempt)), new Set([1]));
   });
 
-  test('a worker signals lost locks, and continues after a restart of the broker and failed requests', async () => {
+  test('a worker signals an outage that outlasts the lock, and continues after it and after failed requests', async () => {
     await using own = await startBroker({ config });
     await using client = new Client({ brokers: own.bootstrapServers });
-    const queue = client.queue<string>('restarts', { backoff: 0 });
+    const queue = client.queue<string>('restarts', { backoff: 0, lockMs: 2000 });
     await queue.add('first');
     const events: string[] = [];
     const handler = async ({ value, signal }: Job<string>): Promise<void> => {

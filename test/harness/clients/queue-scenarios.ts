@@ -132,7 +132,12 @@ export const QUEUE_SCENARIOS: Readonly<Record<string, (scenario: QueueScenario) 
     assert.deepEqual(events.sort(), ['aborted: false', 'rival: next 1', 'started']);
   },
 
-  async 'a busy worker leaves jobs to others, and gives up its own when close times out'({ client, other, name }) {
+  async 'a busy worker leaves jobs to others, and gives up its own when close times out'({
+    client,
+    other,
+    name,
+    isSluice,
+  }) {
     const queue = client.queue<number>(name, { backoff: 0 });
     await queue.addAll(numbers(10).map((value) => ({ value })));
     const held: Job<number>[] = [];
@@ -150,8 +155,8 @@ export const QUEUE_SCENARIOS: Readonly<Record<string, (scenario: QueueScenario) 
     await until('all jobs are done', () => done.length === 10);
     await Promise.all([other.close(), rival]);
     assert.deepEqual(done.slice(8).sort(), [
-      [0, 2],
-      [1, 2],
+      [0, isSluice ? 1 : 2],
+      [1, isSluice ? 1 : 2],
     ]);
   },
 
