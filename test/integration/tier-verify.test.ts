@@ -65,7 +65,12 @@ test('a wrong prefix is found before a restart, and after it without an upload',
   const first = await site.start('data');
   await first.create('events', 'a');
   const url = `${site.url}/typo-*`;
-  const before = await findingsOf(new SluiceCommand({ brokers: first.address }), '--remote-storage', url);
+  const file = join(site.home, 'server.properties');
+  writeFileSync(
+    file,
+    `listeners=PLAINTEXT://${first.address}\nlog.dirs=${first.dataDirectory}\nsluice.remote.storage.url=${url}\n`,
+  );
+  const before = await findingsOf(new SluiceCommand({ brokers: first.address }), '--config', file);
   assert.match(before, /warning remote-storage: .*has no objects of .*events-0/);
   await first.stop();
   const { address } = await site.start('data', { config: { 'sluice.remote.storage.url': url } });

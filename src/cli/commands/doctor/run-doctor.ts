@@ -63,7 +63,7 @@ export async function runDoctor(options: DoctorOptions): Promise<void> {
     const config = await checkConfigFile(path, findings);
     for (const directory of config === undefined ? [] : configuredDirectories(config)) strays.checkDirectory(directory);
     const location = config && tierLocation(config);
-    if (location !== undefined) stores.push({ ...location, ...storeOptions });
+    if (location !== undefined) stores.push({ ...location, ...storeOptions, isOfNode: true });
   }
   for (const url of options.remoteStorage) stores.push({ url, ...storeOptions });
   for (const store of stores) await checkStore(store, findings);

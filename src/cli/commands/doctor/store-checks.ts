@@ -21,6 +21,8 @@ const MAX_COMPARED_PARTITIONS = 20;
 
 export interface StoreCheckOptions extends ObjectStoreOptions {
   readonly url: string;
+  /** It comes from the configuration of a node. Any other store, such as one for backups, need not have the uploads. */
+  readonly isOfNode?: boolean;
   readonly write: boolean;
   readonly clock: Clock;
   readonly random: Random;
@@ -44,15 +46,17 @@ export async function checkStore(options: StoreCheckOptions, findings: Findings)
 export async function compareStore(options: StoreCheckOptions, admin: Admin, findings: Findings): Promise<void> {
   const { brokers, partitions } = await admin.describeTieredStorage();
   const users = new Set(brokers.filter(({ url }) => url === options.url).map(({ broker }) => broker));
+  const isOtherUrl = options.isOfNode === true && users.size === 0;
   const uploaded = partitions.filter(
-    ({ leader, remoteSegments }) => (users.size === 0 || users.has(leader)) && (remoteSegments ?? 0) > 0,
+    ({ leader, remoteSegments }) => (isOtherUrl || users.has(leader)) && (remoteSegments ?? 0) > 0,
   );
   if (uploaded.length === 0) return;
   const ids = new Map((await admin.listTopics()).map(({ name, id }) => [name, id]));
-  const store = openObjectStore(options.url, { ...PROBING, ...options });
   const signal = AbortSignal.timeout(STEP_TIMEOUT_MS);
   const missing: TopicPartition[] = [];
+  let store: ObjectStore | undefined;
   try {
+    store = openObjectStore(options.url, { ...PROBING, ...options });
     for (const { topic, partition } of uploaded.slice(0, MAX_COMPARED_PARTITIONS)) {
       const topicId = ids.get(topic);
       if (topicId === undefined) continue;
@@ -63,10 +67,10 @@ export async function compareStore(options: StoreCheckOptions, admin: Admin, fin
     // `checkStore` has reported the cause.
     return;
   } finally {
-    store.close();
+    store?.close();
   }
   if (missing.length === 0) return findings.ok(CHECK, `finds the uploads of the brokers in ${store.location}`);
-  if (users.size === 0) {
+  if (isOtherUrl) {
     const message = `${store.location} has no objects of ${formatPartitions(missing)}: the brokers upload to ${brokers.find(({ url }) => url)?.url}`;
     return findings.warning(
       CHECK,
