@@ -3,6 +3,8 @@
  * The other partitions are asked first, because the id may be from a time when the topic had fewer. Leaders refuse a request
  * that counts other partitions than they do, so after that question nobody can add the id to its former partition.
  */
+
+import type { Timer } from '../../base/clock.ts';
 import { Fifo } from '../../base/collections/fifo.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { withTimeout } from '../../base/scheduling/waiting.ts';
@@ -34,6 +36,7 @@ interface PendingJob {
 
 /** A leader reads a whole batch to deliver one of its jobs. */
 const MAX_ROUND_BYTES = 64 * 1024;
+const QUICK_ROUND_MS = 20;
 /** Errors that one job can cause for its whole batch. */
 const BATCH_ERRORS: ReadonlySet<string> = new Set(['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD']);
 
@@ -44,6 +47,8 @@ export class UniqueJobs {
   readonly #waiting = new Fifo<PendingJob>();
   readonly #giveUp = new AbortController();
   #sending: Promise<void> | undefined;
+  #quickTimer: Timer | undefined;
+  #endQuickWait: ((hasSucceeded: boolean) => void) | undefined;
   #isClosing = false;
 
   constructor(leaders: QueueLeaders, options: ResolvedProducerOptions) {
@@ -105,13 +110,14 @@ export class UniqueJobs {
     const { cluster, topic } = this.#leaders;
     const { deliveryTimeoutMs } = this.#options;
     const { signal } = this.#giveUp;
-    const timeoutMs = Math.max(
-      0,
-      Math.ceil(jobs[0]!.acceptedMs + deliveryTimeoutMs - cluster.dependencies.clock.monotonicMs()),
-    );
+    const endMs = jobs[0]!.acceptedMs + deliveryTimeoutMs;
     try {
       signal.throwIfAborted();
-      await this.#leaders.retrying({ timeoutMs, signal }, () => this.#sendRound(jobs));
+      const first = this.#sendRound(jobs);
+      if (await this.#succeedsSoon(first)) return;
+      let attempts = 0;
+      const timeoutMs = Math.max(0, Math.ceil(endMs - cluster.dependencies.clock.monotonicMs()));
+      await this.#leaders.retrying({ timeoutMs, signal }, () => (attempts++ === 0 ? first : this.#sendRound(jobs)));
     } catch (thrown) {
       let error = asSluiceError(signal.aborted ? signal.reason : thrown);
       if (!signal.aborted && mayRetry(error)) {
@@ -121,15 +127,31 @@ export class UniqueJobs {
     }
   }
 
+  /** Preparing for retries costs a tenth of a round, so that happens only if the round fails or is slow. */
+  #succeedsSoon(round: Promise<void>): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#endQuickWait = resolve;
+      round.then(
+        () => resolve(true),
+        () => resolve(false),
+      );
+      this.#quickTimer ??= this.#leaders.cluster.dependencies.clock.after(QUICK_ROUND_MS, () => {
+        this.#quickTimer = undefined;
+        this.#endQuickWait?.(false);
+      });
+    });
+  }
+
   async #sendRound(jobs: readonly PendingJob[]): Promise<void> {
-    const partitions = await this.#leaders.partitions(false);
-    const count = partitions.length;
+    const { cluster, topic } = this.#leaders;
+    const known = cluster.lastKnownTopic(topic) ?? (await cluster.topic(topic));
+    const count = known.partitions.length;
     if (count === 1) return this.#append(0, count, jobs.filter(isPending));
+    const partitions = [...known.partitions.keys()];
     for (const job of jobs) {
       const id = Buffer.from(job.id);
       job.partition = partitionOfKey(id, count);
-      if (job.record.key !== null && !id.equals(job.record.key))
-        this.#settle(job, idWithKey(this.#leaders.topic), undefined);
+      if (job.record.key !== null && !id.equals(job.record.key)) this.#settle(job, idWithKey(topic), undefined);
     }
     const pending = (test: (job: PendingJob) => boolean): PendingJob[] =>
       jobs.filter((job) => isPending(job) && test(job));

@@ -3,21 +3,22 @@
  * fetch, an acknowledgement and two writes of the leader. After a short wait, several jobs share them.
  */
 
-export const LINGER_MS = 1;
+export const LINGER_MS = 2;
 /** Responses that follow each other within this time are in quick succession. */
 const QUICK_MS = 2;
 const MIN_QUICK_RESPONSES = 8;
 /** A response with more jobs is worth its cost. */
 const MAX_FEW_JOBS = 4;
 /** A wait is useless if the next job depends on the end of the last. After so many in a row, the worker stops waiting. */
-const MAX_USELESS_WAITS = 3;
-const RESPONSES_BEFORE_NEXT_TRY = 200;
+const MAX_USELESS_WAITS = 4;
+const RESPONSES_BEFORE_NEXT_TRY = 250;
 
 export class FetchPace {
   #lastResponseMs = -Infinity;
   #quickResponses = 0;
   #uselessWaits = 0;
-  /** The jobs in the last response before the waits began. Undefined if the worker does not wait. */
+  #lastJobs = 0;
+  /** The jobs in a response before the waits began. Undefined if the worker does not wait. */
   #jobsWithoutWait: number | undefined;
 
   get lingers(): boolean {
@@ -31,8 +32,10 @@ export class FetchPace {
     else if (this.#jobsWithoutWait !== undefined) {
       this.#uselessWaits = jobs > this.#jobsWithoutWait ? 0 : this.#uselessWaits + 1;
       if (this.#uselessWaits >= MAX_USELESS_WAITS) this.#stop(RESPONSES_BEFORE_NEXT_TRY);
-    } else if (!isQuick || jobs > MAX_FEW_JOBS) this.#quickResponses = Math.min(0, this.#quickResponses);
-    else if (++this.#quickResponses >= MIN_QUICK_RESPONSES) this.#jobsWithoutWait = jobs;
+    } else if (!isQuick || jobs > MAX_FEW_JOBS)
+      this.#quickResponses = Math.min(this.#quickResponses, this.#quickResponses >> 1);
+    else if (++this.#quickResponses >= MIN_QUICK_RESPONSES) this.#jobsWithoutWait = Math.min(jobs, this.#lastJobs);
+    this.#lastJobs = jobs;
   }
 
   #stop(responses: number): void {

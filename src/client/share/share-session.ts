@@ -330,10 +330,9 @@ export class ShareSession {
           }
         );
       });
-      const named = body.topics.flatMap(({ topicId, partitions }) =>
-        partitions.map(({ partitionIndex }) => keyOf(topicId, partitionIndex)),
-      );
-      for (const key of named) this.partitions.get(key)!.isInSession = true;
+      for (const { topicId, partitions } of body.topics) {
+        for (const each of partitions) this.partitions.get(keyOf(topicId, each.partitionIndex))!.isInSession = true;
+      }
       for (const { topicId, partitions } of body.forgottenTopicsData) {
         for (const each of partitions) this.partitions.get(keyOf(topicId, each))!.isInSession = false;
       }
@@ -414,10 +413,7 @@ export class ShareSession {
       maxRecords,
       batchSize: maxRecords,
       shareAcquireMode: limitsRecords ? 1 : 0,
-      topics: byTopic(named, (each) => ({
-        ...withBatches(each, sent),
-        heldOffsets: claims.get(each)?.offsets ?? null,
-      })),
+      topics: byTopic(named, (each) => withBatches(each, sent, claims.get(each))),
       keepsLocks,
       forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
     };
@@ -533,8 +529,12 @@ function keyOf(topicId: Uuid, partition: number): string {
   return `${topicId}:${partition}`;
 }
 
-function withBatches(partition: LockedPartition, sent: Sent) {
-  return { partitionIndex: partition.partition, acknowledgementBatches: toBatches(sent.get(partition) ?? []) };
+function withBatches(partition: LockedPartition, sent: Sent, claim?: Claim) {
+  return {
+    partitionIndex: partition.partition,
+    acknowledgementBatches: toBatches(sent.get(partition) ?? []),
+    heldOffsets: claim?.offsets ?? null,
+  };
 }
 
 function byTopic<T>(
