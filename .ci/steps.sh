@@ -79,6 +79,7 @@ system_packages() { # system_packages PACKAGE... : installs these, and what the 
   [ -x /usr/sbin/nginx ] || wanted+=(nginx)
   command -v openssl >/dev/null || wanted+=(openssl)
   command -v curl >/dev/null || wanted+=(curl)
+  command -v redis-server >/dev/null || wanted+=(redis-server)
   command -v strace >/dev/null || wanted+=(strace)
   compgen -G "/usr/lib/*/faketime/libfaketimeMT.so.1" >/dev/null || wanted+=(faketime)
   command -v cc >/dev/null || wanted+=(gcc libc6-dev)

@@ -110,11 +110,15 @@ export class JobLedger implements Ledger, LedgerParts {
   #scheduleIndex(): void {
     if (this.#isIndexScheduled || this.failure !== undefined) return;
     this.#isIndexScheduled = true;
-    WakeUp.of(this.clock).respond(() => {
-      this.#isIndexScheduled = false;
-      void this.index();
-    });
+    // The client that has added jobs gets its response first, and can prepare the next ones meanwhile.
+    if (this.unindexedIds.size > 0) this.clock.afterTurn(this.#indexAsScheduled);
+    else WakeUp.of(this.clock).respond(this.#indexAsScheduled);
   }
+
+  readonly #indexAsScheduled = (): void => {
+    this.#isIndexScheduled = false;
+    void this.index();
+  };
 
   /** Lets the tables take the committed records. Returns a promise if that needs more than one read from memory. */
   index(): Promise<void> | undefined {
