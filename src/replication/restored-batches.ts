@@ -2,7 +2,7 @@
 import type { LeaderEpoch, Offset } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import * as batch from '../records/batch.ts';
-import { matchesChecksum, wholeBatchBytes } from '../records/bounds.ts';
+import { wholeBatchBytes } from '../records/bounds.ts';
 import { replaceProducerId } from '../records/patch-batch.ts';
 import { buildMarker } from '../records/transaction-marker.ts';
 import { type AppendRefused, refuseAppend } from '../storage/log/prepare-append.ts';
@@ -23,12 +23,15 @@ export interface RestoreTarget {
   readonly allowsGaps: boolean;
 }
 
-/** Returns the batches that the log lacks, with this leader's epoch and new producer ids. Changes `sent` in place. */
+/**
+ * Returns the batches that the log lacks, with this leader's epoch and new producer ids. Changes `sent` in place. The log
+ * compares the checksums.
+ */
 export function prepareRestored(sent: Buffer, target: RestoreTarget): Buffer | AppendRefused {
   let from = 0;
   let end = target.nextOffset;
   for (let at = 0; at < sent.length; at += batch.batchBytes(sent, at)) {
-    if (wholeBatchBytes(sent, at) <= 0 || batch.magic(sent, at) !== batch.MAGIC_V2 || !matchesChecksum(sent, at)) {
+    if (wholeBatchBytes(sent, at) <= 0 || batch.magic(sent, at) !== batch.MAGIC_V2) {
       return refuseAppend(ErrorCode.INVALID_RECORD, `the batch at byte ${at} is damaged`);
     }
     const base = batch.baseOffset(sent, at);

@@ -1,6 +1,7 @@
 /** SluiceRestoreRecords (21326), version 0: appends the batches of a backup at their offsets. */
 import { Deadlines } from '../../../base/scheduling/deadlines.ts';
 import {
+  type SluiceRestoreRecordsRequest,
   type SluiceRestoreRecordsResponse,
   sluiceRestoreRecords,
 } from '../../../protocol/apis/sluice-restore-records.ts';
@@ -35,7 +36,12 @@ export const handleSluiceRestoreRecords = (services: BrokerServices) => {
 
       const append = async (batches: Buffer, previousEndOffset: number) => {
         const outcome = found.restore(batches, { restoreId, previousEndOffset });
-        if (!outcome.ok) return { errorCode: outcome.errorCode, errorMessage: outcome.message, endOffset: -1 };
+        if (!outcome.ok) {
+          // A client would repeat the request after CORRUPT_MESSAGE.
+          const isDamaged = outcome.errorCode === ErrorCode.CORRUPT_MESSAGE;
+          const errorCode = isDamaged ? ErrorCode.INVALID_RECORD : outcome.errorCode;
+          return { errorCode, errorMessage: outcome.message, endOffset: -1 };
+        }
         const result = { errorCode: ErrorCode.NONE as number, endOffset: outcome.lastOffset + 1 };
         const pending = new Acknowledgements(ALL_REPLICAS);
         pending.add(found, outcome, result);
@@ -51,6 +57,10 @@ export const handleSluiceRestoreRecords = (services: BrokerServices) => {
       const { errorCode } = await found.deleteRecords(startOffset, timeoutMs);
       return { errorCode, endOffset: ended.endOffset };
     },
-    { onlyForSluice: true },
+    { onlyForSluice: true, releaseRequest },
   );
 };
+
+function releaseRequest(request: SluiceRestoreRecordsRequest): void {
+  request.records = null;
+}
