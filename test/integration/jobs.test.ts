@@ -1,6 +1,8 @@
 /** Ids, names, priorities, results, cancelling and schedules, as a program uses them. */
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
+import type { Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { Client, type EmbeddedBroker, type Job, startBroker } from '../../src/index.ts';
 import { numbers, QUEUE_BROKER_SETTINGS, sorted, until } from '../harness/clients/queue-scenarios.ts';
@@ -25,7 +27,7 @@ describe('jobs', { concurrency: true, timeout: 60_000 }, () => {
     const again = await queue.add(3, { id: 'a' });
     assert.notEqual(again.uid, first!.uid);
     assert.equal(await queue.result('a', WAIT), `a ${again.uid} 3 0`);
-    const plain = await queue.add(4);
+    const plain = await queue.add(4, { headers: { 'sluice-deliver-at': '2020-01-31T08:00:00Z' } });
     assert.equal(await queue.result(plain.id, WAIT), `${plain.id} ${plain.uid} 4 0`);
   });
 
@@ -251,4 +253,39 @@ test('after a handler has blocked the event loop, the broker knows what is done 
     return value === 51 && (await queue.get('job-50'))?.state;
   });
   assert.equal(await queue.result('job-51', WAIT), 'done');
+});
+
+test('a worker that takes jobs one by one does not fetch their whole batches', async (context) => {
+  const sockets: Socket[] = [];
+  const onSocket = (message: unknown): number => sockets.push((message as { socket: Socket }).socket);
+  subscribe('net.client.socket', onSocket);
+  context.after(() => unsubscribe('net.client.socket', onSocket));
+  await using client = connect();
+  const queue = client.queue('one-by-one', { keepIdsMs: 0 });
+  await queue.addAll(numbers(101).map(() => ({ value: 'x'.repeat(198) })));
+  const totals: number[] = [];
+  void queue.process(() => void totals.push(sockets.reduce((sum, { bytesRead }) => sum + bytesRead, 0)), {
+    prefetch: 0,
+  });
+  await until('all jobs have run', () => totals.length === 101);
+  const bytes = (totals[100]! - totals[0]!) / 100;
+  context.diagnostic(`${bytes} bytes for a job of 200`);
+  assert.ok(bytes > 200 && bytes < 1000);
+});
+
+test('a worker warns if the limit of locks keeps jobs from it', async (context) => {
+  const warnings: string[] = [];
+  const onWarning = ({ message }: Error): number => warnings.push(message);
+  process.on('warning', onWarning);
+  context.after(() => process.off('warning', onWarning));
+  await using client = connect();
+  await client
+    .admin()
+    .alterConfigs([{ type: 'group', name: 'starving', set: { 'share.partition.max.record.locks': '100' } }]);
+  const queue = client.queue('starving');
+  await queue.addAll(numbers(101).map((value) => ({ value, priority: 1 })));
+  void queue.process(({ signal }) => once(signal, 'abort'), { concurrency: 200 });
+  const hasWarned = (): boolean =>
+    warnings.some((each) => /starving-0.*share\.partition\.max\.record\.locks/.test(each));
+  await until('the worker warns', hasWarned).finally(() => queue.close({ timeoutMs: 0 }));
 });

@@ -205,6 +205,18 @@ test('a transaction includes the records that wait for their schema, and aborts 
   assert.deepEqual(await valuesOf('output', avro()), [{ id: 0n }, { id: 1n }, { id: 2n }]);
 });
 
+test('jobs with ids, scheduled jobs and lists of jobs use the schema of their queue', async () => {
+  await using queue = client.queue('typed-jobs', { value: avro<Order>({ schema: ORDER, framing: 'header' }) });
+  await queue.schedule('often', { everyMs: 100 }, { id: 2n });
+  await queue.add({ id: 1n }, { id: 'first', delayMs: 3_600_000 });
+  await using reader = client.queue('typed-jobs', { value: avro<Order>() });
+  assert.deepEqual((await reader.list({ state: 'delayed' })).jobs[0]?.value, { id: 1n });
+  const stop = new AbortController();
+  await reader.process((job) => stop.abort(job.value), { signal: stop.signal });
+  await queue.unschedule('often');
+  assert.deepEqual(stop.signal.reason, { id: 2n });
+});
+
 test('jobs and shared records wait for the registry without losing an attempt', async () => {
   await using proxy = await startRegistryProxy(url);
   const value = avro<Order>({ registry: proxy.url, schema: ORDER, framing: 'header' });

@@ -1,5 +1,6 @@
 /** Checks a new job, and turns its options into the headers of its record. */
 import type { Clock } from '../../base/clock.ts';
+import { parseDate } from '../../base/text/parse-date.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { MAX_PAUSE_MS } from '../../protocol/apis/delivery-failure.ts';
 import {
@@ -113,7 +114,7 @@ export function toJobRecord<V>(clock: Clock, topic: string, value: V, options: A
   if (backoff !== undefined) headers.push({ key: JOB_BACKOFF_HEADER, value: formatBackoff(completeBackoff(backoff)) });
   if (dueMs !== undefined) headers.push({ key: DELIVER_AT_HEADER, value: String(dueMs) });
   const queueOption = QUEUE_OPTIONS.find((option) => options[option] !== undefined);
-  return { topic, value, key, headers, id, dueMs, delayOption, queueOption };
+  return { topic, value, key, headers, id, dueMs: dueMs ?? dueTimeIn(headers), delayOption, queueOption };
 }
 
 function delayOptionOf({ at, delayMs }: AddOptions): string | undefined {
@@ -128,6 +129,13 @@ function dueTime(options: AddOptions, nowMs: Timestamp): Timestamp {
   const problem = dueMs > nowMs ? 'is more than a year ahead' : 'looks like seconds, or like a delay';
   const remedy = 'Give delayMs as milliseconds from now, or at as a Date or milliseconds since 1970.';
   throw invalidOption(`${delayOptionOf(options)} ${Number(at ?? delayMs)} ${problem}`, remedy);
+}
+
+/** A program may set the header itself. The leader checks it. */
+function dueTimeIn(headers: readonly Header[]): Timestamp | undefined {
+  const value = headers.findLast((header) => header?.key === DELIVER_AT_HEADER)?.value;
+  const time = value instanceof Uint8Array ? Buffer.from(value).toString() : value;
+  return typeof time === 'string' ? Number(time) || parseDate(time) : undefined;
 }
 
 /** A handler may pass the headers of its record on to the next job. With those of the queue, both would have one id. */

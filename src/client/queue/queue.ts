@@ -18,7 +18,7 @@ export interface Queue<V, R = unknown> extends AsyncDisposable {
   process(handler: JobHandler<V> | Readonly<Record<string, JobHandler<V>>>, options?: ProcessOptions<V>): Promise<void>;
   /** Undefined if the job is unknown, or finished and no longer kept. This and the calls up to `resume` need Sluice. */
   get(id: string): Promise<JobInfo<V, R> | undefined>;
-  /** The job does not start any more. If it runs, its signal fires. False if it is unknown or finished. */
+  /** No worker gets the job any more. If one holds it, its signal fires. False if it is unknown or finished. */
   cancel(id: string): Promise<boolean>;
   /** One page of the jobs in a state, by partition and offset. */
   list(options: ListJobsOptions): Promise<JobPage<V, R>>;

@@ -1,10 +1,10 @@
-/** An API that Kafka does not have: appends the jobs whose ids are new. docs/internals/network.md describes it. */
+/** An API that Kafka does not have: appends the jobs whose ids are new. See docs/internals/job-ledger.md. */
 import { api, array, bool, type Decoded, int16, int32, int64, message, records, string } from '../schema.ts';
 
 const request = message('SluiceAddJobsRequest', '0', '0+', {
   topic: string('0+'),
   partition: int32('0+'),
-  /** What the client knows. If the topic has more partitions, the error is NOT_LEADER_OR_FOLLOWER. */
+  /** What the client knows. If the leader knows another number, the error is NOT_LEADER_OR_FOLLOWER. */
   partitionCount: int32('0+'),
   timeoutMs: int32('0+'),
   /** In a repeated request, the time since the first. Jobs that have finished since then are duplicates too. */
