@@ -33,7 +33,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     schemas/load-schema schemas/own-registry schemas/record-decoder schemas/record-encoder
     schemas/registry-client schemas/registry-contents schemas/registry-errors schemas/registry-import
     schemas/registry-options schemas/registry-types schemas/schema-diff schemas/serdes
-    schemas/internal-topics/internal-topics`,
+    schemas/internal-topics/internal-topics
+    queue/job-queue queue/queue queue/queue-setup`,
   config: `* container/container-sources container/initial-topics options/http options/log options/sasl`,
   console: `broker-access web-console api/schemas/user-schemas api/schemas/worker-messages api/views/clients
     history/cluster-history history/history`,
@@ -54,7 +55,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   inspect: `partition-health checks/access-checks checks/check-cluster checks/clock-checks checks/findings
     checks/group-checks checks/tier-checks cluster/* field-filter/field-filter lag/lag-times
     lag/stuck-groups lag/unread-records record-text/input-record record-text/json-line
-    record-text/json-record`,
+    record-text/json-record jobs`,
   metadata: `* quorums/check-metadata-log quorums/metadata-log quorums/migrating-quorum
     quorums/quorum-control-records quorums/quorum-state quorums/snapshot-file quorums/raft/ask-node
     quorums/raft/committed-image quorums/raft/describe-quorum quorums/raft/leadership

@@ -51,7 +51,13 @@ export type {
   PartitionProducers,
   ProducerState,
 } from './client/admin/partitions.ts';
-export type { JobCounts, JobFailure, QueueDescription, QueuePartition } from './client/admin/queues.ts';
+export type {
+  CreateQueueOptions,
+  JobCounts,
+  JobFailure,
+  QueueDescription,
+  QueuePartition,
+} from './client/admin/queues.ts';
 export type { QuotaSettings } from './client/admin/quota-retries.ts';
 export type { EntityQuotas, QuotaChange, QuotaEntity } from './client/admin/quotas.ts';
 export type {

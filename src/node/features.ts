@@ -19,6 +19,7 @@ import { Permits } from '../queues/delivery/permits.ts';
 import { JobLedgers } from '../queues/jobs/job-ledgers.ts';
 import { LostStates } from '../queues/share/lost-states.ts';
 import { SharePartitions } from '../queues/share/share-partitions.ts';
+import { QueueFindings } from '../queues/upkeep/queue-findings.ts';
 import { SoleReplicaFlush } from '../queues/upkeep/sole-replica-flush.ts';
 import { RegistryEndpoint } from '../registry/validation/registry-endpoint.ts';
 import { TopicSchemas } from '../registry/validation/topic-schemas.ts';
@@ -136,7 +137,14 @@ function createQueues(node: NodeContext, core: Core) {
   };
   return {
     services: { queues: { sessions, partitions, permits, ledgers, delays } },
-    features: [delays, new LostStates(core), new SoleReplicaFlush(clock), feature, ledgers],
+    features: [
+      delays,
+      new LostStates(core),
+      new SoleReplicaFlush(clock),
+      new QueueFindings({ ...core, ledgers }),
+      feature,
+      ledgers,
+    ],
   };
 }
 

@@ -95,6 +95,7 @@ test('the admin names a wrong argument', () =>
       [['preferred', wrongPartitions], PARTITION_ERROR],
     ],
     describeTieredStorage: [[[5], SETTINGS]],
+    createQueue: [[[5], 'name must be a string, not 5']],
     describeQueue: [[[5], 'id must be a string, not 5']],
     listDeadLetters: [[['emails', 5], SETTINGS]],
     resetShareGroupOffsets: [[['emails', 0], 'offsets must be a list, not 0']],

@@ -114,6 +114,7 @@ test('every method of an admin rejects wrong arguments', async () => {
     commitGroupOffsets: ['billing', [{ ...topicPartition, offset: 0n }], settings],
     groupLag: ['billing', settings],
     describeTieredStorage: [settings],
+    createQueue: ['billing', { attempts: 3 }],
     describeQueue: ['billing', settings],
     listDeadLetters: ['billing', settings],
     resetShareGroupOffsets: ['billing', [{ ...topicPartition, offset: 0n }], settings],

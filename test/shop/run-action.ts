@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Action } from './actions/action.ts';
-import { EXPECTED_FAILURES } from './expected-failures.ts';
 import { chooseLayout } from './layout.ts';
 import { type Failures, type Shop, within } from './shop.ts';
 import { openShop } from './stocked-shops.ts';
@@ -15,12 +14,10 @@ const USUAL_WARNINGS = /Some options have no effect|Authentication failed|Access
 export function testAction(action: Action, wantedLayout?: string): void {
   const layout = chooseLayout(action.needs, wantedLayout);
   test(`${action.name} (${Object.values(layout)})`, async (context) => {
-    const known = EXPECTED_FAILURES.filter(({ actions }) => actions.includes(action.name));
-    const expected: Record<string, RegExp> = Object.assign({}, ...known.map(({ parts }) => parts));
     await using shop = await openShop(layout, action.version);
     try {
       await within(ACTION_TIMEOUT_MS, perform(action, shop));
-      assertFailures(await shop.check(Object.keys(expected)), expected);
+      assertFailures(await shop.check(), {});
     } catch (error) {
       // Some versions of Node print errors only after the last test.
       context.diagnostic((error as Error).message);
@@ -34,7 +31,6 @@ export function testAction(action: Action, wantedLayout?: string): void {
       }
       throw error;
     }
-    for (const { why } of known) context.diagnostic(`expected failure: ${why}`);
   });
 }
 
@@ -54,7 +50,7 @@ export function assertFailures(failures: Failures, expected: Readonly<Record<str
   const passed = Object.keys(expected).filter((part) => !(part in failures));
   const lines = [
     ...unexpected.map(([part, message]) => `${part}: ${message}`),
-    ...passed.map((part) => `${part}: passes, but is listed as an expected failure`),
+    ...passed.map((part) => `${part}: passes, but should fail`),
   ];
   if (lines.length > 0) assert.fail(`the check of the shop:\n${lines.join('\n')}`);
 }

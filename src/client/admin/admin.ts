@@ -3,7 +3,7 @@
  * requests, one file for each subject.
  */
 import type { BrokerId, Timestamp, TopicPartition } from '../../base/units.ts';
-import { checked, oneOf, optional, text, toOffset, toPosition, wholeNumber } from '../arguments.ts';
+import { anObject, checked, oneOf, optional, text, toOffset, toPosition, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { type ListOffsetsSettings, listOffsets } from '../list-offsets.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
@@ -67,7 +67,7 @@ import {
   offsetsForLeaderEpochs,
   type PartitionProducers,
 } from './partitions.ts';
-import { describeQueue, type QueueDescription } from './queues.ts';
+import { type CreateQueueOptions, describeQueue, type QueueDescription } from './queues.ts';
 import type { QuotaSettings } from './quota-retries.ts';
 import { alterQuotas, describeQuotas, type EntityQuotas, type QuotaChange, type QuotaEntity } from './quotas.ts';
 import {
@@ -390,6 +390,13 @@ export class Admin {
   /** The local and remote sizes of tiered partitions, and what waits for upload. */
   async describeTieredStorage(settings?: TieredStorageSettings): Promise<TieredStorageDescription> {
     return describeTieredStorage(this.#cluster, check.logDirectorySettings(settings));
+  }
+
+  /** Creates a queue with its group and its topic for dead letters, makes a topic one, or changes its options. Needs Sluice. */
+  async createQueue(name: string, options: CreateQueueOptions = {}): Promise<void> {
+    checked('name', name, text);
+    checked('options', options, anObject);
+    return (await import('../queue/queue-setup.ts')).createQueue(this.#cluster, name, options);
   }
 
   /** The jobs, workers and latest failures of a share group. Partitions that are unavailable get an `error`. */

@@ -126,11 +126,8 @@ async function extentsOf(cluster: Cluster, group: string, topic: string) {
     const [starts, ends] = await Promise.all([offsetsAt('earliest'), offsetsAt('latest')]);
     return own.map(({ partition }, index) => {
       const end = ends[index]!.offset;
-      // An offset beyond the end belongs to an earlier topic of this name.
-      const stored = committed.find(
-        (each) => each.topic === topic && each.partition === partition && each.offset <= end,
-      );
-      return { topic, partition, start: starts[index]!.offset, end, progress: new RedriveProgress(stored) };
+      const stored = committed.find((each) => each.topic === topic && each.partition === partition);
+      return { topic, partition, start: starts[index]!.offset, end, progress: new RedriveProgress(stored, end) };
     });
   });
 }

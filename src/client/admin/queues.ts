@@ -2,12 +2,16 @@
 import { SluiceError } from '../../base/errors.ts';
 import { Semaphore } from '../../base/scheduling/semaphore.ts';
 import type { Timestamp, TopicPartition } from '../../base/units.ts';
+import { DEAD_LETTER_TOPIC_CONFIG } from '../../config/queues.ts';
 import type { LeaderCounts } from '../../protocol/apis/sluice-describe-queues.ts';
 import { unlessAborted } from '../abort.ts';
 import type { Cluster } from '../cluster.ts';
+import type { QueueOptions, RateLimit } from '../queue/queue.ts';
+import { describeConfigs } from './configs.ts';
 import { fromCoordinator } from './coordinators.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import { describeGroup, type GroupMember } from './describe-groups.ts';
+import { allOrThrow } from './outcome.ts';
 import {
   type CountedPartition,
   countPartitions,
@@ -15,8 +19,9 @@ import {
   sharePartitionsOf,
   storedPositions,
 } from './queue-counts.ts';
-import { namedDeadLetterTopic } from './redrive.ts';
 import type { CallSettings } from './topics.ts';
+
+export type CreateQueueOptions = Omit<QueueOptions<unknown>, 'value' | 'setup' | 'producer'>;
 
 export interface JobCounts {
   /** Waiting, in progress, retrying, or about to become a dead letter. Apache Kafka reports only this count. */
@@ -60,6 +65,9 @@ export interface JobFailure extends TopicPartition {
 export interface QueueDescription extends JobCounts {
   readonly id: string;
   readonly workers: readonly GroupMember[];
+  /** This and the next two are null if the user may not read the configs of the group. */
+  readonly isPaused: boolean | null;
+  readonly rateLimit: RateLimit | null;
   readonly deadLetterTopic: string | null;
   /** The records in `deadLetterTopic` that were not sent again. */
   readonly dead: number | null;
@@ -154,9 +162,9 @@ async function completeQueue(
   { id, workers, partitions: counted }: ReadGroup,
 ): Promise<QueueDescription> {
   const ofKafka = counted.filter(({ counts, error }) => counts === undefined && error === undefined);
-  const [positions, { note, ...deadLetters }] = await Promise.all([
+  const [positions, { note, ...settings }] = await Promise.all([
     ofKafka.length === 0 ? [] : storedPositions(cluster, id, ofKafka),
-    readDeadLetters(cluster, id),
+    readSettings(cluster, id),
   ]);
   const partitions = counted.map((each) => partitionOf(each, positions));
   const problems = counted.flatMap(({ counts }) => [
@@ -168,7 +176,7 @@ async function completeQueue(
   return {
     id,
     ...totalsOf(partitions),
-    ...deadLetters,
+    ...settings,
     workers,
     partitions,
     failures: latestFailures(counted),
@@ -177,20 +185,22 @@ async function completeQueue(
   };
 }
 
-async function readDeadLetters(cluster: Cluster, id: string) {
-  let deadLetterTopic: string | null = null;
+type Settings = Pick<QueueDescription, 'isPaused' | 'rateLimit' | 'deadLetterTopic' | 'dead'>;
+
+async function readSettings(cluster: Cluster, id: string): Promise<Settings & { readonly note?: string }> {
+  let settings: Settings = { isPaused: null, rateLimit: null, deadLetterTopic: null, dead: null };
   try {
-    deadLetterTopic = (await namedDeadLetterTopic(cluster, id)) ?? null;
-    if (deadLetterTopic !== null)
-      return { deadLetterTopic, dead: await countDeadLetters(cluster, id, deadLetterTopic) };
-    return {
-      deadLetterTopic,
-      dead: null,
-      note: 'Without a topic for dead letters, jobs that fail for good are dropped.',
-    };
+    const [group] = allOrThrow(await describeConfigs(cluster, [{ type: 'group', name: id }], {}));
+    const configs = new Map(group!.entries.map(({ name, value }) => [name, value]));
+    const deadLetterTopic = configs.get(DEAD_LETTER_TOPIC_CONFIG) || null;
+    const max = Number(configs.get('sluice.queue.rate.max'));
+    const rateLimit = max > 0 ? { max, perMs: Number(configs.get('sluice.queue.rate.ms')) } : null;
+    settings = { isPaused: configs.get('sluice.queue.paused') === 'true', rateLimit, deadLetterTopic, dead: null };
+    if (deadLetterTopic !== null) return { ...settings, dead: await countDeadLetters(cluster, id, deadLetterTopic) };
+    return { ...settings, note: 'Without a topic for dead letters, jobs that fail for good are dropped.' };
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;
-    return { deadLetterTopic, dead: null, note: `The dead letters cannot be counted: ${error.message}` };
+    return { ...settings, note: `The dead letters cannot be counted: ${error.message}` };
   }
 }
 

@@ -2,51 +2,92 @@
  * Which dead letters of one partition were sent again. It is stored as a committed offset of a consumer group: the offset is
  * where the next call for all dead letters begins, and the metadata lists later ones that were sent alone.
  */
+
+import { SluiceError } from '../../base/errors.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
+import { REDRIVE_SUFFIX } from '../../config/queues.ts';
 import type { Cluster } from '../cluster.ts';
 import { commitGroupOffsets, type GroupOffset } from './groups.ts';
 import { allOrThrow } from './outcome.ts';
 
-/** Kafka's default of offset.metadata.max.bytes. Offsets that do not fit are forgotten. */
+/** Kafka's default of offset.metadata.max.bytes. */
 const MAX_METADATA_LENGTH = 4096;
+
+type Range = readonly [first: Offset, last: Offset];
 
 /** The consumer group that stores the progress for a share group. */
 export function redriveGroupOf(group: string): string {
-  return `${group}.redrive`;
+  return `${group}${REDRIVE_SUFFIX}`;
 }
 
 export class RedriveProgress {
   nextOffset: Offset;
-  readonly #sentAlone: Set<Offset>;
+  /** Ascending, with gaps between them. */
+  #sentAlone: Range[];
 
-  constructor(committed: Pick<GroupOffset, 'offset' | 'metadata'> | undefined) {
-    this.nextOffset = Number(committed?.offset ?? 0);
-    this.#sentAlone = new Set(committed?.metadata.match(/\d+/g)?.map(Number));
+  /** Progress beyond the `end` of the log is about dead letters that were lost. Others will get their offsets. */
+  constructor(committed: Pick<GroupOffset, 'offset' | 'metadata'> | undefined, end: Offset) {
+    this.nextOffset = Math.min(Number(committed?.offset ?? 0), end);
+    const stored = Array.from(
+      (committed?.metadata ?? '').matchAll(/(\d+)(?:-(\d+))?/g),
+      ([, first, last = first]): Range => [Number(first), Math.min(Number(last), end - 1)],
+    );
+    this.#sentAlone = merged(stored.filter(([first, last]) => first <= last));
   }
 
   /** Whether a call for all dead letters leaves this one out. */
   has(offset: Offset): boolean {
-    return offset < this.nextOffset || this.#sentAlone.has(offset);
+    return offset < this.nextOffset || this.#sentAlone.some(([first, last]) => first <= offset && offset <= last);
   }
 
   /** How many offsets from `start` to before `end` a call for all dead letters would read. */
   countOthers(start: Offset, end: Offset): number {
     const from = Math.max(start, this.nextOffset);
-    return Math.max(0, end - from) - [...this.#sentAlone].filter((offset) => offset >= from && offset < end).length;
+    const within = ([first, last]: Range): number => Math.max(0, Math.min(last + 1, end) - Math.max(first, from));
+    return this.#sentAlone.reduce((count, range) => count - within(range), Math.max(0, end - from));
   }
 
-  addSentAlone(offset: Offset): void {
-    this.#sentAlone.add(offset);
+  /** Throws if the progress could not store these too, because a later call would then send them again. */
+  checkRoomFor(offsets: readonly Offset[]): void {
+    if (textOf(this.#with(offsets)).length <= MAX_METADATA_LENGTH) return;
+    throw new SluiceError(
+      'OFFSET_METADATA_TOO_LARGE',
+      'too many dead letters were chosen one by one to remember them',
+      {
+        remedy: 'Choose fewer, send all dead letters, or delete the old ones with sluice topics delete-records.',
+      },
+    );
+  }
+
+  addSentAlone(offsets: readonly Offset[]): void {
+    this.#sentAlone = this.#with(offsets);
+  }
+
+  #with(offsets: readonly Offset[]): Range[] {
+    const all = [...this.#sentAlone, ...offsets.map((offset): Range => [offset, offset])];
+    return merged(all).filter(([, last]) => last >= this.nextOffset);
   }
 
   async save(cluster: Cluster, group: string, { topic, partition }: TopicPartition): Promise<void> {
-    while (this.#sentAlone.has(this.nextOffset)) this.nextOffset++;
-    let metadata = '';
-    for (const offset of this.#sentAlone) {
-      if (offset >= this.nextOffset && `${metadata}${offset},`.length <= MAX_METADATA_LENGTH) metadata += `${offset},`;
-      else this.#sentAlone.delete(offset);
+    for (const [first, last] of this.#sentAlone) {
+      if (first <= this.nextOffset) this.nextOffset = Math.max(this.nextOffset, last + 1);
     }
-    const committed = { topic, partition, offset: this.nextOffset, metadata };
+    this.#sentAlone = this.#with([]);
+    const committed = { topic, partition, offset: this.nextOffset, metadata: textOf(this.#sentAlone) };
     allOrThrow(await commitGroupOffsets(cluster, redriveGroupOf(group), [committed]));
   }
+}
+
+function merged(ranges: readonly Range[]): Range[] {
+  const result: [Offset, Offset][] = [];
+  for (const [first, last] of ranges.toSorted(([left], [right]) => left - right)) {
+    const previous = result.at(-1);
+    if (previous !== undefined && first <= previous[1] + 1) previous[1] = Math.max(previous[1], last);
+    else result.push([first, last]);
+  }
+  return result;
+}
+
+function textOf(ranges: readonly Range[]): string {
+  return ranges.map(([first, last]) => (first === last ? `${first},` : `${first}-${last},`)).join('');
 }

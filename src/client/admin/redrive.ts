@@ -84,8 +84,8 @@ export async function redriveDeadLetters(cluster: Cluster, request: RedriveReque
   const redrive = new Redrive(cluster, producer, request, sources);
   for (const bounds of allBounds) {
     const stored = committed.find((each) => each.topic === topic && each.partition === bounds.partition);
-    // An offset beyond the end belongs to an earlier topic of this name.
-    const progress = new RedriveProgress(stored !== undefined && stored.offset <= bounds.end ? stored : undefined);
+    const progress = new RedriveProgress(stored, bounds.end);
+    if (stored !== undefined && stored.offset > bounds.end) await progress.save(cluster, group, bounds);
     const chosen = records
       ?.filter(({ partition }) => partition === bounds.partition)
       .map(({ offset }) => Number(offset));
@@ -100,11 +100,7 @@ export async function redriveDeadLetters(cluster: Cluster, request: RedriveReque
 const TOPIC_CONFIG = 'errors.deadletterqueue.topic.name';
 
 /** Undefined if the group names none. */
-export async function namedDeadLetterTopic(
-  cluster: Cluster,
-  name: string,
-  signal?: AbortSignal,
-): Promise<string | undefined> {
+async function namedDeadLetterTopic(cluster: Cluster, name: string, signal?: AbortSignal): Promise<string | undefined> {
   const [described] = allOrThrow(
     await describeConfigs(cluster, [{ type: 'group', name, options: [TOPIC_CONFIG] }], { signal }),
   );
@@ -176,12 +172,14 @@ class Redrive {
 
   async sendChosen(bounds: Bounds, progress: RedriveProgress, offsets: readonly Offset[]): Promise<void> {
     if (offsets.length === 0) return;
+    progress.nextOffset = Math.max(progress.nextOffset, bounds.start);
+    progress.checkRoomFor(offsets);
     await progress.save(this.#cluster, this.#request.group, bounds);
     const missing = new Set(offsets);
     for await (const page of pagesOf(this.#readAt(bounds, offsets))) {
       const letters = page.flatMap((record) => this.#ownLetter(record));
       for (const { record } of letters) missing.delete(record.offset);
-      for (const offset of await this.#send(bounds, letters)) progress.addSentAlone(offset);
+      progress.addSentAlone(await this.#send(bounds, letters));
       await this.#save(bounds, progress);
     }
     for (const offset of missing) this.skip(bounds.partition, offset, 'the group has no dead letter there');

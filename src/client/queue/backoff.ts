@@ -1,7 +1,7 @@
 /** The defaults of the pauses between attempts, for a queue and for a single job. */
-import type { Backoff } from './queue.ts';
 
-const DEFAULT_BACKOFF = { delayMs: 1000, multiplier: 2, maxDelayMs: 60_000 } as const;
+import { DEFAULT_BACKOFF } from '../../config/queues.ts';
+import type { Backoff } from './queue.ts';
 
 export function completeBackoff(backoff: number | Backoff = DEFAULT_BACKOFF): Required<Backoff> {
   const given: Backoff = typeof backoff === 'number' ? { delayMs: backoff, multiplier: 1 } : backoff;

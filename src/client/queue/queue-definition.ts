@@ -48,7 +48,7 @@ async function send(
   }
   const response = await connection.request(sluiceDefineQueue, { ...definition, validateOnly });
   if (response.errorCode === ErrorCode.NONE) return response;
-  throw brokerError(response.errorCode, `queue ${definition.topic}`, response.errorMessage);
+  throw brokerError(response.errorCode, `topic ${definition.topic}`, response.errorMessage);
 }
 
 /** A leader that has not seen a change yet would skip the first jobs, or deliver a job too early. */

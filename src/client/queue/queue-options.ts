@@ -1,11 +1,6 @@
 /** Checks the options of a queue, and translates them to configs. */
 
-import {
-  DEAD_LETTER_TOPIC_CONFIG,
-  DEFAULT_BACKOFF,
-  DELIVERY_LIMIT_CONFIG,
-  queueGroupDefaults,
-} from '../../config/queues.ts';
+import { DEAD_LETTER_TOPIC_CONFIG, DELIVERY_LIMIT_CONFIG, queueGroupDefaults } from '../../config/queues.ts';
 import {
   abortSignal,
   anObject,
@@ -22,6 +17,7 @@ import {
 import { invalidOption } from '../errors.ts';
 import type { Serde } from '../public/serializers.ts';
 import { between, MAX_RECORDS } from '../share/limits.ts';
+import { completeBackoff } from './backoff.ts';
 import type { Backoff, ProcessOptions, QueueOptions, RateLimit } from './queue.ts';
 
 /** A config that the queue wants. */
@@ -128,12 +124,8 @@ export function topicConfigs({ keepIdsMs, keepFinishedMs }: QueueOptions<unknown
 
 function backoffConfigs(backoff: number | Backoff | undefined): WantedConfig[] {
   if (backoff === undefined) return [];
-  const given: Backoff = typeof backoff === 'number' ? { delayMs: backoff, multiplier: 1 } : backoff;
-  const values = {
-    ms: given.delayMs,
-    multiplier: given.multiplier ?? DEFAULT_BACKOFF.multiplier,
-    'max.ms': given.maxDelayMs ?? Math.max(given.delayMs, DEFAULT_BACKOFF.maxDelayMs),
-  };
+  const { delayMs, multiplier, maxDelayMs } = completeBackoff(backoff);
+  const values = { ms: delayMs, multiplier, 'max.ms': maxDelayMs };
   return Object.entries(values).flatMap(([suffix, value]) =>
     ofOption('backoff', `sluice.share.retry.backoff.${suffix}`, value),
   );

@@ -7,12 +7,11 @@ import { needsSluice } from '../share/broker-support.ts';
 import { BOUNDS_REMEDY, explained, isDenied, once, PlainSetup, PREFIX_REMEDY } from './plain-setup.ts';
 import type { QueueOptions, RateLimit } from './queue.ts';
 import { checkQueue, defineQueue, type QueueDefinition } from './queue-definition.ts';
-import { rateConfigs, topicConfigs, type WantedConfig, wantedConfigs } from './queue-options.ts';
+import { checkQueueOptions, rateConfigs, topicConfigs, type WantedConfig, wantedConfigs } from './queue-options.ts';
 import { startAtEarliest } from './start-at-earliest.ts';
 
 /** How often a worker asks whether its plain topic can become a queue now, for example after an upgrade. */
 const ADOPTION_RETRY_MS = 60_000;
-const DEFINES_ALWAYS = process.env['SLUICE_QUEUES'] !== undefined;
 
 export class QueueSetup {
   readonly #cluster: Cluster;
@@ -64,7 +63,6 @@ export class QueueSetup {
     if (whyNot === null) return;
     if (option !== undefined) await this.#refuse(option, whyNot);
     await this.#plain.group();
-    if (!DEFINES_ALWAYS) return;
     if (!(await this.#plain.isAllSluice())) return;
     warn(
       `topic ${this.#topic} is no queue, because ${whyNot}. Its retention also deletes unfinished jobs, and running jobs lose their locks if the leader changes.`,
@@ -111,11 +109,6 @@ export class QueueSetup {
     const groupId = this.#groupId;
     // A group with another name may only be one more reader of a topic that belongs to others.
     const definition = { ...this.#definition({ adopts: isRequired || groupId === this.#topic }), groupId };
-    if (!DEFINES_ALWAYS && !isRequired)
-      Object.assign(definition, {
-        adopts: false,
-        creates: (await this.#define({ ...definition, adopts: false, creates: false })) === null,
-      });
     const { whyNot, deadLetterPrefix } = await checkQueue(this.#cluster, definition, this.#signal);
     if (whyNot !== null) return whyNot;
     const { deadLetterTopic, rateLimit } = options;
@@ -135,7 +128,7 @@ export class QueueSetup {
       topic: this.#topic,
       partitions,
       replicationFactor,
-      creates: setup !== false && (adopts || DEFINES_ALWAYS),
+      creates: setup !== false,
       adopts,
       topicConfigs: onWire(topicConfigs(this.#options)),
       groupConfigs: [],
@@ -174,6 +167,11 @@ export class QueueSetup {
       },
     );
   }
+}
+
+export async function createQueue(cluster: Cluster, name: string, options: QueueOptions<unknown>): Promise<void> {
+  checkQueueOptions(options);
+  await new QueueSetup(cluster, name, { ...options, setup: true }, cluster.closing).create();
 }
 
 function onWire(configs: readonly WantedConfig[]): QueueDefinition['groupConfigs'] {

@@ -33,9 +33,11 @@ export async function startAtEarliest(
     const requests = all.map((partition) => ({ topic: topicName, partition, at: 'earliest' as const }));
     const earliest = await listOffsets(cluster, requests, { signal });
     await cluster.retrying(signal, async () => {
-      const asked = { groups: [{ groupId, topics: [{ topicName, partitions: all }] }] };
+      const asked = { groups: [{ groupId, topics: leavesStartToLeaders ? null : [{ topicName, partitions: all }] }] };
       const { groups } = await link.request('offsets', describeShareGroupOffsets, asked);
-      const known = groups.flatMap(({ topics }) => topics.flatMap(({ partitions }) => partitions));
+      const known = groups.flatMap(({ topics }) =>
+        topics.flatMap((each) => (each.topicName === topicName ? each.partitions : [])),
+      );
       check([...groups, ...known], ErrorCode.GROUP_ID_NOT_FOUND);
       const started = new Set(known.filter(({ startOffset }) => startOffset >= 0).map((each) => each.partitionIndex));
       const partitions = all

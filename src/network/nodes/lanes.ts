@@ -28,6 +28,8 @@ export const LANES = {
   verification: { maxConnections: 8 },
   /** Requests for a share coordinator wait for the followers of its partitions. */
   shareState: { maxConnections: 8 },
+  /** The leader of a queue reads or changes the offsets of a group. It may wait for its followers and for share state. */
+  queueOffsets: { maxConnections: 4 },
   /** Dead letters wait for the followers of their partitions. */
   deadLetters: { maxConnections: 8 },
   /** Workers wait for the permits of a queue's rate limit. The peer answers at once. */

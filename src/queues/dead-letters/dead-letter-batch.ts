@@ -9,6 +9,7 @@ import { BatchWriter, buildBatch, maxRecordBytesOf, type NewRecord } from '../..
 import { CODECS } from '../../records/compression/codec-numbers.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { type DeadLetterContent, deadLetterHeaders, isKeptHeader } from '../../records/dead-letter.ts';
+import { DELAYED_OFFSET_HEADER, DELIVER_AT_HEADER } from '../../records/delivery-time.ts';
 import { openRecords, type RecordView, viewRecord } from '../../records/reader.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
 import { loadBatches } from '../../replication/load-batches.ts';
@@ -101,6 +102,11 @@ function letterOf({ range, offset, record, content }: Failed, { groupId, source,
   });
   if (record === undefined || content !== 'copied') return { key: null, value: null, timestamp: nowMs, headers };
   const { key, value } = record;
+  const has = (name: string): boolean => record.headers.some((header) => header.key === name);
+  // A job for later keeps its id if it is sent again, as the copy of a delayed record does.
+  if (has(DELIVER_AT_HEADER) && !has(DELAYED_OFFSET_HEADER)) {
+    headers.unshift({ key: DELAYED_OFFSET_HEADER, value: Buffer.from(String(offset)) });
+  }
   return { key, value, timestamp: nowMs, headers: [...record.headers.filter(isKeptHeader), ...headers] };
 }
 

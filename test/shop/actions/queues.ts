@@ -1,6 +1,6 @@
 /** What operators do with queues. */
 import assert from 'node:assert/strict';
-import { emails, queue } from '../state/queues.ts';
+import { emails, invoices, queue } from '../state/queues.ts';
 import type { Action } from './action.ts';
 
 export const QUEUE_ACTIONS: readonly Action[] = [
@@ -15,6 +15,28 @@ export const QUEUE_ACTIONS: readonly Action[] = [
       assert.notEqual(notes.dead.length, 0);
       for (const _ of [1, 2]) await site.sluice('queues redrive emails');
       notes.unfinished.push(...notes.dead.splice(0).map((value) => ({ value, dueMs: 0 })));
+    },
+  },
+  {
+    name: 'a queue is created, paused and limited, and resumed after a restart',
+    async run(site, shop) {
+      await site.sluice('queues create letters --attempts 25');
+      await shop.stock([queue('letters', ['finished', 'waiting', 'dead'])]);
+      await site.sluice('queues pause letters');
+      await site.sluice('queues limit letters 50');
+      await site.stop();
+      await site.start();
+      await site.settle();
+      const { isPaused, rateLimit } = await site.admin.describeQueue('letters');
+      assert.deepEqual([isPaused, rateLimit], [true, { max: 50, perMs: 1000 }]);
+      await site.sluice('queues resume letters');
+    },
+  },
+  {
+    name: 'the group of a queue skips its waiting jobs',
+    async run(site, shop) {
+      await site.sluice('groups reset-offsets invoices --topic invoices --to-latest --execute');
+      shop.notes(invoices).unfinished = [];
     },
   },
 ];

@@ -21,13 +21,7 @@ export interface QueueNotes {
 
 /** An administrator prepares the queue, unless `isSetUpByWorker`. */
 export function queue(name: string, kinds: readonly Kind[], { isSetUpByWorker = false } = {}): State<QueueNotes> {
-  const setupRights = [
-    allow('reader', 'create', 'topic', name),
-    allow('reader', 'create', 'topic', `dlq.${name}`),
-    allow('reader', 'describeConfigs', 'topic', `dlq.${name}`),
-    allow('reader', 'describeConfigs', 'group', name),
-    allow('reader', 'alterConfigs', 'group', name),
-  ];
+  const setupRights = [allow('reader', 'create', 'topic', name), allow('reader', 'create', 'topic', `dlq.${name}`)];
   return {
     name: `queue ${name}`,
     since: 'a6113bd7',

@@ -5,7 +5,6 @@
 
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import { isRequestError } from '../../../coordinator/group/modern/request-error.ts';
-import { ShareGroupService } from '../../../coordinator/group/modern/share/share-group-service.ts';
 import type { StartOffsets } from '../../../coordinator/group/modern/share/share-groups.ts';
 import {
   type AlterShareGroupOffsetsResponse,
@@ -17,6 +16,7 @@ import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { whyNoShareGroups } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
+import { shareGroupsWithQueues } from '../queue-offsets.ts';
 import { onGroup } from '../rights.ts';
 
 export const handleAlterShareGroupOffsets = (services: BrokerServices) =>
@@ -43,7 +43,7 @@ export const handleAlterShareGroupOffsets = (services: BrokerServices) =>
         const refusal = isAllowed ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
         return { topicName, topicId, partitions, exists, refusal };
       });
-      const outcome = await new ShareGroupService(services).alterOffsets(groupId, startOffsets);
+      const outcome = await shareGroupsWithQueues(services).alterOffsets(groupId, startOffsets);
       if (isRequestError(outcome)) return { ...outcome, responses: [] };
       const responses = checked.map(({ topicName, topicId, partitions, exists, refusal }) => ({
         topicName,

@@ -1,16 +1,16 @@
 /** DeleteGroups (42), versions 0-3: deletes groups without members, including their committed offsets or share state. */
 
-import { ShareGroupService } from '../../../coordinator/group/modern/share/share-group-service.ts';
 import { type DeleteGroupsResponse, deleteGroups } from '../../../protocol/apis/delete-groups.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
+import { shareGroupsWithQueues } from '../queue-offsets.ts';
 import { onGroups } from '../rights.ts';
 
 export const handleDeleteGroups = (services: BrokerServices) =>
   handler(deleteGroups, [onGroups(Operation.delete, 'groupsNames')], async (request): Promise<DeleteGroupsResponse> => {
-    const shares = new ShareGroupService(services);
+    const shares = shareGroupsWithQueues(services);
     const results = [...new Set(request.groupsNames)].map(async (groupId) => {
       const errorCode = await shares.deleteState(groupId);
       return errorCode === ErrorCode.NONE ? services.groups.deleteGroups([groupId]) : { groupId, errorCode };

@@ -1,10 +1,13 @@
 /** DeleteRecords (21), versions 0-2: deletes the records of partitions up to an offset. */
 
+import { isQueue } from '../../../config/queues.ts';
+import { topicConfigsOf } from '../../../metadata/image.ts';
 import { type DeleteRecordsResponse, deleteRecords } from '../../../protocol/apis/delete-records.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
+import { findLedger } from '../job-requests.ts';
 import { onTopics } from '../rights.ts';
 
 type PartitionResult = DeleteRecordsResponse['topics'][number]['partitions'][number];
@@ -17,7 +20,13 @@ export const handleDeleteRecords = (services: BrokerServices) =>
       if (found.policy.refusesTrimming) {
         return { partitionIndex, lowWatermark: -1, errorCode: ErrorCode.POLICY_VIOLATION };
       }
-      return { partitionIndex, ...(await found.deleteRecords(offset, request.timeoutMs)) };
+      const below = offset === -1 ? found.highWatermark : offset;
+      if (isQueue(topicConfigsOf(services.quorum.image(), topic))) {
+        const ledger = await findLedger(services, found);
+        const errorCode = typeof ledger === 'number' ? ledger : await ledger.cancelBelow(below);
+        if (errorCode !== ErrorCode.NONE) return { partitionIndex, lowWatermark: -1, errorCode };
+      }
+      return { partitionIndex, ...(await found.deleteRecords(below, request.timeoutMs)) };
     };
     // Delete from all partitions synchronously, so that the checkpoint of start offsets is written once.
     const deletions = request.topics.map(({ name, partitions }) => ({

@@ -1,7 +1,7 @@
 /** DeleteShareGroupOffsets (92), version 0: deletes what a share group without members knows about topics. */
 
 import { isRequestError } from '../../../coordinator/group/modern/request-error.ts';
-import { firstFailure, ShareGroupService } from '../../../coordinator/group/modern/share/share-group-service.ts';
+import { firstFailure } from '../../../coordinator/group/modern/share/share-group-service.ts';
 import {
   type DeleteShareGroupOffsetsResponse,
   deleteShareGroupOffsets,
@@ -12,6 +12,7 @@ import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { whyNoShareGroups } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
+import { shareGroupsWithQueues } from '../queue-offsets.ts';
 import { onGroup } from '../rights.ts';
 
 export const handleDeleteShareGroupOffsets = (services: BrokerServices) =>
@@ -30,7 +31,7 @@ export const handleDeleteShareGroupOffsets = (services: BrokerServices) =>
         return { topicName, isAllowed, topicId: isAllowed ? byName.get(topicName)?.id : undefined };
       });
       const topicIds = checked.flatMap(({ topicId }) => topicId ?? []);
-      const outcome = await new ShareGroupService(services).deleteOffsets(groupId, topicIds);
+      const outcome = await shareGroupsWithQueues(services).deleteOffsets(groupId, topicIds);
       if (isRequestError(outcome)) return { ...outcome, responses: [] };
       const responses = checked.map(({ topicName, isAllowed, topicId }) => {
         if (!isAllowed) return { topicName, ...errorOf(ErrorCode.TOPIC_AUTHORIZATION_FAILED) };

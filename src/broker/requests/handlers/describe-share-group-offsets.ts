@@ -1,15 +1,17 @@
 /** DescribeShareGroupOffsets (90), versions 0-1: the start offsets of share groups, and from version 1 their lag (KIP-1226). */
 
+import { isQueue } from '../../../config/queues.ts';
 import { toTopicPartitionList } from '../../../coordinator/group/modern/partitions.ts';
 import { isRequestError } from '../../../coordinator/group/modern/request-error.ts';
 import { ShareGroupService } from '../../../coordinator/group/modern/share/share-group-service.ts';
 import { NO_DELIVERY_COMPLETE_COUNT, NO_START_OFFSET } from '../../../coordinator/share/share-state-store.ts';
-import type { TopicImage } from '../../../metadata/image.ts';
+import { type TopicImage, topicConfigsOf } from '../../../metadata/image.ts';
 import {
   type DescribeShareGroupOffsetsRequest,
   type DescribeShareGroupOffsetsResponse,
   describeShareGroupOffsets,
 } from '../../../protocol/apis/describe-share-group-offsets.ts';
+import { JobAction } from '../../../protocol/apis/sluice-jobs.ts';
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts';
 import { Leaders } from '../../../replication/leaders/leaders.ts';
 import type { Access } from '../../../security/access.ts';
@@ -18,6 +20,7 @@ import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { whyNoShareGroups } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
+import { askQueueLeader } from '../queue-offsets.ts';
 import { RepeatLimit } from '../repeat-limit.ts';
 
 type GroupRequest = DescribeShareGroupOffsetsRequest['groups'][number];
@@ -82,6 +85,17 @@ async function describePartition(
   partition: number,
 ): Promise<PartitionResponse> {
   if (topic.partitions[partition] === undefined) return withoutOffset(partition, ErrorCode.NONE);
+  if (isQueue(topicConfigsOf(services.quorum.image(), topic.name))) {
+    const request = { groupId, topic: topic.name, partition, action: JobAction.summary, offset: 0 };
+    const { errorCode, offset = NO_START_OFFSET, count: lag } = await askQueueLeader(services, request);
+    if (errorCode !== ErrorCode.NONE) return withoutOffset(partition, errorCode);
+    return {
+      partitionIndex: partition,
+      startOffset: offset,
+      leaderEpoch: topic.partitions[partition].leaderEpoch,
+      lag,
+    };
+  }
   const summary = await services.shareStates.readSummary({ groupId, topicId: topic.id, partition });
   // Kafka reports no error here, and so an outage looks like a group without offsets.
   if (!summary.ok) return withoutOffset(partition, summary.errorCode);

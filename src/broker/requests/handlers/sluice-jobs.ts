@@ -12,6 +12,7 @@ import { WAITING_REQUEST_BYTES } from '../../admission/waiting-memory.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler, type RequestContext } from '../handler.ts';
 import { findLedger, readFailure } from '../job-requests.ts';
+import { serveQueueOffsets } from '../queue-offsets.ts';
 import { onCluster, type Right } from '../rights.ts';
 
 type Result = Partial<Encodable<typeof sluiceJobs.response>>;
@@ -26,6 +27,7 @@ interface Call {
 
 const READS: unknown[] = [JobAction.get, JobAction.list, JobAction.wait, JobAction.schedules];
 const WRITES: unknown[] = [JobAction.cancel, JobAction.schedule, JobAction.unschedule];
+const OF_OFFSETS: unknown[] = [JobAction.summary, JobAction.reset, JobAction.forget];
 const ON_TOPIC = { resourceType: ResourceType.topic, name: 'topic' };
 const RIGHTS: Right[] = [
   { operation: Operation.read, ...ON_TOPIC, appliesTo: ({ action }) => READS.includes(action) },
@@ -45,6 +47,7 @@ export const handleSluiceJobs = (services: BrokerServices) =>
     RIGHTS,
     async (request, context) => {
       if (request.ids.length > MAX_JOBS_PER_REQUEST) return { ...EMPTY, ...invalid('too many ids') };
+      if (OF_OFFSETS.includes(request.action)) return { ...EMPTY, ...(await serveQueueOffsets(services, request)) };
       const ledger = await findLedger(services, request);
       if (typeof ledger === 'number') return { ...EMPTY, errorCode: ledger };
       try {
@@ -69,7 +72,7 @@ export const handleSluiceJobs = (services: BrokerServices) =>
 
 async function act(call: Call): Promise<Result> {
   const { ledger, queries } = call;
-  const { action, groupId, ids, state, offset, limit } = call.request;
+  const { action, ids, state, offset, limit } = call.request;
   switch (action) {
     case JobAction.get: {
       const found = queries.find(ids);
@@ -92,12 +95,6 @@ async function act(call: Call): Promise<Result> {
       return declare(call);
     case JobAction.unschedule:
       return { count: ids.filter((name) => ledger.schedules.remove(name)).length };
-    case JobAction.summary:
-      return queries.summary();
-    case JobAction.reset:
-      return { errorCode: await ledger.reset(groupId, offset) };
-    case JobAction.forget:
-      return { errorCode: await ledger.forget(groupId) };
     default:
       return invalid(`the action ${action} is unknown`);
   }

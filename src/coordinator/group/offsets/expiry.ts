@@ -2,6 +2,8 @@
 
 import { pushAll } from '../../../base/collections/push-all.ts';
 import type { Timestamp } from '../../../base/units.ts';
+import { REDRIVE_SUFFIX, takesDeadLetters } from '../../../config/queues.ts';
+import { topicConfigsOf } from '../../../metadata/image.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
 import { canBeReplaced, type Group } from '../group.ts';
 import type { GroupContext } from '../group-type.ts';
@@ -28,7 +30,9 @@ function expireGroupOffsets(context: GroupContext, group: Group, records: Coordi
   const offsetsRetentionMs = config().get('offsets.retention.minutes') * 60_000;
   let isWithoutOffsets = !offsets.hasPendingTransactions(groupId);
   for (const [topic, partitions] of offsets.topics(groupId) ?? []) {
-    const inUse = group.isSubscribedTo(topic);
+    // Without its progress, a redrive would send old dead letters again.
+    const isRedrive = groupId.endsWith(REDRIVE_SUFFIX) && takesDeadLetters(topicConfigsOf(context.image(), topic));
+    const inUse = isRedrive || group.isSubscribedTo(topic);
     for (const [partition, committed] of partitions) {
       const retentionStart = group.retentionStart(committed.commitTimestamp);
       const canDelete =
