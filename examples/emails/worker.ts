@@ -22,8 +22,8 @@ process.once('SIGTERM', () => void client.close({ timeoutMs: 20_000 }));
 
 await emails.process(
   async (job) => {
-    // A job can run twice. The provider recognizes that by its id.
-    const headers = { 'idempotency-key': job.id };
+    // A job can run twice. The provider recognizes that by its uid, which no job of any other queue has.
+    const headers = { 'idempotency-key': job.uid };
     const body = JSON.stringify(job.value);
     const response = await fetch(mailUrl, { method: 'POST', headers, body, signal: job.signal });
     const message = await response.text();

@@ -18,6 +18,7 @@ import { brokerRoutes } from './api/views/brokers.ts';
 import { clusterClientRoutes } from './api/views/clients.ts';
 import { configRoutes } from './api/views/configs.ts';
 import { groupRoutes } from './api/views/groups.ts';
+import { jobRoutes } from './api/views/jobs.ts';
 import { problemRoutes } from './api/views/problems.ts';
 import { queueRoutes } from './api/views/queues.ts';
 import { reassignmentRoutes } from './api/views/reassignments.ts';
@@ -52,6 +53,7 @@ export const ROUTES: readonly Route[] = [
   ...schemaRoutes,
   ...groupRoutes,
   ...queueRoutes,
+  ...jobRoutes,
   ...configRoutes,
   ...problemRoutes,
   ...reassignmentRoutes,

@@ -50,4 +50,45 @@ export function testQueues(context: Context): void {
     await until('both jobs are done', () => done.length === 2);
     assert.deepEqual(done, ['second', MARKUP]);
   });
+
+  it('creates and pauses a queue, and adds, cancels and schedules its jobs', async () => {
+    const { served, page } = context();
+    const fill = (label: string, value: string) =>
+      page.page.getByRole('dialog').getByLabel(label, { exact: true }).fill(value);
+    const follow = (name: string) => page.page.getByRole('link', { name, exact: true }).click();
+    await page.open(served, '/queues');
+    await page.button('New queue').click();
+    await fill('Name', 'reports');
+    assert.match(await page.apply('Create queue'), /^sluice queues create reports --brokers /);
+    await follow('reports');
+    await page.button('Pause').click();
+    assert.match(await page.apply('Pause queue'), /^sluice queues pause reports --brokers /);
+    await page.page.getByText('The queue is paused.').waitFor();
+    await page.button('Rate limit').click();
+    await fill('Most jobs', '5');
+    assert.match(await page.apply('Set limit'), /^sluice queues limit reports 5 --per 1s /);
+    await page.page.getByText('At most 5 jobs start within 1 s.').waitFor();
+
+    await follow('Jobs');
+    await page.button('New job').click();
+    await fill('Value', JSON.stringify(MARKUP));
+    await fill('ID', '2030/march');
+    assert.match(await page.apply('Add job'), /^sluice queues add reports '.*' --id 2030.march /);
+    await page.row('2030/march').waitFor();
+    await page.photograph('jobs');
+    assert.equal(await page.page.locator('img[src=x], .foreign').count(), 0);
+    await page.row('2030/march').getByRole('button').click();
+    assert.match(await page.apply('Cancel job'), /^sluice queues cancel reports 2030.march /);
+    await page.page.getByText('No job is in this state').waitFor();
+    await page.page.getByLabel('Find by ID').fill('2030/march');
+    await page.row('cancelled').waitFor();
+
+    await follow('Schedules');
+    await page.button('New schedule').click();
+    await fill('Name', 'nightly');
+    assert.match(await page.apply('Save schedule'), /^sluice queues schedule reports nightly '{}' --cron '0 8 /);
+    await page.row('nightly').getByRole('button').click();
+    assert.match(await page.apply('Remove schedule'), /^sluice queues unschedule reports nightly /);
+    await page.page.getByText('There are no schedules').waitFor();
+  });
 }

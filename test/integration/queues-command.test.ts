@@ -221,6 +221,28 @@ describe('queues on three secured brokers', () => {
     await expectQueue(client, 'emails', { partitions: [] });
   });
 
+  it('manages a queue with the commands of the manual', async () => {
+    const outputs: string[] = [];
+    for (const line of blocksOf('queues.md', 'Manage a queue')[0]!.split('\n')) {
+      const words = line.match(/'[^']*'|\S+/g)!.map((word) => word.replaceAll("'", ''));
+      outputs.push(await sluice.output(words.slice(1), { environment }));
+      if (words[2] === 'add')
+        assert.match((await run('queues list')).stdout, /^reports +1 .*(yes|true) +100 per 60 s$/m);
+    }
+    assert.match(outputs[4]!, /^march +render +1 +0 .*\{"customer":17\}$/m);
+    assert.match(outputs[5]!, /^state +waiting$/m);
+    assert.match(outputs[8]!, /^nightly +0 3 \* \* \* +Europe\/Berlin +\S+T0[12]:00:00Z$/m);
+    await expectQueue(client, 'reports', { unfinished: 0, isPaused: false, rateLimit: null });
+    assert.deepEqual(await json('queues schedules reports'), []);
+    assert.equal((await json<{ jobs: unknown[] }>('queues jobs reports --state cancelled')).jobs.length, 1);
+
+    await using queue = client.queue<string>('reports');
+    const stop = startWorker(queue, ({ value }) => [value]);
+    await json('queues add reports 4 --id april');
+    assert.deepEqual((await json<{ result: unknown }>('queues result reports april')).result, [4]);
+    await stop();
+  });
+
   it('explains the mistakes of a person', async () => {
     await client.admin().commitGroupOffsets('billing', [{ topic: 'images', partition: 0, offset: 0n }]);
     for (const [line, code, message] of [
@@ -229,6 +251,10 @@ describe('queues on three secured brokers', () => {
       ['queues dead-letters billing', 1, /has no topic for dead letters/],
       ['queues dead-letters images --topic nothing', 1, /topic nothing/],
       ['queues dead-letters images --limit 1001', 2, /at most 1000/],
+      ['queues add imagse 1', 1, /imagse is none, because it does not exist/],
+      ['queues add images text', 2, /is not JSON/],
+      ['queues cancel images nothing', 1, /no unfinished job nothing/],
+      ['queues schedule images nightly 1', 2, /either --every/],
       ['queues redrive images --id 17', 2, /such as 0:17/],
       ['queues redrive images --id 0:99', 1, /1 dead letter could not be sent/],
     ] as const) {

@@ -72,10 +72,32 @@ const QUEUE = {
   ...JOB_COUNTS,
   dead: 'number?',
   deadLetterTopic: 'string?',
+  'isPaused?': 'boolean',
+  'rateLimit?': { max: 'number', perMs: 'number' },
   workers: 'number',
   unavailablePartitions: 'number',
   problems: ['string'],
   notes: ['string'],
+} as const;
+
+const QUEUE_GROUP = { queue: 'string', group: 'string' } as const;
+const JOB = {
+  id: 'string',
+  uid: 'string?',
+  partition: 'number',
+  offset: 'number',
+  state: 'string',
+  name: 'string?',
+  priority: 'number',
+  attempts: 'number',
+  addedAt: 'number?',
+  dueAt: 'number?',
+  finishedAt: 'number?',
+  key: 'string?',
+  value: 'string?',
+  reason: 'string?',
+  progress: 'json',
+  result: 'json',
 } as const;
 
 const TIERED_PARTITION = {
@@ -525,6 +547,20 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     workerList: [{ memberId: 'string', clientId: 'string', host: 'string', partitions: 'number' }],
     failures: [{ ...PARTITION_OFFSET, attempt: 'number', timestamp: 'number', reason: 'string?' }],
   }),
+  'queues create': value(QUEUE_GROUP),
+  'queues pause': value({ ...QUEUE_GROUP, isPaused: 'boolean' }),
+  'queues resume': value({ ...QUEUE_GROUP, isPaused: 'boolean' }),
+  'queues limit': value({ ...QUEUE_GROUP, 'rateLimit?': QUEUE['rateLimit?'] }),
+  'queues add': value({ queue: 'string', id: 'string', uid: 'string', isDuplicate: 'boolean' }),
+  'queues jobs': value({ jobs: [JOB], cursor: 'string?' }),
+  'queues job': value(JOB),
+  'queues result': value({ queue: 'string', id: 'string', result: 'json' }),
+  'queues cancel': value({ queue: 'string', id: 'string' }),
+  'queues schedules': value([
+    { name: 'string', cron: 'string?', timeZone: 'string?', everyMs: 'number?', nextAt: 'number' },
+  ]),
+  'queues schedule': value({ queue: 'string', name: 'string' }),
+  'queues unschedule': value({ queue: 'string', name: 'string' }),
   'queues dead-letters': value([
     {
       id: 'string',

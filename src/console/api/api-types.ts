@@ -921,6 +921,8 @@ export interface JobCounts {
 export interface QueueSummary extends JobCounts {
   readonly id: string;
   readonly workers: number;
+  readonly isPaused: boolean | null;
+  readonly rateLimit: RateLimit | null;
   readonly deadLetterTopic: string | null;
   readonly dead: number | null;
   readonly unavailablePartitions: number;
@@ -979,6 +981,88 @@ export interface DeadLetters {
   }[];
   readonly hasMore: boolean;
   readonly unavailablePartitions: number;
+}
+
+/** The `:id` and the parameter `topic` of the routes for jobs. */
+export interface QueueTarget {
+  readonly group: string;
+  readonly topic: string;
+}
+
+/** POST /api/queues */
+export interface CreateQueueRequest {
+  readonly name: string;
+  readonly partitions?: number;
+  readonly attempts?: number;
+}
+
+export interface RateLimit {
+  readonly max: number;
+  readonly perMs: number;
+}
+
+/** POST /api/queues/:id/limit. An empty object removes the limit. */
+export interface LimitQueueRequest {
+  readonly rateLimit?: RateLimit;
+}
+
+/** Its progress and result are JSON texts. Long texts are cut. */
+export interface ListedJob {
+  readonly id: string;
+  readonly partition: number;
+  readonly offset: string;
+  readonly state: string;
+  readonly priority: number;
+  readonly attempts: number;
+  readonly addedAt: number | null;
+  readonly dueAt: number | null;
+  readonly finishedAt: number | null;
+  readonly uid: string | null;
+  readonly name: string | null;
+  readonly key: string | null;
+  readonly value: string | null;
+  readonly reason: string | null;
+  readonly progress: string | null;
+  readonly result: string | null;
+}
+
+/** GET /api/queues/:id/jobs: those in `state` from `cursor` on, or the one with the id in `job`. */
+export interface JobList {
+  readonly jobs: readonly ListedJob[];
+  readonly cursor: string | null;
+}
+
+/** POST /api/queues/:id/jobs. Without `raw`, the value must be JSON. */
+export interface AddJobRequest {
+  readonly value: string;
+  readonly raw?: boolean;
+  readonly id?: string;
+  readonly name?: string;
+  readonly priority?: number;
+  readonly delayMs?: number;
+}
+
+export interface AddJobResponse {
+  readonly id: string;
+  readonly isDuplicate: boolean;
+}
+
+/** GET /api/queues/:id/schedules has a list of these. */
+export interface QueueSchedule {
+  readonly name: string;
+  readonly cron: string | null;
+  readonly timeZone: string | null;
+  readonly everyMs: number | null;
+  readonly nextAt: number;
+}
+
+/** POST /api/queues/:id/schedules */
+export interface ScheduleRequest {
+  readonly name: string;
+  readonly value: string;
+  readonly cron?: string;
+  readonly timeZone?: string;
+  readonly everyMs?: number;
 }
 
 /** POST /api/queues/:id/redrive */

@@ -5,21 +5,26 @@
 import type {
   AbortHangingRequest,
   Acl,
+  AddJobRequest,
   AddPartitionsRequest,
   ChangeConfigsRequest,
   ConfigResourceType,
+  CreateQueueRequest,
   CreateTopicRequest,
   DeleteQuotaRequest,
   DeleteSchemaRequest,
   DeleteUserRequest,
+  LimitQueueRequest,
   NewRecord,
   NewSchema,
+  QueueTarget,
   Quota,
   QuotaEntity,
   ReassignRequest,
   RecordsQuery,
   RedriveRequest,
   ResetOffsetsRequest,
+  ScheduleRequest,
   SchemaChoice,
   SkipRecordRequest,
   TopicSchemas,
@@ -129,6 +134,52 @@ export class EquivalentCommands {
     ]);
   }
 
+  createQueue({ name, partitions, attempts }: CreateQueueRequest): string {
+    return this.#command('queues create', name, [
+      ...optionIfSet('--partitions', partitions),
+      ...optionIfSet('--attempts', attempts),
+    ]);
+  }
+
+  pauseQueue(target: QueueTarget, verb: 'pause' | 'resume'): string {
+    return this.#command(`queues ${verb}`, target.topic, groupOption(target));
+  }
+
+  limitQueue(target: QueueTarget, { rateLimit }: LimitQueueRequest): string {
+    const options = [...durationIfSet('--per', rateLimit?.perMs), ...groupOption(target)];
+    return this.#command('queues limit', [target.topic, `${rateLimit?.max ?? 'off'}`], options);
+  }
+
+  addJob({ topic }: QueueTarget, { value, raw, id, name, priority, delayMs }: AddJobRequest): string {
+    return this.#command(
+      'queues add',
+      [topic, value],
+      [
+        ...(raw ? ['--raw'] : []),
+        ...optionIfSet('--id', id),
+        ...optionIfSet('--name', name),
+        ...optionIfSet('--priority', priority),
+        ...durationIfSet('--delay', delayMs),
+      ],
+    );
+  }
+
+  cancelJob({ topic }: QueueTarget, id: string): string {
+    return this.#command('queues cancel', [topic, id]);
+  }
+
+  schedule({ topic }: QueueTarget, { name, value, cron, timeZone, everyMs }: ScheduleRequest): string {
+    return this.#command(
+      'queues schedule',
+      [topic, name, value],
+      [...optionIfSet('--cron', cron), ...optionIfSet('--time-zone', timeZone), ...durationIfSet('--every', everyMs)],
+    );
+  }
+
+  unschedule({ topic }: QueueTarget, name: string): string {
+    return this.#command('queues unschedule', [topic, name]);
+  }
+
   redrive(group: string, { records = [] }: RedriveRequest): string {
     return this.#command(
       'queues redrive',
@@ -212,6 +263,14 @@ export class EquivalentCommands {
 
 function optionIfSet(name: string, value: string | number | undefined): Option[] {
   return value === undefined ? [] : [[name, value]];
+}
+
+function durationIfSet(name: string, ms: number | undefined): Option[] {
+  return ms === undefined ? [] : [[name, ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}ms`]];
+}
+
+function groupOption({ group, topic }: QueueTarget): Option[] {
+  return group === topic ? [] : [['--group', group]];
 }
 
 function schemaOptions(prefix: string, choice: SchemaChoice | undefined, file: string | null | undefined): Option[] {

@@ -12,6 +12,7 @@ import { packageFile } from '../../package-file.ts';
 import { type ForegroundBroker, type RunBrokerOptions, runBroker } from '../start/run-broker.ts';
 import { PARTITIONS, recreateTopic, roundTripFile, TOPIC } from './file-round-trip.ts';
 import { type GroupsDemoOptions, runGroupsDemo } from './groups-demo.ts';
+import { QUEUE, runQueueDemo } from './queue-demo.ts';
 import { ORDERS_TOPIC, runSchemaDemo } from './schema-demo.ts';
 
 interface DemoOptions {
@@ -93,6 +94,7 @@ async function runSteps({ file, addresses, dataDirectory, speed, signal }: DemoC
     await recreateTopic(cluster, signal);
     await roundTripFile(cluster, file, signal);
     await runSchemaDemo(addresses, signal);
+    await runQueueDemo(addresses, signal);
     printDiskUsage(dataDirectory);
     await runGroupsDemo({ addresses, file, speed, signal });
   } catch (error) {
@@ -123,6 +125,7 @@ function printNextSteps(addresses: string, consoleLine: string): void {
     `${sluice} consume ${TOPIC} --offset -1 --exit --format '%p:%o %v\\n'${brokers}`,
     `${sluice} consume ${ORDERS_TOPIC} --from-beginning --exit --filter 'value.orderId == 4711'${brokers}`,
     `${sluice} groups describe --all${brokers}`,
+    `${sluice} queues jobs ${QUEUE}${brokers}`,
     `${sluice} doctor${brokers}`,
     `kcat -b ${addresses} -t ${TOPIC} -C -o beginning -e`,
   ]) {

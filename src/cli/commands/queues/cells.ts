@@ -17,3 +17,12 @@ export function formatSpan(ms: number): string {
 export function shorten(text: string | null): string | null {
   return text !== null && text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
 }
+
+export function formatRateLimit({ max, perMs }: { readonly max: number; readonly perMs: number }): string {
+  return `${max} per ${perMs / 1000} s`;
+}
+
+/** In UTC, to the second. */
+export function formatInstant(ms: number | null): string | null {
+  return ms === null ? null : (new Date(ms).toJSON()?.replace(/\.\d+/, '') ?? String(ms));
+}

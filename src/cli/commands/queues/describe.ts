@@ -8,7 +8,7 @@ import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { reportMissing, reportUnavailable } from '../../output/outcomes.ts';
 import { formatTable, printJson, printLine, printMessage, type Row, reportError } from '../../output/output.ts';
-import { formatSpan } from './cells.ts';
+import { formatRateLimit, formatSpan } from './cells.ts';
 
 const COUNT_COLUMNS = ['waiting', 'inProgress', 'retrying', 'delayed'];
 
@@ -18,7 +18,8 @@ export async function listQueues(options: ClientOptions): Promise<void> {
   const { results, errors } = await describeQueues(cluster, ids, { wantsFailures: false });
   if (options.json) printJson(results.map(summaryOf));
   else if (results.length > 0) printLine(formatSummaries(results).trimEnd());
-  else if (errors.length === 0) printMessage('There are no queues. A queue appears when its first worker starts.');
+  else if (errors.length === 0)
+    printMessage('There are no queues. A queue appears when its first worker starts, or by sluice queues create.');
   for (const error of errors) reportError(error);
   reportGaps(results, options);
 }
@@ -45,14 +46,20 @@ export async function printQueue(id: string, options: ClientOptions): Promise<vo
   reportGaps([queue], options);
 }
 
-function summaryOf({ id, workers, partitions, failures: _, ...rest }: QueueDescription) {
+function summaryOf({ id, workers, partitions, failures: _, isPaused, rateLimit, ...rest }: QueueDescription) {
   const unavailablePartitions = partitions.filter(({ error }) => error !== null).length;
-  return { queue: id, ...rest, workers: workers.length, unavailablePartitions };
+  const limits = { isPaused: isPaused ?? undefined, rateLimit: rateLimit ?? undefined };
+  return { queue: id, ...rest, ...limits, workers: workers.length, unavailablePartitions };
 }
 
 function formatSummaries(queues: readonly QueueDescription[]): string {
-  const rows = queues.map(summaryOf).map(({ problems: _, notes: __, ...row }) => withAge(row));
-  return formatTable(rows, ['queue', ...countColumns(queues), 'dead', 'oldest', 'workers']);
+  const rows = queues
+    .map(summaryOf)
+    .map(({ problems: _, notes: __, isPaused, rateLimit, ...row }) =>
+      withAge({ ...row, paused: isPaused ?? null, limit: rateLimit ? formatRateLimit(rateLimit) : null }),
+    );
+  const rare = ['paused', 'limit'].filter((column) => rows.some((row) => row[column]));
+  return formatTable(rows, ['queue', ...countColumns(queues), 'dead', 'oldest', 'workers', ...rare]);
 }
 
 /** The rare counts get a column only if they say something. */

@@ -1,5 +1,7 @@
 import type { QueueDetails } from '../../../api/api-types.ts';
+import { location, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
+import { Select } from '../../components/controls.tsx';
 import { Empty, Loaded, Message } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
 import { type Figure, Figures, Page, Section, Tabs } from '../../components/page.tsx';
@@ -11,6 +13,9 @@ import { visibleText } from '../../model/visible-text.ts';
 import { ConfigView } from '../config-view.tsx';
 import { countColumns, formatOldest, hasOnlyLag } from './columns.tsx';
 import { DeadLetterList, RedriveAll } from './dead-letters.tsx';
+import { Jobs } from './jobs.tsx';
+import { Schedules } from './schedules.tsx';
+import { QueueSettings, targetOf, topicsOf } from './settings.tsx';
 
 type Failure = QueueDetails['failures'][number];
 type Partition = QueueDetails['partitionList'][number];
@@ -18,6 +23,8 @@ type Worker = QueueDetails['workerList'][number];
 
 const TABS = [
   ['', 'Overview'],
+  ['jobs', 'Jobs'],
+  ['schedules', 'Schedules'],
   ['dead-letters', 'Dead letters'],
   ['config', 'Configuration'],
 ] as const;
@@ -29,7 +36,14 @@ export function QueuePage({ params }: { params: Query }) {
     <Page
       title={id}
       parent={{ title: 'Queues', href: '/queues' }}
-      actions={queue.data && <RedriveAll queue={queue.data} />}
+      actions={
+        queue.data && (
+          <>
+            {!hasOnlyLag(queue.data) && <QueueSettings queue={queue.data} />}
+            <RedriveAll queue={queue.data} />
+          </>
+        )
+      }
     >
       <Tabs
         label="Queue"
@@ -48,6 +62,10 @@ function TabContent({ queue, tab }: { queue: QueueDetails; tab: string }) {
   switch (tab) {
     case '':
       return <QueueOverview queue={queue} />;
+    case 'jobs':
+      return <OfTopic queue={queue} view={Jobs} />;
+    case 'schedules':
+      return <OfTopic queue={queue} view={Schedules} />;
     case 'dead-letters':
       return <DeadLetterList id={queue.id} />;
     case 'config':
@@ -55,6 +73,24 @@ function TabContent({ queue, tab }: { queue: QueueDetails; tab: string }) {
     default:
       return <Empty title="There is no such view" />;
   }
+}
+
+function OfTopic({ queue, view: View }: { queue: QueueDetails; view: typeof Jobs }) {
+  const topics = topicsOf(queue);
+  const target = targetOf(queue, location.value.query['topic']);
+  return (
+    <>
+      {topics.length > 1 && (
+        <Select
+          label="Topic"
+          value={target.topic}
+          options={topics.map((topic) => [topic, topic] as const)}
+          onChange={(topic) => setQuery({ topic, cursor: undefined })}
+        />
+      )}
+      <View target={target} />
+    </>
+  );
 }
 
 const FAILURE_COLUMNS: readonly Column<Failure>[] = [
@@ -113,6 +149,16 @@ function QueueOverview({ queue }: { queue: QueueDetails }) {
           <p>{visibleText(problem)}</p>
         </Message>
       ))}
+      {queue.isPaused && (
+        <Message tone="warning">
+          <p>The queue is paused. Its workers get no jobs.</p>
+        </Message>
+      )}
+      {queue.rateLimit && (
+        <Message tone="quiet">
+          <p>{`At most ${formatCount(queue.rateLimit.max)} jobs start within ${queue.rateLimit.perMs / 1000} s.`}</p>
+        </Message>
+      )}
       <Figures figures={figuresOf(queue)} />
       {queue.notes.map((note) => (
         <Message key={note} tone="quiet">

@@ -11,13 +11,20 @@ import { matchesFilter } from '../../model/rows.ts';
 import { buildUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 import { countColumns, hasOnlyLag } from './columns.tsx';
+import { CreateQueue } from './settings.tsx';
 
-const NAME_COLUMN: Column<QueueSummary> = fieldColumn('id', 'Queue', {}, ({ id, problems, unavailablePartitions }) => (
-  <>
-    <NameLink section="queues" name={id} /> {problems.length > 0 && <Badge tone="bad">Problem</Badge>}
-    {unavailablePartitions > 0 && <Badge tone="bad">Incomplete</Badge>}
-  </>
-));
+const NAME_COLUMN: Column<QueueSummary> = fieldColumn(
+  'id',
+  'Queue',
+  {},
+  ({ id, isPaused, problems, unavailablePartitions }) => (
+    <>
+      <NameLink section="queues" name={id} /> {problems.length > 0 && <Badge tone="bad">Problem</Badge>}
+      {isPaused && <Badge tone="warning">Paused</Badge>}
+      {unavailablePartitions > 0 && <Badge tone="bad">Incomplete</Badge>}
+    </>
+  ),
+);
 
 const LAST_COLUMNS: readonly Column<QueueSummary>[] = [
   fieldColumn('dead', 'Dead', { width: '5.5rem', isNumber: true }, ({ id, dead }) =>
@@ -29,7 +36,7 @@ const LAST_COLUMNS: readonly Column<QueueSummary>[] = [
 export function QueuesPage() {
   const list = useResource<QueueList>('/api/queues');
   return (
-    <Page title="Queues">
+    <Page title="Queues" actions={<CreateQueue />}>
       {list.data !== undefined && list.data.missing.length > 0 && (
         <Message tone="bad">
           <p>
@@ -48,7 +55,7 @@ function Queues({ queues }: { queues: readonly QueueSummary[] }) {
   if (queues.length === 0) {
     return (
       <Empty title="There are no queues yet">
-        <p class="quiet">A queue is a share group. It appears when its first worker starts.</p>
+        <p class="quiet">A queue appears when you create it, or when its first worker starts.</p>
       </Empty>
     );
   }

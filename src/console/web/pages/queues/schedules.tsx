@@ -1,0 +1,118 @@
+import { useState } from 'preact/hooks';
+import type { QueueSchedule, QueueTarget } from '../../../api/api-types.ts';
+import { request } from '../../browser/api.ts';
+import { useResource } from '../../browser/resource.ts';
+import { allowsChanges, commands } from '../../browser/session.ts';
+import { Button, Segments, TextArea, TextField } from '../../components/controls.tsx';
+import { ChangeDialog } from '../../components/dialog.tsx';
+import { Empty, Loaded } from '../../components/messages.tsx';
+import { Toolbar } from '../../components/page.tsx';
+import { type Column, Table } from '../../components/table.tsx';
+import { Name } from '../../components/text.tsx';
+import { formatTime } from '../../model/format.ts';
+import { numberIn, type QueueDialogProps, queueUrl } from './settings.tsx';
+
+const KINDS = [
+  ['cron', 'Cron'],
+  ['every', 'Interval'],
+] as const;
+
+export function Schedules({ target }: { target: QueueTarget }) {
+  const list = useResource<QueueSchedule[]>(queueUrl(target, ['schedules']));
+  const [isAdding, setAdding] = useState(false);
+  const [removed, remove] = useState<string>();
+  const columns: Column<QueueSchedule>[] = [
+    { id: 'name', title: 'Schedule', render: ({ name }) => <Name>{name}</Name> },
+    {
+      id: 'when',
+      title: 'When',
+      render: ({ cron, timeZone, everyMs }) => (
+        <Name>{everyMs === null ? `${cron} in ${timeZone}` : `every ${everyMs / 1000} s`}</Name>
+      ),
+    },
+    { id: 'next', title: 'Next job', from: 'tablet', render: ({ nextAt }) => formatTime(nextAt) },
+    {
+      id: 'remove',
+      title: 'Action',
+      width: '7rem',
+      isForChanges: true,
+      render: ({ name }) => <Button onClick={() => remove(name)}>Remove</Button>,
+    },
+  ];
+  return (
+    <>
+      {allowsChanges() && (
+        <Toolbar>
+          <Button onClick={() => setAdding(true)}>New schedule</Button>
+        </Toolbar>
+      )}
+      <Loaded resource={list}>
+        {(rows) =>
+          rows.length === 0 ? (
+            <Empty title="There are no schedules" />
+          ) : (
+            <Table label="Schedules" rows={rows} columns={columns} rowKey={({ name }) => name} />
+          )
+        }
+      </Loaded>
+      {isAdding && <ScheduleDialog target={target} onClose={() => setAdding(false)} />}
+      {removed !== undefined && (
+        <ChangeDialog
+          title={`Remove schedule ${removed}`}
+          action="Remove schedule"
+          isDangerous
+          command={commands.value.unschedule(target, removed)}
+          onApply={() => request(queueUrl(target, ['schedules', removed]), { method: 'DELETE' })}
+          done="Removed the schedule."
+          onClose={() => remove(undefined)}
+        >
+          <p>The jobs that it has added stay. A program that declares the schedule brings it back.</p>
+        </ChangeDialog>
+      )}
+    </>
+  );
+}
+
+function ScheduleDialog({ target, onClose }: QueueDialogProps) {
+  const [name, setName] = useState('');
+  const [value, setValue] = useState('{}');
+  const [kind, setKind] = useState<'cron' | 'every'>('cron');
+  const [cron, setCron] = useState('0 8 * * *');
+  const [timeZone, setTimeZone] = useState('UTC');
+  const [seconds, setSeconds] = useState('60');
+  const body = kind === 'cron' ? { name, value, cron, timeZone } : { name, value, everyMs: numberIn(seconds, 1000) };
+  return (
+    <ChangeDialog
+      title={`New schedule in ${target.topic}`}
+      action="Save schedule"
+      command={name === '' ? undefined : commands.value.schedule(target, body)}
+      onApply={() => request(queueUrl(target, ['schedules']), { method: 'POST', body })}
+      done="Saved the schedule."
+      onClose={onClose}
+    >
+      <TextField
+        label="Name"
+        hint="Also of its jobs. It replaces a schedule with this name."
+        hasFocus
+        value={name}
+        onInput={setName}
+      />
+      <Segments label="Kind" value={kind} options={KINDS} onChange={setKind} />
+      {kind === 'cron' ? (
+        <>
+          <TextField label="Expression" isRequired value={cron} onInput={setCron} />
+          <TextField
+            label="Time zone"
+            isRequired
+            options={Intl.supportedValuesOf('timeZone')}
+            value={timeZone}
+            onInput={setTimeZone}
+          />
+        </>
+      ) : (
+        <TextField label="Seconds" type="number" min={1} isRequired value={seconds} onInput={setSeconds} />
+      )}
+      <TextArea label="Value" hint="JSON" value={value} onInput={setValue} />
+    </ChangeDialog>
+  );
+}

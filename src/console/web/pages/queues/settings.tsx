@@ -1,0 +1,125 @@
+import { useState } from 'preact/hooks';
+import type { QueueDetails, QueueTarget, RateLimit } from '../../../api/api-types.ts';
+import { request } from '../../browser/api.ts';
+import { allowsChanges, commands } from '../../browser/session.ts';
+import { Button, TextField } from '../../components/controls.tsx';
+import { ChangeDialog } from '../../components/dialog.tsx';
+import { buildUrl, type Query } from '../../model/url.ts';
+
+export interface QueueDialogProps {
+  readonly target: QueueTarget;
+  readonly onClose: () => void;
+}
+
+export function topicsOf({ partitionList }: QueueDetails): string[] {
+  return [...new Set(partitionList.map(({ topic }) => topic))];
+}
+
+/** A group usually reads one topic, which has its name. */
+export function targetOf(queue: QueueDetails, wanted = queue.id): QueueTarget {
+  const topics = topicsOf(queue);
+  return { group: queue.id, topic: topics.includes(wanted) ? wanted : (topics[0] ?? queue.id) };
+}
+
+export function queueUrl({ group, topic }: QueueTarget, path: readonly string[], query: Partial<Query> = {}): string {
+  return buildUrl(['api', 'queues', group, ...path], { ...query, topic });
+}
+
+export function numberIn(field: string, factor = 1): number | undefined {
+  return field === '' ? undefined : Math.round(Number(field) * factor);
+}
+
+export function QueueSettings({ queue }: { queue: QueueDetails }) {
+  const [open, setOpen] = useState<'pause' | 'resume' | 'limit'>();
+  if (!allowsChanges()) return null;
+  const target = targetOf(queue);
+  const onClose = () => setOpen(undefined);
+  return (
+    <>
+      <Button onClick={() => setOpen(queue.isPaused ? 'resume' : 'pause')}>
+        {queue.isPaused ? 'Resume' : 'Pause'}
+      </Button>
+      <Button onClick={() => setOpen('limit')}>Rate limit</Button>
+      {open === 'limit' && <LimitDialog target={target} current={queue.rateLimit} onClose={onClose} />}
+      {(open === 'pause' || open === 'resume') && (
+        <ChangeDialog
+          title={`${open === 'pause' ? 'Pause' : 'Resume'} ${queue.id}`}
+          action={open === 'pause' ? 'Pause queue' : 'Resume queue'}
+          command={commands.value.pauseQueue(target, open)}
+          onApply={() => request(queueUrl(target, [open]), { method: 'POST', body: {} })}
+          done={open === 'pause' ? 'Paused the queue.' : 'Resumed the queue.'}
+          onClose={onClose}
+        >
+          <p>A paused queue accepts jobs, but gives none to its workers. They finish the jobs that they have.</p>
+        </ChangeDialog>
+      )}
+    </>
+  );
+}
+
+function LimitDialog({ target, current, onClose }: QueueDialogProps & { current: RateLimit | null }) {
+  const [max, setMax] = useState(`${current?.max ?? ''}`);
+  const [perMs, setPerMs] = useState(`${current?.perMs ?? 1000}`);
+  const body = max === '' ? {} : { rateLimit: { max: Number(max), perMs: Number(perMs) } };
+  return (
+    <ChangeDialog
+      title={`Rate limit of ${target.group}`}
+      action={max === '' ? 'Remove limit' : 'Set limit'}
+      command={commands.value.limitQueue(target, body)}
+      onApply={() => request(queueUrl(target, ['limit']), { method: 'POST', body })}
+      done="Changed the rate limit."
+      onClose={onClose}
+    >
+      <TextField
+        label="Most jobs"
+        hint="For all workers together. Empty for no limit."
+        type="number"
+        min={1}
+        hasFocus
+        value={max}
+        onInput={setMax}
+      />
+      <TextField label="Within milliseconds" type="number" min={1} isRequired value={perMs} onInput={setPerMs} />
+    </ChangeDialog>
+  );
+}
+
+export function CreateQueue() {
+  const [isOpen, setOpen] = useState(false);
+  if (!allowsChanges()) return null;
+  return (
+    <>
+      <Button kind="primary" onClick={() => setOpen(true)}>
+        New queue
+      </Button>
+      {isOpen && <CreateDialog onClose={() => setOpen(false)} />}
+    </>
+  );
+}
+
+function CreateDialog({ onClose }: { onClose: () => void }) {
+  const [name, setName] = useState('');
+  const [partitions, setPartitions] = useState('');
+  const [attempts, setAttempts] = useState('');
+  const body = { name, partitions: numberIn(partitions), attempts: numberIn(attempts) };
+  return (
+    <ChangeDialog
+      title="New queue"
+      action="Create queue"
+      command={name === '' ? undefined : commands.value.createQueue(body)}
+      onApply={() => request('/api/queues', { method: 'POST', body })}
+      done="The queue is ready."
+      onClose={onClose}
+    >
+      <TextField
+        label="Name"
+        hint="If a topic has this name, it becomes a queue for good."
+        hasFocus
+        value={name}
+        onInput={setName}
+      />
+      <TextField label="Partitions" type="number" min={1} placeholder="1" value={partitions} onInput={setPartitions} />
+      <TextField label="Attempts" type="number" min={1} placeholder="5" value={attempts} onInput={setAttempts} />
+    </ChangeDialog>
+  );
+}
