@@ -3,7 +3,7 @@
  * folder. Before you add a file, see whether the code that needs it belongs in that module.
  */
 export const ENTRY_FILES: Readonly<Record<string, string>> = {
-  backup: `automatic save-settings series
+  backup: `automatic restore/announce save-settings series
     create job manifest open-backup-store prune store verify tier/attach-tier tier/restore-tier
     tier/stored-topics
     point-in-time restore/backup-source restore/restore restore/saved-batches restore/scope tier/bucket-source`,

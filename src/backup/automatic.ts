@@ -1,10 +1,14 @@
 /** One run of the backups that brokers make by themselves: it finds the series of the cluster, adds a backup and prunes. */
+
+import { ByteRate } from '../base/scheduling/byte-rate.ts';
 import type { Timestamp } from '../base/units.ts';
 import { listTopics } from '../client/admin/topics.ts';
 import type { TopicInfo } from '../client/metadata-cache.ts';
 import type { ObjectStore } from '../object-store/object-store.ts';
+import { hasRunningRestore } from '../storage/remote/store-notes.ts';
 import { createBackup } from './create.ts';
 import type { ClusterJob } from './job.ts';
+import { lastBeforeLosses } from './losses.ts';
 import {
   backupId,
   isDamage,
@@ -28,6 +32,9 @@ export interface AutomaticOptions {
   readonly notes: readonly string[];
   /** The beginning of the series to use. Default: the series that this cluster has written last, or a new one. */
   readonly series: string | undefined;
+  /** Older backups are not pruned, because they may be those of the original of this cluster. */
+  readonly keepsBefore?: Timestamp | undefined;
+  readonly maxBytesPerSecond?: number;
 }
 
 const NEWEST_KEPT = 3;
@@ -38,7 +45,7 @@ export async function backUpAutomatically(
   job: ClusterJob,
   tier: ObjectStore,
   options: AutomaticOptions,
-  onSaved: (cutAt: Timestamp) => Promise<void>,
+  onSaved: (cutAt: Timestamp, missing?: readonly string[]) => Promise<void>,
 ): Promise<void> {
   const { cluster, signal } = job;
   const { dependencies } = cluster;
@@ -48,11 +55,26 @@ export async function backUpAutomatically(
   // An empty cluster may wait for a restore from this store, and a second series would make its URL ambiguous.
   if (!topics.some((topic) => !isInternal(topic) && isSelected(topic.name, selection))) return onSaved(nowMs);
   const found = options.series === undefined ? await findOwnSeries(job, tier, topics) : undefined;
-  if (found?.last?.cutAt !== undefined) await onSaved(found.last.cutAt);
+  if (found?.last?.cutAt !== undefined) await onSaved(found.last.cutAt, found.last.missing);
   const { store } = found ?? openSeries(tier, options.series ?? backupId(nowMs), cluster.clusterId ?? '', dependencies);
-  const { manifest } = await createBackup({ ...job, store }, { ...selection, full: false, verify: false });
-  await onSaved(timeOfCut(manifest));
-  await pruneBackups(store, { keep: (ids) => thinned(ids, options.retentionMs), dryRun: false });
+  const rate = new ByteRate(dependencies.clock, () => options.maxBytesPerSecond ?? Infinity);
+  const { manifest } = await createBackup(
+    { ...job, store, throttle: rate.throttle },
+    { ...selection, allowOutages: true, full: false, verify: false },
+  );
+  await onSaved(timeOfCut(manifest), manifest.missing);
+  if (await hasRunningRestore(tier, dependencies.clock.wallMs(), signal)) return;
+  const keep = async (ids: readonly string[]): Promise<string[]> => {
+    const { retentionMs, keepsBefore = 0 } = options;
+    const kept = thinned(ids, retentionMs);
+    const recent = ids.filter((id) => kept.includes(id) || timeOfBackup(id) > nowMs - retentionMs);
+    return [
+      ...kept,
+      ...(await lastBeforeLosses(store, recent, kept)),
+      ...ids.filter((id) => timeOfBackup(id) < keepsBefore),
+    ];
+  };
+  await pruneBackups(store, { keep, dryRun: false });
 }
 
 /** Disks can be formatted again with the same cluster id, but the ids of topics never come back. */

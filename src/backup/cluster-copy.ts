@@ -12,9 +12,10 @@ import { SCHEMAS_TOPIC } from '../config/system-topics.ts';
 import { RESTORE_ID_CONFIG } from '../config/topic-policy.ts';
 import type { Commit } from './cut/commits.ts';
 import { nameOf, offsetsAt } from './cut/marker-wait.ts';
-import { type Job, MAX_PARALLEL } from './job.ts';
-import { EFFECTIVE_CONFIGS, type SavedTopic } from './manifest.ts';
+import { type Job, MAX_PARALLEL, someOf } from './job.ts';
+import { EFFECTIVE_CONFIGS, type Manifest, type SavedPartition, type SavedTopic } from './manifest.ts';
 import { type CopyPlan, PartitionCopy } from './partition-copy.ts';
+import type { SavingJob } from './parts.ts';
 import { describeAll, ownConfigs } from './save-settings.ts';
 import { isInternal, isSelected, type Selection } from './select-topics.ts';
 
@@ -25,7 +26,10 @@ export interface LogEnds {
 }
 
 type Topic = Omit<SavedTopic, 'partitions'>;
-type TopicCopy = Topic & { readonly partitions: PartitionCopy[] };
+/** A partition that had no leader does not advance. */
+type TopicCopy = Topic & { readonly partitions: (PartitionCopy | { readonly saved: SavedPartition })[] };
+
+const NOTHING_SAVED: SavedPartition = { startOffset: 0, endOffset: 0, completeAt: 0, files: [] };
 
 /** A backup that is killed loses the work of this time. */
 const CHECKPOINT_MS = 30_000;
@@ -33,7 +37,9 @@ const CHECKPOINT_MS = 30_000;
 const MAX_PLANS = 3;
 
 export class ClusterCopy {
-  readonly #job: Job;
+  readonly #job: Job & SavingJob;
+  /** The topics of the last backup, by id. `#earlier` also has those of an interrupted one. */
+  readonly #last: ReadonlyMap<string, SavedTopic>;
   readonly #selection: Selection;
   readonly #earlier: ReadonlyMap<string, SavedTopic>;
   readonly #checkpoint: (topics: SavedTopic[]) => Promise<void>;
@@ -43,14 +49,15 @@ export class ClusterCopy {
   #written = Promise.resolve();
 
   constructor(
-    job: Job,
+    job: Job & SavingJob,
     selection: Selection,
-    earlier: ReadonlyMap<string, SavedTopic>,
+    { earlier, last }: { earlier: ReadonlyMap<string, SavedTopic>; last: Manifest | undefined },
     checkpoint: (topics: SavedTopic[]) => Promise<void>,
   ) {
     this.#job = job;
     this.#selection = selection;
     this.#earlier = earlier;
+    this.#last = new Map(last?.topics.map((topic) => [topic.id, topic]));
     this.#checkpoint = checkpoint;
   }
 
@@ -71,9 +78,7 @@ export class ClusterCopy {
     const job = this.#job;
     const { clock } = job.cluster.dependencies;
     return retry({ clock, backoff: 0, maxAttempts: MAX_PLANS, shouldRetry: isUnknownTopic }, async () => {
-      const all = (await this.#updateTopics()).flatMap(({ name: topic, partitions }) =>
-        partitions.map(({ partition }) => ({ topic, partition })),
-      );
+      const all = this.#partitionsToCopy(await this.#updateTopics());
       await before?.(all);
       const readAt = clock.wallMs();
       const added = all.filter(({ topic, partition }) => this.#topics.get(topic)!.partitions[partition] === undefined);
@@ -93,7 +98,9 @@ export class ClusterCopy {
     const { clock } = job.cluster.dependencies;
     const progress = this.#progress;
     const all = [...this.#topics.values()].flatMap((topic) =>
-      topic.partitions.map((copy, partition) => ({ topic, copy, name: partitionName(topic.name, partition) })),
+      topic.partitions.flatMap((copy, partition) =>
+        copy instanceof PartitionCopy ? [{ topic, copy, name: partitionName(topic.name, partition) }] : [],
+      ),
     );
     for (const { copy, name } of all) copy.aimAt(ends.offsets.get(name), ends.readAt);
     progress.total = all.reduce((sum, { copy }) => sum + copy.remainingOffsets, progress.done);
@@ -156,6 +163,26 @@ export class ClusterCopy {
     return listed.filter(({ name }) => this.#topics.has(name));
   }
 
+  #partitionsToCopy(topics: readonly TopicInfo[]): TopicPartition[] {
+    const { outages } = this.#job;
+    const [wanted, leaderless]: [TopicPartition[], string[]] = [[], []];
+    for (const { name: topic, id, partitions } of topics) {
+      const copies = this.#topics.get(topic)!.partitions;
+      for (const { partition, leader } of partitions) {
+        const copy = copies[partition];
+        if (copy !== undefined && !(copy instanceof PartitionCopy)) continue;
+        if (leader >= 0 || outages === undefined) wanted.push({ topic, partition });
+        else {
+          copies[partition] = { saved: copy?.saved ?? this.#last.get(id)?.partitions[partition] ?? NOTHING_SAVED };
+          leaderless.push(partitionName(topic, partition));
+        }
+      }
+    }
+    if (leaderless.length > 0)
+      outages?.add(`These partitions have no leader, and keep what was saved before: ${someOf(leaderless)}`);
+    return wanted;
+  }
+
   #dropDeleted(listed: readonly TopicInfo[]): void {
     const ids = new Map(listed.map(({ name, id }) => [name, id]));
     for (const { name, id } of this.#topics.values())
@@ -176,6 +203,7 @@ export class ClusterCopy {
       partition,
       startOffset,
       plannedAt,
+      isInLastBackup: this.#last.has(topic.id),
       isCompacted: isCompacted(topic),
       isTiered: isOn(topic, 'remote.storage.enable'),
       ...usablePart(this.#job, topic, partition, this.#earlier.get(name)),

@@ -37,6 +37,8 @@ export interface CreateOptions extends Selection {
   readonly verify: boolean;
   /** Whether to write a backup that lacks something. */
   readonly allowIncomplete?: boolean;
+  /** Whether partitions without a leader, and groups without a coordinator, keep the state of the last backup. */
+  readonly allowOutages?: boolean;
   /** Default: the brokers are asked for them. */
   readonly credentials?: readonly SavedCredential[];
   /** What the caller leaves out. */
@@ -83,7 +85,7 @@ async function saveCluster(given: Job, options: CreateOptions) {
   const earlier = await earlierTopics(job, options.full ? [] : [last, unfinished], options);
   const internalTopicIds = listed.filter(isInternal).map((topic) => topic.id);
   const base = { id, clusterId: cluster.clusterId, internalTopicIds, groups: [], notes: [], ...NO_SETTINGS };
-  const copy = new ClusterCopy(job, options, earlier, (topics) =>
+  const copy = new ClusterCopy(job, options, { earlier, last }, (topics) =>
     writeManifest(store, UNFINISHED_NAME, { ...base, topics }),
   );
   try {
@@ -101,6 +103,7 @@ async function saveCluster(given: Job, options: CreateOptions) {
 /** `report` returns the notes so far. It throws if something is missing, and the user has not accepted that. */
 function withReport(given: Job, options: CreateOptions) {
   const [notes, missing] = [new Set(options.notes), new Set<string>()];
+  const outages = options.allowOutages ? new Set<string>() : undefined;
   const note = (text: string): void => {
     if (!notes.has(text)) given.note(text);
     notes.add(text);
@@ -111,14 +114,15 @@ function withReport(given: Job, options: CreateOptions) {
         'BACKUP_FAILED',
         `no backup was made, because it would be incomplete. ${someOf([...missing].map((text) => `(${text})`))}`,
         {
-          remedy: 'Give the user the rights in docs/backup.md, or save the rest with --allow-incomplete.',
+          remedy: 'Remove the cause (docs/backup.md lists the rights), or save the rest with --allow-incomplete.',
         },
       );
     }
-    for (const text of missing) note(text);
-    return { notes: [...notes], missing: [...missing] };
+    const all = [...missing, ...(outages ?? [])];
+    for (const text of all) note(text);
+    return { notes: [...notes], missing: all };
   };
-  return { job: { ...given, note, missing: (text: string) => void missing.add(text) }, report };
+  return { job: { ...given, note, outages, missing: (text: string) => void missing.add(text) }, report };
 }
 
 async function saveState(job: Job & SavingJob, copy: ClusterCopy, last: Manifest | undefined) {

@@ -4,6 +4,8 @@ import type { BackupStore } from './store.ts';
 
 export interface Job extends ClusterJob {
   readonly store: BackupStore;
+  /** Paces the copy of whole partitions. */
+  readonly throttle?: (bytes: number, signal: AbortSignal) => Promise<void> | undefined;
 }
 
 /** For the steps that do not care where the records are kept. */

@@ -1,29 +1,23 @@
 /** Copies the batches of one partition into files, after those that earlier backups have. */
 import { SluiceError } from '../base/errors.ts';
-import { sleep } from '../base/scheduling/waiting.ts';
 import { type LeaderEpoch, type Offset, partitionName, type Timestamp, type TopicPartition } from '../base/units.ts';
-import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
+import type { Uuid } from '../base/uuid.ts';
 import type { PartitionResponse } from '../client/consumer/fetch-request.ts';
-import { brokerError, permanentBrokerError } from '../client/errors.ts';
 import { listOffsets } from '../client/list-offsets.ts';
 import type { FoundOffset } from '../client/offset-request.ts';
-import { fetch } from '../protocol/apis/fetch.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import * as batch from '../records/batch.ts';
 import { BROKEN, matchesChecksum, PARTIAL, wholeBatchBytes } from '../records/bounds.ts';
 import { crc32c } from '../records/crc32c.ts';
 import { headerTimestamp } from '../records/max-timestamp.ts';
 import { type Commit, CommitFinder } from './cut/commits.ts';
+import { FETCH_BYTES, type FetchPosition, fetchBatches } from './fetch-batches.ts';
 import type { Job } from './job.ts';
 import { type RecordFile, recordFileName, type SavedPartition, sha256Of } from './manifest.ts';
 import { withSegments } from './tier-references.ts';
 import { readRecordFile } from './verify.ts';
 
 const FILE_BYTES = 16 * 2 ** 20;
-const FETCH_BYTES = 4 * 2 ** 20;
-const FETCH_WAIT_MS = 500;
-/** From this version on, the leader compares the epoch of the last fetched batch with its log (KIP-595). */
-const DIVERGENCE_VERSION = 12;
 /** How often a partition may lose records while it is copied. */
 const MAX_RESTARTS = 20;
 /** The files of a compacted partition also have the replaced records. It is copied whole when they have grown by this factor. */
@@ -35,6 +29,8 @@ export interface CopyPlan extends TopicPartition {
   readonly plannedAt: Timestamp;
   readonly isCompacted: boolean;
   readonly isTiered: boolean;
+  /** False if `earlier` is only from an interrupted backup. */
+  readonly isInLastBackup: boolean;
   /** The usable part of an earlier backup. */
   readonly earlier?: SavedPartition;
   /** From then on, compaction may have removed the tombstones and markers that follow `earlier`. */
@@ -94,6 +90,11 @@ export class PartitionCopy {
 
   get remainingOffsets(): number {
     return Math.max(0, this.#endOffset - this.#position);
+  }
+
+  /** Whether an earlier backup has reached the end of the log. */
+  get #isContinued(): boolean {
+    return this.#plan.earlier !== undefined && this.#plan.isInLastBackup;
   }
 
   get #last(): Omit<RecordFile, 'sha256'> | undefined {
@@ -207,47 +208,14 @@ export class PartitionCopy {
       }
       if ((this.#pendingFile?.bytes ?? 0) >= FILE_BYTES) await this.#writeFile();
       onFetched(remainingOffsets - this.remainingOffsets, this.copiedBytes - copiedBytes);
+      // New records are copied at any rate, or the backups of a busy cluster would never catch up.
+      if (this.#completeAt === undefined && !this.#isContinued)
+        await this.#job.throttle?.(this.copiedBytes - copiedBytes, signal);
     }
   }
 
-  /** Reads like a `read_uncommitted` consumer, which gets the markers too. */
-  #fetch(
-    { fetchOffset, lastEpoch, maxBytes }: { fetchOffset: Offset; lastEpoch: LeaderEpoch; maxBytes: number },
-    signal: AbortSignal,
-  ): Promise<PartitionResponse> {
-    const { cluster } = this.#job;
-    const { topic, topicId, partition } = this.#plan;
-    const expectsRecords = fetchOffset < this.#endOffset;
-    const attempt = async (): Promise<PartitionResponse> => {
-      if ((await cluster.topic(topic, { signal })).id !== topicId) {
-        throw permanentBrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${topic}`);
-      }
-      const { leader, leaderEpoch: currentLeaderEpoch } = await cluster.leader(topic, partition, signal);
-      const connection = await cluster.connection(leader);
-      const atMostVersion = topicId === ZERO_UUID ? fetch.before.topicIds : Infinity;
-      const lastFetchedEpoch = connection.versions.choose(fetch, atMostVersion) >= DIVERGENCE_VERSION ? lastEpoch : -1;
-      const partitions = [
-        { partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes: maxBytes },
-      ];
-      const limits = { maxWaitMs: expectsRecords ? FETCH_WAIT_MS : 0, minBytes: 1, maxBytes };
-      const body = { ...limits, topics: [{ topic, topicId, partitions }], forgottenTopicsData: [] };
-      const { errorCode, responses, throttleTimeMs } = await connection.request(fetch, body, { atMostVersion });
-      if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, this.#name);
-      if (throttleTimeMs > 0) await sleep(cluster.dependencies.clock, throttleTimeMs, { signals: [signal] });
-      const found = responses[0]?.partitions[0];
-      if (found !== undefined) {
-        if (found.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return found;
-        if (found.errorCode !== ErrorCode.NONE) throw brokerError(found.errorCode, this.#name);
-        const hasBatch = found.records !== null && wholeBatchBytes(found.records, 0) !== PARTIAL;
-        if (hasBatch || !expectsRecords || found.divergingEpoch.endOffset >= 0) return found;
-      }
-      throw brokerError(
-        ErrorCode.OFFSET_NOT_AVAILABLE,
-        this.#name,
-        `the leader returns no records at offset ${fetchOffset}`,
-      );
-    };
-    return cluster.retrying({ signal, onFailure: () => cluster.forgetTopic(topic) }, attempt);
+  #fetch(position: FetchPosition, signal: AbortSignal): Promise<PartitionResponse> {
+    return fetchBatches({ ...this.#job, signal }, { ...this.#plan, endOffset: this.#endOffset }, position);
   }
 
   /** Returns false if the batches overlap the saved ones, which shows that the log has changed. */

@@ -7,6 +7,8 @@ import type { RestorePart } from './restore/scope.ts';
 export interface SavingJob extends ClusterJob {
   /** Reports something that was asked for and cannot be saved. The backup then fails, unless the user accepts that. */
   missing(text: string): void;
+  /** If present, whatever has no leader keeps the state of the last backup, and is reported here. Otherwise the backup waits. */
+  readonly outages?: Set<string> | undefined;
 }
 
 export interface SavedScope {

@@ -4,7 +4,16 @@ import type { Commit } from './cut/commits.ts';
 import { withOtherParts } from './point-in-time.ts';
 
 function commit(timestamp: number, more: Partial<Commit> = {}): Commit {
-  return { producerId: 1, epoch: 0, offset: 0, timestamp, beganAt: timestamp, hasOwnEpoch: false, ...more };
+  return {
+    producerId: 1,
+    epoch: 0,
+    offset: 0,
+    timestamp,
+    firstOffset: 0,
+    beganAt: timestamp,
+    hasOwnEpoch: false,
+    ...more,
+  };
 }
 
 function keptWithoutLast(...all: Commit[]): number[] {

@@ -26,7 +26,10 @@ export interface Pruned {
  */
 export async function pruneBackups(
   store: BackupStore,
-  { keep, dryRun }: { readonly keep: number | ((ids: readonly string[]) => string[]); readonly dryRun: boolean },
+  {
+    keep,
+    dryRun,
+  }: { readonly keep: number | ((ids: readonly string[]) => Promise<string[]>); readonly dryRun: boolean },
 ): Promise<Pruned> {
   // The lock would create a directory whose name is mistyped.
   await requireBackupIds(store);
@@ -35,7 +38,7 @@ export async function pruneBackups(
   const unused = await store.list(RECORDS_FOLDER);
   await requireFiles(store, ids.at(-1)!, unused);
   const kept = new Set([
-    ...(typeof keep === 'number' ? ids.slice(-keep) : keep(ids)),
+    ...(typeof keep === 'number' ? ids.slice(-keep) : await keep(ids)),
     ...(await newestComplete(store, ids)),
   ]);
   for (const name of [...[...kept].map(manifestName), UNFINISHED_NAME]) {

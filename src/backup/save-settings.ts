@@ -24,6 +24,7 @@ import type { SavingJob } from './parts.ts';
 export type Settings = Pick<Manifest, 'configs' | 'quotas' | 'credentials' | 'acls'>;
 
 export const NO_SETTINGS: Settings = { configs: [], quotas: [], credentials: [], acls: [] };
+const NO_COORDINATOR = 'Some groups have no coordinator, and keep what was saved before.';
 const MAX_RESOURCES_PER_REQUEST = 200;
 /** Commits wait while the offsets are read. */
 const MAX_PARALLEL_GROUPS = 64;
@@ -159,14 +160,25 @@ export function savedCredentials(
 }
 
 /** No broker lists the groups whose coordinator is down, so this waits for all coordinators. */
-export function listAllGroups({ cluster, signal }: SavingJob): Promise<ListedGroup[]> {
+export function listAllGroups({ cluster, signal, outages }: SavingJob): Promise<ListedGroup[]> {
   return cluster.retrying(signal, async () => {
     const { results, errors, uncoordinated } = await listAvailableGroups(cluster);
-    if (uncoordinated !== undefined)
+    if (uncoordinated !== undefined && outages !== undefined) outages.add(NO_COORDINATOR);
+    else if (uncoordinated !== undefined)
       throw new SluiceError('COORDINATOR_NOT_AVAILABLE', uncoordinated, { retriable: true });
     if (errors.length > 0) throw errors[0];
     return results;
   });
+}
+
+/** The groups of the last backup that cannot be asked for now. */
+export function uncoordinatedAmong<Group extends { readonly id: string }>(
+  job: SavingJob,
+  earlier: readonly Group[],
+  listed: readonly ListedGroup[],
+): Group[] {
+  const ids = new Set(listed.map(({ id }) => id));
+  return job.outages?.has(NO_COORDINATOR) ? earlier.filter(({ id }) => !ids.has(id)) : [];
 }
 
 /**
@@ -174,11 +186,11 @@ export function listAllGroups({ cluster, signal }: SavingJob): Promise<ListedGro
  * or if the user has lost the right to see it.
  */
 export async function saveGroups(job: SavingJob, earlier: readonly SavedGroup[]): Promise<SavedGroup[]> {
-  const groups: SavedGroup[] = [];
   const listed = await listAllGroups(job);
+  const groups = uncoordinatedAmong(job, earlier, listed);
   const shareGroups = listed.filter(({ type }) => type.toLowerCase() === 'share');
   const ids = new Set([...listed, ...earlier].map(({ id }) => id));
-  for (const { id } of shareGroups) ids.delete(id);
+  for (const { id } of [...shareGroups, ...groups]) ids.delete(id);
   await inParallel([...ids], { limit: MAX_PARALLEL_GROUPS, signal: job.signal }, async (id, signal) => {
     const found = await unlessRefused(job, `The offsets of group ${id}`, () =>
       groupOffsets(job.cluster, id, { signal }),

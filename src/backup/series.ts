@@ -3,9 +3,9 @@ import { type Clock, systemClock } from '../base/clock.ts';
 import { SluiceError } from '../base/errors.ts';
 import { type Random, systemRandom } from '../base/random.ts';
 import { listFolders, type ObjectStore } from '../object-store/object-store.ts';
-import { SERIES_FOLDER } from '../storage/remote/store-notes.ts';
+import { type BackupNeed, SERIES_FOLDER } from '../storage/remote/store-notes.ts';
 import { BucketStore } from './bucket-store.ts';
-import { isDamage, listBackupIds, manifestName, readManifest, recordFilesOf } from './manifest.ts';
+import { isDamage, listBackupIds, type Manifest, manifestName, readManifest, timeOfCut } from './manifest.ts';
 import type { BackupStore } from './store.ts';
 
 const SERIES_NAME = /^(\d{8}T\d{6}\.\d{3}Z)-([^/]+)\/$/;
@@ -58,17 +58,36 @@ export async function onlySeries(tier: ObjectStore, wantedId?: string): Promise<
   });
 }
 
-/** The keys of the `.log` objects that automatic backups refer to. */
-export async function neededSegments(tier: ObjectStore): Promise<Set<string>> {
-  const keys = new Set<string>();
+/** Manifests never change, so `known` keeps what they need from one call to the next. */
+export async function needsOfBackups(
+  tier: ObjectStore,
+  known = new Map<string, BackupNeed[]>(),
+): Promise<BackupNeed[]> {
+  const pruned = new Set(known.keys());
   for (const { store } of await listSeries(tier)) {
     for (const id of await listBackupIds(store)) {
+      const key = `${store.location}/${id}`;
+      if (pruned.delete(key)) continue;
       // It may have been pruned since the list.
       const manifest = await readManifest(store, manifestName(id)).catch((error: unknown) => {
         if (!isDamage(error)) throw error;
       });
-      for (const [key, { segment }] of recordFilesOf(manifest?.topics ?? [])) if (segment) keys.add(key);
+      if (manifest) known.set(key, needsOf(manifest));
     }
   }
-  return keys;
+  for (const key of pruned) known.delete(key);
+  return [...known.values()].flat();
+}
+
+function needsOf(manifest: Manifest): BackupNeed[] {
+  return manifest.topics
+    .map(({ id: topicId, partitions }) => ({
+      topicId,
+      cutAt: timeOfCut(manifest),
+      hasSegments: partitions.some(({ files }) => files[0]?.segment !== undefined),
+      startOffsets: partitions.map(({ startOffset }) => startOffset),
+    }))
+    .filter(
+      ({ hasSegments }, at) => hasSegments || /true/i.test(manifest.topics[at]!.configs['remote.storage.enable'] ?? ''),
+    );
 }

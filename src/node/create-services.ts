@@ -138,7 +138,8 @@ export function createServices(
     brokerLiveness: role.brokerLiveness,
     handleEnveloped: (frame, connection) => internal.handleEnveloped(frame, connection),
   };
-  const requests = { createTopics, alterPartition: alterPartitionThrough(gateway, context) };
+  const handleOwn: FrameHandler = (frame, connection) => internal.handleOwn(frame, connection);
+  const requests = { createTopics, handleOwn, alterPartition: alterPartitionThrough(gateway, context) };
   const features = createFeatures(context, { ...core, ...requests, replicas, image, services: () => services });
   const services: BrokerServices = { ...core, ...features };
   countDurableState(services);

@@ -7,7 +7,7 @@ import { listFolders, type ObjectStore } from '../object-store/object-store.ts';
 import { openObjectStore } from '../object-store/open-object-store.ts';
 import type { AlterPartition } from '../replication/isr-proposals.ts';
 import type { Replicas } from '../replication/replicas.ts';
-import { SERIES_FOLDER } from '../storage/remote/store-notes.ts';
+import { type BackupNeed, SERIES_FOLDER } from '../storage/remote/store-notes.ts';
 import { TransferThreads } from '../storage/remote/transfer-threads.ts';
 import type { Catalog } from '../tier/catalog/catalog.ts';
 import { controllerChecks } from '../tier/removal/controller-checks.ts';
@@ -38,6 +38,7 @@ export function createTier(
   const isReal = context.openObjectStore === undefined && context.hasRealDisk;
   const createThreads = () =>
     isReal ? new TransferThreads(location, { cores: availableCores(), hasObjects, clock, logger }) : undefined;
+  const knownNeeds = new Map<string, BackupNeed[]>();
   const catalog = createCatalog();
   const tier: Tier = new Tier({
     brokerId,
@@ -53,7 +54,7 @@ export function createTier(
       directoryIds: context.logs.directories().flatMap(({ id }) => id ?? []),
       place: `${image().brokers.get(brokerId)?.endpoints[0]?.host}:${context.directories.metadataPath}`,
     }),
-    segmentsOfBackups: () => segmentsOfBackups(store),
+    needsOfBackups: () => needsOfBackups(store, knownNeeds),
     logDirectories: () => context.logs.onlineDirectories,
     config,
     image,
@@ -66,7 +67,7 @@ export function createTier(
 }
 
 /** A broker whose store has no backups loads none of their code. */
-async function segmentsOfBackups(store: ObjectStore): Promise<Iterable<string>> {
+async function needsOfBackups(store: ObjectStore, known: Map<string, BackupNeed[]>): Promise<BackupNeed[]> {
   if ((await listFolders(store, SERIES_FOLDER).next()).done) return [];
-  return (await import('../backup/series.ts')).neededSegments(store);
+  return (await import('../backup/series.ts')).needsOfBackups(store, known);
 }

@@ -4,6 +4,7 @@ import { localLoad } from '../balancer/local-load.ts';
 import type { RunningCoordinator } from '../broker/coordinators.ts';
 import type { Feature } from '../broker/features/feature.ts';
 import { ProblemMonitor } from '../broker/features/problem-monitor.ts';
+import type { FrameHandler } from '../broker/requests/internal-requests.ts';
 import { ShareSessions } from '../broker/requests/share-sessions.ts';
 import type { BrokerServices, FeatureServices } from '../broker/services.ts';
 import { QUEUE_FEATURE } from '../config/queues.ts';
@@ -40,6 +41,8 @@ export interface Core extends Omit<BrokerServices, keyof FeatureServices> {
   readonly image: () => MetadataImage;
   readonly createTopics: CreateTopics;
   readonly alterPartition: AlterPartition;
+  /** Handles a request of this process, without access control. */
+  readonly handleOwn: FrameHandler;
   /** Not available before `createFeatures` has returned. */
   readonly services: () => BrokerServices;
 }
@@ -55,7 +58,7 @@ export function createFeatures(node: NodeContext, core: Core): FeatureServices {
     ...core.coordinators.map(({ coordinator }) => featureOf(coordinator)),
     ...registry.features,
     balancer,
-    ...createAutomaticBackups(node, core.image, tier.services.tier),
+    ...createAutomaticBackups(node, core, tier.services.tier),
   ];
   for (const feature of features) {
     core.replicas.addListener(feature);

@@ -1,20 +1,19 @@
 import type { Clock } from '../base/clock.ts';
-import { onAbort, sleep } from '../base/scheduling/waiting.ts';
+import { ByteRate } from '../base/scheduling/byte-rate.ts';
+import { onAbort } from '../base/scheduling/waiting.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 
 /** Limits how many segments a broker uploads at once, and how fast. Partitions take turns. */
 export class CopyLimits {
   readonly #config: () => BrokerConfig;
-  readonly #clock: Clock;
+  readonly throttle: ByteRate['throttle'];
   /** At most one for each partition. */
   readonly #waiting = new Set<() => void>();
   #running = 0;
-  /** When the bytes so far are paid for, on the monotonic clock. */
-  #paidAtMs = 0;
 
   constructor({ config, clock }: { readonly config: () => BrokerConfig; readonly clock: Clock }) {
     this.#config = config;
-    this.#clock = clock;
+    this.throttle = new ByteRate(clock, () => config().get('remote.log.manager.copy.max.bytes.per.second')).throttle;
   }
 
   /** Runs `copy` when it is its turn. Rejects if `signal` fires first. */
@@ -47,14 +46,5 @@ export class CopyLimits {
       this.#running++;
       begin();
     }
-  }
-
-  /** Call it before `bytes` are sent. Undefined if they may be sent now. */
-  throttle(bytes: number, signal: AbortSignal): Promise<void> | undefined {
-    const nowMs = this.#clock.monotonicMs();
-    const bytesPerMs = this.#config().get('remote.log.manager.copy.max.bytes.per.second') / 1000;
-    const waitMs = Math.max(0, this.#paidAtMs - nowMs);
-    this.#paidAtMs = nowMs + waitMs + bytes / bytesPerMs;
-    return waitMs < 1 ? undefined : sleep(this.#clock, waitMs, { signals: [signal] });
   }
 }

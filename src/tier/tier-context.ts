@@ -8,6 +8,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { ObjectStore } from '../object-store/object-store.ts';
 import type { Replicas } from '../replication/replicas.ts';
+import type { BackupNeed } from '../storage/remote/store-notes.ts';
 import type { TransferThreads } from '../storage/remote/transfer-threads.ts';
 import type { Catalog } from './catalog/catalog.ts';
 import type { CopyLimits } from './copy-limits.ts';
@@ -27,8 +28,7 @@ export interface TierDependencies {
   readonly replicas: Pick<Replicas, 'partitions'>;
   readonly controller: ControllerChecks;
   readonly identity: () => BrokerIdentity;
-  /** The keys of the segments that the backups in the store refer to. */
-  readonly segmentsOfBackups: () => Promise<Iterable<string>>;
+  readonly needsOfBackups: () => Promise<readonly BackupNeed[]>;
   /** Those that are online. */
   readonly logDirectories: () => readonly string[];
   /** The current configuration, including dynamic values. */

@@ -85,9 +85,13 @@ export class Tier {
     return this.#partitions.size === 0 || [...this.partitions()].some(({ catalog }) => catalog.isLoaded);
   }
 
-  /** Whether a clone and its original may both use the store, as on the day after a move. Rejects while that is unknown. */
-  async mayBeShared(): Promise<boolean> {
-    return (await this.#ownership.isShared()) || !this.#ownership.mayRemove();
+  /** Whether a clone and its original both use the store. Rejects while that is unknown. */
+  isShared(): Promise<boolean> {
+    return this.#ownership.isShared();
+  }
+
+  movedAtMs(): number | undefined {
+    return this.#ownership.movedAtMs();
   }
 
   onMetadataUpdate({ deletedTopics }: MetadataDelta): void {

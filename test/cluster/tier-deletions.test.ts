@@ -3,9 +3,13 @@ import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { neededSegments } from '../../src/backup/series.ts';
+import { announceRestore } from '../../src/backup/restore/announce.ts';
+import { needsOfBackups } from '../../src/backup/series.ts';
 import { systemClock } from '../../src/base/clock.ts';
+import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import { eventually, until } from '../../src/base/until.test-support.ts';
+import { Cluster } from '../../src/client/cluster.ts';
+import { systemDependencies } from '../../src/client/dependencies.ts';
 import { blocksOf } from '../deploy/recipes.ts';
 import { TIERED, type TieredNode, TieredSite } from '../harness/object-store/tiered-node.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
@@ -137,7 +141,7 @@ test('an automatic backup keeps the objects of a deleted topic, until it expires
   };
   await backUpEvery(100, HOUR_MS);
   await until(
-    async () => (await neededSegments(node.services.tier!.context.store)).size > 0,
+    async () => (await needsOfBackups(node.services.tier!.context.store)).some(({ hasSegments }) => hasSegments),
     'a backup has the segment',
   );
   await backUpEvery(0, HOUR_MS);
@@ -237,4 +241,55 @@ test('a clone of a quiet cluster removes nothing, until it takes ownership as th
   await original.stop();
   await sluice(clone, recipe(site, 'Clones')[0]!);
   for (const topic of ['deleted', 'expired', 'local']) await site.untilPaths(topic, []);
+});
+
+for (const place of ['data', 'other'])
+  test(`DeleteRecords leaves only what a topic has attached in the cluster "${place}"`, async (context) => {
+    const site = new TieredSite(context);
+    const node = await site.start('data');
+    const reader = place === 'data' ? node : await site.start(place);
+    const folder = await node.create('events', 'a', 'b');
+    await sluice(reader, `tier attach ${site.url} --topic events --as archive`);
+    await node.send('events', 'c', 'd');
+    await node.admin.deleteRecords([{ topic: 'events', partition: 0, before: 3n }]);
+    await eventually(() => assertKept(site, node, folder, 3));
+    assert.deepEqual(await valuesOf(reader, 'archive'), ['a', 'b']);
+  });
+
+test('the end of tiering has a grace period, which a restart does not begin again', async (context) => {
+  const site = new TieredSite(context);
+  const node = await site.start('data', { config: GRACE });
+  const folder = await node.create('events', 'a', 'b');
+  await node.configure('events', OFF);
+  await assertKept(site, node, folder, 2);
+  await sluice(node, `tier restore ${site.url} --topic=events --as=events-restored`);
+  assert.deepEqual(await valuesOf(node, 'events-restored'), ['a', 'b']);
+  await node.stop();
+  await site.start('data', { config: GRACE, clock: { ...systemClock, wallMs: () => Date.now() + 25 * HOUR_MS } });
+  await site.untilPaths(folder, []);
+});
+
+test('a running restore prolongs the grace period', async (context) => {
+  const site = new TieredSite(context);
+  const node = await site.start('data');
+  const folder = await node.create('events', 'a');
+  const clock = new SimulatedClock();
+  await using cluster = new Cluster({ bootstrapServers: node.address }, { ...systemDependencies, clock });
+  {
+    const job = { cluster, signal: context.signal, note: assert.fail, onProgress: () => undefined };
+    await using _note = announceRestore(job, node.services.tier!.context.store);
+    clock.advance(10_000);
+    await until(() => site.paths('sluice-restores/').length > 0);
+    await node.admin.deleteTopic('events');
+    await assertKept(site, node, folder, 1);
+  }
+  await site.untilPaths(folder, []);
+});
+
+test('a purge removes a topic that the catalog has lost too', async (context) => {
+  const site = new TieredSite(context);
+  const node = await withOlderMetadata(site, await site.start('data'), (later) => later.create('events', 'a'));
+  await assertKept(site, node, 'events-', 1);
+  await sluice(node, `tier purge ${site.url} --topic events`);
+  for (const prefix of ['events-', 'sluice-purges']) await site.untilPaths(prefix, []);
 });

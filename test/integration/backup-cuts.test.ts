@@ -6,14 +6,14 @@ import { after, type TestContext, test } from 'node:test';
 import { Client } from 'sluice';
 import { backUpAutomatically } from '../../src/backup/automatic.ts';
 import { type CreateOptions, createBackup } from '../../src/backup/create.ts';
-import { listBackupIds, type Manifest, manifestName, readManifest } from '../../src/backup/manifest.ts';
+import { listBackupIds, type Manifest, manifestName, readManifest, recordFilesOf } from '../../src/backup/manifest.ts';
 import { findBackupStore, openBackupStore } from '../../src/backup/open-backup-store.ts';
 import { manifestAt } from '../../src/backup/point-in-time.ts';
 import { pruneBackups } from '../../src/backup/prune.ts';
 import { backupSource } from '../../src/backup/restore/backup-source.ts';
 import { restoreFrom } from '../../src/backup/restore/restore.ts';
 
-import { listSeries, neededSegments } from '../../src/backup/series.ts';
+import { listSeries } from '../../src/backup/series.ts';
 import type { BackupStore } from '../../src/backup/store.ts';
 import { verifyBackups, withoutExpired } from '../../src/backup/verify.ts';
 import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
@@ -63,6 +63,7 @@ async function start(context: TestContext, config = {}, dataDirectory = temporar
     client,
     job,
     close,
+    lines: broker.lines,
     admin: client.admin(),
     write: (value: string, name = topic) => producer.send({ topic: name, value }),
     backUp: (store: BackupStore, options: Partial<CreateOptions> = {}) =>
@@ -140,7 +141,7 @@ test('if brokers do not hold commits back, the markers decide', async (context) 
     { ...onCluster, operation: 'all', permission: 'allow' },
     { ...onCluster, operation: 'alter', permission: 'deny' },
   ]);
-  const options = { commitsOffsets: false };
+  const options = { commitsOffsets: true };
   const load = await startBookings(source.client, options);
   const least = await load.advance();
   await source.backUp(store).finally(load.stop);
@@ -214,8 +215,12 @@ test('automatic backups refer to tiered segments, and tell their expiry from the
   const store = await findBackupStore(url);
   const [job, manifest] = [{ ...QUIET, store }, await newest(store)];
   assert.deepEqual(await valuesOf(await restored(context, store)), [...values, 'tail']);
-  const [first, second] = await neededSegments(tier);
+  const [first, second] = recordFilesOf(manifest.topics).map(([key]) => key);
   await source.admin.deleteRecords([{ topic, partition: 0, before: 1n }]);
+  await until(() => source.lines.some(({ message }) => /an automatic backup needs/.test(message)));
+  assert.deepEqual(await valuesOf(await restored(context, store)), [...values, 'tail']);
+  const set = { 'sluice.backup.retention.ms': '1', 'sluice.backup.interval.ms': '0' };
+  await source.admin.alterConfigs([{ type: 'broker', name: '', set }]);
   await until(async () => (await tier.head(first!)) === undefined);
   assert.equal((await withoutExpired(job, manifest)).topics[0]!.partitions[0]!.startOffset, 1);
   await tier.delete(second!);
@@ -243,7 +248,7 @@ test('automatic backups keep few objects, and a new cluster with the same id lea
   assert.deepEqual(await valuesOf(await restored(context, await findBackupStore(store.location))), values);
 });
 
-test('a broker makes backups by itself, without credentials and excluded topics, and its clone elsewhere', async (context) => {
+test('a broker makes backups by itself, without credentials and excluded topics, and goes on after a move', async (context) => {
   const url = `file://${temporary()}`;
   const [disk, copy] = [temporary(), temporary()];
   const source = await start(context, { ...tieredAt(url), 'sluice.backup.exclude.topics': 'logs.*' }, disk);
@@ -255,10 +260,54 @@ test('a broker makes backups by itself, without credentials and excluded topics,
   assert.match(notes.join(), /Users are not saved/);
   await source.close();
   cpSync(disk, copy, { recursive: true });
+  const store = await findBackupStore(url);
+  const earlier = await listBackupIds(store);
   await start(context, tieredAt(url), copy);
-  const counts = await eventually(async () => {
-    const [original, clone] = await listSeries(openObjectStore(url));
-    return [(await newest(original!.store)).topics.length, (await newest(clone!.store)).topics.length];
-  });
-  assert.deepEqual(counts, [1, 2]);
+  const seen = new Set(earlier);
+  await until(async () => seen.add((await listBackupIds(store)).at(-1)!).size > earlier.length + 1);
+  assert.deepEqual((await listBackupIds(store)).slice(0, earlier.length), earlier);
+  assert.equal((await listSeries(openObjectStore(url))).length, 1);
+});
+
+test('the last automatic backup before a deletion stays', async (context) => {
+  const [url, source] = [`file://${temporary()}`, await start(context)];
+  for (const value of ['a', 'b']) await source.write(value).then(() => source.backUpInto(url));
+  await source.admin.deleteRecords([{ topic, partition: 0, before: 2n }]);
+  for (const value of 'cdefg') await source.write(value).then(() => source.backUpInto(url));
+  const store = await findBackupStore(url);
+  const [oldest, ...others] = await listBackupIds(store);
+  const client = await restored(context, store, await readManifest(store, manifestName(oldest!)));
+  assert.deepEqual([await valuesOf(client), others.length], [['a', 'b'], 3]);
+});
+
+test('only the first copy of a partition is throttled', async (context) => {
+  const [source, store] = [await start(context), openBackupStore(temporary())];
+  const throttle = context.mock.fn((_bytes: number) => undefined);
+  const backUp = () => createBackup({ ...source.job, store, throttle }, { topics: [], full: false, verify: false });
+  const { copiedBytes } = await source.write('a').then(backUp);
+  await source.write('b').then(backUp);
+  assert.deepEqual(
+    throttle.mock.calls.map((call) => call.arguments[0]),
+    [copiedBytes],
+  );
+});
+
+test('a secured single node makes backups without a login or rights', async (context) => {
+  const [url, dataDirectory] = [`file://${temporary()}`, temporary()];
+  const open = await start(context, {}, dataDirectory);
+  const value = 'a'.repeat(500_000);
+  await open.write(value).finally(open.close);
+  const config = {
+    ...tieredAt(url),
+    ...AUTHORIZER,
+    'allow.everyone.if.no.acl.found': 'false',
+    listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
+    'inter.broker.listener.name': 'SASL_PLAINTEXT',
+    'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
+    'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-512',
+    'sluice.backup.interval.ms': '1',
+  };
+  const secured = await startTestBroker({ config, dataDirectory });
+  await eventually(async () => newest(await findBackupStore(url))).finally(() => secured.close());
+  assert.deepEqual(await valuesOf(await restored(context, await findBackupStore(url))), [value]);
 });

@@ -16,6 +16,8 @@ export interface Commit {
   readonly timestamp: Timestamp;
   /** The timestamp of its first batch, if that is earlier. */
   readonly beganAt: Timestamp;
+  /** Of its first batch; 0 if that was not read. */
+  readonly firstOffset: Offset;
   /** No other transaction of the producer has this epoch (KIP-890). Otherwise nothing says which markers belong together. */
   readonly hasOwnEpoch: boolean;
 }
@@ -24,7 +26,9 @@ const MAX_MARKER_BYTES = 4096;
 const MAX_OPEN_TRANSACTIONS = 100_000;
 
 export class CommitFinder {
-  readonly #open = new BoundedMap<ProducerId, { epoch: number; timestamp: Timestamp }>(MAX_OPEN_TRANSACTIONS);
+  readonly #open = new BoundedMap<ProducerId, { epoch: number; timestamp: Timestamp; firstOffset: Offset }>(
+    MAX_OPEN_TRANSACTIONS,
+  );
 
   /** Takes the batches of one log in their order. */
   next(bytes: Buffer, at: number): Commit | undefined {
@@ -32,7 +36,10 @@ export class CommitFinder {
     if (!batch.isTransactional(bits)) return undefined;
     const producerId = batch.producerId(bytes, at);
     const seen = { epoch: batch.producerEpoch(bytes, at), timestamp: batch.maxTimestamp(bytes, at) };
-    const first = this.#open.get(producerId) ?? seen;
+    const first = this.#open.get(producerId) ?? {
+      ...seen,
+      firstOffset: batch.isControl(bits) ? 0 : batch.baseOffset(bytes, at),
+    };
     if (!batch.isControl(bits)) {
       this.#open.set(producerId, first);
       return undefined;
@@ -40,7 +47,14 @@ export class CommitFinder {
     this.#open.delete(producerId);
     if (controlTypeOf(markerIn(bytes, at)?.key ?? null) !== ControlType.COMMIT) return undefined;
     const beganAt = Math.min(first.timestamp, seen.timestamp);
-    return { ...seen, producerId, offset: batch.baseOffset(bytes, at), beganAt, hasOwnEpoch: seen.epoch > first.epoch };
+    return {
+      ...seen,
+      producerId,
+      offset: batch.baseOffset(bytes, at),
+      beganAt,
+      firstOffset: first.firstOffset,
+      hasOwnEpoch: seen.epoch > first.epoch,
+    };
   }
 }
 

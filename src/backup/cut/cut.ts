@@ -4,17 +4,17 @@
  * is in doubt, a later one is taken.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { BoundedMap } from '../../base/collections/bounded-map.ts';
-import { getOrCreate } from '../../base/collections/maps.ts';
-import type { Offset, ProducerId, Timestamp } from '../../base/units.ts';
+import type { Offset, Timestamp } from '../../base/units.ts';
 import type { ClusterCopy, LogEnds } from '../cluster-copy.ts';
 import { someOf } from '../job.ts';
 import type { SavedGroup } from '../manifest.ts';
 import type { SavingJob } from '../parts.ts';
 import { saveGroups } from '../save-settings.ts';
+import { CommitSorter } from './commit-sorter.ts';
 import type { Commit } from './commits.ts';
 import { whileCommitsWait } from './hold-commits.ts';
-import { MarkerWait } from './marker-wait.ts';
+import { MarkerWait, nameOf, offsetsAt } from './marker-wait.ts';
+import { findOffsetsPartitions, readOffsetsCommits, withCommittedOffsets } from './offsets-log.ts';
 
 export interface Cut {
   readonly cutAt: Timestamp;
@@ -23,22 +23,29 @@ export interface Cut {
   readonly undone: ReadonlyMap<string, readonly Offset[]>;
 }
 
-type Attempt = Cut & { readonly doubts: readonly string[] };
+interface Attempt extends Cut {
+  /** What is known to be wrong. */
+  readonly faults: readonly string[];
+  /** What these brokers do not let this user find out. */
+  readonly doubts?: readonly string[];
+}
 
 const MAX_CUTS = 10;
 /** Each may have delayed commits by seconds. */
 const MAX_FAILED_HOLDS = 2;
-const MAX_PRODUCERS = 100_000;
+const MAX_CUTS_IN_DOUBT = 3;
+const OLD_PROTOCOL =
+  'Producers use the transaction protocol from before Kafka 4.0, so only the times of markers show that their last transactions are whole.';
+const UNREAD_OFFSETS =
+  'Group offsets may be older than the last transactions, because __consumer_offsets could not be read.';
 const NO_HOLD =
-  'Pause the producers, or use a user with Alter on the cluster, for whom brokers of Sluice hold commits back.';
+  'To be certain, pause the producers, or use a user with Alter on the cluster, for whom brokers of Sluice hold commits back.';
 
 export class Cutter {
   readonly #job: SavingJob;
   readonly #copy: ClusterCopy;
   readonly #earlierGroups: readonly SavedGroup[];
   readonly #markers: MarkerWait;
-  /** The highest epoch with which each producer has a commit in the copy. */
-  readonly #epochs = new BoundedMap<ProducerId, number>(MAX_PRODUCERS);
 
   constructor(job: SavingJob, copy: ClusterCopy, earlierGroups: readonly SavedGroup[]) {
     this.#job = job;
@@ -57,9 +64,17 @@ export class Cutter {
     for (let cuts = 1, failedHolds = 0; ; cuts++) {
       const held = failedHolds < MAX_FAILED_HOLDS ? await this.#cutWithHold() : undefined;
       if (held === undefined) failedHolds++;
-      const { doubts, ...cut } = held ?? (await this.#cutByMarkers());
-      if (doubts.length > 0 && cuts < MAX_CUTS) continue;
-      for (const doubt of doubts) this.#job.missing(doubt);
+      const { faults, doubts = [], ...cut } = held ?? (await this.#cutByMarkers());
+      // Transactions cannot end while one of their partitions has no leader.
+      const { outages } = this.#job;
+      const isFinal = outages !== undefined && outages.size > 0;
+      if (!isFinal && ((faults.length > 0 && cuts < MAX_CUTS) || (doubts.length > 0 && cuts < MAX_CUTS_IN_DOUBT)))
+        continue;
+      for (const fault of faults) {
+        if (isFinal) outages.add(fault);
+        else this.#job.missing(fault);
+      }
+      for (const doubt of doubts) this.#job.note(`${doubt} ${NO_HOLD}`);
       return cut;
     }
   }
@@ -71,47 +86,48 @@ export class Cutter {
       ends: await this.#copy.readEnds(),
     }));
     return (
-      read && { cutAt: read.ends.readAt, groups: read.groups, undone: new Map(), doubts: await this.#copyTo(read.ends) }
+      read && { cutAt: read.ends.readAt, groups: read.groups, undone: new Map(), faults: await this.#copyTo(read.ends) }
     );
   }
 
-  /** A transaction counts if it has a marker before the first ends. The copy goes on to second ends, before which it has all. */
+  /** The copy goes on beyond the cut, until the transactions that count have all their markers. */
   async #cutByMarkers(): Promise<Attempt> {
+    const job = this.#job;
+    const ofGroups = await findOffsetsPartitions(job);
     let hasAllMarkers = true;
-    const readEnds = () =>
-      this.#copy.readEnds(async (all) => {
-        if (!(await this.#markers.wait(all))) hasAllMarkers = false;
+    const readEnds = async ({ waits }: { waits: boolean }): Promise<LogEnds> => {
+      const { readAt, offsets } = await this.#copy.readEnds(async (all) => {
+        if (waits && !(await this.#markers.wait([...all, ...ofGroups]))) hasAllMarkers = false;
       });
-    const groups = await saveGroups(this.#job, this.#earlierGroups);
-    const [first, second] = [await readEnds(), await readEnds()];
-    const haveGroupsMoved = !isDeepStrictEqual(groups, await saveGroups(this.#job, this.#earlierGroups));
-    const late: (Commit & { name: string })[] = [];
-    let hasCommits = false;
-    const doubts = await this.#copyTo(second, (name, commit) => {
-      hasCommits = true;
-      if (commit.offset < (first.offsets.get(name)?.offset ?? 0)) this.#count(commit);
-      else late.push({ ...commit, name });
-    });
-    const undone = new Map<string, Offset[]>();
-    for (const { name, producerId, epoch, offset } of late)
-      if (epoch > (this.#epochs.get(producerId) ?? -1)) getOrCreate(undone, name, () => []).push(offset);
-    for (const commit of late) this.#count(commit);
-    if (!hasAllMarkers || late.some(({ hasOwnEpoch }) => !hasOwnEpoch))
-      doubts.push(`A transaction may be saved in only some of its partitions. ${NO_HOLD}`);
-    else if (hasCommits && haveGroupsMoved)
-      doubts.push(`Group offsets may be older than the transactions that have committed them. ${NO_HOLD}`);
-    return { cutAt: first.readAt, groups, undone, doubts };
+      const more = (await offsetsAt(job, ofGroups, 'latest')).map((end) => [nameOf(end), end] as const);
+      return { readAt, offsets: new Map([...offsets, ...more]) };
+    };
+    const before = await readEnds({ waits: false });
+    const groups = await saveGroups(job, this.#earlierGroups);
+    const [cut, after] = [await readEnds({ waits: true }), await readEnds({ waits: false })];
+    // After the first wait, the transactions that were open have a marker. After the second, they have all.
+    await readEnds({ waits: true });
+    const last = await readEnds({ waits: true });
+    const commits = await readOffsetsCommits(job, ofGroups, last.offsets);
+    const mayLackOffsets =
+      commits === undefined && !isDeepStrictEqual(groups, await saveGroups(job, this.#earlierGroups));
+    const sorter = new CommitSorter(before.offsets, cut.offsets, after.offsets);
+    for (const commit of commits ?? []) sorter.add(commit.name, commit);
+    const faults = await this.#copyTo(last, (name, commit) => sorter.add(name, commit));
+    if (!hasAllMarkers)
+      faults.push('A committed transaction lacks its markers in some partitions, or has no coordinator.');
+    const { undone, isCertain } = sorter.sort();
+    const doubts = isCertain ? [] : [OLD_PROTOCOL];
+    if (mayLackOffsets && sorter.hasCommits) doubts.push(UNREAD_OFFSETS);
+    const counted = (commits ?? []).filter(({ name, offset }) => !undone.get(name)?.includes(offset));
+    return { cutAt: cut.readAt, groups: withCommittedOffsets(groups, counted), undone, faults, doubts };
   }
 
-  async #copyTo(ends: LogEnds, onCommit = (_name: string, commit: Commit) => this.#count(commit)): Promise<string[]> {
+  async #copyTo(ends: LogEnds, onCommit = (_name: string, _commit: Commit): void => undefined): Promise<string[]> {
     const changed = await this.#copy.copyTo(ends, onCommit);
     if (changed.length === 0) return [];
     return [
       `Keys may be missing, because these logs are compacted or truncated faster than they are copied: ${someOf(changed)}`,
     ];
-  }
-
-  #count({ producerId, epoch }: Commit): void {
-    this.#epochs.set(producerId, Math.max(epoch, this.#epochs.get(producerId) ?? -1));
   }
 }

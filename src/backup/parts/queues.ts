@@ -3,13 +3,14 @@ import { SluiceError } from '../../base/errors.ts';
 import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { sharePartitionsOf } from '../../client/admin/queue-counts.ts';
 import { checked, fields, listOf, mapOf, text, wholeNumber } from '../../client/arguments.ts';
+import { isOutage } from '../../client/silent-brokers.ts';
 import type { ShareProgress } from '../../protocol/apis/sluice-export-progress.ts';
 import { type ClusterJob, MAX_PARALLEL, someOf } from '../job.ts';
 import type { Configs, Manifest, SavedConfigs } from '../manifest.ts';
 import type { BackupPart, SavedScope, SavingJob } from '../parts.ts';
 import type { PartPlan, PlanningJob, RestoreScope } from '../restore/scope.ts';
 import { acceptedConfigs, alterAll } from '../restore/settings.ts';
-import { describeAll, listAllGroups } from '../save-settings.ts';
+import { describeAll, listAllGroups, uncoordinatedAmong } from '../save-settings.ts';
 import { type GroupPositions, planPositions } from './positions.ts';
 import { endOfProgress, exportProgress, importProgress, progressBelow } from './share-progress.ts';
 
@@ -47,7 +48,10 @@ async function save(job: SavingJob, { topics, last }: SavedScope): Promise<Saved
   const ids = [...new Set([...listed, ...queuesIn(last)].map(({ id }) => id))].sort();
   const names = new Set(topics.map(({ name }) => name));
   const inexact: string[] = [];
+  const uncoordinated = uncoordinatedAmong(job, queuesIn(last), listed);
   const queues = await inParallel(ids, { limit: MAX_PARALLEL, signal: job.signal }, async (id, signal) => {
+    const kept = uncoordinated.find((queue) => queue.id === id);
+    if (kept !== undefined) return [kept];
     try {
       const partitions = (await partitionsOf({ ...job, signal }, id)).filter(({ topic }) => names.has(topic));
       if (partitions.length === 0) return [];
@@ -57,6 +61,10 @@ async function save(job: SavingJob, { topics, last }: SavedScope): Promise<Saved
     } catch (error) {
       if (!(error instanceof SluiceError)) throw error;
       if (error.code === 'GROUP_ID_NOT_FOUND') return [];
+      if (job.outages !== undefined && isOutage(error)) {
+        job.outages.add(`Share group ${id} keeps what was saved before: ${error.message}`);
+        return queuesIn(last).filter((queue) => queue.id === id);
+      }
       if (error.code !== 'UNSUPPORTED_VERSION' && !error.code.endsWith('_AUTHORIZATION_FAILED')) throw error;
       job.missing(`The progress of share group ${id} is not saved: ${error.message}`);
       return [];

@@ -44,12 +44,13 @@ export async function attachTier(
 async function tellOwner(
   job: ClusterJob,
   store: ObjectStore,
-  { topic, topicId, description }: StoredTopic,
+  { topic, topicId, description, partitions }: StoredTopic,
 ): Promise<void> {
+  const ends = Buffer.from(partitions.map(({ endOffset }) => endOffset).join());
   const clusterId = job.cluster.clusterId ?? '';
   if (description?.clusterId === clusterId) return;
   try {
-    await store.put(attachmentKey(topicId, clusterId), Buffer.alloc(0), { signal: job.signal });
+    await store.put(attachmentKey(topicId, clusterId), ends, { signal: job.signal });
   } catch (error) {
     job.signal.throwIfAborted();
     job.note(

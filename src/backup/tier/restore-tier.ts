@@ -1,6 +1,7 @@
 /** Copies tiered topics from their bucket. */
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import { type ClusterJob, someOf } from '../job.ts';
+import { announceRestore } from '../restore/announce.ts';
 import type { RestoredTopic, SourceTopic } from '../restore/scope.ts';
 import { type BucketOptions, restoreFromBucket, scanBucket, topicOfBucket } from './bucket-source.ts';
 
@@ -9,6 +10,7 @@ export async function restoreTier(
   store: ObjectStore,
   options: BucketOptions,
 ): Promise<RestoredTopic[]> {
+  await using _note = announceRestore(job, options.dryRun ? undefined : store);
   const scanned = await scanBucket(job, store, options);
   const topics: SourceTopic[] = [];
   for (const topic of scanned.topics) topics.push(await topicOfBucket(job, store, topic, scanned.backup, options));
@@ -22,5 +24,5 @@ export async function restoreTier(
       `The restore also uses backup ${backup.id}. Only sluice backup restore brings back its ACLs and other settings${rest}`,
     );
   }
-  return restoreFromBucket(job, store, scanned, topics, options);
+  return await restoreFromBucket(job, store, scanned, topics, options);
 }

@@ -1,4 +1,6 @@
 /** Requests without a client connection: those in another broker's envelope, and this broker's own. */
+
+import { isFileRegion, readPart } from '../../base/files/file-region.ts';
 import type { Connection, RequestHandler } from '../../network/connection.ts';
 import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import { SessionSlots } from '../../network/session-slots.ts';
@@ -10,7 +12,9 @@ export type FrameHandler = (frame: Buffer, connection: Connection) => Promise<Bu
 export function frameHandlerOf(dispatch: RequestHandler): FrameHandler {
   return async (frame, connection) => {
     const reply = await dispatch(frame, connection);
-    return typeof reply === 'string' ? undefined : joinParts(reply).subarray(FRAME_PREFIX_BYTES);
+    if (typeof reply === 'string') return undefined;
+    const parts = reply.some(isFileRegion) ? await Promise.all(reply.map(readPart)) : reply;
+    return joinParts(parts).subarray(FRAME_PREFIX_BYTES);
   };
 }
 

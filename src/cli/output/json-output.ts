@@ -743,6 +743,8 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   'tier list': value(STORED_TOPICS),
   'tier restore': value(STORED_TOPICS),
   'tier attach': value(STORED_TOPICS),
+  'tier purge': value({ topic: 'string', id: 'string' }),
+  'tier take-ownership': value({ url: 'string' }),
   'log dump': lines(new Alternatives(DUMPED, { file: 'string' })),
   'log restore-strays': value({
     metadataLog: 'string?',

@@ -73,7 +73,7 @@ export const tieredStorageOptions = {
   ),
   'sluice.remote.storage.delete.delay.ms': long(
     { default: 86_400_000, min: 0 },
-    'How long the objects of a deleted topic stay, so that sluice tier restore can bring it back. 0 removes them at once.',
+    'How long the objects of a topic stay after its deletion or the end of its tiering, so that sluice tier restore can bring it back. 0 removes them at once.',
   ),
   'sluice.remote.storage.cache.bytes': long(
     { default: GIB, min: 2 ** 24 },
@@ -90,6 +90,10 @@ export const tieredStorageOptions = {
   'sluice.backup.retention.ms': long(
     { default: 86_400_000, min: 1, mode: CLUSTER_WIDE },
     'How far automatic backups reach back. Besides the newest three, one stays for each 24th of this time.',
+  ),
+  'sluice.backup.max.bytes.per.second': long(
+    { default: 32 * 2 ** 20, min: 1, mode: CLUSTER_WIDE },
+    'How fast automatic backups copy whole partitions, as the first backup does. New records have no limit.',
   ),
   'sluice.backup.exclude.topics': list(
     { default: '', mayBeEmpty: true, mode: CLUSTER_WIDE },

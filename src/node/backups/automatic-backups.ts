@@ -7,20 +7,21 @@ import type { BrokerId } from '../../base/units.ts';
 import { startThread } from '../../base/workers/start-thread.ts';
 import { WorkerPool } from '../../base/workers/worker-pool.ts';
 import type { Feature } from '../../broker/features/feature.ts';
+import { type FrameHandler, internalConnection } from '../../broker/requests/internal-requests.ts';
 import { interBrokerListener } from '../../config/listeners.ts';
 import { TIER_FEATURE } from '../../config/remote-log-topic.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { Tier } from '../../tier/tier.ts';
 import type { NodeContext } from '../node-context.ts';
 import { BackupSchedule } from './backup-schedule.ts';
-import type { BackupOrder } from './backup-worker.ts';
+import type { BackupOrder, BackupQuestion } from './backup-worker.ts';
 
 /** With the default interval, the thread takes no memory between two backups. */
 const IDLE_MS = 30_000;
 
 export function createAutomaticBackups(
   node: NodeContext,
-  image: () => MetadataImage,
+  { image, handleOwn }: { readonly image: () => MetadataImage; readonly handleOwn: FrameHandler },
   tier: Tier | undefined,
 ): Feature[] {
   // A thread cannot reach a simulated store.
@@ -39,13 +40,18 @@ export function createAutomaticBackups(
     clock,
     intervalMs: () => config().get('sluice.backup.interval.ms'),
     isResponsible: () => responsibleBroker(image()) === nodeId,
-    async backUp(signal, respond) {
+    async backUp(signal, onSaved) {
+      const connection = { ...internalConnection(), listenerName: endpointOf(node, image()).name };
+      const respond = (question: BackupQuestion) =>
+        'frame' in question
+          ? handleOwn(Buffer.from(question.frame), connection)
+          : onSaved(question.cutAt, question.missing);
       try {
         const { backupId } = await import('../../backup/manifest.ts');
         // Nothing tells a clone from its original, so both leave the backups from before alone.
-        series = (await tier.mayBeShared()) ? (series ?? backupId(clock.wallMs())) : undefined;
+        series = (await tier.isShared()) ? (series ?? backupId(clock.wallMs())) : undefined;
         await pool.run(
-          { ...(await orderOf(node, image())), series, hasObjects: tier.hasObjects() },
+          { ...(await orderOf(node, image())), series, keepsBefore: tier.movedAtMs(), hasObjects: tier.hasObjects() },
           { signal, respond },
         );
       } catch (error) {
@@ -66,11 +72,15 @@ function responsibleBroker({ brokers }: MetadataImage): BrokerId {
   return Math.min(...(withStore.length > 0 ? withStore : running).map(({ id }) => id));
 }
 
+function endpointOf({ nodeId, config }: NodeContext, { brokers }: MetadataImage) {
+  const { endpoints } = brokers.get(nodeId)!;
+  return endpoints.find(({ name }) => name === interBrokerListener(config())) ?? endpoints[0]!;
+}
+
 async function orderOf(node: NodeContext, image: MetadataImage): Promise<Omit<BackupOrder, 'series' | 'hasObjects'>> {
   const { savedCredentials } = await import('../../backup/save-settings.ts');
   const config = node.config();
   const { given, dynamic, jaasFile } = config;
-  const { endpoints } = image.brokers.get(node.nodeId)!;
   const users = [...image.security.scramCredentials.values()];
   const savesUsers = config.get('sluice.backup.credentials.enable') || users.length === 0;
   return {
@@ -81,7 +91,9 @@ async function orderOf(node: NodeContext, image: MetadataImage): Promise<Omit<Ba
       systemProperties: jaasFile.systemProperties,
       content: jaasFile.text(),
     },
-    address: formatEndpoint(endpoints.find(({ name }) => name === interBrokerListener(config)) ?? endpoints[0]!),
+    address: formatEndpoint(endpointOf(node, image)),
+    isOnlyBroker: image.brokers.size === 1,
+    maxBytesPerSecond: config.get('sluice.backup.max.bytes.per.second'),
     exclude: config.get('sluice.backup.exclude.topics'),
     retentionMs: config.get('sluice.backup.retention.ms'),
     credentials: savesUsers ? savedCredentials(users) : [],

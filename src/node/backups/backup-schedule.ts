@@ -11,15 +11,15 @@ export interface ScheduleDependencies {
   intervalMs(): number;
   /** Whether this is the one broker that makes them. */
   isResponsible(): boolean;
-  backUp(signal: AbortSignal, onSaved: (cutAt: Timestamp) => void): Promise<void>;
+  backUp(signal: AbortSignal, onSaved: (cutAt: Timestamp, missing?: readonly string[]) => void): Promise<void>;
 }
 
 const OLD_BACKUP: ProblemKind = {
   check: 'backup-age',
   severity: 'warning',
-  summary: 'Automatic backups are late or fail',
+  summary: 'Automatic backups are late or incomplete',
   remedy:
-    'They need the store, a leader for each partition, and a broker that can log in at its inter-broker listener as a super user. sluice.backup.exclude.topics leaves topics out, and sluice.backup.interval.ms=0 turns backups off.',
+    'They need the store, a leader for each partition, and brokers that log in to each other as super users. sluice.backup.exclude.topics leaves topics out, and sluice.backup.interval.ms=0 turns backups off.',
 };
 const CHECK_MS = 500;
 const MAX_RETRY_PAUSE_MS = 30_000;
@@ -38,6 +38,8 @@ export class BackupSchedule implements Feature {
   #maxPauseMs = MAX_FIRST_PAUSE_MS;
   /** Undefined unless this broker is responsible. Until it has looked into the store, the time since when it is. */
   #savedAt: Timestamp | undefined;
+  /** What the newest backup lacks. */
+  #missing: readonly string[] = [];
   #failing: { readonly sinceMs: number; readonly failure: Failure } | undefined;
 
   constructor(dependencies: ScheduleDependencies) {
@@ -60,6 +62,8 @@ export class BackupSchedule implements Feature {
 
   *problems(): Iterable<Problem> {
     const [age, failing] = [this.age, this.#failing];
+    if (age !== undefined && this.#missing.length > 0)
+      yield { kind: OLD_BACKUP, subject: 'the newest backup', failure: { message: this.#missing.join(' ') } };
     const keepsFailing =
       failing !== undefined && this.#dependencies.clock.monotonicMs() - failing.sinceMs > (age?.maxMs ?? 0);
     if (age === undefined || (age.ms <= age.maxMs && !keepsFailing)) return;
@@ -95,7 +99,8 @@ export class BackupSchedule implements Feature {
 
   async #backUp(signal: AbortSignal): Promise<void> {
     try {
-      await this.#dependencies.backUp(signal, (cutAt) => {
+      await this.#dependencies.backUp(signal, (cutAt, missing = []) => {
+        this.#missing = missing;
         this.#savedAt = cutAt;
       });
       this.#failing = undefined;

@@ -20,6 +20,8 @@ export interface PartitionDescription {
   readonly endOffset?: Offset;
   /** The topic is in its grace period. */
   readonly isDeleted?: boolean;
+  /** When a leader found that the topic is no longer tiered. */
+  readonly turnedOffAtMs?: number;
   readonly lostLog?: LostLog;
 }
 

@@ -33,6 +33,8 @@ export interface ScanOptions {
   readonly end?: LogEnd | undefined;
   /** Whether to take the log from before a loss of all disks, if the store has one. */
   readonly wantsLostLog?: boolean | undefined;
+  /** Whether to take the records below the start of the log that the store still has. It needs `end`. */
+  readonly wantsExpired?: boolean;
   /** From an earlier scan. Manifests never change, so these are not loaded again. */
   readonly known?: ReadonlyMap<Uuid, Manifest> | undefined;
 }
@@ -56,7 +58,8 @@ export async function scanPartition(
   const all = Array.from(manifests.values(), ({ segment }) => segment);
   const { segments, startOffset } = (options.wantsLostLog && lostLogIn(all, description)) || {
     segments: all,
-    startOffset: description?.startOffset,
+    startOffset:
+      description && end && options.wantsExpired ? firstKeptOffset(all, description, end) : description?.startOffset,
   };
   const last = end === undefined ? newestSegment(segments) : segments.find((each) => endsAt(each, end));
   const index =
@@ -65,6 +68,13 @@ export async function scanPartition(
   const upToEnd = segments.filter((each) => end === undefined || index !== undefined || isNoNewer(each, end));
   const log = resolveSegments(upToEnd, epochsIn(index), startOffset, end?.endOffset);
   return { description, manifests, log, problems };
+}
+
+function firstKeptOffset(all: readonly RemoteSegment[], { startOffset }: PartitionDescription, end: LogEnd): Offset {
+  let first = Math.min(startOffset, end.endOffset);
+  for (const segment of all.toSorted((left, right) => right.endOffset - left.endOffset))
+    if (segment.endOffset + 1 >= first) first = Math.min(first, segment.startOffset);
+  return first;
 }
 
 /** If the catalog was lost too, no leader has described the loss, and the new log shows by its segment at offset 0. */

@@ -166,7 +166,12 @@ export class AttachedSource implements SegmentSource {
   async #scan(store: ObjectStore): Promise<void> {
     const { signal } = this.#closed;
     const end = this.#end;
-    const scanned = await scanPartition(store, this.#original, { signal, end, known: this.#scanned?.manifests });
+    const scanned = await scanPartition(store, this.#original, {
+      signal,
+      end,
+      wantsExpired: true,
+      known: this.#scanned?.manifests,
+    });
     const last = [...scanned.manifests.values()].find(({ segment }) => endsAt(segment, end));
     let problem = scanned.problems[0];
     try {
@@ -194,8 +199,8 @@ export class AttachedSource implements SegmentSource {
 }
 
 /** Kafka stores no start, so its first segment counts. A store without any may be the wrong one, and proves nothing. */
-function expiredTo({ description, manifests, problems }: ScannedPartition): Offset {
-  if (description !== undefined) return description.startOffset;
+function expiredTo({ description, log, manifests, problems }: ScannedPartition): Offset {
+  if (description !== undefined) return log.startOffset;
   if (manifests.size === 0 || problems.length > 0) return 0;
   return [...manifests.values()].reduce((first, { segment }) => Math.min(first, segment.startOffset), Infinity);
 }

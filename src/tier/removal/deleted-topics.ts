@@ -7,7 +7,7 @@ import type { Problem } from '../../base/problem.ts';
 import { partitionName } from '../../base/units.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../config/remote-log-topic.ts';
 import type { TopicImage } from '../../metadata/image.ts';
-import { listFolders, listObjects } from '../../object-store/object-store.ts';
+import { listObjects } from '../../object-store/object-store.ts';
 import { partitionPrefix, topicPrefix } from '../../storage/remote/object-names.ts';
 import { descriptionName } from '../../storage/remote/partition-description.ts';
 import { RemoteSegmentState, type TopicIdPartition } from '../../storage/remote/remote-segment.ts';
@@ -20,13 +20,16 @@ import {
   type RemovalContext,
   ROUNDS_FOR_LATE_OBJECTS,
   removeSegment,
+  storedPartitions,
   withCatalog,
 } from './removal-context.ts';
 import { readDescription, surveyPartition } from './survey.ts';
+import { UncataloguedPurges } from './uncatalogued-purges.ts';
 
 type Progress = { step: 'confirmed' | 'waiting' | 'described' | 'foreign' } | { step: 'emptied'; rounds: number };
 
 export class DeletedTopics {
+  readonly uncatalogued: UncataloguedPurges;
   readonly #context: RemovalContext;
   readonly #records: DeletionRecords;
   /** By the prefix of the partition. */
@@ -39,6 +42,7 @@ export class DeletedTopics {
   constructor(context: RemovalContext) {
     this.#context = context;
     this.#records = new DeletionRecords(context);
+    this.uncatalogued = new UncataloguedPurges(context, this.#records);
   }
 
   /** Records the deletion at once, because only running brokers know of it. After a failure, the next round does. */
@@ -149,16 +153,8 @@ export class DeletedTopics {
 
   async #survey(topic: TopicIdPartition): Promise<void> {
     const context = this.#context;
-    for await (const partition of this.#storedPartitions(topic))
+    for await (const partition of storedPartitions(this.#context, topic))
       await withCatalog(context, partition, (catalog) => surveyPartition(context, partition, catalog, context.signal));
-  }
-
-  async *#storedPartitions({ topic, topicId }: TopicIdPartition): AsyncGenerator<TopicIdPartition> {
-    const { store, signal } = this.#context;
-    for await (const folder of listFolders(store, topicPrefix({ topic, topicId }), signal)) {
-      const number = /\/(0|[1-9]\d{0,8})\/$/.exec(folder)?.[1];
-      if (number !== undefined) yield { topic, topicId, partition: Number(number) };
-    }
   }
 
   async #empty(partition: TopicIdPartition): Promise<void> {
@@ -190,7 +186,7 @@ export class DeletedTopics {
   async #emptyUncatalogued(topic: TopicIdPartition): Promise<void> {
     const { store, signal } = this.#context;
     for (const upload of await store.listUploads(topicPrefix(topic), signal)) await store.abortUpload(upload, signal);
-    for await (const other of this.#storedPartitions(topic)) {
+    for await (const other of storedPartitions(this.#context, topic)) {
       if (!this.#progress.has(partitionPrefix(other)) && !(await hasSegments(this.#context, other)))
         await this.#empty(other);
     }

@@ -69,7 +69,7 @@ export class DeletionRecords {
   async reasonToRemove(partition: TopicIdPartition): Promise<string | undefined> {
     const { clock, dependents } = this.#context;
     const deletedAtMs = await this.record(partition);
-    this.#purges ??= this.#listPurges();
+    this.#purges ??= this.listPurges();
     const purges = await this.#purges;
     const isForced = purges.has(purgeKey(partition.topicId, { isForced: true }));
     const isPurged = isForced || purges.has(purgeKey(partition.topicId, { isForced: false }));
@@ -107,7 +107,7 @@ export class DeletionRecords {
   }
 
   /** A purge from before a change of the owner may have been meant for the other cluster. */
-  async #listPurges(): Promise<Set<string>> {
+  async listPurges(): Promise<Set<string>> {
     const { store, signal } = this.#context;
     const keys = new Set<string>();
     let sinceMs: number | undefined;

@@ -1,77 +1,139 @@
-/** Who still needs the objects of a topic that was deleted or has turned tiering off. */
+/** Who still needs objects that their topic has given up: backups, attached topics and running restores. */
 import { BoundedMap } from '../../base/collections/bounded-map.ts';
+import { getOrCreate } from '../../base/collections/maps.ts';
+import type { Offset, Timestamp } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ATTACHMENT_CONFIG, parseAttachment } from '../../config/attachment.ts';
 import { resourceOfConfigKey } from '../../metadata/image.ts';
 import { listObjects, type ObjectStore } from '../../object-store/object-store.ts';
-import { parseObjectName } from '../../storage/remote/object-names.ts';
-import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
-import { ATTACHMENTS_FOLDER, topicIdOfNote } from '../../storage/remote/store-notes.ts';
+import type { RemoteSegment, TopicIdPartition } from '../../storage/remote/remote-segment.ts';
+import {
+  ATTACHMENTS_FOLDER,
+  type BackupNeed,
+  hasRunningRestore,
+  topicIdOfNote,
+} from '../../storage/remote/store-notes.ts';
 import type { TierContext } from '../tier-context.ts';
+import { readTwice } from './read-twice.ts';
 
-/** One dependent of each topic that has some, in words. */
-type ByTopicId = Map<Uuid, string>;
+interface Dependent {
+  readonly name: string;
+  readonly hasSegments: boolean;
+  /** Only backups have it. */
+  readonly cutAt?: Timestamp;
+  /** By partition. A backup has no ends, because the next one may be referring to the later segments just now. */
+  readonly startOffsets?: readonly Offset[];
+  readonly endOffsets?: readonly Offset[];
+}
 
-/** A search reads all manifests, so a topic that is needed counts as needed for this long: by default, ten minutes. */
-const INTERVALS_PER_SEARCH = 20;
+interface Search {
+  readonly byTopicId: ReadonlyMap<Uuid, readonly Dependent[]>;
+  readonly isRestoring: boolean;
+  readonly atMs: number;
+}
+
+const RESTORE: Dependent = { name: 'a running restore', hasSegments: true };
 const MAX_LOGGED_TOPICS = 10_000;
+const MAX_NOTE_BYTES = 2 ** 20;
 
 export class Dependents {
   readonly #context: TierContext;
-  #last: { readonly found: ByTopicId; readonly atMs: number } | undefined;
-  #search: Promise<ByTopicId> | undefined;
-  readonly #logged = new BoundedMap<Uuid, string>(MAX_LOGGED_TOPICS);
+  #last: Search | undefined;
+  #search: Promise<Search> | undefined;
+  readonly #logged = new BoundedMap<string, true>(MAX_LOGGED_TOPICS);
 
   constructor(context: TierContext) {
     this.#context = context;
   }
 
-  async need({ topic, topicId }: TopicIdPartition): Promise<boolean> {
-    const neededBy = (await this.#recent(topicId)).get(topicId);
-    if (neededBy === undefined) return false;
-    if (this.#logged.get(topicId) !== neededBy)
-      this.#context.logger.info(`The objects of ${topic} stay because ${neededBy} needs them`, { topicId });
-    this.#logged.set(topicId, neededBy);
+  /** For a topic that was deleted or has turned tiering off. */
+  async need(topic: TopicIdPartition): Promise<boolean> {
+    return this.#keeps(
+      topic,
+      (await this.#of(topic)).find(({ hasSegments }) => hasSegments),
+    );
+  }
+
+  /** For retention and DeleteRecords. Old backups do not count, or a series that nobody prunes would stop both for good. */
+  async neededSegments(name: TopicIdPartition): Promise<(segment: RemoteSegment) => boolean> {
+    const { clock, config } = this.#context;
+    const maxAgeMs = Math.max(
+      config().get('sluice.backup.retention.ms'),
+      2 * config().get('sluice.backup.interval.ms'),
+    );
+    const all = (await this.#of(name)).filter(({ cutAt = Infinity }) => clock.wallMs() - cutAt <= maxAgeMs);
+    return ({ partition, startOffset, endOffset }) => {
+      const overlaps = ({ startOffsets, endOffsets }: Dependent) =>
+        endOffset >= (startOffsets?.[partition] ?? 0) &&
+        (endOffsets === undefined || startOffset < (endOffsets[partition] ?? 0));
+      return this.#keeps(name, all.find(overlaps));
+    };
+  }
+
+  #keeps({ topic, topicId }: TopicIdPartition, dependent: Dependent | undefined): boolean {
+    if (dependent === undefined) return false;
+    const key = `${topicId} ${dependent.name}`;
+    if (!this.#logged.has(key))
+      this.#context.logger.info(`The objects of ${topic} stay because ${dependent.name} needs them`, { topicId });
+    this.#logged.set(key, true);
     return true;
   }
 
-  async #recent(topicId: Uuid): Promise<ByTopicId> {
+  async #of({ topicId }: TopicIdPartition): Promise<readonly Dependent[]> {
+    const { byTopicId, isRestoring } = await this.#recent();
+    return isRestoring ? [RESTORE] : (byTopicId.get(topicId) ?? []);
+  }
+
+  async #recent(): Promise<Search> {
     const { clock, config } = this.#context;
-    const intervals = this.#last?.found.has(topicId) ? INTERVALS_PER_SEARCH : 1;
-    const maxAgeMs = intervals * config().get('remote.log.manager.task.interval.ms');
-    if (this.#last !== undefined && clock.monotonicMs() - this.#last.atMs < maxAgeMs) return this.#last.found;
+    const maxAgeMs = config().get('remote.log.manager.task.interval.ms');
+    if (this.#last !== undefined && clock.monotonicMs() - this.#last.atMs < maxAgeMs) return this.#last;
     this.#search ??= this.#find().finally(() => {
       this.#search = undefined;
     });
     return this.#search;
   }
 
-  async #find(): Promise<ByTopicId> {
-    const { store, image, clock, segmentsOfBackups, signal } = this.#context;
+  async #find(): Promise<Search> {
+    const { store, image, clock, needsOfBackups, signal } = this.#context;
     const atMs = clock.monotonicMs();
-    const segments = await segmentsOfBackups();
+    const [backups, isRestoring] = await Promise.all([
+      needsOfBackups(),
+      hasRunningRestore(store, clock.wallMs(), signal),
+    ]);
     const attachments = [...image().configs].flatMap(([key, configs]) => {
       const value = configs.get(ATTACHMENT_CONFIG);
       return value === undefined ? [] : [[resourceOfConfigKey(key).resourceName, value] as const];
     });
-    this.#last = { found: await findDependents(store, { segments, attachments }, signal), atMs };
-    return this.#last.found;
+    this.#last = { byTopicId: await findDependents(store, { backups, attachments }, signal), isRestoring, atMs };
+    return this.#last;
   }
 }
 
 export interface KnownUses {
-  /** The keys of the segments that backups refer to. */
-  readonly segments: Iterable<string>;
+  readonly backups: readonly BackupNeed[];
   /** The attached topics of the owner's cluster. */
   readonly attachments: readonly (readonly [name: string, config: string])[];
 }
 
-export async function findDependents(store: ObjectStore, known: KnownUses, signal: AbortSignal): Promise<ByTopicId> {
-  const found: ByTopicId = new Map();
-  const add = (topicId: Uuid | undefined, dependent: string) => topicId !== undefined && found.set(topicId, dependent);
-  for (const key of known.segments) add(parseObjectName(key)?.topicId, 'an automatic backup');
-  for await (const { key } of listObjects(store, ATTACHMENTS_FOLDER, signal))
-    add(topicIdOfNote(key), `an attached topic of another cluster (${key})`);
-  for (const [name, config] of known.attachments) add(parseAttachment(config)?.topicId, `the attached topic ${name}`);
+export async function findDependents(
+  store: ObjectStore,
+  known: KnownUses,
+  signal: AbortSignal,
+): Promise<Search['byTopicId']> {
+  const found = new Map<Uuid, Dependent[]>();
+  const add = (topicId: Uuid, dependent: Dependent) => getOrCreate(found, topicId, () => []).push(dependent);
+  for (const [name, config] of known.attachments) {
+    const { topicId, partitions = [] } = parseAttachment(config) ?? {};
+    const [startOffsets, endOffsets] = [partitions.map(([start]) => start), partitions.map(([, end]) => end)];
+    if (topicId) add(topicId, { name: `the attached topic ${name}`, hasSegments: true, startOffsets, endOffsets });
+  }
+  for await (const { key } of listObjects(store, ATTACHMENTS_FOLDER, signal)) {
+    const text = String(await readTwice(key, () => store.get(key, MAX_NOTE_BYTES, signal)));
+    // A damaged note keeps all segments.
+    const ends = /^[\d,]+$/.test(text) && { endOffsets: text.split(',').map(Number) };
+    add(topicIdOfNote(key), { name: `an attached topic of another cluster (${key})`, hasSegments: true, ...ends });
+  }
+  for (const need of known.backups) add(need.topicId, { ...need, name: 'an automatic backup' });
   return found;
 }

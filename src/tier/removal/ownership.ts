@@ -67,6 +67,12 @@ export class Ownership {
     return this.isOwner() && this.#context.clock.wallMs() >= this.#claim!.removesFromMs;
   }
 
+  /** Defined on the day after a move, while this broker may be a clone whose original is stopped. */
+  movedAtMs(): Timestamp | undefined {
+    const fromMs = this.#claim?.removesFromMs ?? 0;
+    return fromMs > this.#context.clock.wallMs() ? fromMs - WAIT_AFTER_MOVE_MS : undefined;
+  }
+
   /** Rejects while that is unknown. */
   async isShared(): Promise<boolean> {
     this.#isAsked = true;

@@ -2,7 +2,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { type LeaderEpoch, type Offset, partitionName } from '../../base/units.ts';
+import { type LeaderEpoch, type Offset, partitionName, type Timestamp } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { TIER_FEATURE } from '../../config/remote-log-topic.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
@@ -69,6 +69,7 @@ export class PartitionRemoval {
   /** How often in a row `#mayDelete` has refused. */
   #refusals = 0;
   #isInspected = false;
+  #turnedOffAtMs: Timestamp | undefined;
   #lostLog: LostLog | undefined;
   /** What this leader has stored; empty after it has deleted the object. */
   #description: string | undefined;
@@ -153,9 +154,32 @@ export class PartitionRemoval {
     if (this.#round >= this.#sweeper.dueRound) await this.#sweep();
   }
 
-  /** Backups and attached topics follow the retention of a tiered topic, but outlast the end of its tiering. */
+  /** The end of tiering is like the deletion of a topic: the store keeps the log as it was. */
   async #isNeededByOthers(): Promise<boolean> {
-    return !this.#isTiered && this.#catalog.totals().segments > 0 && this.#context.dependents.need(this.#partition);
+    if (this.#isTiered || this.#catalog.totals().segments === 0) return false;
+    const { clock, config, dependents } = this.#context;
+    const delayMs = config().get('sluice.remote.storage.delete.delay.ms');
+    if (delayMs > 0) {
+      this.#turnedOffAtMs ??= await this.#recordTurningOff();
+      if (this.#turnedOffAtMs === undefined || clock.wallMs() - this.#turnedOffAtMs < delayMs) return true;
+    }
+    return dependents.need(this.#partition);
+  }
+
+  /** The description has the time, so that the grace period does not begin again with each leader. */
+  async #recordTurningOff(): Promise<Timestamp | undefined> {
+    const { clock, logger, ownership, store } = this.#context;
+    if (!ownership.isOwner()) return undefined;
+    const stored = await readDescription(this.#context, this.#partition, this.#signal);
+    if (Number.isFinite(stored?.turnedOffAtMs) || !this.isCurrent) return stored?.turnedOffAtMs;
+    const turnedOffAtMs = clock.wallMs();
+    const text = JSON.stringify({ ...stored, turnedOffAtMs });
+    if (stored) await store.put(descriptionName(this.#partition), Buffer.from(text), { signal: this.#signal });
+    const { topic } = this.#partition;
+    logger.info(`The objects of ${topic} stay for the grace period, although it is no longer tiered`, {
+      remedy: `To get the records back, run "sluice tier restore ${store.location} --topic=${topic} --as=${topic}-restored".`,
+    });
+    return turnedOffAtMs;
   }
 
   /** A missing config does not say so, because the metadata may be rebuilt or old. Segments then go as the start passes them. */
@@ -258,9 +282,20 @@ export class PartitionRemoval {
     return brokers.some(({ features }) => !features.some(({ name }) => name === TIER_FEATURE.name));
   }
 
+  async #unneeded(log: TieredLog): Promise<RemoteSegment[]> {
+    if (!this.isCurrent) return [];
+    const isFinished = ({ state }: RemoteSegment) => state === RemoteSegmentState.COPY_SEGMENT_FINISHED;
+    const first = firstOf(this.#removable(log), MAX_SEGMENTS_PER_ROUND);
+    if (this.#isTurnedOff || !first.some(isFinished)) return first;
+    const isNeeded = await this.#context.dependents.neededSegments(this.#partition);
+    const unneeded: RemoteSegment[] = [];
+    for (const segment of this.isCurrent ? this.#removable(log) : [])
+      if (!(isFinished(segment) && isNeeded(segment)) && unneeded.push(segment) === MAX_SEGMENTS_PER_ROUND) break;
+    return unneeded;
+  }
+
   async #removeSegments(log: TieredLog): Promise<void> {
-    if (!this.isCurrent) return;
-    const segments = firstOf(this.#removable(log), MAX_SEGMENTS_PER_ROUND);
+    const segments = await this.#unneeded(log);
     if (segments.length === 0 || !this.#context.ownership.mayRemove() || !(await this.#isSoleWriter())) return;
     const signal = this.#signal;
     await requireAnyCopy(this.#context, this.#expectedCopies(log, segments), signal);

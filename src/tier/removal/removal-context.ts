@@ -5,8 +5,8 @@ import type { Logger } from '../../base/logging/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import type { ObjectStore } from '../../object-store/object-store.ts';
-import { objectName } from '../../storage/remote/object-names.ts';
+import { listFolders, type ObjectStore } from '../../object-store/object-store.ts';
+import { objectName, topicPrefix } from '../../storage/remote/object-names.ts';
 import { type RemoteSegment, RemoteSegmentState, type TopicIdPartition } from '../../storage/remote/remote-segment.ts';
 import type { Catalog, PartitionCatalog } from '../catalog/catalog.ts';
 import type { TierCounters } from '../tier-figures.ts';
@@ -91,4 +91,14 @@ export async function withCatalog<T>(
 /** In any state. */
 export function hasSegments(context: RemovalContext, partition: TopicIdPartition): Promise<boolean> {
   return withCatalog(context, partition, async (catalog) => firstOf(catalog.segments(), 1).length > 0);
+}
+
+export async function* storedPartitions(
+  { store, signal }: RemovalContext,
+  { topic, topicId }: TopicIdPartition,
+): AsyncGenerator<TopicIdPartition> {
+  for await (const folder of listFolders(store, topicPrefix({ topic, topicId }), signal)) {
+    const number = /\/(0|[1-9]\d{0,8})\/$/.exec(folder)?.[1];
+    if (number !== undefined) yield { topic, topicId, partition: Number(number) };
+  }
 }

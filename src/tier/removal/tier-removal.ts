@@ -60,6 +60,7 @@ export class TierRemoval {
   /** Resolves after the context's signal has fired. The loops are apart, so that none waits for another one's trouble. */
   async run(): Promise<void> {
     const deleted = this.#deleted;
+    const { uncatalogued } = deleted;
     const closeAll = (): void => {
       for (const removal of this.#led.values()) removal.close();
     };
@@ -77,6 +78,7 @@ export class TierRemoval {
       }),
       this.#repeat(async () => this.#searchesOfUntiered()),
       this.#repeat(async () => (await deleted.find()).map((each) => [each, () => deleted.remove(each)])),
+      this.#repeat(async () => (await uncatalogued.find()).map((each) => [each, () => uncatalogued.remove(each)])),
     ]);
   }
 

@@ -3,6 +3,7 @@ import { type Job, matchesAny } from '../../../backup/job.ts';
 import { type Manifest, manifestName, readManifest, requireBackupIds } from '../../../backup/manifest.ts';
 import { findBackupStore } from '../../../backup/open-backup-store.ts';
 import { manifestAt } from '../../../backup/point-in-time.ts';
+import { announceRestore } from '../../../backup/restore/announce.ts';
 import { backupSource } from '../../../backup/restore/backup-source.ts';
 import { restoreFrom } from '../../../backup/restore/restore.ts';
 import type { RestoreOptions } from '../../../backup/restore/scope.ts';
@@ -52,6 +53,7 @@ export async function restore(directory: string, flags: RestoreCommandOptions): 
   const id = (await requireBackupIds(store, flags.backup)).at(-1)!;
   const tier = flags.tier === undefined ? undefined : openObjectStore(flags.tier, {});
   await transfer(store, flags, async (job) => {
+    await using _note = announceRestore(job, flags.dryRun ? undefined : (store.tier ?? tier));
     const backup = await (untilMs === undefined
       ? withoutExpired(job, await readManifest(store, manifestName(id)))
       : backupAt(job, untilMs, options));

@@ -1,7 +1,7 @@
 /** `sluice tier purge` and `take-ownership`. They only leave a note in the store: its owner checks and removes. */
 import type { ClusterJob } from '../../../backup/job.ts';
 import { describeAll } from '../../../backup/save-settings.ts';
-import { neededSegments } from '../../../backup/series.ts';
+import { needsOfBackups } from '../../../backup/series.ts';
 import { listTopicNames, type TopicName } from '../../../backup/tier/stored-topics.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { describeTieredStorage } from '../../../client/admin/tiered-storage.ts';
@@ -99,8 +99,10 @@ async function checkUnneeded(
     const value = entries.find(({ name }) => name === ATTACHMENT_CONFIG)?.value;
     return value ? [[existing[at]!.name, value] as const] : [];
   });
-  const segments = await neededSegments(store);
-  const neededBy = (await findDependents(store, { segments, attachments }, job.signal)).get(topicId);
+  const backups = await needsOfBackups(store);
+  const neededBy = (await findDependents(store, { backups, attachments }, job.signal))
+    .get(topicId)
+    ?.find(({ hasSegments }) => hasSegments)?.name;
   if (neededBy === undefined) return;
   throw refusal(`${neededBy} needs the objects of ${topic}`, 'If it may lose these records, add --force.');
 }
