@@ -12,6 +12,11 @@ const START_TIMEOUT_MS = 60_000;
 /** Only for a workload that hangs. It notices by itself if the queue is stuck. */
 const FINISH_TIMEOUT_MS = 1_800_000;
 
+/** The other seeds have a plain share group. */
+export function hasTables(seed: number): boolean {
+  return seed % 3 !== 0;
+}
+
 export class ClusterQueue {
   readonly workload: QueueWorkload;
   report: QueueReport | undefined;
@@ -28,7 +33,13 @@ export class ClusterQueue {
     this.#random = random;
     this.workload = new QueueWorkload({
       name: QUEUE,
-      rules: { lockMs: 2000, deliveryLimit: 3 + random.below(3), backoffMs: 200, hasKeyOrder: world.seed % 2 === 1 },
+      rules: {
+        lockMs: 2000,
+        deliveryLimit: 3 + random.below(3),
+        backoffMs: 200,
+        hasKeyOrder: world.seed % 2 === 1,
+        hasTables: hasTables(world.seed),
+      },
       clock: world.clock,
       random,
       operator,

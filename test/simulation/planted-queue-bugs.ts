@@ -1,4 +1,4 @@
-/** Bugs that lose jobs, lock them twice, or deliver them again, too early or out of order. */
+/** Bugs of plain share groups that lose jobs, lock them twice, or deliver them again, too early or out of order. */
 import { CopyWriter } from '../../src/queues/delay/copies.ts';
 import { Acquisition } from '../../src/queues/share/acquisition.ts';
 import { KeyOrder } from '../../src/queues/share/key-order.ts';
@@ -7,8 +7,8 @@ import { TransactionIndex } from '../../src/storage/producers/transaction-index.
 import type { StepKind } from './cluster-steps.ts';
 import { type PlantedBug, replace } from './planted-bug.ts';
 
-const CALM: readonly StepKind[] = ['wait'];
-const KILLS: readonly StepKind[] = ['wait', 'wait', 'wait', 'wait', 'wait', 'wait', 'wait', 'wait', 'kill'];
+export const CALM: readonly StepKind[] = ['wait'];
+export const KILLS: readonly StepKind[] = ['wait', 'wait', 'wait', 'wait', 'wait', 'wait', 'wait', 'wait', 'kill'];
 
 /** Changes what a leader stores. */
 function changeStored(change: (changes: WindowChanges) => WindowChanges): (() => void)[] {

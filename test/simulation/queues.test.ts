@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts';
 import { drawLayout, formatLayout, roundLength } from '../harness/cluster/layouts.ts';
+import { hasTables } from './cluster-queue.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
+import { JOB_BUGS } from './planted-job-bugs.ts';
 import { QUEUE_BUGS } from './planted-queue-bugs.ts';
 import { randomClusterHistory, runClusterHistory, simulateCluster } from './simulate-cluster.ts';
 
 const SEEDS = atDepth({ quick: 3, thorough: roundLength(SIMULATED_LAYOUTS) });
-const MAX_SEEDS_FOR_BUG = 20;
+const MAX_SEEDS_FOR_BUG = 60;
 /** One node is enough for these bugs, and the fastest. */
 const SINGLE = { nodes: 'single', origin: 'founded', directories: 'one', security: 'open' } as const;
 
@@ -20,10 +22,11 @@ for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
   });
 }
 
-for (const bug of QUEUE_BUGS) {
+for (const bug of [...QUEUE_BUGS, ...JOB_BUGS]) {
   test(`a seed finds the bug: ${bug.title}`, async (context) => {
     for (const undo of bug.install()) context.after(undo);
     for (let seed = 1; seed <= MAX_SEEDS_FOR_BUG; seed++) {
+      if (hasTables(seed) !== JOB_BUGS.includes(bug)) continue;
       const history = randomClusterHistory(seed, 40, SINGLE, bug.stepKinds);
       const { failure } = await runClusterHistory({ ...history, hasQueue: true });
       context.diagnostic(`seed ${seed}: ${failure?.message.split('\n').slice(0, 2).join(' ')}`);

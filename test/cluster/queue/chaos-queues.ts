@@ -40,7 +40,13 @@ export class ChaosQueues {
     const create = (name: string, index: number): QueueWorkload =>
       new QueueWorkload({
         name,
-        rules: { lockMs: 3000, deliveryLimit: 4, backoffMs: 200, hasKeyOrder: index === 1 },
+        rules: {
+          lockMs: 3000,
+          deliveryLimit: 4,
+          backoffMs: 200,
+          hasKeyOrder: index === 1,
+          hasTables: (seed + index) % 3 !== 0,
+        },
         clock: systemClock,
         random: seededRandom(seed + index),
         operator: this.#operator,

@@ -17,7 +17,7 @@ export interface JobProducerOptions {
   readonly history: QueueLine[];
 }
 
-interface NewJob {
+export interface NewJob {
   readonly record: OutgoingRecord<string, PlannedJob>;
   readonly job: number;
   readonly dueMs: number | undefined;
@@ -50,7 +50,7 @@ export class JobProducer {
   /** Resolves when the outcome is recorded. Rejects only after a bug. */
   async addSome(): Promise<void> {
     const { random, history } = this.#options;
-    const jobs = Array.from({ length: 1 + random.below(MAX_JOBS_AT_ONCE) }, () => this.#drawJob());
+    const jobs = Array.from({ length: 1 + random.below(MAX_JOBS_AT_ONCE) }, () => this.drawJob());
     if (random.below(4) === 0 && this.#transactional !== undefined) return this.#transact(this.#transactional, jobs);
     this.#noteAdds(jobs);
     const sent = jobs.map(({ record, job }) =>
@@ -86,7 +86,7 @@ export class JobProducer {
     for (const { job, dueMs } of jobs) this.#options.history.push({ type: 'add', atMs, job, dueMs });
   }
 
-  #drawJob(): NewJob {
+  drawJob(): NewJob {
     const { random, rules, queue: topic, cluster } = this.#options;
     const { clock } = cluster.dependencies;
     const value: PlannedJob = {

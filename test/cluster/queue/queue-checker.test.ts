@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkQueueHistory, QUEUE_ANOMALIES, type QueueAnomalyKind } from './queue-checker.ts';
-import type { QueueLine, Verdict } from './queue-history.ts';
+import { type EndLine, type QueueLine, SCHEDULE_MS, type Verdict } from './queue-history.ts';
 
 const RULES = { lockMs: 1000, deliveryLimit: 3, backoffMs: 100, hasKeyOrder: true };
 const FIRST = { partition: 0, offset: 0, worker: 'a', broker: 1 };
@@ -50,11 +50,25 @@ function clocks(atMs: number, areWrong: boolean): QueueLine {
   return { type: 'clocks', atMs, areWrong };
 }
 
+/** A history with such a line is that of a queue with tables. */
+function end(state: EndLine['state'], offset = 0): QueueLine {
+  return { type: 'end', partition: 0, offset, state };
+}
+
+function scheduled(...times: number[]): QueueLine[] {
+  return times.flatMap((time, offset) => [
+    ...add(offset),
+    record(offset, offset, { key: null, scheduledMs: time * SCHEDULE_MS }),
+    ...accepted(10, 1, { offset }),
+  ]);
+}
+
 const JOB = [...add(7), record(7, 0)];
 const HELD = [...JOB, deliver(10, 1)];
 const DONE = [...JOB, ...accepted(10, 1)];
 const DELAYED = [...add(7, 500), record(7, 0, { isDelayed: true })];
 const NEW_LEADER = [epoch(0, 1, 0), epoch(40, 1, 1), epoch(40, 2, 1)];
+const CANCELLED: QueueLine = { type: 'cancelled', job: 7, atMs: 50 };
 const SESSION_END: QueueLine = { type: 'session end', worker: 'a', broker: 1, aliveMs: 100, atMs: 900 };
 
 /** Without a kind, the history is right. */
@@ -112,11 +126,20 @@ const CASES: [title: string, kind: QueueAnomalyKind | undefined, lines: (QueueLi
   ['a dead letter with attempts left', 'wrong dead letter', [HELD, dead(1)]],
   ['a dead letter of an accepted job', 'wrong dead letter', [JOB, accepted(10, 3), dead(3)]],
   ['a dead letter with another job', 'wrong dead letter', [HELD, dead(3, 8)]],
+  ['a job that is cancelled while it runs', undefined, [HELD, CANCELLED, end('cancelled')]],
+  ['a delivery after that', 'cancelled job', [JOB, CANCELLED, deliver(60, 1), end('cancelled')]],
+  ['a job that nobody has cancelled', 'wrong end', [JOB, end('cancelled')]],
+  ['a cancelled job that is done', 'wrong end', [DONE, CANCELLED, end('done')]],
+  ['an accepted job without an end', 'wrong end', [DONE, end('done', 1)]],
+  ['a job for each time', undefined, [scheduled(1, 2, 3)]],
+  ['a time without a job', 'wrong schedule', [scheduled(1, 3)]],
+  ['a time with two jobs', 'wrong schedule', [scheduled(1, 2, 2)]],
 ];
 
 for (const [title, kind, lines] of CASES) {
   test(`the checker of queues finds ${kind ?? 'nothing'}: ${title}`, () => {
-    const { anomalies } = checkQueueHistory(lines.flat(), RULES);
+    const hasTables = lines.flat().some(({ type }) => type === 'end');
+    const { anomalies } = checkQueueHistory(lines.flat(), { ...RULES, hasTables });
     assert.deepEqual([...new Set(anomalies.map((each) => each.kind))], kind === undefined ? [] : [kind]);
   });
 }

@@ -1,10 +1,17 @@
 /** Finds anomalies in the history of a queue. It reports only what the times of the history prove. */
-import type { DeliveryLine, Link, QueueLine, QueueRules, Verdict } from './queue-history.ts';
+import {
+  type DeliveryLine,
+  type Link,
+  type QueueLine,
+  type QueueRules,
+  SCHEDULE_MS,
+  type Verdict,
+} from './queue-history.ts';
 import { type Acknowledgement, type Fate, QueueTimeline } from './queue-timeline.ts';
 
 export const QUEUE_ANOMALIES = {
-  'lost job': 'a job was neither accepted nor became a dead letter',
-  'job twice': 'a job is in the log twice, or a delayed job was released twice',
+  'lost job': 'a job was neither accepted nor cancelled, and did not become a dead letter',
+  'job twice': 'a job or an id is in the log twice, or a delayed job was released twice',
   'aborted job': 'a job was delivered although its transaction was aborted, or before it was committed',
   'finished job': 'a job was delivered after the broker had confirmed that it is accepted or rejected',
   'double lock': 'a leader delivered a job while a worker had its lock',
@@ -13,6 +20,9 @@ export const QUEUE_ANOMALIES = {
   'key order': 'a job was delivered while an earlier one with its key was unfinished',
   'wrong count': 'a delivery count is beyond the limit, or did not rise after a confirmed release',
   'wrong dead letter': 'a dead letter has another job than its record, or its job has not failed for good',
+  'cancelled job': 'a job was delivered after the broker had confirmed that it is cancelled',
+  'wrong end': 'the queue does not show a job as done, dead or cancelled, or nobody has caused that state',
+  'wrong schedule': 'a time of the schedule has no job, or two',
 } as const;
 
 export type QueueAnomalyKind = keyof typeof QUEUE_ANOMALIES;
@@ -61,12 +71,14 @@ class QueueChecker {
     const jobs = this.#checkLog();
     for (const fate of fates) {
       this.#checkEnd(fate);
+      if (this.#rules.hasTables) this.#checkState(fate);
       for (const delivery of fate.deliveries) {
         this.#checkDelivery(fate, delivery);
         this.#checkLock(fate, delivery);
       }
       for (const each of fate.acknowledgements) if (each.confirmedMs < Infinity) this.#checkAfter(fate, each);
     }
+    this.#checkSchedule();
     if (this.#rules.hasKeyOrder) this.#checkKeyOrder();
     return {
       anomalies: this.#anomalies,
@@ -103,7 +115,7 @@ class QueueChecker {
   #checkEnd(fate: Fate): void {
     const { record, deadLetters, deliveries } = fate;
     const has = (verdict: Verdict): boolean => fate.acknowledgements.some((each) => each.verdict === verdict);
-    if (record?.isDelayed === false && deadLetters.length === 0 && !has('accept')) {
+    if (record?.isDelayed === false && deadLetters.length === 0 && !has('accept') && fate.end !== 'cancelled') {
       this.#report('lost job', fate, `it had ${deliveries.length} deliveries`);
     }
     for (const { job, count } of deadLetters) {
@@ -112,6 +124,40 @@ class QueueChecker {
       if (count < this.#rules.deliveryLimit && !has('reject')) {
         this.#report('wrong dead letter', fate, `nobody rejected it, and it had ${count} deliveries`);
       }
+    }
+  }
+
+  #checkState(fate: Fate): void {
+    const { record, end, deadLetters, acknowledgements, deliveries } = fate;
+    if (record === undefined) return;
+    const { cancels } = this.#timeline;
+    const cancelledMs = cancels.get(record.job) ?? Infinity;
+    const isPossible = {
+      done:
+        cancelledMs === Infinity &&
+        deadLetters.length === 0 &&
+        acknowledgements.some(({ verdict }) => verdict === 'accept'),
+      dead: cancelledMs === Infinity && deadLetters.length > 0,
+      cancelled: cancels.has(record.job) && deadLetters.length === 0,
+    };
+    if (end === undefined || !isPossible[end]) this.#report('wrong end', fate, `it is ${end ?? 'unfinished'}`);
+    for (const later of deliveries.filter(({ sentMs }) => sentMs > cancelledMs)) {
+      if (this.#timeline.isFromLatestLeader(later)) this.#report('cancelled job', fate, describe(later));
+      else this.#stale.add(later);
+    }
+  }
+
+  /** A leader whose clock jumps ahead skips times. */
+  #checkSchedule(): void {
+    const maySkip = !this.#timeline.wereClocksRight(-Infinity, Infinity);
+    let lastMs: number | undefined;
+    for (const fate of this.#timeline.fates) {
+      const atMs = fate.record?.scheduledMs;
+      if (atMs === undefined) continue;
+      const gapMs = lastMs === undefined ? SCHEDULE_MS : atMs - lastMs;
+      if (maySkip ? gapMs < SCHEDULE_MS : gapMs !== SCHEDULE_MS)
+        this.#report('wrong schedule', fate, `${atMs} follows ${lastMs}`);
+      lastMs = atMs;
     }
   }
 
@@ -199,6 +245,8 @@ class QueueChecker {
     const latest = new Map<string, Fate>();
     for (const fate of this.#timeline.fates) {
       if (fate.record?.isDelayed !== false || fate.record.key === null) continue;
+      // With tables, a delayed job joins its key when it is due.
+      if (this.#rules.hasTables && this.#timeline.adds.get(fate.record.job)?.dueMs !== undefined) continue;
       const name = `${fate.partition} ${fate.record.key}`;
       const earlier = latest.get(name);
       latest.set(name, fate);

@@ -9,7 +9,12 @@ export interface QueueRules {
   /** The pause after the first failed delivery. It doubles with each further one. */
   readonly backoffMs: number;
   readonly hasKeyOrder: boolean;
+  /** The brokers know the topic as a queue. Otherwise it has a plain share group. */
+  readonly hasTables?: boolean;
 }
+
+/** A queue with tables has one schedule with this interval. */
+export const SCHEDULE_MS = 3000;
 
 export interface Place {
   readonly partition: number;
@@ -87,8 +92,16 @@ export interface RecordLine extends Place {
   readonly type: 'record';
   readonly job: number;
   readonly key: string | null;
-  /** It has a delivery time, so workers get a copy instead. */
+  /** It has a delivery time and the queue has no tables, so workers get a copy instead. */
   readonly isDelayed: boolean;
+  /** A wall time, if the schedule has added the job. */
+  readonly scheduledMs?: number | undefined;
+}
+
+/** What the queue says about a job at the end. */
+export interface EndLine extends Place {
+  readonly type: 'end';
+  readonly state: 'done' | 'dead' | 'cancelled';
 }
 
 /** What that reader finds in the topic for dead letters. The place is that of the record that failed. */
@@ -101,6 +114,9 @@ export interface DeadLetterLine extends Place {
 export type QueueLine =
   | AddLine
   | { readonly type: 'added'; readonly job: number }
+  | { readonly type: 'cancel'; readonly job: number }
+  | { readonly type: 'cancelled'; readonly job: number; readonly atMs: number }
+  | EndLine
   | DeliveryLine
   | AcknowledgeLine
   | ResponseLine

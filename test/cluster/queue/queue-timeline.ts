@@ -5,6 +5,7 @@ import type {
   ClocksLine,
   DeadLetterLine,
   DeliveryLine,
+  EndLine,
   EpochLine,
   Link,
   Place,
@@ -19,6 +20,7 @@ export type Acknowledgement = AcknowledgeLine & { confirmedMs: number; isRefused
 /** Everything that happened to one offset. */
 export interface Fate extends Place {
   record: RecordLine | undefined;
+  end?: EndLine['state'];
   readonly deliveries: DeliveryLine[];
   /** Without those that the broker has refused. */
   acknowledgements: Acknowledgement[];
@@ -28,6 +30,8 @@ export interface Fate extends Place {
 export class QueueTimeline {
   readonly adds = new Map<number, AddLine>();
   readonly confirmedJobs: number[] = [];
+  /** The jobs that a client has tried to cancel, and when that was confirmed, or Infinity. */
+  readonly cancels = new Map<number, number>();
   /** By partition and offset. */
   readonly fates: Fate[];
   readonly #fates = new Map<string, Fate>();
@@ -40,6 +44,9 @@ export class QueueTimeline {
     for (const line of lines) {
       if (line.type === 'add') this.adds.set(line.job, line);
       else if (line.type === 'added') this.confirmedJobs.push(line.job);
+      else if (line.type === 'cancel') this.cancels.set(line.job, Infinity);
+      else if (line.type === 'cancelled') this.cancels.set(line.job, line.atMs);
+      else if (line.type === 'end') this.#fateOf(line).end = line.state;
       else if (line.type === 'delivery') this.#fateOf(line).deliveries.push(line);
       else if (line.type === 'record') this.#fateOf(line).record = line;
       else if (line.type === 'dead letter') this.#fateOf(line).deadLetters.push(line);
@@ -93,6 +100,14 @@ export class QueueTimeline {
   isFromFormerLeader(delivery: DeliveryLine, request: Link & Place, fromMs: number, toMs: number): boolean {
     const { lowest } = this.epochsOf(delivery, delivery.sentMs, delivery.atMs);
     return delivery.broker !== request.broker && lowest < this.epochsOf(request, fromMs, toMs).highest;
+  }
+
+  /** Whether no other broker knew of a later leader than that of this delivery. */
+  isFromLatestLeader(delivery: DeliveryLine): boolean {
+    const { lowest } = this.epochsOf(delivery, delivery.sentMs, delivery.atMs);
+    const isLater = ({ broker, partition, sinceMs, epoch }: EpochLine): boolean =>
+      broker !== delivery.broker && partition === delivery.partition && sinceMs <= delivery.atMs && epoch > lowest;
+    return ![...this.#epochs.values()].flat().some(isLater);
   }
 
   wereClocksRight(fromMs: number, toMs: number): boolean {

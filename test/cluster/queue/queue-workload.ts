@@ -1,14 +1,19 @@
 /** One queue with its producer and workers, on a real or a simulated cluster. A worker that dies is replaced. */
 import type { Clock } from '../../../src/base/clock.ts';
+import { SluiceError } from '../../../src/base/errors.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { sleep } from '../../../src/base/scheduling/waiting.ts';
 import { shareGroupOffsets } from '../../../src/client/admin/groups.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { PartitionReader } from '../../../src/client/consumer/reader.ts';
 import { resolveBounds } from '../../../src/client/consumer/start-position.ts';
+import { PlainSetup } from '../../../src/client/queue/plain-setup.ts';
 import { QueueSetup } from '../../../src/client/queue/queue-setup.ts';
 import { parseDeadLetter } from '../../../src/records/dead-letter.ts';
 import { DELIVER_AT_HEADER } from '../../../src/records/delivery-time.ts';
+import { JOB_SCHEDULED_HEADER } from '../../../src/records/job-headers.ts';
+import type { RecordHeader } from '../../../src/records/reader.ts';
+import { JobCalls } from './job-calls.ts';
 import { ignoreClientError, JobProducer } from './job-producer.ts';
 import { checkQueueHistory, type QueueReport } from './queue-checker.ts';
 import type { DeadLetterLine, QueueLine, QueueRules, RecordLine } from './queue-history.ts';
@@ -54,6 +59,8 @@ export interface QueueWorkloadOptions {
 
 const WORKERS = [startQueueWorker, startConsumerWorker, startConsumerWorker];
 const MAX_RESTART_MS = 500;
+/** Longer than any clock jumps. */
+const KEPT = { keepIdsMs: 2 ** 30, keepFinishedMs: 2 ** 30 };
 const POLL_MS = 1000;
 /** A queue in a healthy cluster is stuck if it finishes nothing for this long. */
 const MAX_STANDSTILL_MS = 60_000;
@@ -63,8 +70,10 @@ export class QueueWorkload {
   readonly #options: QueueWorkloadOptions;
   readonly #client: KillableClient;
   readonly #producer: JobProducer;
-  readonly #adding = new Set<Promise<void>>();
+  readonly #adding = new Set<Promise<unknown>>();
   readonly #workers = new Set<{ readonly end: (how: 'kill' | 'close') => Promise<void> }>();
+  /** Undefined unless the queue has tables. */
+  #calls: JobCalls | undefined;
   #startedWorkers = 0;
   #takesJobs = true;
   #isClosed = false;
@@ -78,7 +87,7 @@ export class QueueWorkload {
 
   /** Creates the queue, and starts its workers. */
   async start(replicationFactor: number): Promise<void> {
-    const { operator, name, rules } = this.#options;
+    const { operator, name, rules, random } = this.#options;
     const options = {
       partitions: QUEUE_PARTITIONS,
       replicationFactor,
@@ -87,7 +96,11 @@ export class QueueWorkload {
       backoff: { delayMs: rules.backoffMs },
       order: rules.hasKeyOrder ? 'key' : 'none',
     } as const;
-    await new QueueSetup(operator, name, options, operator.closing).group();
+    const define = () => new QueueSetup(operator, name, { ...options, ...KEPT }, operator.closing).group();
+    if (rules.hasTables && (await define().then(() => true, ignoreOlderCluster))) {
+      this.#calls = new JobCalls({ cluster: this.#client.cluster, queue: name, rules, random, history: this.history });
+      await this.#calls.schedule();
+    } else await new PlainSetup(operator, name, options, operator.closing).group();
     for (const start of WORKERS) this.#startWorker(start);
   }
 
@@ -102,7 +115,9 @@ export class QueueWorkload {
 
   addJobs(): void {
     if (!this.#takesJobs) return;
-    const adding = this.#producer.addSome().catch(this.#options.onFailure);
+    const adding = Promise.all([this.#producer.addSome(), this.#calls?.add(this.#producer.drawJob())]).catch(
+      this.#options.onFailure,
+    );
     this.#adding.add(adding);
     void adding.then(() => this.#adding.delete(adding));
   }
@@ -141,9 +156,15 @@ export class QueueWorkload {
     const problem = await this.#drain();
     this.#isClosed = true;
     await Promise.all([...this.#workers].map(({ end }) => end('close')));
-    for (const line of [...(await this.#readRecords()), ...(await this.#readDeadLetters())]) this.history.push(line);
+    const ends = (await this.#calls?.readEnds()) ?? [];
+    for (const line of [...(await this.#readRecords()), ...(await this.#readDeadLetters()), ...ends]) {
+      if (line.type === 'record' && line.scheduledMs !== undefined)
+        this.history.push({ type: 'add', atMs: 0, job: line.job });
+      this.history.push(line);
+    }
     this.#client.kill();
-    return { report: checkQueueHistory(this.history, rules), problem: problem && `queue ${name} is stuck: ${problem}` };
+    const report = checkQueueHistory(this.history, { ...rules, hasTables: this.#calls !== undefined });
+    return { report, problem: problem && `queue ${name} is stuck: ${problem}` };
   }
 
   /** Returns what is left if the queue is stuck. */
@@ -164,6 +185,7 @@ export class QueueWorkload {
   /** The stored start offset of each partition must reach its end, and then each delayed job must have been released. */
   async #findRest(): Promise<string | undefined> {
     const { operator, name } = this.#options;
+    await this.#calls?.unschedule();
     const starts = await shareGroupOffsets(operator, name);
     const findBehind = async (): Promise<string | undefined> => {
       const partitions = Array.from(
@@ -198,8 +220,10 @@ export class QueueWorkload {
     const lines: RecordLine[] = [];
     for await (const record of await this.#openReader(this.#options.name)) {
       const { partition, offset, key, value, headers } = record;
-      const isDelayed = headers.some((header) => header.key === DELIVER_AT_HEADER);
-      lines.push({ type: 'record', partition, offset, job: idOf(value), key: key && String(key), isDelayed });
+      const isDelayed = this.#calls === undefined && headers.some((header) => header.key === DELIVER_AT_HEADER);
+      const scheduledMs = scheduledTimeOf(headers);
+      const job = scheduledMs ?? idOf(value);
+      lines.push({ type: 'record', partition, offset, job, key: key && String(key), isDelayed, scheduledMs });
     }
     return lines;
   }
@@ -208,10 +232,27 @@ export class QueueWorkload {
     const lines: DeadLetterLine[] = [];
     for await (const { value, headers } of await this.#openReader(`dlq.${this.#options.name}`)) {
       const { partition, offset, deliveryCount = 0 } = parseDeadLetter(headers)!;
-      lines.push({ type: 'dead letter', partition, offset, job: idOf(value), count: deliveryCount });
+      lines.push({
+        type: 'dead letter',
+        partition,
+        offset,
+        job: scheduledTimeOf(headers) ?? idOf(value),
+        count: deliveryCount,
+      });
     }
     return lines;
   }
+}
+
+function ignoreOlderCluster(error: unknown): false {
+  if (error instanceof SluiceError && ['NOT_A_QUEUE', 'NEEDS_SLUICE'].includes(error.code)) return false;
+  throw error;
+}
+
+/** It also serves as the number of the job. */
+function scheduledTimeOf(headers: readonly RecordHeader[]): number | undefined {
+  const header = headers.find(({ key }) => key === JOB_SCHEDULED_HEADER);
+  return header && Number.parseInt(String(header.value), 10);
 }
 
 function idOf(value: Buffer | null): number {

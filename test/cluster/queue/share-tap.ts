@@ -21,7 +21,7 @@ export interface TapOptions {
 type Request = ShareFetchRequest;
 type Response = ResponseBody<typeof shareFetch> | ResponseBody<typeof shareAcknowledge>;
 type Fetched = ResponseBody<typeof shareFetch>['responses'][number]['partitions'][number];
-type Sent = readonly { readonly id: number; readonly partition: number }[];
+type Sent = readonly { readonly id: number; readonly partition: number; readonly offset: number }[];
 
 /** By their number in the protocol. */
 const VERDICTS: readonly Verdict[] = ['gap', 'accept', 'release', 'reject', 'renew'];
@@ -65,7 +65,9 @@ export class ShareTap {
 
   #watch(link: Link, request: Request, pending: Promise<Response>): void {
     const sentMs = this.#options.nowMs();
-    if (request.shareSessionEpoch <= 0) this.#endSession(link);
+    // A claim ends the locks that it does not name.
+    const claims = request.topics.some(({ partitions }) => partitions.some(({ heldOffsets }) => heldOffsets));
+    if (request.shareSessionEpoch <= 0 || claims) this.#endSession(link);
     const sent = this.#recordAcknowledgements(link, request, sentMs);
     pending.then(
       (response) => {
@@ -86,7 +88,7 @@ export class ShareTap {
           const type = acknowledgeTypes[offset - firstOffset] ?? acknowledgeTypes[0]!;
           const verdict = unattempted ? 'return' : VERDICTS[type]!;
           const id = history.length;
-          sent.push({ id, partition });
+          sent.push({ id, partition, offset });
           history.push({ type: 'acknowledge', ...link, partition, offset, atMs, id, verdict, pauseMs });
         }
       }
@@ -102,9 +104,9 @@ export class ShareTap {
       const partition = result.partitionIndex;
       const { acknowledgeErrorCode: code = result.errorCode, acquiredRecords = [] } = result as Partial<Fetched>;
       // After any other error, an acknowledgement may still take effect.
-      const isConfirmed = code === ErrorCode.NONE;
-      const isKnown = isConfirmed || code === ErrorCode.INVALID_RECORD_STATE;
+      const isKnown = code === ErrorCode.NONE || code === ErrorCode.INVALID_RECORD_STATE;
       for (const each of isKnown ? sent : []) {
+        const isConfirmed = code === ErrorCode.NONE && !result.queue?.lost.some(({ offset }) => offset === each.offset);
         if (each.partition === partition) history.push({ type: 'response', atMs, id: each.id, isConfirmed });
       }
       for (const { firstOffset, lastOffset, deliveryCount: count } of acquiredRecords) {
