@@ -50,6 +50,10 @@ export const handleSluiceJobs = (services: BrokerServices) =>
       if (OF_OFFSETS.includes(request.action)) return { ...EMPTY, ...(await serveQueueOffsets(services, request)) };
       const ledger = await findLedger(services, request);
       if (typeof ledger === 'number') return { ...EMPTY, errorCode: ledger };
+      // Permits are not stored, so they wait for no commit.
+      if (request.action === JobAction.permits) {
+        return { ...EMPTY, ...services.queues.permits.take(ledger.source.topicId, request.groupId, request.limit) };
+      }
       try {
         await ledger.prepareQuery(request.groupId);
         if (ledger.isClosed) return { ...EMPTY, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
