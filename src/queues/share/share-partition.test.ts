@@ -336,6 +336,15 @@ describe('a record that crashes every worker', () => {
       }));
   }
 
+  it('is not suspected in records that have only failed under an earlier leader', () =>
+    withQueue({ deliveryCountLimit: 2 }, async (queue) => {
+      queue.add(values(3));
+      await queue.acknowledge('a', await queue.fetch('a'), release);
+      queue.raiseLeaderEpoch();
+      queue.add(['fresh']);
+      assert.deepEqual(valuesOf(await queue.fetch('a')), ['0', '1', '2', 'fresh']);
+    }));
+
   it('does not stop other partitions while its own has no lock left', () =>
     withQueue({ deliveryCountLimit: 2, partitions: 2 }, async (queue) => {
       queue.add(['long']);

@@ -97,8 +97,6 @@ export class ShareWindow {
       } else {
         range.untilMs = pausedUntilMs(batch);
         range.state = range.untilMs > 0 ? paused : available;
-        // How the last delivery ended is not stored.
-        range.isSuspect = deliveryCount > 0;
       }
       this.#append(range);
     }
