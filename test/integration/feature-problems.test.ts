@@ -26,9 +26,10 @@ async function start(dataDirectory?: string) {
     statePartitions: () => [...services.replicas.partitions()].filter(({ topic }) => topic === '__share_group_state'),
     findings: async (name: string) =>
       (await problemsOf(new SluiceCommand(), ['--brokers', brokers])).filter(({ check }) => check === name),
-    async runJob(): Promise<void> {
+    /** With this group, a plain topic does not become a queue. */
+    async runJob(topic = 'jobs'): Promise<void> {
       const stop = new AbortController();
-      await client.queue<string>('jobs').process(() => stop.abort(), { signal: stop.signal });
+      await client.queue<string>(topic, { groupId: 'workers' }).process(() => stop.abort(), { signal: stop.signal });
     },
     async [Symbol.asyncDispose]() {
       await client.close();
@@ -37,13 +38,16 @@ async function start(dataDirectory?: string) {
   };
 }
 
-test('a lost state of a queue is a finding whose command helps, and an unreadable one is a finding too', async (t) => {
+test('a lost state of a plain share group is a finding whose command helps, and an unreadable one is a finding too', async (t) => {
   const directory = makeTemporaryDirectory('sluice-problems');
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   {
     await using node = await start(directory);
-    await node.client.queue<string>('jobs').add('first');
-    await node.runJob();
+    await node.client.admin().createTopic({ name: 'jobs', partitions: 1 });
+    for (const topic of ['jobs', 'queue']) {
+      await node.client.queue<string>(topic).add('first');
+      await node.runJob(topic);
+    }
     assert.deepEqual(await node.services.problems.inspect(), []);
     // Earlier releases did this for DeleteRecords.
     for (const { log } of node.statePartitions()) log.advanceStartOffset(log.highWatermark);

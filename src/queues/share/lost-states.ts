@@ -3,13 +3,14 @@
  * like those of a group that does not exist. Only the group knows that they were initialized, so its coordinator checks them.
  */
 import type { Problem, ProblemKind } from '../../base/problem.ts';
+import { isQueue } from '../../config/queues.ts';
 import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts';
 import {
   NO_START_OFFSET,
   type SharePartitionKey,
   type ShareStateStore,
 } from '../../coordinator/share/share-state-store.ts';
-import type { MetadataImage } from '../../metadata/image.ts';
+import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../../metadata/image.ts';
 
 interface Dependencies {
   readonly groups: Pick<GroupCoordinator, 'shareGroups'>;
@@ -50,6 +51,8 @@ export class LostStates {
         const topic = this.#dependencies.image().topics.byId.get(topicId)?.name;
         // The state may have been deleted on purpose meanwhile.
         if (lost.length === 0 || topic === undefined || group.statePartitions !== statePartitions) continue;
+        // A queue has its state in its own log, and the remedy would run its finished jobs again.
+        if (isQueue(configsOf(this.#dependencies.image(), RESOURCE_TYPE.TOPIC, topic))) continue;
         const words = ['groups', 'reset-offsets', '--topic', `${topic}:${lost}`, '--to-earliest', '--execute'];
         const subject = `${topic}:${lost} of ${groupId}`;
         found.push({ kind: LOST, subject, failure: FAILURE, command: { words, name: groupId } });
