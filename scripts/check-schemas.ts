@@ -34,6 +34,14 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
     'a tagged field, which Kafka skips',
   'ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.unattempted: unknown to Kafka':
     'a tagged field, which Kafka skips',
+  'ShareFetchRequest.keepsLocks: unknown to Kafka': 'a tagged field, which Kafka skips',
+  'ShareFetchRequest.topics.partitions.heldOffsets: unknown to Kafka': 'a tagged field, which Kafka skips',
+  'ShareFetchRequest.topics.partitions.acknowledgementBatches.details: unknown to Kafka':
+    'a tagged field, which Kafka skips',
+  'ShareFetchResponse.responses.partitions.queue: unknown to Kafka': 'a tagged field, which Kafka skips',
+  'ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.details: unknown to Kafka':
+    'a tagged field, which Kafka skips',
+  'ShareAcknowledgeResponse.responses.partitions.queue: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ShareSnapshotValue.stateBatches.notBeforeMs: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ShareUpdateValue.stateBatches.notBeforeMs: unknown to Kafka': 'a tagged field, which Kafka skips',
   'SluiceQueryRequest: unknown to Kafka': 'only for brokers that announce it',

@@ -3,7 +3,8 @@ import { it } from 'node:test';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import type { Connection } from '../../network/connection.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import { ShareSession, ShareSessions } from './share-sessions.ts';
+import { setPrincipal } from './connection-principal.ts';
+import { CLOSING_EPOCH, ShareSession, ShareSessions } from './share-sessions.ts';
 
 it('limits the partitions of each share session and of all together, and frees their room', () => {
   const sessions = new ShareSessions({ maxSessions: () => 2000, clock: new SimulatedClock() });
@@ -23,4 +24,23 @@ it('limits the partitions of each share session and of all together, and frees t
   assert.equal(sessions.add(last, 't', 0), undefined);
   sessions.close(first, 'closed');
   open('next', 9999);
+});
+
+it('lets only the principal that has opened a session use, close or replace it', () => {
+  const sessions = new ShareSessions({ maxSessions: () => 2000, clock: new SimulatedClock() });
+  const connectionOf = (name: string): Connection => {
+    const connection = { state: new Map(), onClose: () => undefined } as unknown as Connection;
+    setPrincipal(connection, { type: 'User', name, tokenAuthenticated: false });
+    return connection;
+  };
+  const session = sessions.open('g', 'm', connectionOf('alice'));
+  const bob = connectionOf('bob');
+  for (const refused of [
+    sessions.resume('g', 'm', 1, bob),
+    sessions.resume('g', 'm', CLOSING_EPOCH, bob),
+    sessions.open('g', 'm', bob),
+  ]) {
+    assert.equal('errorCode' in refused && refused.errorCode, ErrorCode.GROUP_AUTHORIZATION_FAILED);
+  }
+  assert.equal(sessions.resume('g', 'm', 1, connectionOf('alice')), session);
 });
