@@ -144,7 +144,7 @@ describe('the definition of a queue', { concurrency: true, timeout: 60_000 }, ()
     await queue.cancel('a');
     for (const _ of [1, 2]) await admin.createQueue('early');
     const { waiting, delayed } = await admin.describeQueue('early');
-    assert.deepEqual([waiting, delayed], [1, 1]);
+    assert.deepEqual([waiting, delayed, (await admin.groupLag('early'))[0]?.lag], [1, 1, 1]);
     assert.equal(await firstJob(queue), 2);
   });
 

@@ -17,7 +17,7 @@ export interface PartitionLag extends TopicPartition {
   readonly current: bigint | undefined;
   /** End of the log; undefined if the topic does not exist any more, or with `error`. */
   readonly end: bigint | undefined;
-  /** Number of offsets from `current` to `end`; undefined if either is undefined. */
+  /** Number of offsets from `current` to `end`; undefined if either is undefined. A share group's finished records do not count. */
   readonly lag: number | undefined;
   /** The member that reads the partition; undefined if there is none, or if several members of a share group read it. */
   readonly member: GroupMember | undefined;
@@ -39,7 +39,8 @@ export async function groupLag(
   { id, members, type }: DescribedGroup,
   settings: GroupLagSettings = {},
 ): Promise<PartitionLag[]> {
-  const offsets = type === 'share' ? shareGroupOffsets(cluster, id, settings) : groupOffsets(cluster, id, settings);
+  const offsets: ReturnType<typeof shareGroupOffsets> =
+    type === 'share' ? shareGroupOffsets(cluster, id, settings) : groupOffsets(cluster, id, settings);
   const committed = new Map((await offsets).map((each) => [partitionName(each.topic, each.partition), each]));
   const readers = new Map<string, GroupMember | undefined>();
   const topicPartitions = new Map<string, TopicPartition>(committed);
@@ -60,7 +61,7 @@ export async function groupLag(
       if (end instanceof SluiceError)
         return { topic, partition, current, end: undefined, lag: undefined, member, error: end };
       const lag = current === undefined || end === undefined ? undefined : Math.max(0, Number(end - current));
-      return { topic, partition, current, end, lag, member };
+      return { topic, partition, current, end, lag: committed.get(name)?.lag ?? lag, member };
     })
     .sort(compareTopicPartitions);
 }

@@ -156,7 +156,7 @@ export async function shareGroupOffsets(
   cluster: Cluster,
   groupId: string,
   settings: CallSettings = {},
-): Promise<(TopicPartition & { readonly offset: bigint })[]> {
+): Promise<(TopicPartition & { readonly offset: bigint; readonly lag?: number })[]> {
   const group = await withCoordinator(cluster, groupId, settings, async (connection) => {
     const response = await connection.request(describeShareGroupOffsets, { groups: [{ groupId, topics: null }] });
     const described = response.groups[0];
@@ -166,10 +166,11 @@ export async function shareGroupOffsets(
   });
   return group.topics
     .flatMap(({ topicName: topic, partitions }) =>
-      partitions.map(({ partitionIndex: partition, startOffset }) => ({
+      partitions.map(({ partitionIndex: partition, startOffset, lag }) => ({
         topic,
         partition,
         offset: BigInt(startOffset),
+        lag: lag < 0 ? undefined : lag,
       })),
     )
     .filter(({ offset }) => offset >= 0)

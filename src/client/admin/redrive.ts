@@ -11,8 +11,9 @@ import { aborted } from '../errors.ts';
 import { listOffsetsAt } from '../list-offsets.ts';
 import { Producer } from '../producer/producer.ts';
 import { describeConfigs } from './configs.ts';
-import { groupOffsets, shareGroupOffsets } from './groups.ts';
+import { groupOffsets } from './groups.ts';
 import { allOrThrow } from './outcome.ts';
+import { sharePartitionsOf } from './queue-counts.ts';
 import { RedriveProgress, redriveGroupOf } from './redrive-progress.ts';
 
 /** A place in the topic of the dead letters. */
@@ -67,7 +68,7 @@ const REFUSED_RECORD: ReadonlySet<string> = new Set([
 export async function redriveDeadLetters(cluster: Cluster, request: RedriveRequest): Promise<RedriveResult> {
   const { group, records, signal } = request;
   const topic = request.topic ?? (await deadLetterTopicOf(cluster, group, signal));
-  const sources = await shareGroupOffsets(cluster, group, { signal });
+  const sources = await cluster.retrying(signal, () => sharePartitionsOf(cluster, group));
   if (sources.length === 0) {
     throw new SluiceError('GROUP_ID_NOT_FOUND', `share group ${group} reads no topic that this user may describe`, {
       remedy: 'Check the name of the group. If it was deleted, start a worker first.',

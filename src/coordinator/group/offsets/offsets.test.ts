@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ZERO_UUID } from '../../../base/uuid.ts';
+import { TAKES_DEAD_LETTERS_CONFIG } from '../../../config/queues.ts';
+import { RESOURCE_TYPE } from '../../../metadata/image.ts';
 import { applyRecords } from '../../../metadata/image-builder.ts';
 import { newRecord } from '../../../metadata/records.ts';
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts';
@@ -111,6 +113,20 @@ describe('committed offsets', () => {
     assert.deepEqual(await groups(broker), []);
     await broker.reload('kill');
     assert.deepEqual(await groups(broker), []);
+  });
+
+  it('do not expire if they are the progress of a redrive', async () => {
+    const broker = await SimulatedGroupBroker.create({ config: { 'offsets.retention.minutes': '60' } });
+    const config = {
+      resourceType: RESOURCE_TYPE.TOPIC,
+      resourceName: TEST_TOPIC,
+      name: TAKES_DEAD_LETTERS_CONFIG,
+      value: 'true',
+    };
+    broker.image = applyRecords(broker.image, [newRecord('config', config)], broker.image.offset + 1, 0).image;
+    for (const groupId of ['g', 'g.redrive']) await commit(broker, 1, { groupId });
+    await passHours(broker, 2);
+    assert.deepEqual([await committedOffset(broker), await committedOffset(broker, 'g.redrive')], [-1, 1]);
   });
 
   it('do not expire while a member is subscribed to the topic', async () => {
