@@ -1,5 +1,6 @@
 /** Makes the topic a queue that the brokers know. If that is impossible, `PlainSetup` prepares a plain share group. */
 import { SluiceError } from '../../base/errors.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { invalidOption } from '../errors.ts';
@@ -65,7 +66,7 @@ export class QueueSetup {
     await this.#plain.group();
     if (!(await this.#plain.isAllSluice())) return;
     warn(
-      `topic ${this.#topic} is no queue, because ${whyNot}. Its retention also deletes unfinished jobs, and running jobs lose their locks if the leader changes.`,
+      `topic ${this.#topic} is no queue, because ${whyNot}. Its retention also deletes unfinished jobs, and running jobs lose their locks if the leader changes. See sluice queues create --help.`,
     );
   });
 
@@ -75,10 +76,15 @@ export class QueueSetup {
     if (this.#isQueue || setup === false) return () => undefined;
     // A worker that has started later may have set other options.
     const options = deadLetterTopic === false ? { deadLetterTopic } : {};
+    const adopt = async (): Promise<void> => {
+      // A deleted topic must not come back.
+      const { topics } = await this.#cluster.fetchMetadata([this.#topic]);
+      if (topics[0]?.errorCode === ErrorCode.NONE) await this.#defineWithGroup(options, false);
+    };
     const timer = this.#cluster.dependencies.clock.every(ADOPTION_RETRY_MS, () => {
       if (this.#isQueue) timer.cancel();
-      // The worker has warned at its start, and works without it. It must not bring a deleted topic back.
-      else if (this.#cluster.lastKnownTopic(this.#topic)) this.#defineWithGroup(options, false).catch(() => undefined);
+      // The worker has warned at its start, and works without it.
+      else adopt().catch(() => undefined);
     });
     return () => timer.cancel();
   }

@@ -110,7 +110,7 @@ function columnsOf({ topic }: QueueTarget, cancel: (id: string) => void): Column
       from: 'desktop',
       render: ({ attempts }) => attempts,
     },
-    { id: 'time', title: 'Time', from: 'desktop', wraps: true, render: timeOf },
+    { id: 'time', title: 'Time', width: '10rem', from: 'desktop', wraps: true, render: timeOf },
     {
       id: 'state',
       title: 'State',
