@@ -49,9 +49,9 @@ export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeO
   const topics = [...new Map([...later!, ...earlier!]).values()].filter(
     ({ name }) => name !== SCHEMAS_TOPIC && (options.topics?.(name) ?? true),
   );
-  const limits = { timeMs, commits: MAX_COMMITS };
+  const cutting = { timeMs, commits: MAX_COMMITS, missing: [] };
   const logs: CutLog[][] = [];
-  for (const topic of topics) logs.push(await cutTopic(job, earlier!.get(topic.name), later!.get(topic.name), limits));
+  for (const topic of topics) logs.push(await cutTopic(job, earlier!.get(topic.name), later!.get(topic.name), cutting));
 
   const hasOffsets = options.groups !== false && haveGroupsMoved(before, after, topics);
   const undone = chooseUndone(job, logs.flat(), before, hasOffsets);
@@ -69,7 +69,7 @@ export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeO
   if (schemas !== undefined) cut.push(schemas);
   const base = before ?? after;
   job.note(`Settings and the progress of groups are those of backup ${base.id}.`);
-  const missing = [...(before?.missing ?? []), ...(after.missing ?? [])];
+  const missing = [...(before?.missing ?? []), ...(after.missing ?? []), ...cutting.missing];
   return {
     ...base,
     id: `${after.id}@${timeMs}`,
@@ -98,17 +98,19 @@ async function backupsAround(job: Reading, timeMs: Timestamp, wanted: string | u
   };
 }
 
-interface Limits {
+interface Cutting {
   readonly timeMs: Timestamp;
   /** How many more fit into memory. */
   commits: number;
+  /** Collects what the backups lack of that time. */
+  readonly missing: string[];
 }
 
 async function cutTopic(
   job: Reading,
   earlier: SavedTopic | undefined,
   later: SavedTopic | undefined,
-  limits: Limits,
+  cutting: Cutting,
 ): Promise<CutLog[]> {
   if (later === undefined || (earlier !== undefined && earlier.id !== later.id)) {
     job.note(`Topic ${earlier!.name} ends with the backup before the time, because the next one does not have it.`);
@@ -116,9 +118,9 @@ async function cutTopic(
   }
   return inParallel([...later.partitions.keys()], { limit: MAX_PARALLEL, signal: job.signal }, async (partition) => {
     const known = earlier?.partitions[partition];
-    const log = await cutLog(job, later, partition, known, limits);
+    const log = await cutLog(job, later, partition, known, cutting);
     if (log !== undefined) return log;
-    job.note(
+    cutting.missing.push(
       `${partitionName(later.name, partition)} ends with the backup before the time, because it has lost records since.`,
     );
     return { saved: known!, commits: undefined };
@@ -131,7 +133,7 @@ async function cutLog(
   topic: SavedTopic,
   partition: number,
   known: SavedPartition | undefined,
-  limits: Limits,
+  cutting: Cutting,
 ): Promise<CutLog | undefined> {
   const later = topic.partitions[partition]!;
   const from = known?.endOffset ?? later.startOffset;
@@ -153,17 +155,17 @@ async function cutLog(
         const isLastKnown = batch.baseOffset(bytes, at) < from && next >= from;
         if (isLastKnown && checksum !== undefined && checksum !== batch.storedCrc(bytes, at)) return undefined;
         if (next <= from) continue;
-        if (commit !== undefined && --limits.commits < 0) throw tooManyCommits();
+        if (commit !== undefined && --cutting.commits < 0) throw tooManyCommits();
         if (commit !== undefined) commits.push(commit);
         if (isOver) continue;
         hasGaps ||= batch.showsCompaction(bytes, at, endOffset);
-        isOver = headerTimestamp(bytes, at) > limits.timeMs;
+        isOver = headerTimestamp(bytes, at) > cutting.timeMs;
         if (!isOver) endOffset = next;
       }
     }
   }
   if (isCompacted && hasGaps && isOver)
-    job.note(
+    cutting.missing.push(
       `${partitionName(topic.name, partition)} was compacted before it was saved. Keys that changed after the time may be older or missing.`,
     );
   return { saved: joined(known, later, from, endOffset), commits };

@@ -3,6 +3,7 @@ import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import { listGroups } from '../../client/admin/groups.ts';
 import { MAX_PARALLEL, someOf } from '../job.ts';
+import { checkSameRecords, type ReadEnd } from '../restore/same-records.ts';
 import { cannotRestore, type PlanningJob, type RestoreScope } from '../restore/scope.ts';
 
 export interface GroupPositions<Position> {
@@ -30,6 +31,7 @@ export async function planPositions<Position extends TopicPartition, Group exten
   await checkSkipped(job, scope, wanted, kind);
   const topics = new Map(scope.topics.map((topic) => [topic.savedName, topic]));
   const ahead: string[] = [];
+  const readEnds = new Map<string, ReadEnd>();
   const groups = wanted.flatMap((group) => {
     const positions = group.positions.flatMap((position) => {
       const topic = topics.get(position.topic);
@@ -42,8 +44,11 @@ export async function planPositions<Position extends TopicPartition, Group exten
         return [];
       }
       const endOffset = topic.partitions[position.partition]?.endOffset;
-      if (endOffset === undefined || endOffset < kind.endOf(position))
-        ahead.push(`${group.id} in ${partitionName(topic.name, position.partition)}`);
+      const name = partitionName(topic.name, position.partition);
+      const offset = Math.min(kind.endOf(position), endOffset ?? 0);
+      if (offset > (readEnds.get(name)?.offset ?? 0))
+        readEnds.set(name, { topic, partition: position.partition, offset });
+      if (endOffset === undefined || endOffset < kind.endOf(position)) ahead.push(`${group.id} in ${name}`);
       return endOffset === undefined ? [] : [{ ...kind.below(position, endOffset), topic: topic.name }];
     });
     return positions.length === 0 ? [] : [{ ...group, positions }];
@@ -51,6 +56,7 @@ export async function planPositions<Position extends TopicPartition, Group exten
   // Otherwise the restore itself has chosen the ends.
   if (ahead.length > 0 && scope.options.offsetsOnly)
     job.missing(`the cluster lacks records that these groups had read: ${someOf(ahead)}`, 'Restore the records first.');
+  if (scope.options.offsetsOnly) await checkSameRecords(job, scope.source, [...readEnds.values()]);
   if (groups.length > 0) await checkUnused(job, new Set(groups.map(({ id }) => id)), kind.isShared);
   return groups;
 }

@@ -12,10 +12,12 @@ import { type ClusterJob, inChunks, someOf } from '../job.ts';
 import type { Configs, SavedTopic } from '../manifest.ts';
 import { BACKUP_PARTS } from '../parts/all.ts';
 import { consumerGroupsPart } from '../parts/consumer-groups.ts';
+import { unsavedQueuesPart } from '../parts/unsaved-queues.ts';
 import type { Settings } from '../save-settings.ts';
 import { savedBatches } from './saved-batches.ts';
 import {
   cannotRestore,
+  isOriginalCluster,
   type PartPlan,
   type PlanningJob,
   type RestoredTopic,
@@ -50,7 +52,7 @@ export async function planRestore(given: ClusterJob, source: Source, options: Re
   await source.verify(selected);
   await checkSource(job, scope);
   const parts: PartPlan[] = [];
-  for (const part of [consumerGroupsPart, ...BACKUP_PARTS, ...(options.parts ?? [])])
+  for (const part of [consumerGroupsPart, unsavedQueuesPart, ...BACKUP_PARTS, ...(options.parts ?? [])])
     parts.push(await part.plan(job, scope));
   checkNamedGroups(parts, options);
   const added = parts.flatMap(({ topics = [] }) => topics);
@@ -103,13 +105,14 @@ function checkGaps(job: ClusterJob, topics: readonly RestoredTopic[], options: R
   for (const gap of gaps) job.note(gap);
 }
 
-async function checkSource(job: PlanningJob, { source, topics }: RestoreScope): Promise<void> {
-  const { id, clusterId, cutAt, missing = [], parts = {} } = source.manifest;
+async function checkSource(job: PlanningJob, scope: RestoreScope): Promise<void> {
+  const { source, topics } = scope;
+  const { id, missing = [], parts = {} } = source.manifest;
   for (const text of missing) job.missing(`backup ${id} is incomplete (${text})`, 'Choose another one with --backup.');
   for (const name of Object.keys(parts).filter((each) => !BACKUP_PARTS.some((part) => part.name === each)))
     job.missing(`backup ${id} has the unknown part ${name}`, 'Use the release that has written the backup.');
   // The original cluster still has the other partitions of the transactions.
-  if (cutAt === undefined || clusterId === job.cluster.clusterId) return;
+  if (isOriginalCluster(job, scope)) return;
   for (const topic of topics) {
     if (!(await endsLaterTransaction(job, source, topic))) continue;
     job.missing(

@@ -3,7 +3,10 @@ import { SluiceError } from '../../base/errors.ts';
 import { partitionName } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { wholeBatchBytes } from '../../records/bounds.ts';
+import { CorruptRecords } from '../../records/corrupt-records.ts';
+import { type RecordView, readRecords } from '../../records/reader.ts';
 import type { ClusterJob } from '../job.ts';
+import type { RecordFile } from '../manifest.ts';
 import type { RestoredTopic, Source } from './scope.ts';
 
 /** `later`: those from after the backup. `sample`: the first ones of the oldest and the newest file of the largest partition. */
@@ -12,28 +15,48 @@ export type Extent = 'all' | 'later' | 'sample';
 const SAMPLE_BATCHES = 20;
 
 export async function* savedBatches(
-  { signal }: ClusterJob,
+  job: ClusterJob,
   source: Source,
   topic: RestoredTopic,
   extent: Extent,
 ): AsyncGenerator<Buffer> {
   for (const { partition, file, from } of filesOf(topic, extent)) {
     let left = extent === 'sample' ? SAMPLE_BATCHES : Infinity;
-    const pieces = source.read(topic, partition, file, signal);
-    for await (const content of extent === 'sample' ? untilDamage(pieces) : pieces) {
-      signal.throwIfAborted();
-      for (let at = 0, size = 0; at < content.length && left > 0; at += size) {
-        size = wholeBatchBytes(content, at);
-        if (size <= 0) {
-          const name = partitionName(topic.savedName, partition);
-          throw new SluiceError('BACKUP_DAMAGED', `a file of ${name} has no batch at byte ${at}`);
-        }
-        if (batch.lastOffset(content, at) < from) continue;
-        left--;
-        yield content.subarray(at, at + size);
-      }
-      if (left < SAMPLE_BATCHES) break;
+    for await (const bytes of batchesIn(job, source, topic, { partition, file, endsAtDamage: extent === 'sample' })) {
+      if (batch.lastOffset(bytes, 0) < from) continue;
+      yield bytes;
+      if (--left === 0) break;
     }
+  }
+}
+
+export async function* batchesIn(
+  { signal }: ClusterJob,
+  source: Source,
+  topic: RestoredTopic,
+  { partition, file, endsAtDamage }: { partition: number; file: RecordFile; endsAtDamage: boolean },
+): AsyncGenerator<Buffer> {
+  const pieces = source.read(topic, partition, file, signal);
+  for await (const content of endsAtDamage ? untilDamage(pieces) : pieces) {
+    signal.throwIfAborted();
+    for (let at = 0, size = 0; at < content.length; at += size) {
+      size = wholeBatchBytes(content, at);
+      if (size <= 0) {
+        const name = partitionName(topic.savedName, partition);
+        throw new SluiceError('BACKUP_DAMAGED', `a file of ${name} has no batch at byte ${at}`);
+      }
+      yield content.subarray(at, at + size);
+    }
+  }
+}
+
+/** Brokers store batches without reading their records. A restore copies those that nobody can read as they are. */
+export function* recordsOf(bytes: Buffer): Generator<RecordView> {
+  if (batch.isControl(batch.attributes(bytes, 0))) return;
+  try {
+    yield* readRecords(bytes, 0);
+  } catch (error) {
+    if (!(error instanceof CorruptRecords)) throw error;
   }
 }
 

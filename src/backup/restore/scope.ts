@@ -85,6 +85,8 @@ export interface RestoreScope {
   readonly skipped: readonly RestoredTopic[];
   /** The topics of the target, without those of an interrupted run of this restore. */
   readonly existing: ReadonlySet<string>;
+  /** Of all topics of the target. */
+  readonly existingIds: ReadonlySet<string>;
 }
 
 export interface RestorePart {
@@ -107,6 +109,16 @@ export function toRestore({ manifest }: Source, topic: SourceTopic, name = topic
   // Two topics of one backup can get the same new name, and one must not continue the other.
   const restoreId = topic.restoreId ?? (name === topic.name ? manifest.id : `${manifest.id}/${topic.name}`);
   return { ...topic, name, savedName: topic.name, restoreId };
+}
+
+/** A new cluster with the old configuration files can have the old cluster id, but it has none of the old topic ids. */
+export function isOriginalCluster({ cluster }: ClusterJob, { source, existingIds }: RestoreScope): boolean {
+  const { clusterId, topics, internalTopicIds } = source.manifest;
+  if (clusterId !== cluster.clusterId) return false;
+  return (
+    internalTopicIds === undefined ||
+    [...internalTopicIds, ...topics.map(({ id }) => id)].some((id) => existingIds.has(id))
+  );
 }
 
 /** For what a restore finds before it changes the cluster. */

@@ -20,11 +20,12 @@ export async function selectTopics(
   options: RestoreOptions,
 ): Promise<{ scope: RestoreScope; continued: ReadonlySet<string> }> {
   const selected = chooseTopics(source, options);
-  const listed = (await listTopics(job.cluster, { signal: job.signal })).filter(({ internal }) => !internal);
-  const existing = new Set(listed.map(({ name }) => name));
+  const listed = await listTopics(job.cluster, { signal: job.signal });
+  const existingIds = new Set(listed.map(({ id }) => id));
+  const existing = new Set(listed.filter(({ internal }) => !internal).map(({ name }) => name));
   if (options.offsetsOnly) {
     const topics = await withPresentEnds(job, selected, existing);
-    return { scope: { source, options, topics, skipped: [], existing }, continued: new Set() };
+    return { scope: { source, options, topics, skipped: [], existing, existingIds }, continued: new Set() };
   }
   const isOfPart = (name: string) => options.parts?.some(({ topic }) => topic === name);
   const ofParts = source.manifest.topics.filter(({ name }) => isOfPart(name)).map((each) => toRestore(source, each));
@@ -45,7 +46,7 @@ export async function selectTopics(
   }
   if (taken.length > 0) job.note(`These topics exist and stay as they are: ${names}`);
   const topics = selected.filter(({ name }) => !existing.has(name));
-  return { scope: { source, options, topics, skipped, existing }, continued };
+  return { scope: { source, options, topics, skipped, existing, existingIds }, continued };
 }
 
 function chooseTopics(

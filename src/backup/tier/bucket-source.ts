@@ -24,6 +24,7 @@ import { findBackup } from './find-backup.ts';
 import { isSameLog, joinLogs } from './join-logs.ts';
 import { readSegmentPart } from './read-segment.ts';
 import { listTopicNames, readStoredTopic, type StoredTopic, selectTopics, type TopicName } from './stored-topics.ts';
+import { wholeTransactionsPart } from './torn-transactions.ts';
 
 export interface BucketOptions extends RestoreOptions {
   /** Whether a partition that has begun again at offset 0 gets its earlier records instead of the new ones. */
@@ -147,7 +148,8 @@ export async function restoreFromBucket(
 ): Promise<RestoredTopic[]> {
   const source = sourceOf(store, prepared, backup, topics[0]!.description?.clusterId);
   const ids = prepared.map(({ id }) => id);
-  const restored = await restoreFrom(job, source, { ...options, topics: ids, acls: false });
+  const parts = [wholeTransactionsPart(store), ...(options.parts ?? [])];
+  const restored = await restoreFrom(job, source, { ...options, parts, topics: ids, acls: false });
   return restored.topics.filter(({ id }) => ids.includes(id));
 }
 

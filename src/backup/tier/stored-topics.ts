@@ -4,7 +4,7 @@ import { SluiceError } from '../../base/errors.ts';
 import { inParallel } from '../../base/scheduling/semaphore.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { listFolders, listObjects, type ObjectStore } from '../../object-store/object-store.ts';
-import { parseObjectName, topicPrefix } from '../../storage/remote/object-names.ts';
+import { parseObjectName, partitionPrefix, topicPrefix } from '../../storage/remote/object-names.ts';
 import {
   loadDescription,
   MAX_PARTITIONS,
@@ -29,7 +29,7 @@ export interface StoredTopic extends TopicName {
   readonly partitions: readonly ResolvedLog[];
   /** Gaps, and objects that cannot be used. */
   readonly problems: readonly string[];
-  /** How many of the problems are segments that are missing at the end of a partition. */
+  /** How many of the problems are missing ends whose records are in the store, as after an unfinished upload. */
   readonly missingEnds?: number;
 }
 
@@ -128,6 +128,27 @@ export async function readStoredTopic(
       ...missing.map((gap) => `${name.topic}-${at} lacks the offsets ${gap.baseOffset} to ${gap.endOffset - 1}`),
     ];
   });
-  const missingEnds = partitions.filter(({ endOffset }, at) => endOffset < expectedEnd(at)).length;
+  let missingEnds = 0;
+  for (const [partition, { endOffset }] of partitions.entries()) {
+    if (endOffset < expectedEnd(partition) && (await endsWithUpload(store, { ...name, partition }, endOffset, signal)))
+      missingEnds++;
+  }
   return { ...name, description, partitions, problems, missingEnds };
+}
+
+/** Whether the last segment begins at `offset`, and has its records but no manifest. */
+async function endsWithUpload(
+  store: ObjectStore,
+  partition: TopicIdPartition,
+  offset: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  let hasRecords = false;
+  for await (const { key } of listObjects(store, partitionPrefix(partition), signal)) {
+    const name = parseObjectName(key);
+    if (name === undefined || name.startOffset < offset) continue;
+    if (name.startOffset > offset || name.kind === 'rsm-manifest') return false;
+    hasRecords ||= name.kind === 'log';
+  }
+  return hasRecords;
 }

@@ -1,4 +1,5 @@
 /** Chooses the part of a saved registry that restored topics need. */
+import { isDeepStrictEqual } from 'node:util';
 import type { RestoredTopic } from '../../backup/restore/scope.ts';
 import type { RegistryContents, StoredVersion } from '../../client/schemas/registry-contents.ts';
 import { isSameSchema } from '../../client/schemas/registry-import.ts';
@@ -44,6 +45,7 @@ export function neededContents(
   target: RegistryState,
   subjects: ReadonlyMap<string, string>,
   named: readonly SchemaVersion[],
+  isWhole: boolean,
 ): RegistryContents {
   const own = [...subjects].flatMap(([from, subject]) => saved.versions(from).map((each) => ({ ...each, subject })));
   const ownIds = new Set(own.map(({ id }) => id));
@@ -62,12 +64,26 @@ export function neededContents(
   const versions = [...needed.values()]
     .sort((left, right) => left.version - right.version)
     .map((each) => importable({ ...each, deleted: (target.version(each.subject, each.version) ?? each).deleted }));
-  const configs = new Map<string, RegistryConfig>();
+  const configs = new Map<string | undefined, RegistryConfig>();
+  // The target's own subjects keep their rules, so otherwise the new subjects get the saved defaults as their configs.
+  const takesDefaults = isWhole && [...target.subjects()].every((subject) => subjects.has(subject));
+  for (const scope of takesDefaults ? [null, ...saved.contexts().map((name) => `:${name}:`)] : []) {
+    const config = saved.config(scope);
+    if (config && !target.config(scope)) configs.set(scope ?? undefined, config);
+  }
+  const configAfter = (scope: string | null) =>
+    target.config(scope) ?? (takesDefaults ? saved.config(scope) : undefined);
   for (const [from, subject] of subjects) {
-    const config = saved.config(from);
+    const inherited = inheritedConfig(saved, from);
+    const differs = !isDeepStrictEqual(inherited, inheritedConfig({ config: configAfter }, subject));
+    const config = differs && inherited ? { ...inherited, ...saved.config(from) } : saved.config(from);
     if (config && target.versions(subject).length === 0 && !target.config(subject)) configs.set(subject, config);
   }
   return { versions, configs, modes: new Map() };
+}
+
+function inheritedConfig(state: Pick<RegistryState, 'config'>, subject: string) {
+  return state.config(`:${contextOf(subject)}:`) ?? state.config(null);
 }
 
 /** With the modes, which an import changes and puts back. */

@@ -1,10 +1,8 @@
 /** Reads the records that a restore would copy, and finds the schemas that they name. */
 import type { ClusterJob } from '../../backup/job.ts';
-import { type Extent, savedBatches } from '../../backup/restore/saved-batches.ts';
+import { type Extent, recordsOf, savedBatches } from '../../backup/restore/saved-batches.ts';
 import type { RestoredTopic, Source } from '../../backup/restore/scope.ts';
-import * as batch from '../../records/batch.ts';
-import { CorruptRecords } from '../../records/corrupt-records.ts';
-import { type RecordView, readRecords } from '../../records/reader.ts';
+import type { RecordView } from '../../records/reader.ts';
 import { readFrame, SCHEMA_ID_HEADERS } from '../../schemas/framing.ts';
 
 /** An id or a GUID. */
@@ -26,14 +24,18 @@ export async function* savedRecords(
   for await (const bytes of savedBatches(job, source, topic, extent)) yield* recordsOf(bytes);
 }
 
-/** A name is `likely` if most keys, or most values, look as if they had a schema. */
+/**
+ * A name is `likely` if most keys, or most values, look as if they had a schema. `mayBeNumbers` says that all of those have
+ * the size of an int64, whose first byte is usually 0 too.
+ */
 export async function namedSchemas(
   job: ClusterJob,
   source: Source,
   topic: RestoredTopic,
   extent: Extent,
-): Promise<{ possible: SchemaName[]; likely: SchemaName[] }> {
+): Promise<{ possible: SchemaName[]; likely: SchemaName[]; mayBeNumbers: boolean }> {
   const found = FIELDS.map((field) => ({ field, names: new Set<SchemaName>(), majority: 0 }));
+  let mayBeNumbers = true;
   for await (const bytes of savedBatches(job, source, topic, extent)) {
     for (const record of recordsOf(bytes)) {
       for (const each of found) {
@@ -46,20 +48,13 @@ export async function namedSchemas(
         const { id = 0, guid } = frame?.schemaId ?? {};
         if (frame !== undefined && each.names.size < MAX_NAMES) each.names.add(guid ?? id);
         const isNumericKey = each.field === 'key' && data.length === INT64_BYTES;
-        each.majority += frame?.place === 'header' || (id > 0 && id < MAX_LIKELY_ID && !isNumericKey) ? 1 : -1;
+        const isInHeader = frame?.place === 'header';
+        const isLikely = isInHeader || (id > 0 && id < MAX_LIKELY_ID && !isNumericKey);
+        each.majority += isLikely ? 1 : -1;
+        if (isInHeader || (isLikely && data.length !== INT64_BYTES)) mayBeNumbers = false;
       }
     }
   }
   const namesIn = (some: typeof found) => [...new Set(some.flatMap(({ names }) => [...names]))];
-  return { possible: namesIn(found), likely: namesIn(found.filter(({ majority }) => majority > 0)) };
-}
-
-/** Brokers store batches without reading their records. A restore copies those that nobody can read as they are. */
-function* recordsOf(bytes: Buffer): Generator<RecordView> {
-  if (batch.isControl(batch.attributes(bytes, 0))) return;
-  try {
-    yield* readRecords(bytes, 0);
-  } catch (error) {
-    if (!(error instanceof CorruptRecords)) throw error;
-  }
+  return { possible: namesIn(found), likely: namesIn(found.filter(({ majority }) => majority > 0)), mayBeNumbers };
 }

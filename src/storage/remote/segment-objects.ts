@@ -105,15 +105,23 @@ export async function loadOpenTransactions(
   manifest: Manifest,
   signal?: AbortSignal,
 ): Promise<AbortedTransaction[]> {
-  const { segment } = manifest;
-  const producers = decodeSnapshot(await loadIndex(store, manifest, 'producerSnapshot', signal));
-  if (producers === undefined) throw corruptObject(objectName(segment, 'indexes'), 'its producer snapshot is invalid');
-  const lastOffset = segment.endOffset + 1;
-  return producers
+  const lastOffset = manifest.segment.endOffset + 1;
+  return (await loadProducers(store, manifest, signal))
     .filter(({ transactionStart }) => transactionStart >= 0)
     .map(({ producerId, transactionStart: firstOffset }) => {
       return { producerId, firstOffset, lastOffset, lastStableOffset: lastOffset + 1 };
     });
+}
+
+/** As they are at the end of the segment. */
+export async function loadProducers(
+  store: ObjectStore,
+  manifest: Manifest,
+  signal?: AbortSignal,
+): Promise<ProducerEntry[]> {
+  const producers = decodeSnapshot(await loadIndex(store, manifest, 'producerSnapshot', signal));
+  if (producers !== undefined) return producers;
+  throw corruptObject(objectName(manifest.segment, 'indexes'), 'its producer snapshot is invalid');
 }
 
 /**

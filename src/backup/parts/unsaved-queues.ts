@@ -1,0 +1,51 @@
+/** Backups of release a6113bd7 only name the share groups, in a note. Their queues come back paused, so that no finished job runs unasked. */
+import { someOf } from '../job.ts';
+import type { Manifest } from '../manifest.ts';
+import type { RestorePart } from '../restore/scope.ts';
+import { acceptedConfigs, alterAll } from '../restore/settings.ts';
+
+const NOTE = /^Share groups are not saved: (.*?)(?: and \d+ more)?$/;
+const PAUSED = { 'sluice.queue.paused': 'true' };
+
+export const unsavedQueuesPart: RestorePart = {
+  async plan(job, { source: { manifest }, options, topics }) {
+    const { groups, onlyGroups = [], offsetsOnly, allowIncomplete } = options;
+    if (!groups || onlyGroups.length > 0 || topics.length === 0) return {};
+    const ids = unsavedGroups(manifest);
+    const queues = topics
+      .filter(
+        ({ savedName, partitions }) =>
+          ids.has(savedName) && partitions.some((each) => each.endOffset > each.startOffset),
+      )
+      .map(({ name }) => name);
+    // Only the group of a queue has the name of its topic. Nothing says which topics the others have read.
+    const names = new Set(manifest.topics.map(({ name }) => name));
+    const lacking = options.topics.length > 0 ? [] : [...ids].filter((id) => !names.has(id));
+    if (offsetsOnly || allowIncomplete) lacking.push(...queues.splice(0));
+    if (lacking.length > 0) {
+      job.missing(
+        `backup ${manifest.id} lacks the progress of these share groups, which would repeat or skip records: ${someOf(lacking)}`,
+        'Use a backup that this release has written.',
+      );
+    }
+    if (queues.length === 0) return {};
+    const configs = await acceptedConfigs(
+      job,
+      queues.map((name) => ({ type: 'group', name, set: PAUSED })),
+    );
+    job.note(
+      `These queues are paused, because the backup lacks their progress: ${someOf(queues)}. When you resume them, finished jobs run again. Workers of earlier releases ignore the pause.`,
+    );
+    return { afterRecords: () => alterAll(job, configs) };
+  },
+};
+
+/** The note has ten names at most, but every queue has configs. */
+function unsavedGroups({ notes, configs }: Pick<Manifest, 'notes' | 'configs'>): Set<string> {
+  const named = notes.flatMap((note) => NOTE.exec(note)?.[1]?.split(', ') ?? []);
+  const isShortened = notes.some((note) => NOTE.test(note) && note.endsWith(' more'));
+  const configured = configs.filter(
+    ({ type, set }) => isShortened && type === 'group' && Object.keys(set).some((name) => name.includes('share.')),
+  );
+  return new Set([...named, ...configured.map(({ name }) => name)]);
+}
