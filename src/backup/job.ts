@@ -40,7 +40,20 @@ export function someOf(names: readonly string[]): string {
   return names.length > MAX_NAMES ? `${shown} and ${names.length - MAX_NAMES} more` : shown;
 }
 
-/** A pattern is a name, or a prefix that ends with `*`. */
+/** In a pattern, `*` stands for any text. */
 export function matchesAny(patterns: readonly string[], name: string): boolean {
-  return patterns.some((each) => (each.endsWith('*') ? name.startsWith(each.slice(0, -1)) : name === each));
+  return patterns.some((each) => matches(each, name));
+}
+
+function matches(pattern: string, name: string): boolean {
+  const [first, ...middle] = pattern.split('*') as [string, ...string[]];
+  const last = middle.pop();
+  if (last === undefined) return name === pattern;
+  let from = first.length;
+  for (const text of middle) {
+    const at = name.indexOf(text, from);
+    if (at < 0) return false;
+    from = at + text.length;
+  }
+  return name.startsWith(first) && name.slice(from).endsWith(last);
 }

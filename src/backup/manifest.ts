@@ -119,16 +119,13 @@ export interface SavedCredential {
   readonly serverKey: string;
 }
 
-/** They decide which records a topic keeps, so other defaults in the new cluster must not replace them. */
-export const KEEPING_CONFIGS = [
+/** They decide which records a topic takes and keeps, so other defaults in the new cluster must not replace them. */
+export const EFFECTIVE_CONFIGS = [
   'cleanup.policy',
   'retention.ms',
   'retention.bytes',
   'delete.retention.ms',
   'min.compaction.lag.ms',
-];
-export const EFFECTIVE_CONFIGS = [
-  ...KEEPING_CONFIGS,
   'min.insync.replicas',
   'unclean.leader.election.enable',
   'max.message.bytes',

@@ -24,7 +24,7 @@ import { readBatches, withoutExpired } from './verify.ts';
 export interface TimeOptions {
   /** The backup with the records. Default: the first one after the time. */
   readonly backup?: string | undefined;
-  readonly topics?: (name: string) => boolean;
+  readonly topics?: (name: string, id: string) => boolean;
   /** Whether group offsets are restored. Default: true. */
   readonly groups?: boolean;
 }
@@ -47,7 +47,7 @@ export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeO
   const { before, after } = await backupsAround(job, timeMs, options.backup);
   const [earlier, later] = [before, after].map((each) => new Map(each?.topics.map((topic) => [topic.name, topic])));
   const topics = [...new Map([...later!, ...earlier!]).values()].filter(
-    ({ name }) => name !== SCHEMAS_TOPIC && (options.topics?.(name) ?? true),
+    ({ name, id }) => name !== SCHEMAS_TOPIC && (options.topics?.(name, id) ?? true),
   );
   const cutting = { timeMs, commits: MAX_COMMITS, missing: [] };
   const logs: CutLog[][] = [];

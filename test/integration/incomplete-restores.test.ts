@@ -125,7 +125,8 @@ describe('a restore', { concurrency: 2 }, () => {
     const timeMs = Date.now();
     await source.admin.deleteRecords([{ topic: 'orders', partition: 0, before: 2n }]);
     await backUp();
-    await target.refuses(`${restore} --until ${timeMs}`, /orders-0 ends with the backup before the time/);
+    const id = source.folderOf('orders').slice('orders-'.length);
+    await target.refuses(`${restore} --topic=${id} --until ${timeMs}`, /orders-0 ends with the backup before the time/);
   });
 
   it('does not take numbers or length prefixes for ids of schemas', async (context) => {

@@ -86,8 +86,8 @@ async function checkBrokers({ cluster, signal }: ClusterJob, url: string): Promi
 
 /** A gap may have had the markers of transactions, so the records before it cannot be served. */
 async function readAttachable(job: ClusterJob, store: ObjectStore, topic: StoredTopic): Promise<SourceTopic> {
-  // An attached topic ends where the store does, so a missing end is only noted.
-  const hasGaps = topic.problems.length > (topic.missingEnds ?? 0);
+  // An attached topic ends where the store does, so a last segment without its manifest is only noted.
+  const hasGaps = topic.problems.length > (topic.unfinishedEnds ?? 0);
   const notes = hasGaps ? [] : [...topic.problems];
   if (topic.description === undefined) {
     notes.push(

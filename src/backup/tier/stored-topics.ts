@@ -30,7 +30,7 @@ export interface StoredTopic extends TopicName {
   /** Gaps, and objects that cannot be used. */
   readonly problems: readonly string[];
   /** How many of the problems are missing ends whose records are in the store, as after an unfinished upload. */
-  readonly missingEnds?: number;
+  readonly unfinishedEnds?: number;
 }
 
 const TOPIC_FOLDER = /^([\w.-]{1,249})-([\w-]{22})\/$/;
@@ -128,12 +128,12 @@ export async function readStoredTopic(
       ...missing.map((gap) => `${name.topic}-${at} lacks the offsets ${gap.baseOffset} to ${gap.endOffset - 1}`),
     ];
   });
-  let missingEnds = 0;
+  let unfinishedEnds = 0;
   for (const [partition, { endOffset }] of partitions.entries()) {
     if (endOffset < expectedEnd(partition) && (await endsWithUpload(store, { ...name, partition }, endOffset, signal)))
-      missingEnds++;
+      unfinishedEnds++;
   }
-  return { ...name, description, partitions, problems, missingEnds };
+  return { ...name, description, partitions, problems, unfinishedEnds };
 }
 
 /** Whether the last segment begins at `offset`, and has its records but no manifest. */

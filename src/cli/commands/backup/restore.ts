@@ -69,7 +69,8 @@ export async function restore(directory: string, flags: RestoreCommandOptions): 
 
 function backupAt(job: Job, timeMs: number, options: RestoreOptions & { backup?: string }): Promise<Manifest> {
   const { topics, exclude = [], backup, groups } = options;
-  const isWanted = (name: string) => (topics.length === 0 || topics.includes(name)) && !matchesAny(exclude, name);
+  const isWanted = (name: string, id: string) =>
+    (topics.length === 0 || topics.includes(name) || topics.includes(id)) && !matchesAny(exclude, name);
   return manifestAt(job, timeMs, { backup, groups, topics: isWanted });
 }
 
