@@ -32,6 +32,8 @@ export interface SchemaFormat<Schema extends ParsedSchema = ParsedSchema> {
    * Returns at most `MAX_INCOMPATIBILITIES`.
    */
   compare(reader: Schema, writer: Schema, options?: CompareOptions): Incompatibility[];
+  /** What the author of a schema should know although the registry accepts it, one line each. `earlier` is the latest version. */
+  warnings?(proposed: Schema, earlier: Schema | undefined): string[];
 }
 
 export interface CompareOptions {
@@ -39,6 +41,8 @@ export interface CompareOptions {
   readonly proposed?: 'reader' | 'writer';
   /** `compatibilityPolicy: LENIENT`, which only JSON Schema knows. */
   readonly lenient?: boolean;
+  /** Avro: a default counts only if it fits its type. Apache Avro's own comparison does not look at it. */
+  readonly checksDefaults?: boolean;
 }
 
 export interface Incompatibility {
@@ -75,6 +79,8 @@ export interface CodecOptions {
   readonly message?: readonly number[] | string;
   /** Decoded values get the shape of this schema, which has the same format. Only Avro needs it. */
   readonly reader?: ParsedSchema;
+  /** Is called once for each property of a program's values that `encode` leaves out because the schema lacks it. */
+  readonly onUnknownField?: (message: string) => void;
 }
 
 /**
@@ -89,6 +95,10 @@ export interface SchemaCodec {
   /** A value for programs: 64-bit integers are bigints, and bytes are Buffers. */
   decode(payload: Buffer): unknown;
   encode(value: unknown): Buffer;
+  /** `decode` of the bytes from `start` on, without the cost of a view. */
+  decodeFrom?(bytes: Buffer, start: number): unknown;
+  /** The prefix and the result of `encode` in one buffer, without the cost of a second one. */
+  encodeAfter?(prefix: Buffer, value: unknown): Buffer;
   /** A value for people and filters, with all digits. `stringifyExactJson` prints it. */
   decodeJson(payload: Buffer): JsonValue;
   /** Accepts what `decodeJson` returns, also after `stringifyExactJson` and `parseExactJson`. */

@@ -13,6 +13,7 @@ const ID_PREFIX_BYTES = 5;
 const GUID_PREFIX_BYTES = 17;
 const MAX_MESSAGE_INDEXES = 100;
 const MAX_VARINT_BYTES = 5;
+const FIRST_MESSAGE: readonly number[] = [0];
 
 export type SchemaId =
   | { readonly id: number; readonly guid?: undefined }
@@ -21,8 +22,10 @@ export type SchemaId =
 export interface Frame {
   readonly schemaId: SchemaId;
   readonly place: 'prefix' | 'header';
-  /** What follows the id in the prefix or header. Only the schema's type tells if it begins with message indexes. */
-  readonly afterId: Buffer;
+  /** What begins with the id: the header, or else `data`. */
+  readonly idBytes: Buffer;
+  /** The end of the id in the prefix or header. Only the schema's type tells if message indexes follow. */
+  readonly idEnd: number;
   readonly data: Buffer;
 }
 
@@ -33,23 +36,40 @@ export interface Frame {
 export function readFrame(data: Buffer, header?: Buffer | null): Frame | undefined {
   const bytes = header ?? data;
   const place = header === undefined || header === null ? 'prefix' : 'header';
-  if (bytes[0] === ID_MAGIC && bytes.length >= ID_PREFIX_BYTES) {
-    return { schemaId: { id: bytes.readInt32BE(1) }, place, afterId: bytes.subarray(ID_PREFIX_BYTES), data };
-  }
+  const id = idAt(bytes, 0, bytes.length);
+  if (id !== undefined) return { schemaId: { id }, place, idBytes: bytes, idEnd: ID_PREFIX_BYTES, data };
   if (bytes[0] === GUID_MAGIC && bytes.length >= GUID_PREFIX_BYTES) {
     const guid = formatGuid(bytes.subarray(1, GUID_PREFIX_BYTES));
-    return { schemaId: { guid }, place, afterId: bytes.subarray(GUID_PREFIX_BYTES), data };
+    return { schemaId: { guid }, place, idBytes: bytes, idEnd: GUID_PREFIX_BYTES, data };
   }
   return undefined;
 }
 
+/** The id in the prefix of the key or value at `at`, if it has one. */
+export function idAt(bytes: Buffer, at: number, length: number): number | undefined {
+  if (length < ID_PREFIX_BYTES || bytes[at] !== ID_MAGIC) return undefined;
+  return (bytes[at + 1]! << 24) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!;
+}
+
 /** What the codec of a schema of this type reads. Throws DESERIALIZATION_FAILED if the message indexes are damaged. */
 export function payloadOf(frame: Frame, type: string): { payload: Buffer; messageIndexes?: number[] } {
-  const inPrefix = frame.place === 'prefix';
-  if (type !== 'PROTOBUF') return { payload: inPrefix ? frame.afterId : frame.data };
-  if (!inPrefix && frame.afterId.length === 0) return { payload: frame.data, messageIndexes: [0] };
-  const { messageIndexes, end } = readMessageIndexes(frame.afterId);
-  return { payload: inPrefix ? frame.afterId.subarray(end) : frame.data, messageIndexes };
+  const { start, messageIndexes } = findPayload(frame, type);
+  const payload = frame.data.subarray(start);
+  return messageIndexes === undefined ? { payload } : { payload, messageIndexes: [...messageIndexes] };
+}
+
+/** Like `payloadOf`, with a position in `data` instead of a view. The first message always has the same array of indexes. */
+export function findPayload(
+  { place, idBytes, idEnd }: Frame,
+  type: string,
+): { start: number; messageIndexes: readonly number[] | undefined } {
+  const inPrefix = place === 'prefix';
+  if (type !== 'PROTOBUF') return { start: inPrefix ? idEnd : 0, messageIndexes: undefined };
+  if ((!inPrefix && idBytes.length === idEnd) || idBytes[idEnd] === 0) {
+    return { start: inPrefix ? idEnd + 1 : 0, messageIndexes: FIRST_MESSAGE };
+  }
+  const { messageIndexes, end } = readMessageIndexes(idBytes, idEnd);
+  return { start: inPrefix ? end : 0, messageIndexes };
 }
 
 /** The bytes that go before the payload, or into the header. Only Protobuf has `messageIndexes`. */
@@ -66,8 +86,8 @@ export function writeSchemaId(schemaId: SchemaId, messageIndexes?: readonly numb
 }
 
 /** A count and the indexes, all as zigzag varints. The count 0 stands for the first message. */
-function readMessageIndexes(bytes: Buffer): { messageIndexes: number[]; end: number } {
-  let end = 0;
+function readMessageIndexes(bytes: Buffer, start: number): { messageIndexes: readonly number[]; end: number } {
+  let end = start;
   const damaged = () =>
     new SluiceError('DESERIALIZATION_FAILED', 'The message indexes after the schema id are invalid');
   const next = (): number => {
@@ -83,7 +103,7 @@ function readMessageIndexes(bytes: Buffer): { messageIndexes: number[]; end: num
   };
   const count = next();
   if (count > MAX_MESSAGE_INDEXES) throw damaged();
-  const messageIndexes = count === 0 ? [0] : Array.from({ length: count }, next);
+  const messageIndexes = count === 0 ? FIRST_MESSAGE : Array.from({ length: count }, next);
   return { messageIndexes, end };
 }
 

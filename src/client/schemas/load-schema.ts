@@ -13,6 +13,7 @@ import {
 } from '../../schemas/format.ts';
 import { formatOf } from '../../schemas/formats.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
+import { warn } from '../consumer/consumer-events.ts';
 import type { SchemaFile, SchemaLookup, SchemaReference, SchemaText, SchemaTypeName } from './registry-types.ts';
 
 const MAX_CODECS = 1000;
@@ -35,7 +36,7 @@ export class LoadedSchema {
     const key = String(message);
     let codec = this.#codecs.get(key);
     if (codec === undefined) {
-      codec = this.parsed.codec(message === undefined ? {} : { message });
+      codec = this.parsed.codec({ message, onUnknownField: warn });
       this.#codecs.set(key, codec);
     }
     return codec;

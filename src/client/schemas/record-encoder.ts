@@ -78,6 +78,7 @@ export class PartEncoder {
 
   /** Encodes a value of a program. */
   encode(value: unknown): Buffer {
+    if (this.#prefix !== undefined && this.codec.encodeAfter) return this.codec.encodeAfter(this.#prefix, value);
     return this.#framed(this.codec.encode(value));
   }
 

@@ -21,18 +21,24 @@ type Inherited = { readonly defaultToGlobal?: boolean };
 
 /** `id`, `version` and `guid` need the mode IMPORT. */
 export type NewSchema = SchemaText & Partial<Registration>;
-export type Registration = { readonly id: number; readonly version?: number; readonly guid?: string };
+export type Registration = {
+  readonly id: number;
+  readonly version?: number;
+  readonly guid?: string;
+  /** Only Sluice's registry has them. */
+  readonly warnings?: readonly string[];
+};
 
 const number = wholeNumber();
 const reference = fields<SchemaReference>({ name: text, subject: text, version: number }, {});
 const TEXT_FIELDS = { schemaType: oneOf('AVRO', 'PROTOBUF', 'JSON'), references: listOf(reference) };
 const aSchema = fields<{ schema: string; schemaType?: string; references?: unknown }>({ schema: text }, TEXT_FIELDS);
 const aSubjectVersion = fields<SubjectVersion>({ subject: text, version: number }, {});
-const aRegistration = fields<Registration>({ id: number }, { version: number, guid: text });
+const aRegistration = fields<Registration>({ id: number }, { version: number, guid: text, warnings: listOf(text) });
 const aVersion: Check = (value, name) =>
   aSchema(value, name) ?? aSubjectVersion(value, name) ?? aRegistration(value, name);
-type Verdict = { is_compatible: boolean; messages?: string[] };
-const aVerdict = fields<Verdict>({ is_compatible: flag }, { messages: listOf(text) });
+type Verdict = { is_compatible: boolean; messages?: string[]; warnings?: string[] };
+const aVerdict = fields<Verdict>({ is_compatible: flag }, { messages: listOf(text), warnings: listOf(text) });
 const aMode = fields<{ mode: string }>({ mode: text }, {});
 
 /** Where a method takes `subject` or undefined, undefined is the registry as a whole. */
@@ -118,7 +124,8 @@ export class RegistryClient implements SchemaLookup {
       aVerdict,
       toBody(schema),
     );
-    return { isCompatible: verdict.is_compatible, messages: verdict.messages ?? [] };
+    const { is_compatible: isCompatible, messages = [], warnings } = verdict;
+    return { isCompatible, messages, ...(warnings && { warnings }) };
   }
 
   /** Resolves with the deleted versions. `permanent` needs a soft deletion first. */

@@ -31,6 +31,7 @@ export interface SchemaVersion extends SchemaText, SubjectVersion {
 export interface CompatibilityVerdict {
   readonly isCompatible: boolean;
   readonly messages: readonly string[];
+  readonly warnings?: readonly string[];
 }
 
 /** The config of a subject, or the default one. Registries have further fields. */

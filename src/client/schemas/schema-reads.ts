@@ -6,7 +6,7 @@ import type { SluiceError } from '../../base/errors.ts';
 import { retry } from '../../base/scheduling/retry.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { type RecordHeader, viewHeaders } from '../../records/reader.ts';
-import { type Frame, readFrame, SCHEMA_ID_HEADERS, type SchemaId } from '../../schemas/framing.ts';
+import { type Frame, idAt, readFrame, SCHEMA_ID_HEADERS, type SchemaId } from '../../schemas/framing.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
@@ -123,9 +123,10 @@ function noteSchemaIds(batch: FetchedBatch, parts: readonly BatchDeserializer[])
       const headers = viewHeaders(cursor);
       for (const each of parts) {
         const isKey = each.part === 'key';
-        const bytes = isKey
-          ? cursor.view(cursor.keyAt, cursor.keyLength)
-          : cursor.view(cursor.valueAt, cursor.valueLength);
+        const at = isKey ? cursor.keyAt : cursor.valueAt;
+        const length = isKey ? cursor.keyLength : cursor.valueLength;
+        if (headers.length === 0 && each.hasNoted(idAt(cursor.bytes, at, length))) continue;
+        const bytes = cursor.view(at, length);
         if (bytes !== null) each.note(bytes, headers);
       }
     }
@@ -135,7 +136,7 @@ function noteSchemaIds(batch: FetchedBatch, parts: readonly BatchDeserializer[])
   }
 }
 
-class BatchDeserializer implements HeaderDeserializer<unknown> {
+export class BatchDeserializer implements HeaderDeserializer<unknown> {
   readonly part: Part;
   readonly #schemas: LazySchemas;
   readonly #missing = new Map<number | string, SchemaId>();
@@ -144,6 +145,11 @@ class BatchDeserializer implements HeaderDeserializer<unknown> {
   constructor(part: Part, schemas: LazySchemas) {
     this.part = part;
     this.#schemas = schemas;
+  }
+
+  /** Whether `note` has seen this id. Most records of a batch have the same one, and need no view then. */
+  hasNoted(id: number | undefined): boolean {
+    return id !== undefined && this.#missing.has(id);
   }
 
   note(bytes: Buffer, headers: readonly RecordHeader[]): void {
@@ -188,11 +194,11 @@ class BatchDeserializer implements HeaderDeserializer<unknown> {
 
   /** Ids are positive, and a registry may answer a request for another number with an error that is not about the record. */
   #frameOf(bytes: Buffer, headers: readonly RecordHeader[]): Frame | undefined {
-    const name = SCHEMA_ID_HEADERS[this.part];
-    const frame = readFrame(
-      bytes,
-      headers.length === 0 ? undefined : headers.findLast(({ key }) => key === name)?.value,
-    );
+    const frame = readFrame(bytes, headers.length === 0 ? undefined : schemaHeaderOf(headers, this.part));
     return (frame?.schemaId.id ?? 0) < 0 ? undefined : frame;
   }
+}
+
+function schemaHeaderOf(headers: readonly RecordHeader[], part: Part): Buffer | null | undefined {
+  return headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value;
 }

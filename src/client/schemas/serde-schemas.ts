@@ -2,8 +2,9 @@
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { stringifyExactJson } from '../../schemas/exact-json.ts';
 import { invalidSchema, type ResolvedReference, type SchemaCodec } from '../../schemas/format.ts';
-import { type Frame, payloadOf, type SchemaId } from '../../schemas/framing.ts';
+import { type Frame, findPayload, type SchemaId } from '../../schemas/framing.ts';
 import type { Cluster } from '../cluster.ts';
+import { warn } from '../consumer/consumer-events.ts';
 import { invalidOption } from '../errors.ts';
 import type { ContentPlace } from '../public/serializers.ts';
 import { contextPrefix, inContextOf, LoadedSchema, loadSchema, resolveReferences } from './load-schema.ts';
@@ -94,6 +95,7 @@ export class SerdeSchemas {
     const text: SchemaText = { schemaType: type, schema: textOf(definition.schema), references };
     if (register) {
       const done = await this.#registry.register(subject, text, { normalize });
+      for (const line of done.warnings ?? []) warn(`subject ${subject}: ${line}`);
       if (!isWhole || (done.version !== undefined && done.guid !== undefined)) return done;
     }
     return this.#registry.find(subject, text, { normalize });
@@ -132,16 +134,17 @@ export class SerdeSchemas {
   #newDecoder(writer: LoadedSchema): FrameDecoder {
     const { type, check } = this.#settings;
     const codecs = new WeakMap<SchemaCodec, SchemaCodec>();
+    let last: { readonly messageIndexes: readonly number[] | undefined; readonly codec: SchemaCodec } | undefined;
     return (frame) => {
       if (writer.parsed.type !== type) throw new Error(`its schema has the type ${writer.parsed.type}, not ${type}`);
-      const { payload, messageIndexes } = payloadOf(frame, type);
-      const written = writer.codec(messageIndexes);
-      let codec = codecs.get(written);
-      if (codec === undefined) {
-        codec = this.#readingCodec(writer, written);
-        codecs.set(written, codec);
+      const { start, messageIndexes } = findPayload(frame, type);
+      if (last === undefined || last.messageIndexes !== messageIndexes) {
+        const written = writer.codec(messageIndexes);
+        if (!codecs.has(written)) codecs.set(written, this.#readingCodec(writer, written));
+        last = { messageIndexes, codec: codecs.get(written)! };
       }
-      const content = codec.decode(payload);
+      const { codec } = last;
+      const content = codec.decodeFrom ? codec.decodeFrom(frame.data, start) : codec.decode(frame.data.subarray(start));
       return check === undefined ? content : check(content);
     };
   }

@@ -67,6 +67,11 @@ const JOBS = {
     return comparison.earlier.map((source) => compareWith(proposed, source, comparison));
   },
 
+  warn({ proposed, earlier }: { readonly proposed: TypedSource; readonly earlier?: TypedSource }): string[] {
+    const format = formatOf(proposed.type);
+    return format.warnings?.(parse(proposed), earlier?.type === proposed.type ? parseStored(earlier) : undefined) ?? [];
+  },
+
   checkPayloads,
 
   serialize(source: TypedSource): string {
@@ -102,6 +107,15 @@ function parse(source: TypedSource): ParsedSchema {
   return formatOf(source.type).parse(source);
 }
 
+/** Undefined for a text that another registry has accepted and Sluice cannot parse. */
+function parseStored(source: TypedSource): ParsedSchema | undefined {
+  try {
+    return parse(source);
+  } catch {
+    return undefined;
+  }
+}
+
 function compareWith(proposed: ParsedSchema, source: TypedSource, { directions, lenient }: Comparison): Finding[] {
   const remedy = 'Use another subject, or set the compatibility of this one to NONE.';
   if (source.type !== proposed.type) {
@@ -119,8 +133,8 @@ function compareWith(proposed: ParsedSchema, source: TypedSource, { directions, 
   return directions.flatMap((direction) => {
     const found =
       direction === 'backward'
-        ? format.compare(proposed, earlier, { proposed: 'reader', lenient })
-        : format.compare(earlier, proposed, { proposed: 'writer', lenient });
+        ? format.compare(proposed, earlier, { proposed: 'reader', lenient, checksDefaults: true })
+        : format.compare(earlier, proposed, { proposed: 'writer', lenient, checksDefaults: true });
     return found.map((each) => ({ ...each, direction }));
   });
 }

@@ -52,6 +52,17 @@ export async function findIncompatibilities(proposal: Proposal, versions: readon
   return lines.slice(0, MAX_INCOMPATIBILITIES);
 }
 
+/** The field `warnings` of a response. Confluent's registry does not have it, so it is left out if there are none. */
+export async function findWarnings(
+  proposal: Proposal,
+  latest: SchemaVersion | undefined,
+): Promise<{ warnings?: string[] }> {
+  const { view, checker, subject } = proposal;
+  const earlier = latest && storedSourceOf(view, latest);
+  const lines = await checker.run(subject, 'warn', { proposed: proposal.source(), earlier });
+  return lines.length === 0 ? {} : { warnings: lines.slice(0, MAX_INCOMPATIBILITIES) };
+}
+
 export function incompatibleSchema({ subject, config }: Proposal, lines: readonly string[]): RegistryError {
   const shown = lines.slice(0, MAX_FINDINGS_IN_ERROR);
   if (lines.length > shown.length) shown.push('There are more. A check of compatibility with verbose=true lists them.');

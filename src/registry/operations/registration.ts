@@ -5,7 +5,7 @@ import { invalidSchema, notPermitted, RegistryError } from '../errors.ts';
 import { guidOf } from '../store/guid.ts';
 import { MAX_SCHEMA_ID, type RegistryState, type SchemaContent, type SchemaVersion } from '../store/registry-state.ts';
 import { contextOf } from '../store/subjects.ts';
-import { findIncompatibilities, incompatibleSchema, versionsToCompare } from './compatibility.ts';
+import { findIncompatibilities, findWarnings, incompatibleSchema, versionsToCompare } from './compatibility.ts';
 import { contractOf, hasContract } from './data-contracts.ts';
 import type { Outcome } from './outcome.ts';
 import { Proposal } from './proposal.ts';
@@ -83,6 +83,7 @@ async function prepareVersion(
   const texts = proposal.textsOf(await proposal.spellings());
   const incompatibilities = await findIncompatibilities(proposal, versionsToCompare(proposal));
   if (incompatibilities.length > 0) throw incompatibleSchema(proposal, incompatibilities);
+  const warnings = await findWarnings(proposal, live.at(-1));
   const otherFields = contractOf(content.otherFields, live.at(-1), config);
   const deleted = view.versions(subject).filter((each) => each.deleted && hasContract(each, otherFields));
   const former = await proposal.findSchema(deleted);
@@ -97,14 +98,14 @@ async function prepareVersion(
         .flatMap((text) => now.versionsWithText(context, text))
         .find((each) => proposal.hasTypeAndReferencesOf(each) && hasContract(each, otherFields));
     const place = { subject, version: next, deleted: false };
-    if (twin !== undefined) return put({ ...sharedContentOf(twin), ...place, id: twin.id });
+    if (twin !== undefined) return put({ ...sharedContentOf(twin), ...place, id: twin.id }, warnings);
     if (now.nextId(context) > MAX_SCHEMA_ID) {
       throw notPermitted(
         `The context '${clipText(context)}' has no ids left, because it has had the highest one, ${MAX_SCHEMA_ID}. ` +
           'Ids only rise, also after an import or a deletion. Use another context.',
       );
     }
-    return put({ ...content, schema: texts[0]!, otherFields, ...place, id: now.nextId(context) });
+    return put({ ...content, schema: texts[0]!, otherFields, ...place, id: now.nextId(context) }, warnings);
   };
 }
 
@@ -170,11 +171,11 @@ function nextVersion(state: RegistryState, subject: string): number {
   return next;
 }
 
-function put(version: SchemaVersion): Outcome {
-  return { ...unchanged(version), changes: [{ type: 'putVersion', version }] };
+function put(version: SchemaVersion, warnings?: object): Outcome {
+  return { ...unchanged(version, warnings), changes: [{ type: 'putVersion', version }] };
 }
 
 /** Without the text: Confluent's clients would cache it for the id, although they read Protobuf only as a descriptor. */
-function unchanged(stored: SchemaVersion): Outcome {
-  return { changes: [], value: { id: stored.id, version: stored.version, guid: guidOf(stored) } };
+function unchanged(stored: SchemaVersion, warnings?: object): Outcome {
+  return { changes: [], value: { id: stored.id, version: stored.version, guid: guidOf(stored), ...warnings } };
 }

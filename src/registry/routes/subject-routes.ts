@@ -3,7 +3,7 @@ import { compareText } from '../../base/text/compare-text.ts';
 import { Operation } from '../../security/operations.ts';
 import { sendCommand } from '../commands.ts';
 import { invalidSchema, schemaNotFound } from '../errors.ts';
-import { findIncompatibilities, versionsToCompare } from '../operations/compatibility.ts';
+import { findIncompatibilities, findWarnings, versionsToCompare } from '../operations/compatibility.ts';
 import { metadataProperty } from '../operations/data-contracts.ts';
 import { Proposal } from '../operations/proposal.ts';
 import { pinReferences } from '../operations/references.ts';
@@ -110,7 +110,8 @@ async function checkCompatibility(call: Call): Promise<object> {
   const proposal = proposalOf(call);
   pinReferences(state, subject, proposal.content.references, false);
   const messages = await findIncompatibilities(proposal, name === undefined ? versionsToCompare(proposal) : named);
-  return { is_compatible: messages.length === 0, messages: flag(call, 'verbose') ? messages : undefined };
+  if (!flag(call, 'verbose')) return { is_compatible: messages.length === 0 };
+  return { is_compatible: messages.length === 0, messages, ...(await findWarnings(proposal, named[0])) };
 }
 
 function findByMetadata(call: Call): Promise<object> {
