@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { SCHEDULED_SEQUENCE } from '../../records/delivery-time.ts';
+import { type Declaration, scheduledTimesIn } from './schedules.ts';
+import { type TestLedger, withLedger } from './test-ledger.test-support.ts';
+
+const MINUTE = 60_000;
+
+function declare(queue: TestLedger, when: Partial<Declaration>): string | undefined {
+  return queue.ledger.schedules.declare({
+    name: 's',
+    cron: null,
+    timeZone: null,
+    everyMs: 0,
+    record: queue.batchOf([{}]),
+    ...when,
+  });
+}
+
+function timesOfJobs(queue: TestLedger): string[] {
+  return queue
+    .batches()
+    .flatMap((each) => scheduledTimesIn(each, 0).map(({ atMs }) => new Date(atMs).toISOString().slice(11, 16)));
+}
+
+for (const [what, cron, day, times] of [
+  ['a time that summer time skips', '30 2 * * *', '2027-03-28', ['01:00']],
+  ['a time that its end repeats', '30 2 * * *', '2027-10-31', ['00:30']],
+  ['each hour of that night', '0 * * * *', '2027-10-31', ['01:00', '02:00', '03:00']],
+] as const) {
+  it(`adds one job for ${what}, whoever leads and declares it`, () =>
+    withLedger({}, async (queue) => {
+      queue.clock.jumpWall(Date.parse(day) - queue.clock.wallMs());
+      for (let step = 0; step < 10; step++) {
+        assert.equal(declare(queue, { cron, timeZone: 'Europe/Berlin' }), undefined);
+        await queue.pass(20 * MINUTE);
+        await queue.reload();
+      }
+      assert.deepEqual(timesOfJobs(queue), times);
+      assert.equal(queue.source.highWatermark, 1 + times.length, 'the same declaration writes nothing');
+    }));
+}
+
+for (const when of [{ everyMs: 2 * MINUTE }, { cron: '*/2 * * * *' }]) {
+  it(`makes up for five minutes and one older time of ${Object.keys(when)}, and repeats none if the clock goes back`, () =>
+    withLedger({}, async (queue) => {
+      queue.clock.jumpWall(Date.parse('2027-01-01T10:00Z') - queue.clock.wallMs());
+      declare(queue, when);
+      for (const minutes of [400 * 24 * 60, -10, 10]) await queue.pass(minutes * MINUTE);
+      assert.equal(queue.ledger.schedules.remove('s'), true);
+      await queue.reload();
+      await queue.pass(10 * MINUTE);
+      assert.deepEqual(timesOfJobs(queue), ['09:54', '09:56', '09:58', '10:00']);
+    }));
+}
+
+it('refuses invalid schedules, and batches of clients that claim to be scheduled', () =>
+  withLedger({}, async (queue) => {
+    for (const [when, problem] of [
+      [{ everyMs: 5 }, /at least 100/],
+      [{ cron: 'daily' }, /invalid/],
+      [{ cron: '2030-01-01T00:00:00' }, /pattern/],
+      [{ cron: '0 0 30 2 *' }, /no time/],
+      [{ cron: '* * * * *', timeZone: 'Mars/Olympus' }, /time zone/],
+      [{ everyMs: 100, record: Buffer.alloc(70) }, /batch/],
+    ] as const) {
+      assert.match(declare(queue, when) ?? '', problem);
+    }
+    assert.equal(
+      queue.source.append(queue.batchOf([{}], { baseSequence: SCHEDULED_SEQUENCE }), { origin: 'client' }, 1).ok,
+      false,
+    );
+    assert.equal(queue.source.log.nextOffset, 0);
+  }));
