@@ -1,0 +1,60 @@
+/** A queue knows the ids of its jobs, which are cancelled, what the others have returned, and its schedules. */
+import assert from 'node:assert/strict';
+import { assertSame, unique } from './records.ts';
+import { allow, DAY_MS, type State, topicRights, type Visit } from './state.ts';
+
+const NAME = 'reports';
+/** Longer than any action lets pass. */
+const KEEP_MS = 90 * DAY_MS;
+
+interface Notes {
+  done: string[];
+  cancelled: string[];
+  waiting: string[];
+  /** The first time of the schedule that has had no job. */
+  nextAt: number;
+}
+
+export const reports: State<Notes> = {
+  name: `queue ${NAME}`,
+  since: 'current',
+  rights: [...topicRights(NAME), allow('reader', 'read', 'group', NAME)],
+  damage: ({ writer }) => writer.queue(NAME, { setup: false }).unschedule('daily'),
+  async stock(visit) {
+    await visit.admin.createQueue(NAME, { keepIdsMs: KEEP_MS, keepFinishedMs: KEEP_MS });
+    // It fires only if an action lets days pass.
+    const cron = `0 ${new Date(Date.now() + DAY_MS / 2).getUTCHours()} * * *`;
+    await visit.writer.queue(NAME, { setup: false }).schedule('daily', { cron }, 'report');
+    const notes = { done: [], cancelled: [], waiting: [], nextAt: Infinity };
+    await check(visit, notes);
+    return notes;
+  },
+  check,
+};
+
+async function check({ writer, reader, timeoutMs }: Visit, notes: Notes): Promise<void> {
+  await using adding = writer.queue<string>(NAME, { setup: false });
+  await using worker = reader.queue<string, string>(NAME, { setup: false });
+  const schedules = await worker.schedules();
+  assertSame('schedules', schedules.map(({ name }) => name), ['daily']);
+  for (const state of ['done', 'cancelled', 'waiting'] as const) {
+    for (const id of notes[state]) {
+      const job = await worker.get(id);
+      assert.deepEqual([job?.state, job?.result], [state, state === 'done' ? id : undefined], `job ${id} is ${job?.state}`);
+      assert.ok((await adding.add('again', { id })).isDuplicate, `the id ${id} is forgotten`);
+    }
+  }
+  const [cancelled, last, waiting] = [unique('cancelled'), unique('last'), unique('waiting')];
+  await adding.addAll([cancelled, last].map((id) => ({ value: 'report', id })));
+  assert.ok(await adding.cancel(cancelled), `${cancelled} cannot be cancelled`);
+  const ran: string[] = [];
+  const times: number[] = [];
+  const working = worker.process(({ id, scheduledAt }) => (scheduledAt === undefined ? ran.push(id) : times.push(scheduledAt)) && id);
+  await Promise.race([working, worker.result(last, { timeoutMs })]);
+  await worker.close();
+  assertSame('jobs', ran, [...notes.waiting, last]);
+  const { nextAt } = schedules[0]!;
+  assert.deepEqual(times, notes.nextAt <= Date.now() ? [nextAt - DAY_MS] : [], `the schedule has had jobs for: ${times}`);
+  await adding.add('report', { id: waiting });
+  Object.assign(notes, { done: [...notes.done, ...ran], cancelled: [...notes.cancelled, cancelled], waiting: [waiting], nextAt });
+}
