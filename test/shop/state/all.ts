@@ -1,5 +1,6 @@
 /** Every kind of state that the shop holds. A new feature adds its entry here. */
 import { GROUPS } from './groups.ts';
+import { reports } from './jobs.ts';
 import { emails, invoices } from './queues.ts';
 import { SCHEMA_RECORDS } from './schemas.ts';
 import { dynamicConfigs, quotas, rights, users } from './settings.ts';
@@ -20,6 +21,7 @@ export const STATES: readonly State[] = [
   ...GROUPS,
   emails,
   invoices,
+  reports,
   users,
   rights,
   quotas,
