@@ -34,7 +34,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     schemas/registry-client schemas/registry-contents schemas/registry-errors schemas/registry-import
     schemas/registry-options schemas/registry-types schemas/schema-diff schemas/serdes
     schemas/internal-topics/internal-topics
-    queue/job-queue queue/queue queue/queue-setup`,
+    queue/job-queue queue/queue queue/queue-setup
+    queue/queue-leaders`,
   config: `* container/container-sources container/initial-topics options/http options/log options/sasl`,
   console: `broker-access web-console api/schemas/user-schemas api/schemas/worker-messages api/views/clients
     history/cluster-history history/history`,

@@ -1,6 +1,6 @@
 /** The control batches in which the leader of a queue stores what has become of its jobs. Consumers skip them. */
 import type { Timestamp } from '../base/units.ts';
-import { decodeWhole, encodeWith, joinParts, writeMessage } from '../protocol/codec.ts';
+import { decodeWhole, encodeWith, joinParts, MalformedMessage, writeMessage } from '../protocol/codec.ts';
 import type { Encodable } from '../protocol/schema.ts';
 import { type JobFacts, jobFacts } from '../protocol/state/job-facts.ts';
 import * as batch from './batch.ts';
@@ -34,5 +34,9 @@ export function factsIn(bytes: Buffer, at: number): JobFacts | undefined {
 export function decodeFacts(value: Buffer): JobFacts {
   const version = value.length < 2 ? -1 : value.readInt16BE(0);
   if (version !== VERSION) throw new CorruptRecords(`the state of the jobs has the unknown version ${version}`);
-  return decodeWhole(jobFacts, VERSION, value, 2);
+  try {
+    return decodeWhole(jobFacts, VERSION, value, 2);
+  } catch (error) {
+    throw error instanceof MalformedMessage ? new CorruptRecords(error.message, { cause: error }) : error;
+  }
 }

@@ -33,7 +33,9 @@ test('a million waiting jobs with ids take less than 150 MiB, and a start reads 
     const queue = client.queue<string>('jobs');
     const before = await usedMiB();
     for (let first = 0; first < JOBS; first += 1000) {
-      await queue.addAll(Array.from({ length: 1000 }, (_, at) => ({ value, id: `job-${first + at}`, priority: 1 + (at % 10) })));
+      await queue.addAll(
+        Array.from({ length: 1000 }, (_, at) => ({ value, id: `job-${first + at}`, priority: 1 + (at % 10) })),
+      );
     }
     // The indexes for deliveries count too.
     await Promise.race([queue.process(() => sleep(10)), queue.result('job-0')]);

@@ -18,7 +18,16 @@ import { QUEUE_BROKER_SETTINGS } from '../harness/clients/queue-scenarios.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 const QUIET = { signal: new AbortController().signal, note: () => undefined, onProgress: () => undefined };
-const RESTORE = { topics: [], replicationFactor: undefined, configs: {}, resetConfigs: [], groups: true, skipExisting: false, allowExpired: false, dryRun: false };
+const RESTORE = {
+  topics: [],
+  replicationFactor: undefined,
+  configs: {},
+  resetConfigs: [],
+  groups: true,
+  skipExisting: false,
+  allowExpired: false,
+  dryRun: false,
+};
 
 const root = makeTemporaryDirectory('sluice-job-state');
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -26,9 +35,16 @@ const temporary = () => mkdtempSync(join(root, 'directory-'));
 
 async function start(context: TestContext, config = {}, dataDirectory = temporary()) {
   const services: BrokerServices[] = [];
-  const broker = await startTestBroker({ config: { ...QUEUE_BROKER_SETTINGS, ...config }, dataDirectory, onServices: (each) => services.push(each) });
+  const broker = await startTestBroker({
+    config: { ...QUEUE_BROKER_SETTINGS, ...config },
+    dataDirectory,
+    onServices: (each) => services.push(each),
+  });
   const options = { bootstrapServers: `127.0.0.1:${broker.port}`, retryBackoffMs: 5 };
-  const [client, cluster] = [new Client({ brokers: options.bootstrapServers, retryBackoffMs: 5 }), new Cluster(options)];
+  const [client, cluster] = [
+    new Client({ brokers: options.bootstrapServers, retryBackoffMs: 5 }),
+    new Cluster(options),
+  ];
   let closed: Promise<void> | undefined;
   const close = () => (closed ??= Promise.all([client.close(), cluster.close()]).then(() => broker.close()));
   context.after(close);
@@ -57,16 +73,27 @@ async function assertStock(client: Client): Promise<void> {
   assert.equal(await queue.result('done'), 'done!');
   assert.equal((await queue.get('cancelled'))?.state, 'cancelled');
   assert.equal((await queue.add('', { id: 'waiting' })).isDuplicate, true);
-  assert.deepEqual((await queue.schedules()).map(({ name }) => name), ['rare']);
-  assert.deepEqual((await workUntil(client, 'last')).filter((id) => id !== 'large'), ['waiting', 'last']);
+  assert.deepEqual(
+    (await queue.schedules()).map(({ name }) => name),
+    ['rare'],
+  );
+  assert.deepEqual(
+    (await workUntil(client, 'last')).filter((id) => id !== 'large'),
+    ['waiting', 'last'],
+  );
 }
 
-test('a restore has ids, results and schedules, and one of offsets sets a queue back', { timeout: 60_000 }, async (context) => {
+test('a restore has ids, results and schedules, and one of offsets sets a queue back', {
+  timeout: 60_000,
+}, async (context) => {
   const [first, second] = await Promise.all([start(context), start(context)]);
   await stock(first.client);
   const store = openBackupStore(temporary());
   await createBackup({ ...first.job, store }, { topics: [], full: false, verify: true });
-  const source = backupSource({ ...first.job, store }, await readManifest(store, manifestName((await listBackupIds(store))[0]!)));
+  const source = backupSource(
+    { ...first.job, store },
+    await readManifest(store, manifestName((await listBackupIds(store))[0]!)),
+  );
   await restoreFrom(second.job, source, RESTORE);
   await assertStock(second.client);
 
@@ -75,7 +102,9 @@ test('a restore has ids, results and schedules, and one of offsets sets a queue 
   await assertStock(second.client);
 });
 
-test('a leader loads a queue whose jobs and snapshot are only in tiered storage', { timeout: 60_000 }, async (context) => {
+test('a leader loads a queue whose jobs and snapshot are only in tiered storage', {
+  timeout: 60_000,
+}, async (context) => {
   const config = {
     'sluice.remote.storage.url': pathToFileURL(temporary()).href,
     'remote.log.manager.task.interval.ms': '20',

@@ -1,10 +1,12 @@
-/** Saves and restores share groups. Delayed jobs and dead letters need nothing here, because they are records. */
+/** Saves and restores share groups. Delayed jobs, dead letters and the job tables of queues need nothing here, because they are records. */
 import { SluiceError } from '../../base/errors.ts';
 import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { sharePartitionsOf } from '../../client/admin/queue-counts.ts';
 import { checked, fields, listOf, mapOf, text, wholeNumber } from '../../client/arguments.ts';
+import { QueueLeaders } from '../../client/queue/queue-leaders.ts';
 import { isOutage } from '../../client/silent-brokers.ts';
 import type { ShareProgress } from '../../protocol/apis/sluice-export-progress.ts';
+import { JobAction, sluiceJobs } from '../../protocol/apis/sluice-jobs.ts';
 import { type ClusterJob, MAX_PARALLEL, someOf } from '../job.ts';
 import type { Configs, Manifest, SavedConfigs } from '../manifest.ts';
 import type { BackupPart, SavedScope, SavingJob } from '../parts.ts';
@@ -112,8 +114,31 @@ async function plan(job: PlanningJob, scope: RestoreScope): Promise<PartPlan> {
       await inParallel(queues, { limit: MAX_PARALLEL, signal: job.signal }, ({ id, positions }, signal) =>
         importProgress({ ...job, signal }, id, positions),
       );
+      if (scope.options.offsetsOnly) for (const queue of queues) await rewindTables(job, scope, queue);
     },
   };
+}
+
+/** The log of a job queue has its progress, also that from after the backup. */
+async function rewindTables(
+  job: ClusterJob,
+  { topics, source }: RestoreScope,
+  { id, positions }: SavedQueue,
+): Promise<void> {
+  await inParallel(positions, { limit: MAX_PARALLEL, signal: job.signal }, async ({ topic, partition }, signal) => {
+    const { savedName } = topics.find(({ name }) => name === topic)!;
+    const offset = source.manifest.topics.find(({ name }) => name === savedName)?.partitions[partition]?.endOffset ?? 0;
+    const leaders = new QueueLeaders(job.cluster, topic, id);
+    try {
+      await leaders.retrying({ signal }, async () => {
+        const connection = await leaders.connection(partition);
+        if (connection.versions.serves(sluiceJobs))
+          await leaders.askOn(connection, partition, { action: JobAction.rewind, offset });
+      });
+    } catch (error) {
+      if (!(error instanceof SluiceError) || error.code !== 'NOT_A_QUEUE') throw error;
+    }
+  });
 }
 
 async function takesProgress(job: PlanningJob, id: string): Promise<boolean> {

@@ -43,11 +43,13 @@ export const JobAction = {
   schedule: 5,
   /** `ids` are names of schedules, and `count` is the number that were removed. */
   unschedule: 6,
-  /** This and the following are for brokers. */
+  /** This and the next three are for brokers. */
   summary: 7,
   reset: 8,
   forget: 9,
   permits: 10,
+  /** For a restore: the group gets the state that it had when the log ended at `offset`. */
+  rewind: 11,
 } as const;
 export type JobAction = (typeof JobAction)[keyof typeof JobAction];
 

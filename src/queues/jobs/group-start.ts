@@ -10,8 +10,6 @@ export interface GroupStartDependencies extends TablesDependencies {
   readonly states: Pick<ShareStateStore, 'read' | 'write'>;
   /** Whether the group has set `share.auto.offset.reset`. If not, the group with the topic's name gets all jobs. */
   readonly hasOffsetReset?: (groupId: string) => boolean;
-  /** Resolves when nothing else writes the share state of the partition. */
-  readonly beforeSeed?: (source: Partition) => Promise<unknown>;
 }
 
 export interface GroupStart {
@@ -27,8 +25,7 @@ export async function findGroupStart(
   { groupId, begins }: { readonly groupId: string; readonly begins: boolean },
   dependencies: GroupStartDependencies,
 ): Promise<GroupStart | ErrorCode | undefined> {
-  const { states, beforeSeed } = dependencies;
-  await beforeSeed?.(source);
+  const { states } = dependencies;
   const key = { groupId, topicId: source.topicId, partition: source.partition };
   const { leaderEpoch } = source.state;
   const stored = await states.read(key, leaderEpoch);

@@ -61,8 +61,9 @@ function randomStep(queue: TestLedger, random: Random): unknown {
     return queue.table(group);
   };
   const later = { [DELIVER_AT_HEADER]: clock.wallMs() + 2000, [JOB_BACKOFF_HEADER]: '5,1.5,90' };
+  const frequent = [add, add, change, change, change, begin, begin];
   return pick<() => unknown>([
-    ...[add, add, change, change, change, begin, begin],
+    ...frequent,
     () => queue.append(queue.batchOf([{}, later, { [JOB_PRIORITY_HEADER]: 2 }])),
     () => new JobQueries(ledger, group).cancel([pick(IDS)]),
     () => ledger.snapshots.write(),

@@ -256,6 +256,33 @@ export class JobLedger implements Ledger, LedgerParts {
     return this.#commitEvent(name, TableEvent.reset, seed);
   }
 
+  /**
+   * Gives a group the state that it had when the log ended at `endOffset`. If it had no table then, its share state counts.
+   * Only the snapshot stores that. Rejects if the log cannot be read.
+   */
+  async rewind(groupId: string, endOffset: Offset): Promise<ErrorCode> {
+    const { source, state } = this;
+    const name = state.nameOf(groupId);
+    const start = await findGroupStart(source, { groupId, begins: true }, this.#dependencies);
+    if (typeof start !== 'object') return start ?? NOT_LEADER;
+    const earlier = new Tables(source, this.#tableOwner(), this.#dependencies);
+    const prepareRead = (offset: Offset) => this.prepareRead(offset);
+    await new Replay({ source, state: earlier, writer: { snapshotOffset: -1 }, prepareRead }).run(
+      Math.min(endOffset, source.highWatermark),
+    );
+    if (!earlier.all.has(name))
+      earlier.applyEvent({ group: name, event: TableEvent.takeUnnamed, seed: this.#seedOf(start) });
+    const table = earlier.all.get(name)!;
+    table.release();
+    state.all.get(name)?.close();
+    state.all.set(name, table);
+    if (!earlier.all.has(null)) state.all.delete(null);
+    this.idsKnownAt = source.highWatermark;
+    source.log.retainFrom(JOBS_HOLD, 0);
+    this.#wakeWatchers();
+    return this.snapshots.write();
+  }
+
   forget(groupId: string): Promise<ErrorCode> {
     const name = this.state.nameOf(groupId);
     return this.state.all.has(name) ? this.#commitEvent(name, TableEvent.forget, null) : this.committed();

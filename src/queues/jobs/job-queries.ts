@@ -131,19 +131,6 @@ export class JobQueries {
     }
     return jobs;
   }
-
-  /** As in share state: the lag is the end minus both numbers. Jobs that wait for their first time are no lag. */
-  summary(): { offset: Offset; count: number } {
-    const { state, clock } = this.#ledger;
-    const table = state.all.get(state.nameOf(this.#groupId));
-    if (table === undefined) return { offset: -1, count: -1 };
-    const unfinished = table.count(JobState.waiting) + table.count(JobState.running) + table.count(JobState.dying);
-    const { startOffset, indexedTo } = table;
-    return {
-      offset: startOffset,
-      count: Math.max(0, indexedTo - startOffset - unfinished + table.countDelayed(clock.wallMs())),
-    };
-  }
 }
 
 function shownState({ state, timeMs, attempts }: JobRow, nowMs: Timestamp): JobState {

@@ -19,17 +19,22 @@ import { seedAt } from './tables.ts';
 
 type Step = { readonly offset: Offset; readonly facts: JobFacts } | { readonly times: readonly ScheduledTime[] };
 
+interface Target extends Pick<LedgerParts, 'source' | 'state' | 'prepareRead'> {
+  readonly writer: { snapshotOffset: Offset };
+  readonly schedules?: LedgerParts['schedules'];
+}
+
 const FIRST_SEARCH_OFFSETS = 16;
 
 export class Replay {
-  readonly #ledger: LedgerParts;
+  readonly #ledger: Target;
   /** What was read, and is not applied yet. */
   readonly #steps: Step[] = [];
   #snapshot: SnapshotSummary | undefined;
   #isInSnapshot = false;
   #restoring: Table | undefined;
 
-  constructor(ledger: LedgerParts) {
+  constructor(ledger: Target) {
     this.#ledger = ledger;
   }
 
@@ -106,7 +111,7 @@ export class Replay {
         this.#restoring = state.create(item.table.group, item.table.seed);
         this.#restoring.indexedTo = item.table.indexedTo;
         this.#restoring.knownTo = item.table.knownTo;
-      } else if (item.schedule !== null) schedules.apply(item.schedule);
+      } else if (item.schedule !== null) schedules?.apply(item.schedule);
       else this.#restoring?.restore(item);
     }
     this.#snapshot = { bytes: (this.#snapshot?.bytes ?? 0) + bytes, retainFrom };
@@ -117,10 +122,10 @@ export class Replay {
   async #apply(step: Step): Promise<void> {
     const { state, schedules, source } = this.#ledger;
     if ('times' in step) {
-      for (const time of step.times) schedules.noteJob(time);
+      for (const time of step.times) schedules?.noteJob(time);
       return;
     }
-    for (const schedule of step.facts.schedules) schedules.apply(schedule);
+    for (const schedule of step.facts.schedules) schedules?.apply(schedule);
     for (const fact of step.facts.tables) {
       const { group, event } = fact;
       // A broker without queues has deleted the begin. The facts of all jobs that are left come after those jobs.

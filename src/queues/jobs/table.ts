@@ -79,21 +79,6 @@ export class Table implements JobTable {
     return this.#counts[state]!;
   }
 
-  /** Jobs that wait for their first time. It looks at every row. */
-  countDelayed(nowMs: Timestamp): number {
-    const rows = this.#rows;
-    let count = 0;
-    for (let from = this.#finishedBelow; rows.seekFrom(from); from = rows.offset + 1) {
-      if (
-        rows.get(Column.timeMs) > nowMs &&
-        rows.get(Column.state) === JobState.waiting &&
-        rows.get(Column.attempts) === 0
-      )
-        count++;
-    }
-    return count;
-  }
-
   row(offset: Offset): JobRow | undefined {
     return this.#rows.seek(offset) ? this.#currentRow() : undefined;
   }

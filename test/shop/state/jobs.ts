@@ -36,11 +36,19 @@ async function check({ writer, reader, timeoutMs }: Visit, notes: Notes): Promis
   await using adding = writer.queue<string>(NAME, { setup: false });
   await using worker = reader.queue<string, string>(NAME, { setup: false });
   const schedules = await worker.schedules();
-  assertSame('schedules', schedules.map(({ name }) => name), ['daily']);
+  assertSame(
+    'schedules',
+    schedules.map(({ name }) => name),
+    ['daily'],
+  );
   for (const state of ['done', 'cancelled', 'waiting'] as const) {
     for (const id of notes[state]) {
       const job = await worker.get(id);
-      assert.deepEqual([job?.state, job?.result], [state, state === 'done' ? id : undefined], `job ${id} is ${job?.state}`);
+      assert.deepEqual(
+        [job?.state, job?.result],
+        [state, state === 'done' ? id : undefined],
+        `job ${id} is ${job?.state}`,
+      );
       assert.ok((await adding.add('again', { id })).isDuplicate, `the id ${id} is forgotten`);
     }
   }
@@ -49,12 +57,23 @@ async function check({ writer, reader, timeoutMs }: Visit, notes: Notes): Promis
   assert.ok(await adding.cancel(cancelled), `${cancelled} cannot be cancelled`);
   const ran: string[] = [];
   const times: number[] = [];
-  const working = worker.process(({ id, scheduledAt }) => (scheduledAt === undefined ? ran.push(id) : times.push(scheduledAt)) && id);
+  const working = worker.process(
+    ({ id, scheduledAt }) => (scheduledAt === undefined ? ran.push(id) : times.push(scheduledAt)) && id,
+  );
   await Promise.race([working, worker.result(last, { timeoutMs })]);
   await worker.close();
   assertSame('jobs', ran, [...notes.waiting, last]);
   const { nextAt } = schedules[0]!;
-  assert.deepEqual(times, notes.nextAt <= Date.now() ? [nextAt - DAY_MS] : [], `the schedule has had jobs for: ${times}`);
+  assert.deepEqual(
+    times,
+    notes.nextAt <= Date.now() ? [nextAt - DAY_MS] : [],
+    `the schedule has had jobs for: ${times}`,
+  );
   await adding.add('report', { id: waiting });
-  Object.assign(notes, { done: [...notes.done, ...ran], cancelled: [...notes.cancelled, cancelled], waiting: [waiting], nextAt });
+  Object.assign(notes, {
+    done: [...notes.done, ...ran],
+    cancelled: [...notes.cancelled, cancelled],
+    waiting: [waiting],
+    nextAt,
+  });
 }

@@ -25,13 +25,14 @@ interface Call {
   readonly queries: JobQueries;
 }
 
-const READS: unknown[] = [JobAction.get, JobAction.list, JobAction.wait, JobAction.schedules];
+const READS: unknown[] = [JobAction.get, JobAction.list, JobAction.wait, JobAction.schedules, JobAction.rewind];
 const WRITES: unknown[] = [JobAction.cancel, JobAction.schedule, JobAction.unschedule];
 const OF_OFFSETS: unknown[] = [JobAction.summary, JobAction.reset, JobAction.forget];
 const ON_TOPIC = { resourceType: ResourceType.topic, name: 'topic' };
 const RIGHTS: Right[] = [
   { operation: Operation.read, ...ON_TOPIC, appliesTo: ({ action }) => READS.includes(action) },
   { operation: Operation.write, ...ON_TOPIC, appliesTo: ({ action }) => WRITES.includes(action) },
+  onCluster(Operation.alter, { appliesTo: ({ action }) => action === JobAction.rewind }),
   onCluster(Operation.clusterAction, {
     appliesTo: ({ action }) => !READS.includes(action) && !WRITES.includes(action),
   }),
@@ -76,7 +77,7 @@ export const handleSluiceJobs = (services: BrokerServices) =>
 
 async function act(call: Call): Promise<Result> {
   const { ledger, queries } = call;
-  const { action, ids, state, offset, limit } = call.request;
+  const { action, groupId, ids, state, offset, limit } = call.request;
   switch (action) {
     case JobAction.get: {
       const found = queries.find(ids);
@@ -99,6 +100,8 @@ async function act(call: Call): Promise<Result> {
       return declare(call);
     case JobAction.unschedule:
       return { count: ids.filter((name) => ledger.schedules.remove(name)).length };
+    case JobAction.rewind:
+      return { errorCode: await ledger.rewind(groupId, offset) };
     default:
       return invalid(`the action ${action} is unknown`);
   }

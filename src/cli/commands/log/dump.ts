@@ -10,6 +10,7 @@ import * as batch from '../../../records/batch.ts';
 import { matchesChecksum } from '../../../records/bounds.ts';
 import { codecName } from '../../../records/compression/codecs.ts';
 import { ControlType, controlTypeOf, coordinatorEpochOf } from '../../../records/control.ts';
+import { decodeFacts } from '../../../records/fact-batch.ts';
 import { type RecordView, readRecords } from '../../../records/reader.ts';
 import { readEpochs, readOffsets } from '../../../storage/directories/checkpoint-file.ts';
 import {
@@ -181,8 +182,17 @@ function withoutSecrets(record: MetadataRecord): object {
 function controlFields(record: RecordView): Readonly<Record<string, unknown>> {
   const type = controlTypeOf(record.key);
   const kind = Object.entries(ControlType).find(([, code]) => code === type)?.[0] ?? type;
+  if (type === ControlType.JOB_FACTS) return { kind, facts: factsText(record.value ?? Buffer.alloc(0)) };
   if (type !== ControlType.COMMIT && type !== ControlType.ABORT) return { kind };
   return { kind, coordinatorEpoch: coordinatorEpochOf(record.value) };
+}
+
+/** Without results, records and the rows of snapshots. */
+function factsText(value: Buffer): string {
+  const hidden = ['progress', 'result', 'record', 'items'];
+  return JSON.stringify(decodeFacts(value), (name, field) =>
+    hidden.includes(name) ? undefined : (field ?? undefined),
+  );
 }
 
 /** Bytes that are not UTF-8 are shown as `base64:...`. */
