@@ -38,7 +38,9 @@ for (const name of READERS) {
   test(`a consumer of ${name} gets only the jobs, also if a fetch has none`, async (context) => {
     const connect = requireToolchain(context, await findClient(name));
     if (connect === undefined) return;
-    const partitions = [{ partition: 0, offset: 'beginning', count: JOBS.length }] as const;
+    // The driver of this client would take a count for an end offset.
+    const count = name === 'sluice' ? 'end' : JOBS.length;
+    const partitions = [{ partition: 0, offset: 'beginning', count }] as const;
     for (const options of [
       { isolation: 'read_uncommitted' },
       { isolation: 'read_committed', fetchBytes: 300 },

@@ -173,11 +173,14 @@ export class ShareRequest {
   #acknowledge(topicId: Uuid, result: PartitionResult, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {
     const { member, partitions } = this.#session;
     const { partitionIndex } = result;
-    const found = this.find(topicId, partitionIndex, partitions.get(partitionKey(topicId, partitionIndex))?.shared);
+    const entry = partitions.get(partitionKey(topicId, partitionIndex));
+    const found = this.find(topicId, partitionIndex, entry?.shared);
     if (isError(found)) {
       return batches.length === 0 && found.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER ? undefined : found;
     }
     result.queue = found.queue;
+    // Stored locks outlast a reload of the table, and the end of the session must still find them.
+    if (entry !== undefined && found.queue !== undefined) entry.shared = found;
     if (batches.length === 0) return undefined;
     // A queue works offset by offset, and limits their number for each call.
     if (found.queue !== undefined && result.hasAcknowledgements) return NAMED_TWICE;
