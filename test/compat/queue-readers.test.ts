@@ -29,8 +29,10 @@ before(async () => {
   await using client = new Client({ brokers: broker.bootstrapServers });
   const queue = client.queue<number>('read');
   const working = queue.process(() => 'x'.repeat(400));
-  for (const value of JOBS) await queue.result((await queue.add(value)).id);
+  for (const value of JOBS.slice(0, -1)) await queue.result((await queue.add(value)).id);
   await Promise.all([queue.close(), working]);
+  // A driver that reads to the end waits for a record there.
+  await client.queue<number>('read').add(JOBS.at(-1)!);
 });
 after(() => broker?.close());
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { seededRandom } from '../../base/random.ts';
-import { atDepth, forEachSeed } from '../../base/random-tests.test-support.ts';
+import { forEachSeed, isThorough } from '../../base/random-tests.test-support.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { QueueLimit } from '../../protocol/apis/queue-tags.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -105,7 +105,7 @@ describe('the next job', () => {
       }));
   }
 
-  const pausedCount = atDepth({ quick: 22_000, thorough: 1_000_000 });
+  const pausedCount = isThorough ? 1_000_000 : 22_000;
   it(`does not wait behind ${pausedCount} paused ones, also under the next leader`, () =>
     withQueue({ retryBackoffMs: HOUR_MS }, async (queue) => {
       for (let count = 0; count < pausedCount; count += 2000) {
