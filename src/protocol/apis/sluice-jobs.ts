@@ -1,4 +1,4 @@
-/** An API that Kafka does not have: the jobs and schedules of a partition. docs/internals/network.md describes it. */
+/** An API that Kafka does not have: the jobs and schedules of a partition. See docs/internals/job-ledger.md. */
 import {
   api,
   array,
