@@ -60,6 +60,7 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'SluiceAddJobsResponse: unknown to Kafka': 'only for the request above',
   'SluiceJobsRequest: unknown to Kafka': 'only for brokers that announce it',
   'SluiceJobsResponse: unknown to Kafka': 'only for the request above',
+  'JobFacts: unknown to Kafka': 'a control record of its own type, which Kafka skips',
   'SluiceMoveRequest: unknown to Kafka': 'only for controllers that announce it',
   'SluiceMoveResponse: unknown to Kafka': 'only for the request above',
   'SluiceRecordSchemaIdsRequest: unknown to Kafka': 'only for controllers that announce it',
