@@ -117,6 +117,16 @@ describe('a restore', { concurrency: 2 }, () => {
     await target.refuses(`${restore} --tier ${site.url}`, /debits has transactions from after backup/);
   });
 
+  it('is an error of doctor until it has finished', async (context) => {
+    const node = await start(new TieredSite(context));
+    await node.admin.createTopic({ name: 'orders', configs: { 'sluice.restore.id': 'interrupted' } });
+    const { code, stdout } = await new SluiceCommand({ brokers: node.address }).run(['doctor']);
+    assert.match(stdout, /a restore has not finished.*orders/);
+    assert.equal(code, 1);
+    await node.admin.alterConfigs([{ type: 'topic', name: 'orders', remove: ['sluice.restore.id'] }]);
+    await node.sluice('doctor');
+  });
+
   it('refuses a time whose records no backup has', async (context) => {
     const { source, target, backUp, restore } = await startPair(context);
     await source.write('orders', 'saved');

@@ -26,6 +26,7 @@ import { checkGroups } from './group-checks.ts';
 import { checkQueues } from './queue-checks.ts';
 import { checkController, checkObservers } from './quorum-checks.ts';
 import { checkSchemasTopic } from './registry-checks.ts';
+import { checkRestores } from './restore-checks.ts';
 import { checkTier } from './tier-checks.ts';
 
 /** Returns the brokers that clients can reach, or undefined if no address responds. */
@@ -120,6 +121,7 @@ export async function checkCluster(
     ['clock', () => checkOffsetTimestamps(admin, brokers, cluster.dependencies.clock.wallMs(), findings)],
   ];
   if (brokers.length > 0) {
+    checks.push(['restore', () => checkRestores(admin, topics, findings)]);
     checks.push(['stuck-group', () => checkGroups(cluster, { brokers, stuckAfterMs }, findings)]);
     checks.push(['dead-letters', () => checkQueues(cluster, brokers, findings)]);
     checks.push(['schemas', () => checkSchemasTopic(admin, { state, brokers }, findings)]);
