@@ -12,7 +12,7 @@ import { NO_LEADER, topicConfigsOf } from '../../metadata/image.ts';
 import type { NamedSharePartition } from '../../protocol/apis/sluice-describe-queues.ts';
 import { JobAction, JobState, sluiceJobs } from '../../protocol/apis/sluice-jobs.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
-import type { Ledger } from '../../queues/jobs/ledger-types.ts';
+import type { JobLedger } from '../../queues/jobs/job-ledger.ts';
 import type { BrokerServices } from '../services.ts';
 import { findLedger } from './job-requests.ts';
 import { readLeaderCounts } from './leader-counts.ts';
@@ -100,7 +100,7 @@ export async function serveQueueOffsets(services: BrokerServices, request: Offse
 }
 
 /** A client that finds no offset for the queue's own group may reset it to the earliest, and so bring cancelled jobs back. */
-function summaryBeforeBegin(ledger: Ledger, groupId: string): OffsetResponse {
+function summaryBeforeBegin(ledger: JobLedger, groupId: string): OffsetResponse {
   const table = groupId === ledger.source.topic ? new Map(ledger.tables()).get(null) : undefined;
   return {
     errorCode: ErrorCode.NONE,

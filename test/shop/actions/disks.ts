@@ -206,10 +206,12 @@ export const DISK_ACTIONS: readonly Action[] = [
     needs: SINGLE,
     async run(site, shop) {
       const loseWrites = noteSegments(site, [1], /^invoices-0\/.*\.log$/);
+      const unfinished = [...shop.notes(invoices).unfinished];
       await shop.trade([invoices]);
       await site.kill();
       loseWrites();
-      shop.notes(invoices).unfinished = [];
+      // The log has also lost that these jobs are done.
+      shop.notes(invoices).unfinished = unfinished;
       await site.start();
     },
   },
