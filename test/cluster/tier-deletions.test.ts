@@ -243,19 +243,6 @@ test('a clone of a quiet cluster removes nothing, until it takes ownership as th
   for (const topic of ['deleted', 'expired', 'local']) await site.untilPaths(topic, []);
 });
 
-for (const place of ['data', 'other'])
-  test(`DeleteRecords leaves only what a topic has attached in the cluster "${place}"`, async (context) => {
-    const site = new TieredSite(context);
-    const node = await site.start('data');
-    const reader = place === 'data' ? node : await site.start(place);
-    const folder = await node.create('events', 'a', 'b');
-    await sluice(reader, `tier attach ${site.url} --topic events --as archive`);
-    await node.send('events', 'c', 'd');
-    await node.admin.deleteRecords([{ topic: 'events', partition: 0, before: 3n }]);
-    await eventually(() => assertKept(site, node, folder, 3));
-    assert.deepEqual(await valuesOf(reader, 'archive'), ['a', 'b']);
-  });
-
 test('the end of tiering has a grace period, which a restart does not begin again', async (context) => {
   const site = new TieredSite(context);
   const node = await site.start('data', { config: GRACE });

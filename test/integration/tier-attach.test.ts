@@ -238,8 +238,7 @@ describe('an attached topic', () => {
     assert.match(JSON.stringify(broker.lines), /neither this broker's store nor in/);
   });
 
-  it('follows what the original deletes without its note, and skips nothing else', async () => {
-    rmSync(join(bucket, 'sluice-attachments'), { recursive: true });
+  it('follows what the original deletes, and skips nothing else', async () => {
     await start({
       'sluice.remote.storage.url': `file://${home}/own`,
       'sluice.remote.storage.attach.urls': `${url}/`,

@@ -44,13 +44,12 @@ export async function attachTier(
 async function tellOwner(
   job: ClusterJob,
   store: ObjectStore,
-  { topic, topicId, description, partitions }: StoredTopic,
+  { topic, topicId, description }: StoredTopic,
 ): Promise<void> {
-  const ends = Buffer.from(partitions.map(({ endOffset }) => endOffset).join());
   const clusterId = job.cluster.clusterId ?? '';
   if (description?.clusterId === clusterId) return;
   try {
-    await store.put(attachmentKey(topicId, clusterId), ends, { signal: job.signal });
+    await store.put(attachmentKey(topicId, clusterId), Buffer.alloc(0), { signal: job.signal });
   } catch (error) {
     job.signal.throwIfAborted();
     job.note(

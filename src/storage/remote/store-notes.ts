@@ -28,7 +28,7 @@ export async function hasRunningRestore(store: ObjectStore, nowMs: Timestamp, si
   return false;
 }
 
-/** Says that another cluster has attached the topic. It has the end offsets of the partitions, with commas between them. */
+/** Says that another cluster has attached the topic. */
 export function attachmentKey(topicId: Uuid, clusterId: string): string {
   return `${ATTACHMENTS_FOLDER}${topicId}.${clusterId.replace(/[^\w-]/g, '_')}`;
 }

@@ -14,7 +14,6 @@ import {
   topicIdOfNote,
 } from '../../storage/remote/store-notes.ts';
 import type { TierContext } from '../tier-context.ts';
-import { readTwice } from './read-twice.ts';
 
 interface Dependent {
   readonly name: string;
@@ -23,7 +22,8 @@ interface Dependent {
   readonly cutAt?: Timestamp;
   /** By partition. A backup has no ends, because the next one may be referring to the later segments just now. */
   readonly startOffsets?: readonly Offset[];
-  readonly endOffsets?: readonly Offset[];
+  /** The start of an attached topic follows the original's. */
+  readonly followsRetention?: boolean;
 }
 
 interface Search {
@@ -34,7 +34,6 @@ interface Search {
 
 const RESTORE: Dependent = { name: 'a running restore', hasSegments: true };
 const MAX_LOGGED_TOPICS = 10_000;
-const MAX_NOTE_BYTES = 2 ** 20;
 
 export class Dependents {
   readonly #context: TierContext;
@@ -62,10 +61,9 @@ export class Dependents {
       2 * config().get('sluice.backup.interval.ms'),
     );
     const all = (await this.#of(name)).filter(({ cutAt = Infinity }) => clock.wallMs() - cutAt <= maxAgeMs);
-    return ({ partition, startOffset, endOffset }) => {
-      const overlaps = ({ startOffsets, endOffsets }: Dependent) =>
-        endOffset >= (startOffsets?.[partition] ?? 0) &&
-        (endOffsets === undefined || startOffset < (endOffsets[partition] ?? 0));
+    return ({ partition, endOffset }) => {
+      const overlaps = ({ startOffsets, followsRetention }: Dependent) =>
+        !followsRetention && endOffset >= (startOffsets?.[partition] ?? 0);
       return this.#keeps(name, all.find(overlaps));
     };
   }
@@ -123,17 +121,13 @@ export async function findDependents(
 ): Promise<Search['byTopicId']> {
   const found = new Map<Uuid, Dependent[]>();
   const add = (topicId: Uuid, dependent: Dependent) => getOrCreate(found, topicId, () => []).push(dependent);
+  const attached = { hasSegments: true, followsRetention: true };
   for (const [name, config] of known.attachments) {
-    const { topicId, partitions = [] } = parseAttachment(config) ?? {};
-    const [startOffsets, endOffsets] = [partitions.map(([start]) => start), partitions.map(([, end]) => end)];
-    if (topicId) add(topicId, { name: `the attached topic ${name}`, hasSegments: true, startOffsets, endOffsets });
+    const topicId = parseAttachment(config)?.topicId;
+    if (topicId) add(topicId, { name: `the attached topic ${name}`, ...attached });
   }
-  for await (const { key } of listObjects(store, ATTACHMENTS_FOLDER, signal)) {
-    const text = String(await readTwice(key, () => store.get(key, MAX_NOTE_BYTES, signal)));
-    // A damaged note keeps all segments.
-    const ends = /^[\d,]+$/.test(text) && { endOffsets: text.split(',').map(Number) };
-    add(topicIdOfNote(key), { name: `an attached topic of another cluster (${key})`, hasSegments: true, ...ends });
-  }
+  for await (const { key } of listObjects(store, ATTACHMENTS_FOLDER, signal))
+    add(topicIdOfNote(key), { name: `an attached topic of another cluster (${key})`, ...attached });
   for (const need of known.backups) add(need.topicId, { ...need, name: 'an automatic backup' });
   return found;
 }
