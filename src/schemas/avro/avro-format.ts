@@ -1,22 +1,28 @@
 import { SluiceError } from '../../base/errors.ts';
 import type { JsonValue } from '../exact-json.ts';
 import { type CodecOptions, invalidSchema, type ParsedSchema, type SchemaCodec, type SchemaFormat } from '../format.ts';
-import { DEFAULT_SCHEMA_LIMITS } from '../limits.ts';
+import { DEFAULT_SCHEMA_LIMITS, MAX_VALUE_DEPTH } from '../limits.ts';
 import { ValueError } from '../value-error.ts';
-import { checkPayload } from './check-payload.ts';
 import { compareAvro } from './compare.ts';
+import { Input } from './input.ts';
+import type { ValueStyle } from './logical-types.ts';
+import { Output } from './output.ts';
 import { type AvroDocument, parseAvro } from './parse.ts';
 import { printCanonical, printNormalized } from './print.ts';
-import { ValueReader } from './read-value.ts';
-import { type AvroType, isNamed } from './types.ts';
+import { ValueReaders } from './read-value.ts';
+import type { Read, Write } from './record-code.ts';
+import { skipValue } from './skip-value.ts';
+import { type AvroType, innerTypes, isNamed } from './types.ts';
 import { avroTypeScript } from './typescript.ts';
-import { type WireCodec, wireCodec } from './wire.ts';
-import { ValueWriter } from './write-value.ts';
+import { avroWarnings } from './warnings.ts';
+import { wireValueOf } from './write-scalar.ts';
+import { ValueWriters } from './write-value.ts';
 
 export const avroFormat: SchemaFormat<AvroSchema> = {
   type: 'AVRO',
   parse: (source, limits = DEFAULT_SCHEMA_LIMITS) => new AvroSchema(parseAvro(source, limits)),
   compare: (reader, writer, options) => compareAvro(reader.root, writer.root, options),
+  warnings: (proposed, earlier) => avroWarnings(proposed.root, earlier?.root),
 };
 
 export class AvroSchema implements ParsedSchema {
@@ -39,9 +45,9 @@ export class AvroSchema implements ParsedSchema {
     return printNormalized(this.root, this.#referencedNames);
   }
 
-  codec({ reader = this }: CodecOptions = {}): SchemaCodec {
+  codec({ reader = this, onUnknownField }: CodecOptions = {}): SchemaCodec {
     if (!(reader instanceof AvroSchema)) throw invalidSchema(`A ${reader.type} schema cannot read Avro`);
-    return new AvroCodec(this, reader.root);
+    return new AvroCodec(this, reader.root, onUnknownField);
   }
 
   typeScript({ rootName }: { readonly rootName?: string } = {}): string {
@@ -49,65 +55,87 @@ export class AvroSchema implements ParsedSchema {
   }
 }
 
-/** Confluent's serializers write a value of the schema "bytes" as it is, without a length. */
-const PLAIN_BYTES: WireCodec = { fromBuffer: (payload) => payload, toBuffer: (value) => value as Buffer };
+const NO_PREFIX = Buffer.alloc(0);
 
+/**
+ * Checks and converts in one pass. avsc is not used, because it trusts the counts in a payload, replaces invalid UTF-8 and
+ * rounds promoted numbers. With passes that make up for that, it needs three to five times the CPU.
+ */
 class AvroCodec implements SchemaCodec {
   readonly name: string | undefined;
   readonly #writer: AvroType;
   readonly #reader: AvroType;
-  readonly #readers = { program: new ValueReader('program'), json: new ValueReader('json') };
-  readonly #writers = { program: new ValueWriter('program'), json: new ValueWriter('json') };
-  /** A broker that only checks payloads never loads avsc. */
-  #wire: WireCodec | undefined;
+  readonly #onUnknownField: CodecOptions['onUnknownField'];
+  /** Confluent's serializers write a value of the schema "bytes" as it is, without a length. */
+  readonly #isPlainBytes: boolean;
+  /** They are made on first use, so a broker that only checks payloads generates no code. */
+  readonly #readers: Partial<Record<ValueStyle, Read>> = {};
+  readonly #writers: Partial<Record<ValueStyle, Write>> = {};
 
-  constructor(writer: AvroSchema, reader: AvroType) {
+  constructor(writer: AvroSchema, reader: AvroType, onUnknownField: CodecOptions['onUnknownField']) {
     this.name = writer.name;
     this.#writer = writer.root;
     this.#reader = reader;
-    if (writer.root.kind === 'bytes') this.#wire = PLAIN_BYTES;
+    this.#onUnknownField = onUnknownField;
+    this.#isPlainBytes = writer.root.kind === 'bytes';
   }
 
   decode(payload: Buffer): unknown {
-    return this.#decode(payload, this.#readers.program);
+    return this.#decode(payload, 0, 'program');
+  }
+
+  decodeFrom(bytes: Buffer, start: number): unknown {
+    return this.#decode(bytes, start, 'program');
   }
 
   decodeJson(payload: Buffer): JsonValue {
-    return this.#decode(payload, this.#readers.json) as JsonValue;
+    return this.#decode(payload, 0, 'json') as JsonValue;
   }
 
   encode(value: unknown): Buffer {
-    return this.#encode(value, this.#writers.program);
+    return this.#encode(NO_PREFIX, value, 'program');
+  }
+
+  encodeAfter(prefix: Buffer, value: unknown): Buffer {
+    return this.#encode(prefix, value, 'program');
   }
 
   encodeJson(value: JsonValue): Buffer {
-    return this.#encode(value, this.#writers.json);
+    return this.#encode(NO_PREFIX, value, 'json');
   }
 
   check(payload: Buffer): string | undefined {
+    if (this.#isPlainBytes) return undefined;
     try {
-      if (this.#wire !== PLAIN_BYTES) checkPayload(this.#writer, payload);
+      const input = new Input(payload, 0);
+      skipValue(input, 0, this.#writer);
+      input.checkEnd();
       return undefined;
     } catch (error) {
       return this.#describe(error);
     }
   }
 
-  #decode(payload: Buffer, reader: ValueReader): unknown {
-    const problem = this.check(payload);
-    if (problem !== undefined) throw new SluiceError('DESERIALIZATION_FAILED', problem);
-    this.#wire ??= wireCodec(this.#writer);
+  #decode(bytes: Buffer, start: number, style: ValueStyle): unknown {
+    this.#readers[style] ??= new ValueReaders(style).of(this.#reader, checkedNesting(this.#writer));
+    const input = this.#isPlainBytes ? new Input(withLength(bytes.subarray(start)), 0) : new Input(bytes, start);
     try {
-      return reader.read(this.#reader, this.#writer, this.#wire.fromBuffer(payload));
+      const value = this.#readers[style](input, 0);
+      input.checkEnd();
+      return value;
     } catch (error) {
       throw new SluiceError('DESERIALIZATION_FAILED', this.#describe(error));
     }
   }
 
-  #encode(value: unknown, writer: ValueWriter): Buffer {
-    this.#wire ??= wireCodec(this.#writer);
+  #encode(prefix: Buffer, value: unknown, style: ValueStyle): Buffer {
     try {
-      return this.#wire.toBuffer(writer.write(this.#writer, value));
+      if (this.#isPlainBytes) return Buffer.concat([prefix, wireValueOf(this.#writer, value, style) as Uint8Array]);
+      this.#writers[style] ??= new ValueWriters(style, this.#onUnknownField).of(checkedNesting(this.#writer));
+      const output = Output.open();
+      output.fixed(prefix);
+      this.#writers[style](output, value, 0);
+      return output.finish();
     } catch (error) {
       throw new SluiceError('SERIALIZATION_FAILED', this.#describe(error));
     }
@@ -117,4 +145,18 @@ class AvroCodec implements SchemaCodec {
     if (!(error instanceof ValueError)) throw error;
     return error.describe(isNamed(this.#writer) ? this.#writer.name : 'value');
   }
+}
+
+/** The parser limits the depth of a text, but names can form a longer chain. */
+function checkedNesting(type: AvroType, seen = new Set<AvroType>(), depth = 0): AvroType {
+  if (depth > MAX_VALUE_DEPTH) throw invalidSchema(`Types are nested more than ${MAX_VALUE_DEPTH} levels deep`);
+  seen.add(type);
+  for (const inner of innerTypes(type)) if (!seen.has(inner)) checkedNesting(inner, seen, depth + 1);
+  return type;
+}
+
+function withLength(bytes: Buffer): Buffer {
+  const output = Output.open();
+  output.bytes(bytes);
+  return output.finish();
 }

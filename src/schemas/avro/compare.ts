@@ -6,6 +6,7 @@
 import { clipText } from '../../base/text/clip-text.ts';
 import { type CompareOptions, type Incompatibility, invalidSchema } from '../format.ts';
 import { MAX_INCOMPATIBILITIES, MAX_VALUE_DEPTH } from '../limits.ts';
+import { defaultRemedy, hasInvalidDefault } from './defaults.ts';
 import {
   type AvroType,
   describeType,
@@ -28,7 +29,7 @@ const PROMOTIONS: Readonly<Record<string, readonly string[]>> = {
 const MAX_STEPS = 5_000_000;
 
 export function compareAvro(reader: AvroType, writer: AvroType, options: CompareOptions = {}): Incompatibility[] {
-  const findings = new Comparison(options.proposed !== 'writer').compare(reader, writer, 0);
+  const findings = new Comparison(options).compare(reader, writer, 0);
   const root = isNamed(reader) ? reader.name : '';
   return findings.map((finding) => ({ ...finding, path: (root + finding.path).replace(/^\./, '') || '(top)' }));
 }
@@ -56,13 +57,16 @@ const NONE: Findings = [];
 
 class Comparison {
   readonly #isReaderNew: boolean;
+  readonly #checksDefaults: boolean;
   /** How messages call the two schemas. */
   readonly #reader: string;
   readonly #writer: string;
   readonly #known = new Map<NamedType, Map<NamedType, Findings>>();
   #steps = 0;
 
-  constructor(isReaderNew: boolean) {
+  constructor({ proposed, checksDefaults = false }: CompareOptions) {
+    const isReaderNew = proposed !== 'writer';
+    this.#checksDefaults = checksDefaults;
     this.#isReaderNew = isReaderNew;
     this.#reader = isReaderNew ? 'new' : 'old';
     this.#writer = isReaderNew ? 'old' : 'new';
@@ -159,6 +163,11 @@ class Comparison {
       return [this.#finding('AMBIGUOUS_FIELD_ALIAS', message, `Remove the alias ${second.name}.`, remedy)];
     }
     if (match !== undefined) return this.compare(field.type, match.type, depth + 1);
+    if (this.#checksDefaults && hasInvalidDefault(field)) {
+      const message = `The default of ${field.name} in the ${this.#reader} schema is not a valid ${describeType(field.type)}, and the ${this.#writer} schema lacks the field.`;
+      const remedy = `Keep ${field.name}, or first register a version that corrects its default.`;
+      return [this.#finding('READER_FIELD_INVALID_DEFAULT_VALUE', message, defaultRemedy(field), remedy)];
+    }
     if (field.default !== undefined) return NONE;
     return [
       this.#finding(

@@ -3,60 +3,92 @@
 import { ExactNumber, isJsonObject, type JsonValue } from '../exact-json.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
 import { ValueError } from '../value-error.ts';
-import { type AvroType, describeType, type Field, type RecordType } from './types.ts';
-import { fieldKey, wrapBranch } from './wire.ts';
+import { Output } from './output.ts';
+import { type AvroType, describeType, type Field, type UnionType } from './types.ts';
+import { putScalar } from './write-scalar.ts';
 
 /** A default of a record includes those of its fields, so a short schema could have a huge or endless one. */
-const MAX_DEFAULT_VALUES = 10_000;
+export const MAX_DEFAULT_VALUES = 10_000;
+const MAX_DEFAULT_BYTES = 2 * 1024 * 1024;
 
-const known = new WeakMap<Field, unknown>();
+const known = new WeakMap<Field, Buffer>();
 
-/** The wire value of the default of a field that has one. It is shared, so do not change it. */
-export function defaultOf(field: Field): unknown {
-  if (!known.has(field)) known.set(field, new DefaultReader().read(field.type, field.default, 0));
-  const wire = known.get(field);
-  if (wire !== undefined) return wire;
-  throw new ValueError(`the default in the schema is not a valid ${describeType(field.type)}`);
+/** The encoded default of a field that has one. It is shared, so do not change it. */
+export function defaultOf(field: Field): Buffer {
+  let bytes = known.get(field);
+  if (bytes !== undefined) return bytes;
+  bytes = new DefaultWriter().encode(field);
+  if (bytes === undefined) throw new ValueError(`the default in the schema is not a valid ${describeType(field.type)}`);
+  known.set(field, bytes);
+  return bytes;
 }
 
-/** Its methods return undefined for what does not fit. */
-class DefaultReader {
+export function hasInvalidDefault(field: Field): boolean {
+  return field.default !== undefined && new DefaultWriter().encode(field) === undefined;
+}
+
+export function defaultRemedy(field: Field): string {
+  return `Give ${field.name} a default of its type${field.default === null ? ', or make the type a union with "null"' : ''}.`;
+}
+
+class DefaultWriter {
+  readonly #output = Output.open();
   #valuesLeft = MAX_DEFAULT_VALUES;
 
-  read(type: AvroType, json: JsonValue | undefined, depth: number): unknown {
-    if (--this.#valuesLeft < 0 || depth > MAX_VALUE_DEPTH) return undefined;
-    switch (type.kind) {
-      case 'union':
-        for (const [index, branch] of type.branches.entries()) {
-          const wire = this.read(branch, json, depth + 1);
-          if (wire !== undefined) return wrapBranch(type, index, wire);
-        }
-        return undefined;
-      case 'array': {
-        const items = Array.isArray(json) ? json.map((item) => this.read(type.items, item, depth + 1)) : undefined;
-        return items?.includes(undefined) ? undefined : items;
-      }
-      case 'map': {
-        if (!isJsonObject(json)) return undefined;
-        const entries = Object.keys(json).map((key) => ({ key, value: this.read(type.values, json[key], depth + 1) }));
-        return entries.some(({ value }) => value === undefined) ? undefined : entries;
-      }
-      case 'record':
-        return this.#record(type, json, depth);
-      default:
-        return scalar(type, json);
+  encode(field: Field): Buffer | undefined {
+    try {
+      const fits = this.#write(field.type, field.default, 0);
+      const bytes = this.#output.finish();
+      return fits ? bytes : undefined;
+    } catch (error) {
+      if (error instanceof ValueError) return undefined;
+      throw error;
     }
   }
 
-  #record(type: RecordType, json: JsonValue | undefined, depth: number): unknown {
-    if (!isJsonObject(json)) return undefined;
-    const record: Record<string, unknown> = {};
-    for (const field of type.fields) {
-      const wire = this.read(field.type, Object.hasOwn(json, field.name) ? json[field.name] : field.default, depth + 1);
-      if (wire === undefined) return undefined;
-      record[fieldKey(field.position)] = wire;
+  /** Returns whether the value fits. */
+  #write(type: AvroType, json: JsonValue | undefined, depth: number): boolean {
+    const output = this.#output;
+    if (--this.#valuesLeft < 0 || depth > MAX_VALUE_DEPTH || output.position > MAX_DEFAULT_BYTES) return false;
+    switch (type.kind) {
+      case 'union':
+        return this.#union(type, json, depth);
+      case 'array':
+        return Array.isArray(json) && this.#block(json, (item) => this.#write(type.items, item, depth + 1));
+      case 'map':
+        if (!isJsonObject(json)) return false;
+        return this.#block(Object.keys(json), (key) => {
+          output.string(key);
+          return this.#write(type.values, json[key], depth + 1);
+        });
+      case 'record':
+        if (!isJsonObject(json)) return false;
+        return type.fields.every((field) =>
+          this.#write(field.type, Object.hasOwn(json, field.name) ? json[field.name] : field.default, depth + 1),
+        );
+      default: {
+        const wire = scalar(type, json);
+        if (wire !== undefined) putScalar(output, type.kind, wire);
+        return wire !== undefined;
+      }
     }
-    return record;
+  }
+
+  /** The specification demands the first branch that fits. */
+  #union({ branches }: UnionType, json: JsonValue | undefined, depth: number): boolean {
+    const start = this.#output.position;
+    return branches.some((branch, index) => {
+      this.#output.position = start;
+      this.#output.int(index);
+      return this.#write(branch, json, depth + 1);
+    });
+  }
+
+  #block<T>(items: readonly T[], write: (item: T) => boolean): boolean {
+    if (items.length > 0) this.#output.int(items.length);
+    const fits = items.every(write);
+    this.#output.int(0);
+    return fits;
   }
 }
 
@@ -73,6 +105,8 @@ function scalar(type: AvroType, json: JsonValue | undefined): unknown {
     return (kind === 'null' && json === null) || (kind === 'boolean' && typeof json === 'boolean') ? json : undefined;
   }
   if (type.kind === 'enum') return type.ordinals.get(json);
-  if (kind === 'bytes' || (type.kind === 'fixed' && type.size === json.length)) return Buffer.from(json, 'latin1');
+  if (kind === 'bytes' || (type.kind === 'fixed' && type.size === json.length)) {
+    return /[\u0100-\uffff]/.test(json) ? undefined : Buffer.from(json, 'latin1');
+  }
   return kind === 'string' ? json : undefined;
 }

@@ -67,7 +67,6 @@ class Parser {
   /** The names whose definitions the second pass has reached, each with the number of its text. */
   readonly #definedIn = new Map<string, number>();
   #textNumber = 0;
-  #unionCount = 0;
   #reference: string | undefined;
 
   constructor(limits: SchemaLimits) {
@@ -197,7 +196,7 @@ class Parser {
       names.add(name);
       return branch;
     });
-    return { kind: 'union', id: this.#unionCount++, branches };
+    return { kind: 'union', branches };
   }
 
   /** A name may be defined again in the same way, as happens where references share a type. */

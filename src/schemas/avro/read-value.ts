@@ -1,155 +1,192 @@
-/** Turns wire values into values for programs or JSON, in the shape of the reader's schema. */
+/** Makes the functions that decode values for programs or JSON, in the shape of the reader's schema. */
 
 import { setProperty } from '../exact-json.ts';
 import { shortestFloat } from '../shortest-float.ts';
 import { ValueError } from '../value-error.ts';
-import { isPromotable, matchingFields, namesMatch } from './compare.ts';
-import { defaultOf } from './defaults.ts';
+import { matchingFields } from './compare.ts';
+import { branchesFor, conversionOf, describeMeaning, isReadable } from './conversions.ts';
+import { defaultOf, MAX_DEFAULT_VALUES } from './defaults.ts';
+import { Input } from './input.ts';
 import { logicalTypeOf, type ValueStyle } from './logical-types.ts';
+import { fieldsReader, type Read, type ReadStep } from './record-code.ts';
+import { skipValue } from './skip-value.ts';
 import {
   type AvroType,
   branchName,
-  describeType,
   type EnumType,
   type Field,
-  isNamed,
-  type NamedType,
+  type PrimitiveKind,
   type RecordType,
   type UnionType,
 } from './types.ts';
 import { layoutOf } from './unions.ts';
-import { fieldKey, unwrapBranch, type WireEntry } from './wire.ts';
 
-/** Its methods throw a ValueError if the reader's schema has no place for a value. */
-export class ValueReader {
+const PRIMITIVE_READERS: Readonly<Record<PrimitiveKind, Read>> = {
+  null: () => null,
+  boolean: (input) => input.boolean(),
+  int: (input) => input.int(),
+  long: (input) => input.long(),
+  float: (input) => input.float(),
+  double: (input) => input.double(),
+  bytes: (input) => input.view(input.int()),
+  string: (input) => input.string(),
+};
+
+/**
+ * The functions throw a ValueError if the payload is invalid, or if the reader's schema cannot hold a value exactly. Fields and
+ * branches get theirs at the first value, because types can be recursive, and two schemas can have very many pairs of them.
+ */
+export class ValueReaders {
   readonly #style: ValueStyle;
-  readonly #sources = new PairCache<RecordType, RecordType, (Field | undefined)[]>((reader, writer) =>
-    reader.fields.map((field) => matchingFields(field, writer)[0]),
-  );
-  readonly #branches = new PairCache(branchFor);
+  readonly #records = new Map<RecordType, Map<RecordType, Read>>();
 
   constructor(style: ValueStyle) {
     this.#style = style;
   }
 
-  read(reader: AvroType, writer: AvroType, wire: unknown): unknown {
-    if (writer.kind === 'union') {
-      const { type, value } = unwrapBranch(writer, wire);
-      return this.read(reader, type, value);
+  of(reader: AvroType, writer: AvroType): Read {
+    if (writer.kind === 'union') return this.#fromUnion(reader, writer);
+    if (reader.kind === 'union') return this.#intoUnion(reader, writer);
+    if (!isReadable(reader, writer)) return mismatch(reader, writer);
+    if (reader.kind === 'record' && writer.kind === 'record') {
+      const known = this.#records.get(reader) ?? new Map<RecordType, Read>();
+      if (!known.has(writer)) this.#records.set(reader, known.set(writer, this.#record(reader, writer)));
+      return known.get(writer)!;
     }
-    if (reader.kind === 'union') return this.#union(reader, writer, wire);
-    if (reader !== writer && !isSameType(reader, writer) && !isPromotable(reader, writer))
-      throw mismatch(reader, writer);
-    if (reader.kind === 'record' && writer.kind === 'record') return this.#record(reader, writer, wire);
-    if (reader.kind === 'enum' && writer.kind === 'enum') return symbolFor(reader, writer.symbols[wire as number]!);
-    if (reader.kind === 'array' && writer.kind === 'array') {
-      return (wire as unknown[]).map((item, index) => this.#within(index, reader.items, writer.items, item));
-    }
-    if (reader.kind === 'map' && writer.kind === 'map') {
-      const map = {};
-      for (const { key, value } of wire as WireEntry[]) {
-        setProperty(map, key, this.#within(key, reader.values, writer.values, value));
-      }
-      return map;
-    }
-    return this.#scalar(reader, reader.kind === writer.kind ? wire : promote(reader, wire));
+    if (reader.kind === 'enum' && writer.kind === 'enum') return enumReader(reader, writer);
+    if (reader.kind === 'array' && writer.kind === 'array') return arrayReader(this.of(reader.items, writer.items));
+    if (reader.kind === 'map' && writer.kind === 'map') return mapReader(this.of(reader.values, writer.values));
+    const read: Read =
+      writer.kind === 'fixed' ? (input) => input.view(writer.size) : PRIMITIVE_READERS[writer.kind as PrimitiveKind];
+    return followedBy(followedBy(read, conversionOf(reader, writer)), this.#presentation(reader));
   }
 
-  #within(key: string | number, reader: AvroType, writer: AvroType, wire: unknown): unknown {
-    try {
-      return this.read(reader, writer, wire);
-    } catch (error) {
-      throw ValueError.within(`[${JSON.stringify(key)}]`, error);
-    }
+  #record(reader: RecordType, writer: RecordType): Read {
+    let readFields: Read | undefined;
+    const read: Read = (input, depth) => {
+      input.enter(writer.fields.length, depth);
+      readFields ??= fieldsReader([...reader.fieldsByName.keys()], this.#steps(reader, writer));
+      return readFields(input, depth + 1);
+    };
+    return followedBy(read, this.#presentation(reader));
   }
 
-  #record(reader: RecordType, writer: RecordType, wire: unknown): unknown {
-    const sources = reader === writer ? reader.fields : this.#sources.get(reader, writer);
-    const record = {};
+  #steps(reader: RecordType, writer: RecordType): ReadStep[] {
+    const targets = writer.fields.map((): Field[] => []);
+    const added: Field[] = [];
     for (const field of reader.fields) {
-      const source = sources[field.position];
-      try {
-        if (source === undefined && field.default === undefined) {
-          throw new ValueError("the record lacks this field, and the reader's schema has no default for it");
-        }
-        const value = source ? (wire as Record<string, unknown>)[fieldKey(source.position)] : defaultOf(field);
-        setProperty(record, field.name, this.read(field.type, (source ?? field).type, value));
-      } catch (error) {
-        throw ValueError.within(`.${field.name}`, error);
-      }
+      const [source] = matchingFields(field, writer);
+      (source === undefined ? added : targets[source.position]!).push(field);
     }
-    return record;
+    const written = writer.fields.flatMap(({ name, type, position }): ReadStep[] => {
+      const fields = targets[position]!;
+      if (fields.length === 0)
+        return [{ name, read: (input, depth) => skipValue(input, depth, type), isDropped: true }];
+      // By aliases, several fields can have the same source.
+      return fields.map((field) => {
+        const read = this.of(field.type, type);
+        return { name: field.name, read: field === fields.at(-1) ? read : keepingPosition(read) };
+      });
+    });
+    return [...written, ...added.map((field) => ({ name: field.name, read: this.#default(field) }))];
   }
 
-  #union(reader: UnionType, writer: AvroType, wire: unknown): unknown {
-    const branch = this.#branches.get(reader, writer);
-    const value = this.read(branch, writer, wire);
+  #default(field: Field): Read {
+    if (field.default === undefined)
+      return failing("the record lacks this field, and the reader's schema has no default for it");
+    const read = this.of(field.type, field.type);
+    return () => read(new Input(defaultOf(field), 0, MAX_DEFAULT_VALUES), 0);
+  }
+
+  #fromUnion(reader: AvroType, { branches }: UnionType): Read {
+    const readers = branches.map((): Read | undefined => undefined);
+    return (input, depth) => {
+      input.enter(1, depth);
+      const index = input.index(branches.length, 'branch');
+      readers[index] ??= this.of(reader, branches[index]!);
+      return readers[index](input, depth + 1);
+    };
+  }
+
+  #intoUnion(reader: UnionType, writer: AvroType): Read {
     const { wrapped, wrapsNonFinite } = layoutOf(reader, this.#style);
-    const isNonFinite = typeof wire === 'number' && !Number.isFinite(wire);
-    return wrapped.has(branch) || (wrapsNonFinite && isNonFinite) ? { [branchName(branch)]: value } : value;
+    const readers = branchesFor(reader, writer).map((branch) => {
+      const read = this.of(branch, writer);
+      const name = branchName(branch);
+      if (wrapped.has(branch)) return followedBy(read, (value) => ({ [name]: value }));
+      if (!wrapsNonFinite || (branch.kind !== 'float' && branch.kind !== 'double')) return read;
+      return followedBy(read, (value) => (typeof value === 'string' ? { [name]: value } : value));
+    });
+    return readers.length === 0 ? mismatch(reader, writer) : readers.reduce(orElse);
   }
 
-  #scalar(type: AvroType, wire: unknown): unknown {
+  /** What turns a value of the underlying type into one of the style. Undefined if they are the same. */
+  #presentation(type: AvroType): ((wire: never) => unknown) | undefined {
+    const style = this.#style;
+    const { kind } = type;
     const logical = logicalTypeOf(type);
-    if (logical !== undefined) return logical.read(wire, this.#style);
-    // The bytes of a default are shared, so programs get a copy.
-    if (wire instanceof Buffer) return this.#style === 'json' ? wire.toString('base64') : Buffer.from(wire);
-    if (this.#style === 'program') return wire;
-    if (typeof wire === 'bigint') return Number.isSafeInteger(Number(wire)) ? Number(wire) : wire;
-    if (typeof wire !== 'number') return wire;
-    if (!Number.isFinite(wire)) return String(wire);
-    return type.kind === 'float' ? shortestFloat(wire) : wire;
+    if (logical !== undefined && (style === 'json' || logical.programType)) return (wire) => logical.read(wire, style);
+    // Programs get a copy, because the bytes belong to a batch or to a default.
+    if (kind === 'bytes' || kind === 'fixed')
+      return (wire: Buffer) => (style === 'json' ? wire.toString('base64') : Buffer.from(wire));
+    if (style === 'program') return undefined;
+    if (kind === 'long') return (wire: bigint) => (Number.isSafeInteger(Number(wire)) ? Number(wire) : wire);
+    if (kind !== 'float' && kind !== 'double') return undefined;
+    return (wire: number) => (!Number.isFinite(wire) ? String(wire) : kind === 'float' ? shortestFloat(wire) : wire);
   }
 }
 
-function isSameType(reader: AvroType, writer: AvroType): boolean {
-  if (reader.kind !== writer.kind) return false;
-  if (reader.kind === 'fixed' && writer.kind === 'fixed' && reader.size !== writer.size) return false;
-  return !isNamed(reader) || namesMatch(reader, writer as NamedType);
+function arrayReader(readItem: Read): Read {
+  const add = (input: Input, depth: number, items: unknown[]) => items.push(readItem(input, depth));
+  return (input, depth) => input.blocks([], depth, add);
 }
 
-function branchFor(reader: UnionType, writer: AvroType): AvroType {
-  const same = reader.branches.filter((branch) => isSameType(branch, writer));
-  const branch =
-    same.find((each) => branchName(each) === branchName(writer)) ??
-    same[0] ??
-    reader.branches.find((each) => isPromotable(each, writer));
-  if (branch === undefined) throw mismatch(reader, writer);
-  return branch;
+function mapReader(readValue: Read): Read {
+  const add = (input: Input, depth: number, map: Record<string, unknown>) =>
+    setProperty(map, input.string(), readValue(input, depth));
+  return (input, depth) => input.blocks({}, depth, add);
 }
 
-function mismatch(reader: AvroType, writer: AvroType): ValueError {
-  return new ValueError(`the record has ${describeType(writer)}, but the reader's schema has ${describeType(reader)}`);
+function enumReader(reader: EnumType, writer: EnumType): Read {
+  return (input) => {
+    const symbol = writer.symbols[input.index(writer.symbols.length, 'symbol')]!;
+    const known = reader === writer || reader.ordinals.has(symbol) ? symbol : reader.default;
+    if (known === undefined) throw new ValueError(`the reader's schema lacks the symbol ${symbol}`);
+    return known;
+  };
 }
 
-function symbolFor(reader: EnumType, symbol: string): string {
-  const known = reader.ordinals.has(symbol) ? symbol : reader.default;
-  if (known === undefined) throw new ValueError(`the reader's schema lacks the symbol ${symbol}`);
-  return known;
+function followedBy(read: Read, convert: ((value: never) => unknown) | undefined): Read {
+  return convert === undefined ? read : (input, depth) => convert(read(input, depth) as never);
 }
 
-function promote({ kind }: AvroType, wire: unknown): unknown {
-  if (kind === 'long') return BigInt(wire as number);
-  if (kind === 'bytes') return Buffer.from(wire as string);
-  if (kind === 'string') return (wire as Buffer).toString();
-  return kind === 'float' ? Math.fround(Number(wire)) : Number(wire);
-}
-
-/** What follows from a reader's and a writer's type, computed once. */
-class PairCache<Reader, Writer, Result> {
-  readonly #compute: (reader: Reader, writer: Writer) => Result;
-  readonly #results = new Map<Reader, Map<Writer, Result>>();
-
-  constructor(compute: (reader: Reader, writer: Writer) => Result) {
-    this.#compute = compute;
-  }
-
-  get(reader: Reader, writer: Writer): Result {
-    let result = this.#results.get(reader)?.get(writer);
-    if (result === undefined) {
-      result = this.#compute(reader, writer);
-      this.#results.set(reader, (this.#results.get(reader) ?? new Map()).set(writer, result));
+function orElse(first: Read, second: Read): Read {
+  return (input, depth) => {
+    const start = input.position;
+    try {
+      return first(input, depth);
+    } catch {
+      input.position = start;
+      return second(input, depth);
     }
-    return result;
-  }
+  };
+}
+
+function keepingPosition(read: Read): Read {
+  return (input, depth) => {
+    const start = input.position;
+    const value = read(input, depth);
+    input.position = start;
+    return value;
+  };
+}
+
+function mismatch(reader: AvroType, writer: AvroType): Read {
+  return failing(`the record has ${describeMeaning(writer)}, but the reader's schema has ${describeMeaning(reader)}`);
+}
+
+function failing(message: string): Read {
+  return () => {
+    throw new ValueError(message);
+  };
 }

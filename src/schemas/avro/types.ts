@@ -30,8 +30,6 @@ export interface MapType {
 
 export interface UnionType {
   readonly kind: 'union';
-  /** Unique within the schema and its references. */
-  readonly id: number;
   readonly branches: readonly AvroType[];
 }
 
@@ -90,6 +88,12 @@ export function isNamed(type: AvroType): type is NamedType {
 /** What identifies a type in a union. */
 export function branchName(type: AvroType): string {
   return isNamed(type) ? type.fullName : type.kind;
+}
+
+export function innerTypes(type: AvroType): readonly AvroType[] {
+  if (type.kind === 'record') return type.fields.map((field) => field.type);
+  if (type.kind === 'union') return type.branches;
+  return type.kind === 'array' ? [type.items] : type.kind === 'map' ? [type.values] : [];
 }
 
 export function isNullable(type: AvroType): boolean {

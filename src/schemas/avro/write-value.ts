@@ -1,11 +1,11 @@
-/** Checks values of programs or JSON against a schema, and turns them into wire values. */
+/** Makes the functions that check values of programs or JSON against a schema, and encode them. */
 
 import { clipText } from '../../base/text/clip-text.ts';
-import { ExactNumber } from '../exact-json.ts';
-import { MAX_VALUE_DEPTH } from '../limits.ts';
 import { ValueError } from '../value-error.ts';
 import { defaultOf } from './defaults.ts';
+import { checkDepth } from './input.ts';
 import { logicalTypeOf, type ValueStyle } from './logical-types.ts';
+import { fieldsWriter, type Write } from './record-code.ts';
 import {
   type AvroType,
   branchName,
@@ -15,142 +15,186 @@ import {
   type RecordType,
   type UnionType,
 } from './types.ts';
-import { layoutOf, shapeOfValue } from './unions.ts';
-import { fieldKey, type WireEntry, wrapBranch } from './wire.ts';
+import { layoutOf, type Shape, shapeOfType, shapeOfValue } from './unions.ts';
+import { Fit, fitOf, scalarWriter } from './write-scalar.ts';
 
 type Members = Readonly<Record<string, unknown>>;
 
-/** Its methods throw a ValueError for what does not fit. Only JSON is checked for unknown fields, to find typing errors. */
-export class ValueWriter {
-  readonly #style: ValueStyle;
+/** For each record type. Names of properties can come from data. */
+const MAX_REPORTED_FIELDS = 20;
 
-  constructor(style: ValueStyle) {
+/** The functions throw a ValueError for what does not fit. */
+export class ValueWriters {
+  readonly #style: ValueStyle;
+  readonly #onUnknownField: ((message: string) => void) | undefined;
+  readonly #records = new Map<RecordType, Write>();
+
+  constructor(style: ValueStyle, onUnknownField?: (message: string) => void) {
     this.#style = style;
+    this.#onUnknownField = onUnknownField;
   }
 
-  write(type: AvroType, value: unknown, depth = 0): unknown {
-    if (depth > MAX_VALUE_DEPTH) throw new ValueError(`values are nested more than ${MAX_VALUE_DEPTH} levels deep`);
+  of(type: AvroType): Write {
     switch (type.kind) {
       case 'union':
-        return this.#union(type, value, depth);
+        return this.#union(type);
       case 'record':
-        return this.#record(type, this.#members(value), depth);
+        if (!this.#records.has(type)) this.#records.set(type, this.#record(type));
+        return this.#records.get(type)!;
       case 'array':
-        if (!Array.isArray(value)) throw ValueError.expected('an array', value);
-        return Array.from(value, (item, index) => this.#within(index, type.items, item, depth));
+        return arrayWriter(this.of(type.items));
       case 'map':
-        return (value instanceof Map ? [...value] : Object.entries(this.#members(value))).map(
-          ([key, item]): WireEntry => ({
-            key: String(key),
-            value: this.#within(String(key), type.values, item, depth),
-          }),
-        );
+        return mapWriter(this.of(type.values));
       default:
-        return this.#scalar(type, logicalTypeOf(type)?.write(value) ?? value);
+        return scalarWriter(type, this.#style);
     }
   }
 
-  #members(value: unknown): Members {
-    if (shapeOfValue(value, this.#style) !== 'object') throw ValueError.expected('an object', value);
-    return value as Members;
+  /** The fields get their functions at the first value, because types can be recursive. */
+  #record(type: RecordType): Write {
+    const logical = logicalTypeOf(type);
+    const names = type.fields.map(({ name }) => name);
+    const reported = new Set<string>();
+    let writeFields: Write | undefined;
+    return (output, value, depth) => {
+      const members = membersOf(logical === undefined ? value : logical.write(value));
+      if (names.length > 0) checkDepth(depth);
+      let position = 0;
+      for (const key in members) {
+        if (key !== names[position++] && !type.fieldsByName.has(key)) this.#unknownField(type, members, key, reported);
+      }
+      writeFields ??= fieldsWriter(type.fields.map((field) => this.#field(field)));
+      writeFields(output, members, depth + 1);
+    };
   }
 
-  #within(key: string | number, type: AvroType, value: unknown, depth: number): unknown {
+  #field(field: Field): { name: string; write: Write; writeMissing: Write } {
+    const write = this.of(field.type);
+    const writeMissing: Write = (output, _, depth) => {
+      if (field.default !== undefined) output.fixed(defaultOf(field));
+      else if (isNullable(field.type)) write(output, null, depth);
+      else throw new ValueError('the field is missing and has no default');
+    };
+    return { name: field.name, write, writeMissing };
+  }
+
+  /** An error in JSON. Programs get a warning, because they may pass a larger object on purpose. */
+  #unknownField(type: RecordType, members: Members, key: string, reported: Set<string>): void {
+    if (reported.has(key) || reported.size >= MAX_REPORTED_FIELDS || !Object.hasOwn(members, key)) return;
+    if (members[key] === undefined || typeof members[key] === 'function') return;
+    const names = clipText(type.fields.map(({ name }) => name).join(', '));
+    const problem = `the schema has no field ${JSON.stringify(clipText(key))}`;
+    if (this.#style === 'json') throw new ValueError(`${problem}; it has ${names}`);
+    reported.add(key);
+    this.#onUnknownField?.(`${type.name}: ${problem}, so its value is not sent; it has ${names}`);
+  }
+
+  /** Also accepts a wrapper that is not needed, as in Avro's own JSON encoding, and a bare value that fits a branch. */
+  #union(union: UnionType): Write {
+    const style = this.#style;
+    const { bare, indexByName } = layoutOf(union, style);
+    const writers = union.branches.map((branch) => this.of(branch));
+    const candidates = new Map<Shape | undefined, readonly number[]>();
+    return (output, value, depth) => {
+      checkDepth(depth);
+      const shape = shapeOfValue(value, style);
+      let index: number | undefined;
+      let inner = value;
+      if (shape === 'object') {
+        index = bare.get(shape);
+        const keys = Object.keys(value as Members);
+        const named = keys.length === 1 ? indexByName.get(keys[0]!) : undefined;
+        if (named !== undefined && (index === undefined || !hasMember(union.branches[index]!, keys[0]!))) {
+          index = named;
+          inner = (value as Members)[keys[0]!];
+        }
+        index ??= objectBranch(union, value as Members);
+      } else {
+        const indexes = candidates.get(shape) ?? candidates.set(shape, candidatesFor(union, shape, style)).get(shape)!;
+        index = indexes.length === 1 ? indexes[0]! : bestBranch(union, indexes, value, style);
+      }
+      output.int(index);
+      writers[index]!(output, inner, depth + 1);
+    };
+  }
+}
+
+function arrayWriter(writeItem: Write): Write {
+  return (output, value, depth) => {
+    if (!Array.isArray(value)) throw ValueError.expected('an array', value);
+    const { length } = value;
+    if (length > 0) {
+      checkDepth(depth);
+      output.int(length);
+    }
+    let index = 0;
     try {
-      return this.write(type, value, depth + 1);
+      for (; index < length; index++) writeItem(output, value[index], depth + 1);
     } catch (error) {
-      throw ValueError.within(`[${JSON.stringify(key)}]`, error);
+      throw ValueError.within(`[${index}]`, error);
     }
-  }
+    output.int(0);
+  };
+}
 
-  #record(type: RecordType, members: Members, depth: number): unknown {
-    const unknown = this.#style === 'json' ? unknownKey(type, members) : undefined;
-    if (unknown !== undefined) {
-      const names = clipText(type.fields.map(({ name }) => name).join(', '));
-      throw new ValueError(`the schema has no field ${JSON.stringify(clipText(unknown))}; it has ${names}`);
+function mapWriter(writeValue: Write): Write {
+  return (output, value, depth) => {
+    const map = value instanceof Map ? withStringKeys(value) : undefined;
+    const keys = map === undefined ? Object.keys(membersOf(value)) : [...map.keys()];
+    if (keys.length > 0) {
+      checkDepth(depth);
+      output.int(keys.length);
     }
-    const record: Record<string, unknown> = {};
-    for (const field of type.fields) {
+    for (const key of keys) {
       try {
-        record[fieldKey(field.position)] = this.#field(field, memberOf(members, field.name), depth);
+        output.string(key);
+        writeValue(output, map === undefined ? (value as Members)[key] : map.get(key), depth + 1);
       } catch (error) {
-        throw ValueError.within(`.${field.name}`, error);
+        throw ValueError.within(`[${JSON.stringify(key)}]`, error);
       }
     }
-    return record;
-  }
+    output.int(0);
+  };
+}
 
-  #field(field: Field, value: unknown, depth: number): unknown {
-    if (value !== undefined) return this.write(field.type, value, depth + 1);
-    if (field.default !== undefined) return defaultOf(field);
-    if (isNullable(field.type)) return null;
-    throw new ValueError('the field is missing and has no default');
-  }
+function withStringKeys(map: ReadonlyMap<unknown, unknown>): Map<string, unknown> {
+  const result = new Map(Array.from(map, ([key, item]) => [String(key), item]));
+  if (result.size < map.size) throw new ValueError('several keys of the Map become the same string');
+  return result;
+}
 
-  /** Also accepts a wrapper where none is needed, as in Avro's own JSON encoding, and a bare value that fits a branch. */
-  #union(union: UnionType, value: unknown, depth: number): unknown {
-    const as = (index: number, inner: unknown) =>
-      wrapBranch(union, index, this.write(union.branches[index]!, inner, depth + 1));
-    const { bare, indexByName } = layoutOf(union, this.#style);
-    const shape = shapeOfValue(value, this.#style);
-    const index = shape && bare.get(shape);
-    if (shape === 'object') {
-      const [key, ...others] = Object.keys(value as Members);
-      const named = key !== undefined && others.length === 0 ? indexByName.get(key) : undefined;
-      const isWrapper = named !== undefined && (index === undefined || !hasMember(union.branches[index]!, key!));
-      if (isWrapper) return as(named, (value as Members)[key!]);
-      return as(index ?? objectBranch(union, value as Members), value);
-    }
-    if (index !== undefined) return as(index, value);
-    const problems: unknown[] = [];
-    for (const [candidate, { kind }] of union.branches.entries()) {
-      try {
-        if (kind !== 'null') return as(candidate, value);
-      } catch (error) {
-        problems.push(error);
-      }
-    }
-    throw problems.length === 1 ? problems[0] : ValueError.expected(`one of ${describeType(union)}`, value);
+/** Refuses objects whose content is not in their properties, because they would be written as empty. */
+function membersOf(value: unknown): Members {
+  if (typeof value === 'object' && value?.constructor === Object) return value as Members;
+  if (shapeOfValue(value, 'program') !== 'object') throw ValueError.expected('an object', value);
+  if (value instanceof Map || value instanceof Set || value instanceof Promise) {
+    throw new ValueError(`expected an object with properties, but found a ${value[Symbol.toStringTag]}`);
   }
+  return value as Members;
+}
 
-  #scalar(type: AvroType, value: unknown): unknown {
-    switch (type.kind) {
-      case 'null':
-        if (value === null || value === undefined) return null;
-        throw ValueError.expected('null', value);
-      case 'int':
-        return typeof value === 'number' && (value | 0) === value ? value : Number(integerOf(value, 32));
-      case 'long':
-        return integerOf(value, 64);
-      case 'float':
-      case 'double':
-        return floatOf(value, type.kind);
-      case 'enum': {
-        const ordinal = type.ordinals.get(value as string);
-        if (ordinal === undefined) throw ValueError.expected(`one of ${clipText(type.symbols.join(', '))}`, value);
-        return ordinal;
-      }
-      case 'bytes':
-      case 'fixed': {
-        const bytes = this.#bytes(value);
-        if (type.kind === 'fixed' && bytes.length !== type.size) throw ValueError.expected(`${type.size} bytes`, bytes);
-        return bytes;
-      }
-      default:
-        if (typeof value !== type.kind) throw ValueError.expected(`a ${type.kind}`, value);
-        return value;
-    }
-  }
+/** The branches that may take a bare value. That of its shape comes first, and only numbers have others then. */
+function candidatesFor(union: UnionType, shape: Shape | undefined, style: ValueStyle): number[] {
+  const own = shape && layoutOf(union, style).bare.get(shape);
+  const isNumber = shape === 'number' || shape === 'bigint';
+  const others = union.branches.flatMap((branch, index) => {
+    const mayFit = own === undefined ? branch.kind !== 'null' : isNumber && shapeOfType(branch, 'json') === 'number';
+    return mayFit && index !== own ? [index] : [];
+  });
+  return own === undefined ? others : [own, ...others];
+}
 
-  #bytes(value: unknown): Buffer {
-    if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.length);
-    if (this.#style === 'program') throw ValueError.expected('a Buffer', value);
-    if (typeof value === 'string') {
-      const bytes = Buffer.from(value, 'base64');
-      if (bytes.toString('base64') === value) return bytes;
-    }
-    throw ValueError.expected('bytes in base64', value);
+/** The first branch that holds the value exactly, or else the one that changes it least. */
+function bestBranch(union: UnionType, indexes: readonly number[], value: unknown, style: ValueStyle): number {
+  let best: number | undefined;
+  let bestFit: number = Fit.none;
+  for (const index of indexes) {
+    const fit = fitOf(union.branches[index]!, value, style);
+    if (fit === Fit.exact) return index;
+    if (fit < bestFit) [best, bestFit] = [index, fit];
   }
+  if (best === undefined) throw ValueError.expected(`one of ${describeType(union)}`, value);
+  return best;
 }
 
 /** Getters of classes count, but not what every object inherits, such as `constructor`. */
@@ -178,24 +222,4 @@ function objectBranch(union: UnionType, members: Members): number {
   if (objects.length === 1 || fitting.length === 1) return union.branches.indexOf(fitting[0] ?? objects[0]!);
   const example = branchName(fitting[0] ?? objects[0]!);
   throw new ValueError(`name the branch of the union ${describeType(union)}, as in {"${example}": {…}}`);
-}
-
-function integerOf(value: unknown, bits: 32 | 64): bigint {
-  if (typeof value === 'number' && Number.isInteger(value) && !Number.isSafeInteger(value) && bits === 64) {
-    throw ValueError.expected('a bigint, because a number beyond 2^53 may have lost digits', value);
-  }
-  const isDigits = value instanceof ExactNumber && /^-?\d{1,19}$/.test(value.text);
-  const integer = isDigits || Number.isInteger(value) ? BigInt(isDigits ? value.text : (value as number)) : value;
-  if (typeof integer === 'bigint' && BigInt.asIntN(bits, integer) === integer) return integer;
-  throw ValueError.expected(`an integer of ${bits} bits`, value);
-}
-
-function floatOf(value: unknown, kind: 'float' | 'double'): number {
-  if (value === 'NaN' || value === 'Infinity' || value === '-Infinity') return Number(value);
-  if (typeof value === 'number' && !Number.isFinite(value)) return value;
-  const isNumeric = typeof value === 'number' || typeof value === 'bigint' || value instanceof ExactNumber;
-  if (!isNumeric) throw ValueError.expected('a number', value);
-  const number = kind === 'float' ? Math.fround(Number(value)) : Number(value);
-  if (!Number.isFinite(number)) throw ValueError.expected(`a number in the range of a ${kind}`, value);
-  return number;
 }

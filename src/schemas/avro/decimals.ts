@@ -1,0 +1,96 @@
+/** Decimal numbers, which are stored as an unscaled integer in two's complement. */
+
+import { ExactNumber } from '../exact-json.ts';
+import { ValueError } from '../value-error.ts';
+import type { LogicalType } from './logical-types.ts';
+
+/** Converting between digits and bytes takes more than linear time. */
+export const MAX_DECIMAL_DIGITS = 1000;
+export const MAX_DECIMAL_BYTES = 512;
+const DECIMAL = /^(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d{1,3}))?$/i;
+
+export function decimal(precision: number, scale: number, size: number | undefined): LogicalType {
+  return {
+    name: `decimal with scale ${scale}`,
+    quantity: 'decimal',
+    digits: scale,
+    programType: 'string',
+    jsonType: 'number',
+    read(wire, style) {
+      const text = formatDecimal(unscaledOf(wire as Buffer), scale);
+      return style === 'json' ? new ExactNumber(text) : text;
+    },
+    write(value) {
+      if (value instanceof Uint8Array) return value;
+      const bytes = bytesOfUnscaled(unscaledDigits(value, precision, scale), size);
+      if (size !== undefined && bytes.length > size)
+        throw ValueError.expected(`a decimal that fits into ${size} bytes`, value);
+      return bytes;
+    },
+  };
+}
+
+/** Kafka Connect's decimal has no precision. Programs get its bytes, and a string in JSON is those bytes in base64. */
+export function connectDecimal(scale: number): LogicalType {
+  const type = decimal(MAX_DECIMAL_DIGITS, scale, undefined);
+  return { ...type, programType: undefined, write: (value) => (isNumber(value) ? type.write(value) : value) };
+}
+
+/** Debezium's record for a column without a fixed scale. `read` gets its JSON. */
+export const VARIABLE_SCALE_DECIMAL: LogicalType = {
+  name: 'io.debezium.data.VariableScaleDecimal',
+  quantity: 'decimal',
+  digits: 0,
+  jsonType: 'number',
+  read(wire) {
+    const { scale, value } = wire as { scale: number; value: string };
+    const bytes = Buffer.from(value, 'base64');
+    if (Math.abs(scale) > MAX_DECIMAL_DIGITS || bytes.length > MAX_DECIMAL_BYTES) return wire;
+    return new ExactNumber(formatDecimal(unscaledOf(bytes), scale));
+  },
+  write(value) {
+    if (!isNumber(value)) return value;
+    const [, , , fraction = '', exponent = '0'] = DECIMAL.exec(String(value)) ?? [];
+    const scale = Math.max(0, fraction.length - Number(exponent));
+    return { scale, value: bytesOfUnscaled(unscaledDigits(value, MAX_DECIMAL_DIGITS, scale)) };
+  },
+};
+
+export function unscaledOf(bytes: Buffer): bigint {
+  if (bytes.length > MAX_DECIMAL_BYTES) throw new ValueError(`a decimal has more than ${MAX_DECIMAL_BYTES} bytes`);
+  return BigInt.asIntN(bytes.length * 8, BigInt(`0x0${bytes.toString('hex')}`));
+}
+
+export function bytesOfUnscaled(unscaled: bigint, minBytes = 1): Buffer {
+  const bits = (unscaled < 0n ? ~unscaled : unscaled).toString(2).length + 1;
+  const length = Math.max(minBytes, Math.ceil(bits / 8));
+  const hex = BigInt.asUintN(length * 8, unscaled).toString(16);
+  return Buffer.from(hex.padStart(length * 2, '0'), 'hex');
+}
+
+function formatDecimal(unscaled: bigint, scale: number): string {
+  if (scale <= 0) return String(unscaled * 10n ** BigInt(-scale));
+  const digits = (unscaled < 0n ? -unscaled : unscaled).toString().padStart(scale + 1, '0');
+  return `${unscaled < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`;
+}
+
+function isNumber(value: unknown): boolean {
+  return typeof value === 'number' || typeof value === 'bigint' || value instanceof ExactNumber;
+}
+
+/** Never rounds. */
+function unscaledDigits(value: unknown, precision: number, scale: number): bigint {
+  const text = typeof value === 'string' || isNumber(value) ? String(value) : '';
+  const match = text.length <= 2 * MAX_DECIMAL_DIGITS && DECIMAL.exec(text);
+  if (!match) throw ValueError.expected('a decimal number', value);
+  const [, sign, whole, fraction = '', exponent = '0'] = match;
+  const shift = scale - fraction.length + Number(exponent);
+  const digits = BigInt(whole + fraction);
+  const factor = 10n ** BigInt(Math.abs(shift));
+  if (shift < 0 && digits % factor !== 0n) throw ValueError.expected(`at most ${scale} digits after the point`, value);
+  const unscaled = shift < 0 ? digits / factor : digits * factor;
+  if (unscaled.toString().length > precision) {
+    throw ValueError.expected(`at most ${precision - scale} digits before the point`, value);
+  }
+  return sign === '-' ? -unscaled : unscaled;
+}

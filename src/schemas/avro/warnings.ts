@@ -1,0 +1,92 @@
+/** What Avro's rules accept although it can fail or change values: unusable defaults, and types whose meaning changes. */
+
+import { clipText } from '../../base/text/clip-text.ts';
+import { MAX_INCOMPATIBILITIES } from '../limits.ts';
+import { matchingFields } from './compare.ts';
+import { branchesFor, describeMeaning, isReadable, isResolvable } from './conversions.ts';
+import { defaultRemedy, hasInvalidDefault } from './defaults.ts';
+import { logicalTypeOf } from './logical-types.ts';
+import { type AvroType, describeType, innerTypes, isNamed } from './types.ts';
+
+/** The search ends after so many steps, because a warning must not make a registration fail. */
+const MAX_STEPS = 500_000;
+
+interface Pair {
+  readonly path: string;
+  readonly proposed: AvroType;
+  readonly earlier: AvroType;
+}
+
+export function avroWarnings(proposed: AvroType, earlier: AvroType | undefined): string[] {
+  const lines: string[] = [];
+  for (const found of [invalidDefaults(proposed), earlier === undefined ? [] : changedMeanings(proposed, earlier)]) {
+    for (const line of found) if (lines.push(line) >= MAX_INCOMPATIBILITIES) return lines;
+  }
+  return lines;
+}
+
+/** The loop also visits the types that it finds on its way. */
+function* invalidDefaults(root: AvroType): Generator<string> {
+  const types = new Set([root]);
+  for (const type of types) {
+    for (const inner of innerTypes(type)) types.add(inner);
+    if (type.kind !== 'record') continue;
+    for (const field of type.fields) {
+      if (!hasInvalidDefault(field)) continue;
+      const problem = `The default is not a valid ${describeType(field.type)}, so a record that needs it fails.`;
+      yield `${type.name}.${field.name}: ${problem} ${defaultRemedy(field)}`;
+    }
+  }
+}
+
+function* changedMeanings(root: AvroType, earlierRoot: AvroType): Generator<string> {
+  const pairs: Pair[] = [{ path: isNamed(root) ? root.name : 'value', proposed: root, earlier: earlierRoot }];
+  const seen = new Map<AvroType, Set<AvroType>>();
+  let steps = 0;
+  for (const pair of pairs) {
+    const { path, proposed, earlier } = pair;
+    if (seen.get(proposed)?.has(earlier)) continue;
+    seen.set(proposed, (seen.get(proposed) ?? new Set<AvroType>()).add(earlier));
+    steps += proposed.kind === 'union' ? proposed.branches.length : 0;
+    if (steps + pairs.length > MAX_STEPS) return;
+    for (const inner of innerPairs(pair)) pairs.push(inner);
+    // Under FORWARD, the earlier schema is the reader.
+    const effect = isResolvable(proposed, earlier) ? effectOf(proposed, earlier) : effectOf(earlier, proposed);
+    if (effect === undefined) continue;
+    yield `${clipText(path)}: The type changes from ${describeMeaning(earlier)} to ${describeMeaning(proposed)}. ${effect}`;
+  }
+}
+
+function innerPairs({ path, proposed, earlier }: Pair): Pair[] {
+  if (earlier.kind === 'union') return earlier.branches.map((branch) => ({ path, proposed, earlier: branch }));
+  if (proposed.kind === 'union') {
+    const branch = branchesFor(proposed, earlier)[0] ?? proposed.branches.find((each) => isResolvable(earlier, each));
+    return branch === undefined ? [] : [{ path, proposed: branch, earlier }];
+  }
+  if (proposed.kind === 'array' && earlier.kind === 'array')
+    return [{ path: `${path}[]`, proposed: proposed.items, earlier: earlier.items }];
+  if (proposed.kind === 'map' && earlier.kind === 'map')
+    return [{ path: `${path}{}`, proposed: proposed.values, earlier: earlier.values }];
+  if (proposed.kind !== 'record' || earlier.kind !== 'record' || !isResolvable(proposed, earlier)) return [];
+  return proposed.fields.flatMap((field) =>
+    matchingFields(field, earlier).map(({ type }) => ({
+      path: `${path}.${field.name}`,
+      proposed: field.type,
+      earlier: type,
+    })),
+  );
+}
+
+function effectOf(reader: AvroType, writer: AvroType): string | undefined {
+  if (!isResolvable(reader, writer)) return undefined;
+  const others = 'Other clients may read wrong values. Add another field instead.';
+  if (!isReadable(reader, writer)) return `Sluice's consumers refuse values of the other version. ${others}`;
+  const [to, from] = [logicalTypeOf(reader), logicalTypeOf(writer)];
+  if ((to === undefined) !== (from === undefined))
+    return 'Stored values are not converted, so check that their unit is the same.';
+  const mayChange = ['int float', 'long float', 'long double', 'bytes string'].includes(
+    `${writer.kind} ${reader.kind}`,
+  );
+  if (to?.digits === from?.digits && !mayChange) return undefined;
+  return `Sluice's consumers convert values of the other version, and refuse those that would change. ${others}`;
+}
