@@ -165,6 +165,12 @@ function copyOf(value: unknown, depth: number, copies: Map<object, unknown>): un
   if (copies.has(value)) return copies.get(value);
   if (value instanceof Uint8Array) return Buffer.from(value);
   if (value instanceof Date) return new Date(value);
+  if (value instanceof Map) {
+    const map = new Map<unknown, unknown>();
+    copies.set(value, map);
+    for (const [key, item] of value) map.set(key, copyOf(item, depth + 1, copies));
+    return map;
+  }
   const prototype: unknown = Object.getPrototypeOf(value);
   const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
   if (!isPlain && !Array.isArray(value)) return value;

@@ -482,11 +482,13 @@ export interface NewSchema {
 export interface SchemaCheck {
   readonly isCompatible: boolean;
   readonly reasons: readonly string[];
+  readonly warnings?: readonly string[];
 }
 
 export interface RegisteredVersion {
   readonly id: number;
   readonly version: number;
+  readonly warnings?: readonly string[];
 }
 
 /** `GET /api/subjects/NAME/versions/VERSION`; the version can be `latest`. */

@@ -148,14 +148,14 @@ function schemaIn(body: unknown): SchemaText {
 async function checkSchema({ schemas, params, body }: ApiRequest): Promise<SchemaCheck> {
   const schema = schemaIn(body);
   const verdict = await schemas.ask((registry) => registry.check(params['name']!, schema));
-  return { isCompatible: verdict.isCompatible, reasons: verdict.messages };
+  return { isCompatible: verdict.isCompatible, reasons: verdict.messages, warnings: verdict.warnings };
 }
 
 function registerSchema({ schemas, params, body }: ApiRequest): Promise<RegisteredVersion> {
   const [name, schema] = [params['name']!, schemaIn(body)];
   return schemas.change(async (registry) => {
-    const { id, version } = await registry.register(name, schema);
-    return { id, version: version ?? (await registry.find(name, schema)).version };
+    const { id, version, warnings } = await registry.register(name, schema);
+    return { id, version: version ?? (await registry.find(name, schema)).version, warnings };
   });
 }
 

@@ -47,7 +47,9 @@ export function RegisterDialog({ subject: given, base, onClose }: RegisterDialog
       isWide
       command={isComplete ? commands.value.registerSchema(subject, body) : undefined}
       onApply={register}
-      done={({ version, id }) => `The schema is version ${version}, with id ${id}.`}
+      done={({ version, id, warnings }) =>
+        [`The schema is version ${version}, with id ${id}.`, ...warningLines(warnings)].join(' ')
+      }
       onClose={onClose}
     >
       {given === undefined && (
@@ -81,11 +83,15 @@ function CheckResult({ result }: { result: SchemaCheck | ApiError }) {
   return (
     <Message tone={result.isCompatible ? 'good' : 'bad'}>
       <p>{result.isCompatible ? 'The schema is compatible.' : 'The registry would refuse this schema.'}</p>
-      {result.reasons.map((reason) => (
+      {[...result.reasons, ...warningLines(result.warnings)].map((reason) => (
         <p key={reason}>{visibleText(reason)}</p>
       ))}
     </Message>
   );
+}
+
+function warningLines(warnings: readonly string[] = []): string[] {
+  return warnings.map((each) => `Warning: ${visibleText(each)}`);
 }
 
 interface ReferenceFieldsProps {
