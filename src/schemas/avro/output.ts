@@ -37,7 +37,8 @@ export class Output {
   }
 
   int(value: number): void {
-    this.#varint(0, (value << 1) ^ (value >> 31));
+    if (value >= 0 && value <= SHORT_BYTES) this.#reserve(1)[this.position++] = value << 1;
+    else this.#varint(0, (value << 1) ^ (value >> 31));
   }
 
   /** Works on two halves, because each operation on a bigint allocates. */
@@ -113,6 +114,6 @@ export class Output {
 }
 
 function copy(source: Uint8Array, length: number, target: Uint8Array, at: number): void {
-  if (length > SHORT_BYTES) target.set(length === source.length ? source : source.subarray(0, length), at);
+  if (length > SHORT_BYTES) target.set(new Uint8Array(source.buffer, source.byteOffset, length), at);
   else for (let index = 0; index < length; index++) target[at + index] = source[index]!;
 }

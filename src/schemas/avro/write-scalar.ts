@@ -125,6 +125,7 @@ function isInt(value: unknown): value is number {
 }
 
 function integerOf(value: unknown, bits: 32 | 64): bigint {
+  if (bits === 64 && typeof value === 'bigint' && BigInt.asIntN(64, value) === value) return value;
   if (typeof value === 'number' && Number.isInteger(value) && !Number.isSafeInteger(value) && bits === 64) {
     throw ValueError.expected('a bigint, because a number beyond 2^53 may have lost digits', value);
   }

@@ -95,7 +95,7 @@ export class ValueWriters {
     const { bare, indexByName } = layoutOf(union, style);
     const writers = union.branches.map((branch) => this.of(branch));
     const candidates = new Map<Shape | undefined, readonly number[]>();
-    return (output, value, depth) => {
+    const write: Write = (output, value, depth) => {
       checkDepth(depth);
       const shape = shapeOfValue(value, style);
       let index: number | undefined;
@@ -115,6 +115,16 @@ export class ValueWriters {
       }
       output.int(index);
       writers[index]!(output, inner, depth + 1);
+    };
+    const nullIndex = bare.get('null');
+    if (nullIndex === undefined || writers.length !== 2) return write;
+    // Most unions are optional values, which need no search.
+    const writeOther = writers[1 - nullIndex]!;
+    return (output, value, depth) => {
+      if (value === undefined || typeof value === 'object') return write(output, value, depth);
+      checkDepth(depth);
+      output.int(1 - nullIndex);
+      writeOther(output, value, depth + 1);
     };
   }
 }
