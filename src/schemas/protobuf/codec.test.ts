@@ -42,8 +42,15 @@ test('random values survive bytes and JSON, and the check agrees with decoding o
       const damaged = Buffer.from(payload.subarray(0, payload.length - random.below(2)));
       damaged[random.below(damaged.length + 1)] = random.below(256);
       const message = codec.check(damaged);
-      if (message === undefined) codec.encodeJson(codec.decodeJson(damaged));
-      else assert.throws(() => codec.decode(damaged), { code: 'DESERIALIZATION_FAILED', message });
+      let failure: string | undefined;
+      try {
+        codec.encodeJson(codec.decodeJson(damaged));
+      } catch (error) {
+        assert.equal((error as { code?: string }).code, 'DESERIALIZATION_FAILED');
+        failure = (error as Error).message;
+      }
+      // Only decoding refuses what is valid Protobuf but has no exact value.
+      if (failure !== message) assert.match(failure!, /not UTF-8$|too many bits/);
     }
   }));
 

@@ -20,6 +20,7 @@ export class Linker {
   readonly #readReference: (path: string) => ProtoFile | undefined;
   /** Undefined while a file waits for its own imports. */
   readonly #files = new Map<string, ProtoFile | undefined>();
+  #linkedBefore: ReadonlyMap<string, ProtoFile | undefined> | undefined;
 
   constructor(readReference: (path: string) => ProtoFile | undefined = () => undefined) {
     this.#readReference = readReference;
@@ -36,6 +37,13 @@ export class Linker {
       throw inReference(path, error);
     }
     return file;
+  }
+
+  /** A linker for another file with the same references. It does not parse those again that this one has linked. */
+  fork(): Linker {
+    const linker = new Linker(this.#readReference);
+    linker.#linkedBefore = this.#files;
+    return linker;
   }
 
   #importAll(file: ProtoFile): void {
@@ -74,7 +82,8 @@ export class Linker {
   }
 
   #reference(path: string): ProtoFile | undefined {
-    let file: ProtoFile | undefined;
+    let file = this.#linkedBefore?.get(path);
+    if (file !== undefined) return this.#adopt(file, path);
     try {
       file = this.#readReference(path);
     } catch (error) {
@@ -90,9 +99,15 @@ export class Linker {
       if (file === undefined) return undefined;
       linkedWellKnownFiles.set(path, new Linker().link(file, path));
     }
+    return this.#adopt(file, path);
+  }
+
+  /** Declares a file that is linked already. */
+  #adopt(file: ProtoFile, path: string): ProtoFile {
     for (const each of file.imports) this.#import(each.path);
     this.symbols.declare(file, path);
-    for (const field of file.extensions) this.symbols.addExtension(field);
+    for (const field of [file, ...allMessages(file)].flatMap((parent) => parent.extensions))
+      this.symbols.addExtension(field);
     return file;
   }
 

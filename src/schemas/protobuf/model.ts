@@ -73,7 +73,9 @@ export interface Field extends Declaration {
   /** As the text has it. */
   label?: Label;
   /** Either this or `typeName` is set. */
-  scalar?: Scalar;
+  readonly scalar?: Scalar;
+  /** That of `scalar`, or of int32, which enums are written as. */
+  readonly scalarType: ScalarType;
   typeName?: string;
   isGroup?: boolean;
   oneof?: Oneof;
@@ -129,6 +131,8 @@ export interface Options {
   bytes?: Buffer;
   /** What either means: the content of a message such as google.protobuf.FieldOptions. */
   values?: FieldValues;
+  /** Custom options whose full name means something else at this place, unless it begins with a dot. */
+  shadowed?: ReadonlySet<Field>;
 }
 
 export interface OptionName {
@@ -197,7 +201,8 @@ export const SCALARS: Readonly<Record<Scalar, ScalarType>> = SCALAR_TYPES;
 export const SCALAR_NAMES = Object.keys(SCALARS) as Scalar[];
 
 export const isScalar = (name: string): name is Scalar => Object.hasOwn(SCALARS, name);
-export const is64Bit = (scalar: Scalar | undefined): boolean => scalar?.endsWith('64') === true;
+export const is64Bit = (scalar: Scalar | undefined): boolean =>
+  scalar === 'int64' || scalar === 'uint64' || scalar === 'sint64' || scalar === 'fixed64' || scalar === 'sfixed64';
 export const isEdition = (file: ProtoFile): boolean => !file.syntax.startsWith('proto');
 export const isMap = (field: Field): boolean => field.message?.isMapEntry === true;
 
@@ -234,7 +239,7 @@ export function valueNamed(values: FieldValues | undefined, name: string): unkno
 }
 
 export function inOrderOfNumbers(values: FieldValues): [Field, unknown][] {
-  return [...values].sort(([a], [b]) => a.number - b.number);
+  return [...values].sort((a, b) => a[0].number - b[0].number);
 }
 
 export function newFile(): ProtoFile {
@@ -270,7 +275,8 @@ export function newMessage(name: string, file: ProtoFile): Message {
 
 export function newField(name: string, number: number, type: string): Field {
   const jsonName = defaultJsonName(name);
-  const field: Field = {
+  // With all properties from the start, fields have one shape in V8, which makes the codec faster.
+  return {
     name,
     fullName: name,
     options: { statements: [] },
@@ -278,10 +284,24 @@ export function newField(name: string, number: number, type: string): Field {
     number,
     jsonName,
     key: jsonName,
+    scalar: isScalar(type) ? type : undefined,
+    scalarType: SCALARS[isScalar(type) ? type : 'int32'],
+    typeName: isScalar(type) ? undefined : type,
+    label: undefined,
+    isGroup: undefined,
+    oneof: undefined,
+    extendeeName: undefined,
+    defaultLiteral: undefined,
+    message: undefined,
+    enum: undefined,
+    extendee: undefined,
+    defaultValue: undefined,
+    hasPresence: undefined,
+    isRequired: undefined,
+    isPacked: undefined,
+    isDelimited: undefined,
+    checksUtf8: undefined,
   };
-  if (isScalar(type)) field.scalar = type;
-  else field.typeName = type;
-  return field;
 }
 
 export function newEnum(name: string, file: ProtoFile): Enum {

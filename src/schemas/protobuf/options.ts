@@ -1,5 +1,6 @@
 /** Gives options their meaning, so that two spellings of an option, and its bytes in a descriptor, become equal. */
 
+import { SluiceError } from '../../base/errors.ts';
 import { clipText } from '../../base/text/clip-text.ts';
 import { invalidSchema } from '../format.ts';
 import { ValueError } from '../value-error.ts';
@@ -18,6 +19,7 @@ import {
   type ProtoFile,
   qualify,
   scopeOf,
+  valueNamed,
 } from './model.ts';
 import type { Resolver } from './symbols.ts';
 import { readMessage } from './wire.ts';
@@ -66,6 +68,28 @@ export interface CustomOptions {
 
 /** Sets `options.values`. Without `custom`, it reads only the standard options. */
 export function interpretOptions(site: OptionSite, type: Message, custom?: CustomOptions): void {
+  readOptions(site, type, custom);
+  if (custom === undefined) return;
+  const { values } = site.options;
+  const features = valueNamed(values, 'features') as FieldValues | undefined;
+  const shadowed = [...values!.keys(), ...(features?.keys() ?? [])].filter(
+    (field) =>
+      field.extendee !== undefined && findExtension(custom, field.fullName, site.scope, field.extendee) !== field,
+  );
+  if (shadowed.length > 0) site.options.shadowed = new Set(shadowed);
+}
+
+function findExtension({ resolve }: CustomOptions, name: string, scope: string, extendee: Message): Field | undefined {
+  try {
+    const target = resolve(name, scope, '', 'any');
+    return target.kind === 'field' && target.extendee === extendee ? target : undefined;
+  } catch (error) {
+    if (error instanceof SluiceError) return undefined;
+    throw error;
+  }
+}
+
+function readOptions(site: OptionSite, type: Message, custom: CustomOptions | undefined): void {
   const { options } = site;
   if (options.bytes !== undefined) {
     try {
@@ -117,8 +141,11 @@ class StatementReader {
 
   #field(type: Message, { name, isExtension }: OptionName): Field {
     if (isExtension) {
-      const target = this.#custom!.resolve(name, this.#site.scope, `An option of ${this.#site.owner} is`, 'any');
-      if (target.kind === 'field' && target.extendee === type) return target;
+      // A full name counts without its dot too: stored texts have such names, and protoc allows no dot between braces.
+      const custom = this.#custom!;
+      const found = findExtension(custom, name, this.#site.scope, type) ?? findExtension(custom, name, '', type);
+      if (found !== undefined) return found;
+      custom.resolve(name, this.#site.scope, `An option of ${this.#site.owner} is`, 'any');
       throw this.#error(`${name} does not extend ${type.fullName}`);
     }
     // The text format calls a group by the name of its type.

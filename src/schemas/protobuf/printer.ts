@@ -247,11 +247,13 @@ function inBrackets(parts: readonly string[]): string {
   return parts.length === 0 ? '' : ` [${parts.join(', ')}]`;
 }
 
-function optionTexts({ values }: Options, prefix = ''): string[] {
+function optionTexts({ values, shadowed }: Options, prefix = ''): string[] {
   return inOrderOfNumbers(values ?? new Map()).flatMap(([field, value]) => {
-    const name = prefix + (field.extendee === undefined ? field.name : `(${field.fullName})`);
+    const name =
+      prefix + (field.extendee === undefined ? field.name : `(${shadowed?.has(field) ? '.' : ''}${field.fullName})`);
     // Parsers that are not protoc know only this spelling of features.
-    if (name === 'features') return optionTexts({ statements: [], values: value as FieldValues }, 'features.');
+    if (name === 'features')
+      return optionTexts({ statements: [], values: value as FieldValues, shadowed }, 'features.');
     const items = field.label === 'repeated' ? (value as unknown[]) : [value];
     return items.map((item) => `${name} = ${valueText(field, item)}`);
   });

@@ -122,3 +122,29 @@ test('a damaged text or descriptor is refused, or is a schema that can be stored
     assert.equal(stored.canonicalText(), canonical);
     assert.equal(parse(stored.serializedText(), references).canonicalText(), canonical);
   }));
+
+test('the name of an option keeps its dot if it needs one, and a stored text without it can be used', () => {
+  const extend = (number: number) =>
+    `import "google/protobuf/descriptor.proto"; extend google.protobuf.FieldOptions { bool private = ${number}; }`;
+  const references = [{ name: 'o', text: proto3(`package acme; ${extend(50001)}`) }];
+  for (const [head, given, printed] of [
+    ['package com.acme.orders;', '.acme.private', '.acme.private'],
+    ['package com.acme.orders;', 'acme.private', '.acme.private'],
+    [`package com.acme; ${extend(50002)}`, '.acme.private', '.acme.private'],
+    [`package com.acme; ${extend(50002)}`, 'acme.private', 'com.acme.private'],
+    // The text, and with it the GUID, is what it has always been.
+    ['package shop;', '.acme.private', 'acme.private'],
+  ]) {
+    const text = proto3(`${head} import "o"; message Order { string note = 1 [(${given}) = true]; }`);
+    assert.ok(parse(text, references).canonicalText().includes(`[(${printed}) = true]`), text);
+    assertStable({ text, references });
+  }
+});
+
+test('a descriptor whose text would move a message is not stored, but reads its records', () => {
+  const schema = parse(proto2('message M { optional group A = 1 {} optional group B = 2 {} }'));
+  schema.file.messages[0]!.messages.reverse();
+  const reordered = parse(schema.serializedText());
+  assert.equal(reordered.codec({ message: [0, 0] }).name, 'M.B');
+  assert.throws(() => reordered.canonicalText(), { code: 'INVALID_SCHEMA', message: /M.B would get another index/ });
+});

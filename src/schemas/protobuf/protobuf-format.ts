@@ -2,7 +2,6 @@
 
 import { SluiceError } from '../../base/errors.ts';
 import { clipText } from '../../base/text/clip-text.ts';
-import type { JsonValue } from '../exact-json.ts';
 import {
   type CodecOptions,
   checkSourceSize,
@@ -12,19 +11,17 @@ import {
   type SchemaFormat,
 } from '../format.ts';
 import { DEFAULT_SCHEMA_LIMITS, type SchemaLimits } from '../limits.ts';
-import { ValueError } from '../value-error.ts';
+import { ProtobufCodec } from './codec.ts';
 import { compareFiles } from './compare.ts';
+import { Conversion } from './conversions.ts';
 import { readDescriptor, writeDescriptor } from './descriptor.ts';
 import { Linker } from './linker.ts';
 import { allMessages, type Message, type ProtoFile, qualify } from './model.ts';
 import { parseProtoText } from './parser.ts';
 import { printProtoFile } from './printer.ts';
-import { ValueReader } from './read-value.ts';
+import { differenceBetween } from './same-meaning.ts';
 import type { Symbols } from './symbols.ts';
 import { protobufTypeScript } from './typescript.ts';
-import type { ValueStyle } from './well-known-values.ts';
-import { readMessage, writeMessage } from './wire.ts';
-import { ValueWriter } from './write-value.ts';
 
 export const protobufFormat: SchemaFormat<ProtobufSchema> = {
   type: 'PROTOBUF',
@@ -37,13 +34,9 @@ export const protobufFormat: SchemaFormat<ProtobufSchema> = {
         ? readDescriptor(Buffer.from(text, 'base64'), limits.maxDepth)
         : parseProtoText(text, limits.maxDepth);
     const references = new Map(source.references?.map(({ name, text }) => [name, text]));
-    const link = (text: string) => {
-      const linker = new Linker((path) => (references.has(path) ? read(references.get(path)!) : undefined));
-      return new ProtobufSchema(linker.link(read(text)), linker.symbols, limits);
-    };
-    const schema = link(source.text);
-    // A registry stores the text, so a descriptor is valid only if its text is, and means what its text means.
-    return isBase64(source.text) ? link(schema.canonicalText()) : schema;
+    const linker = new Linker((path) => (references.has(path) ? read(references.get(path)!) : undefined));
+    const schema = new ProtobufSchema(read(source.text), linker, limits);
+    return isBase64(source.text) ? schema.asText() : schema;
   },
 
   compare: (reader, writer, options) => compareFiles(reader.file, writer.file, options?.proposed ?? 'reader'),
@@ -54,18 +47,35 @@ function isBase64(text: string): boolean {
   return /^[A-Za-z0-9+][A-Za-z0-9+/\r\n]*={0,2}$/.test(text.trim());
 }
 
+export interface ProtobufCodecOptions extends CodecOptions {
+  /** For the content of an Any: another schema that has this message. With it, all well-known types are found too. */
+  readonly findSchema?: (fullName: string) => ProtobufSchema | undefined;
+  /** Makes the values of `reader` in place of the codec. */
+  readonly decodeWith?: (payload: Buffer) => unknown;
+}
+
 export class ProtobufSchema implements ParsedSchema {
   readonly type = 'PROTOBUF';
   readonly name: string | undefined;
   readonly file: ProtoFile;
   readonly #symbols: Symbols;
-  readonly #maxBytes: number;
+  readonly #linker: Linker;
+  readonly #limits: SchemaLimits;
+  /** The last printed text that was found to mean the same as the file. */
+  #checkedText: string | undefined;
 
-  constructor(file: ProtoFile, symbols: Symbols, limits: SchemaLimits) {
+  constructor(file: ProtoFile, linker: Linker, limits: SchemaLimits) {
+    this.file = linker.link(file);
     this.name = file.messages[0]?.fullName;
-    this.file = file;
-    this.#symbols = symbols;
-    this.#maxBytes = limits.maxSchemaBytes;
+    this.#symbols = linker.symbols;
+    this.#linker = linker;
+    this.#limits = limits;
+  }
+
+  /** A descriptor is valid only if its text is. If the text means something else, it can be used but not stored. */
+  asText(): ProtobufSchema {
+    const printed = this.#parseAgain(this.#print(false));
+    return differenceBetween(this.file, printed.file) === undefined ? printed : this;
   }
 
   get messageNames(): string[] {
@@ -73,32 +83,75 @@ export class ProtobufSchema implements ParsedSchema {
   }
 
   canonicalText(): string {
-    return printProtoFile(this.file, { normalize: false, maxBytes: this.#maxBytes });
+    return this.#checked(this.#print(false));
   }
 
   normalizedText(): string {
-    return printProtoFile(this.file, { normalize: true, maxBytes: this.#maxBytes });
+    return this.#checked(this.#print(true));
   }
 
   serializedText(): string {
     return writeDescriptor(this.file).toString('base64');
   }
 
-  codec({ message = [0] }: CodecOptions = {}): SchemaCodec {
+  codec({ message = [0], reader, findSchema, decodeWith }: ProtobufCodecOptions = {}): SchemaCodec {
     const type = typeof message === 'string' ? this.#messageNamed(message) : this.#messageAt(message);
-    return new ProtobufCodec(type, indexesOf(type, this.file)!, this.#symbols);
+    const findOther =
+      findSchema &&
+      ((name: string) => {
+        const other = findSchema(name);
+        return other === undefined ? undefined : other.#symbols;
+      });
+    const messageIndexes = indexesOf(type, this.file)!;
+    const symbols = reader instanceof ProtobufSchema ? reader.#symbols : this.#symbols;
+    const wanted = reader instanceof ProtobufSchema ? reader.#findMessage(type.fullName) : undefined;
+    // A message that the reader does not have keeps the shape that it was written with.
+    if (wanted === undefined) return new ProtobufCodec(type, { messageIndexes, symbols: this.#symbols, findOther });
+    const conversion = Conversion.between(
+      { type, extensions: this.#symbols.extensions },
+      { type: wanted, extensions: symbols.extensions },
+    );
+    return new ProtobufCodec(wanted, { messageIndexes, symbols, findOther, conversion, decodeWith });
   }
 
   typeScript(options?: { readonly rootName?: string }): string {
     return protobufTypeScript(this.file, this.#symbols.extensions, options?.rootName);
   }
 
+  #print(normalize: boolean): string {
+    return printProtoFile(this.file, { normalize, maxBytes: this.#limits.maxSchemaBytes });
+  }
+
+  #parseAgain(text: string): ProtobufSchema {
+    return new ProtobufSchema(parseProtoText(text, this.#limits.maxDepth), this.#linker.fork(), this.#limits);
+  }
+
+  /** Producers write with the file that they have sent, and consumers read with the text that the registry stores. */
+  #checked(text: string): string {
+    if (text === this.#checkedText) return text;
+    const difference = differenceBetween(this.file, this.#parseAgain(text).file);
+    if (difference !== undefined) {
+      throw invalidSchema(
+        `The schema cannot be stored as a .proto text, because ${difference}`,
+        'Register the .proto file that it was made from.',
+      );
+    }
+    this.#checkedText = text;
+    return text;
+  }
+
   #messageNamed(name: string): Message {
+    const found = this.#findMessage(name);
+    if (found === undefined) throw invalidSchema(`The schema has no message ${clipText(name)}`, this.#choices());
+    return found;
+  }
+
+  #findMessage(name: string): Message | undefined {
     for (const fullName of [name.replace(/^\./, ''), qualify(this.file.package, name)]) {
       const found = this.#symbols.get(fullName);
       if (found?.kind === 'message' && found.file === this.file && !found.isMapEntry) return found;
     }
-    throw invalidSchema(`The schema has no message ${clipText(name)}`, this.#choices());
+    return undefined;
   }
 
   #messageAt(indexes: readonly number[]): Message {
@@ -127,65 +180,4 @@ function indexesOf(type: Message, parent: ProtoFile | Message): number[] | undef
     if (inner !== undefined) return [index, ...inner];
   }
   return undefined;
-}
-
-class ProtobufCodec implements SchemaCodec {
-  readonly name: string;
-  readonly messageIndexes: readonly number[];
-  readonly #type: Message;
-  readonly #symbols: Symbols;
-
-  constructor(type: Message, messageIndexes: readonly number[], symbols: Symbols) {
-    this.name = type.fullName;
-    this.messageIndexes = messageIndexes;
-    this.#type = type;
-    this.#symbols = symbols;
-  }
-
-  decode(payload: Buffer): unknown {
-    return this.#decode(payload, 'program');
-  }
-
-  decodeJson(payload: Buffer): JsonValue {
-    return this.#decode(payload, 'json') as JsonValue;
-  }
-
-  encode(value: unknown): Buffer {
-    return this.#encode(value, 'program');
-  }
-
-  encodeJson(value: JsonValue): Buffer {
-    return this.#encode(value, 'json');
-  }
-
-  check(payload: Buffer): string | undefined {
-    try {
-      readMessage(this.#type, payload, { extensions: this.#symbols.extensions, checkOnly: true });
-      return undefined;
-    } catch (error) {
-      return this.#describe(error);
-    }
-  }
-
-  #decode(payload: Buffer, style: ValueStyle): unknown {
-    try {
-      const values = readMessage(this.#type, payload, { extensions: this.#symbols.extensions });
-      return new ValueReader(style, this.#symbols, payload.length).message(this.#type, values, 0);
-    } catch (error) {
-      throw new SluiceError('DESERIALIZATION_FAILED', this.#describe(error));
-    }
-  }
-
-  #encode(value: unknown, style: ValueStyle): Buffer {
-    try {
-      return writeMessage(new ValueWriter(style, this.#symbols).message(this.#type, value, 0));
-    } catch (error) {
-      throw new SluiceError('SERIALIZATION_FAILED', this.#describe(error));
-    }
-  }
-
-  #describe(error: unknown): string {
-    if (!(error instanceof ValueError)) throw error;
-    return error.describe(this.#type.name);
-  }
 }

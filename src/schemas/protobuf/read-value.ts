@@ -4,6 +4,7 @@ import { setProperty } from '../exact-json.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
 import { shortestFloat } from '../shortest-float.ts';
 import { ValueError } from '../value-error.ts';
+import { type FindSymbols, findAnyType } from './any-types.ts';
 import { type Field, type FieldValues, is64Bit, isMap, type Message, valueNamed } from './model.ts';
 import type { Symbols } from './symbols.ts';
 import {
@@ -24,9 +25,11 @@ const MAX_FIELDS = { always: 1_000_000, perByte: 20 };
 export class ValueReader {
   readonly #style: ValueStyle;
   readonly #symbols: Symbols;
+  readonly #findOther: FindSymbols | undefined;
   #fieldsLeft: number;
 
-  constructor(style: ValueStyle, symbols: Symbols, payloadBytes: number) {
+  constructor(style: ValueStyle, symbols: Symbols, payloadBytes: number, findOther?: FindSymbols) {
+    this.#findOther = findOther;
     this.#style = style;
     this.#symbols = symbols;
     this.#fieldsLeft = MAX_FIELDS.always + MAX_FIELDS.perByte * payloadBytes;
@@ -52,15 +55,17 @@ export class ValueReader {
     return content ?? this.#object(type, values, depth);
   }
 
-  /** Undefined if the schema does not have the type, or if the bytes are not of that type. */
+  /** Undefined if no schema has the type, or if the bytes are not of that type. */
   #contentOfAny(values: FieldValues, depth: number): Plain | undefined {
     const url = (valueNamed(values, 'type_url') ?? '') as string;
-    const type = this.#symbols.get(url.slice(url.lastIndexOf('/') + 1));
-    if (type?.kind !== 'message' || type.fieldsByName.has('@type')) return undefined;
+    const found = findAnyType(url, this.#symbols, this.#findOther);
+    if (found === undefined || found.type.fieldsByName.has('@type')) return undefined;
+    const { type, symbols } = found;
     const bytes = (valueNamed(values, 'value') ?? Buffer.alloc(0)) as Buffer;
     let inner: FieldValues;
     try {
-      inner = readMessage(type, bytes, { extensions: this.#symbols.extensions });
+      // The URL names no version. If this one lacks a field, only the bytes have the whole value.
+      inner = readMessage(type, bytes, { extensions: symbols.extensions, isExact: true, refusesUnknown: true });
     } catch {
       return undefined;
     }
@@ -105,9 +110,9 @@ export class ValueReader {
     if (field.enum !== undefined) {
       return field.enum.fullName === NULL_VALUE ? null : (field.enum.names.get(value as number) ?? value);
     }
+    if (this.#style === 'program' && field.scalar !== 'bytes') return value;
     // The copy keeps a value from holding on to the whole batch.
     if (Buffer.isBuffer(value)) return this.#style === 'json' ? value.toString('base64') : Buffer.from(value);
-    if (this.#style === 'program') return value;
     if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : value;
     if (typeof value !== 'number') return value;
     if (!Number.isFinite(value)) return String(value);

@@ -25,6 +25,7 @@ export function shortFormOf(type: Message): ShortForm | undefined {
 
 /** True for an object of properties, unlike an array, bytes or a Date. */
 export function isPlain(value: unknown): value is Plain {
+  if (typeof value === 'object' && value?.constructor === Object) return true;
   return isJsonObject(value) && Object.prototype.toString.call(value) === '[object Object]';
 }
 
@@ -156,7 +157,7 @@ export function isTransparent(type: Message): boolean {
 }
 
 export function isWellKnown(type: Message | undefined, name: 'Any' | 'Value'): boolean {
-  return type?.file.isWellKnown === true && type.fullName === `google.protobuf.${name}`;
+  return type?.file.isWellKnown === true && type.name === name && type.file.package === 'google.protobuf';
 }
 
 /** In an Any, such a message is the property `value`; the fields of others stand beside `@type`. */

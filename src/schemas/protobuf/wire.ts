@@ -15,8 +15,9 @@ import {
   type FieldValues,
   inOrderOfNumbers,
   isNumeric,
+  MAX_FIELD_NUMBER,
   type Message,
-  SCALARS,
+  newField,
   type Scalar,
   WireType,
 } from './model.ts';
@@ -41,6 +42,8 @@ export interface ReadOptions {
   readonly checkOnly?: boolean;
   /** Refuses fields that the schema does not have. The default is to skip them. */
   readonly refusesUnknown?: boolean;
+  /** Refuses what Protobuf allows a reader to change: integers beyond their type, and strings of proto2 that are not UTF-8. */
+  readonly isExact?: boolean;
 }
 
 /** Throws a `ValueError`. The values of bytes fields share their memory with `bytes`. */
@@ -69,6 +72,7 @@ class MessageReader {
   fields(type: Message | undefined, values: FieldValues | undefined, depth: number, group: number | undefined): void {
     if (depth >= MAX_VALUE_DEPTH) throw new ValueError(`more than ${MAX_VALUE_DEPTH} levels of nesting`);
     const reader = this.#reader;
+    const isMerging = values !== undefined && values.size > 0;
     let oneofs: Map<unknown, Field> | undefined;
     while (group !== undefined || reader.pos < reader.len) {
       const tag = reader.tag();
@@ -83,7 +87,7 @@ class MessageReader {
       }
       if (field.oneof !== undefined && !this.#options.checkOnly) {
         // The last field of a oneof wins.
-        oneofs ??= new Map([...values!.keys()].map((each) => [each.oneof, each]));
+        oneofs ??= isMerging ? new Map([...values!.keys()].map((each) => [each.oneof, each])) : new Map();
         const earlier = oneofs.get(field.oneof);
         if (earlier !== undefined && earlier !== field) values!.delete(earlier);
         oneofs.set(field.oneof, field);
@@ -121,7 +125,7 @@ class MessageReader {
       throw new ValueError(`the bytes have wire type ${wireType}, but ${type} has ${wireTypeOf(field)}`);
     }
     // A message that occurs again is merged into the earlier one.
-    const earlier = isRepeated ? undefined : values?.get(field);
+    const earlier = isRepeated || field.message === undefined ? undefined : values?.get(field);
     const value = field.message ? this.#message(field, earlier as FieldValues, depth) : this.#scalar(field);
     if (isRepeated) items?.push(value);
     else values?.set(field, value);
@@ -141,23 +145,55 @@ class MessageReader {
     const scalar = field.scalar ?? 'int32';
     switch (scalar) {
       case 'string':
+        return this.#string(field);
       case 'bytes': {
         const start = this.#skipBytes();
-        if (this.#options.checkOnly && !field.checksUtf8) return undefined;
-        const bytes = this.#bytes.subarray(start, reader.pos);
-        if (field.checksUtf8 && !isUtf8(bytes)) throw new ValueError('the string is not UTF-8');
-        return scalar === 'bytes' || this.#options.checkOnly ? bytes : bytes.toString();
+        return this.#options.checkOnly ? undefined : this.#bytes.subarray(start, reader.pos);
+      }
+      case 'int32':
+        return this.#varint32(scalar) | 0;
+      case 'uint32':
+        return this.#varint32(scalar);
+      case 'sint32': {
+        const zigzag = this.#varint32(scalar);
+        return (zigzag >>> 1) ^ -(zigzag & 1);
       }
       case 'int64':
+        return bigintOf(reader.int64());
       case 'sint64':
       case 'sfixed64':
-        return bigintOf(reader[scalar]());
       case 'uint64':
       case 'fixed64':
-        return BigInt.asUintN(64, bigintOf(reader[scalar]()));
+        return bigintOf(reader[scalar]());
+      case 'double':
+        return reader.double();
+      case 'bool':
+        return reader.bool();
       default:
         return reader[scalar]();
     }
+  }
+
+  #string({ checksUtf8 }: Field): string | undefined {
+    const start = this.#skipBytes();
+    const end = this.#reader.pos;
+    const text = this.#options.checkOnly ? undefined : this.#bytes.toString(undefined, start, end);
+    // Invalid bytes become the replacement character, so a text without it needs no check.
+    const isSuspect = (checksUtf8 || this.#options.isExact) && (text === undefined || text.includes('\ufffd'));
+    if (isSuspect && !isUtf8(this.#bytes.subarray(start, end))) throw new ValueError('the string is not UTF-8');
+    return text;
+  }
+
+  /** Writers differ in whether they extend the highest of 32 bits to 64. */
+  #varint32(scalar: Scalar): number {
+    const reader = this.#reader;
+    const start = reader.pos;
+    const value = reader.uint32();
+    if (reader.pos - start < 5 || !this.#options.isExact) return value;
+    reader.pos = start;
+    const { low, high } = reader.int64();
+    if (high === 0 || high === low >> 31) return value;
+    throw new ValueError(`the integer has too many bits for ${scalar}`);
   }
 
   #skip(number: number, wireType: number, depth: number): void {
@@ -190,26 +226,51 @@ class MessageReader {
   }
 }
 
-function bigintOf({ low, high }: Long): bigint {
-  return (BigInt(high | 0) << 32n) | BigInt(low >>> 0);
+/** Converts between a bigint and its halves faster than arithmetic does. */
+const halves = new DataView(new ArrayBuffer(8));
+
+export function bigintOf({ low, high, unsigned }: Long): bigint {
+  halves.setInt32(0, high);
+  halves.setInt32(4, low);
+  return unsigned ? halves.getBigUint64(0) : halves.getBigInt64(0);
 }
 
 function wireTypeOf(field: Field): number {
-  if (field.message === undefined) return SCALARS[field.scalar ?? 'int32'].wireType;
+  if (field.message === undefined) return field.scalarType.wireType;
   return field.isDelimited ? WireType.startGroup : WireType.bytes;
 }
+
+/** Its value is bytes that are written as they are, after all fields. */
+export const UNKNOWN_FIELDS = newField('', MAX_FIELD_NUMBER + 1, 'bytes');
 
 /** The values must fit their fields. */
 export function writeMessage(values: FieldValues): Buffer {
   const writer = protobufjs().Writer.create();
   writeFields(writer, values);
-  const bytes = writer.finish();
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return writer.finish(true) as Buffer;
+}
+
+export function tagBytes(number: number, wireType: number): Uint8Array {
+  return protobufjs()
+    .Writer.create()
+    .uint32(number * 8 + wireType)
+    .finish();
+}
+
+function isInOrder(values: FieldValues): boolean {
+  let last = 0;
+  for (const { number } of values.keys()) {
+    if (number < last) return false;
+    last = number;
+  }
+  return true;
 }
 
 function writeFields(writer: Writer, values: FieldValues): void {
-  for (const [field, value] of inOrderOfNumbers(values)) {
-    if (field.label !== 'repeated') {
+  for (const [field, value] of isInOrder(values) ? values : inOrderOfNumbers(values)) {
+    if (field === UNKNOWN_FIELDS) {
+      writer.raw(value as Buffer);
+    } else if (field.label !== 'repeated') {
       if (field.hasPresence || !isZero(value)) writeField(writer, field, value);
     } else if (!field.isPacked) {
       for (const item of value as unknown[]) writeField(writer, field, item);
@@ -222,7 +283,8 @@ function writeFields(writer: Writer, values: FieldValues): void {
 }
 
 export function isZero(value: unknown): boolean {
-  return Buffer.isBuffer(value) ? value.length === 0 : Object.is(value, 0) || (typeof value !== 'number' && !value);
+  if (typeof value === 'object') return Buffer.isBuffer(value) && value.length === 0;
+  return typeof value === 'number' ? Object.is(value, 0) : !value;
 }
 
 function writeField(writer: Writer, field: Field, value: unknown): void {
@@ -239,11 +301,10 @@ function writeField(writer: Writer, field: Field, value: unknown): void {
 }
 
 function writeScalar(writer: Writer, scalar: Scalar, value: unknown): void {
-  let written = value;
   if (typeof value === 'bigint') {
-    written = { low: Number(BigInt.asIntN(32, value)), high: Number(BigInt.asIntN(32, value >> 32n)) };
-  }
-  // Buffer replaces half of a surrogate pair, which would be invalid UTF-8.
-  if (scalar === 'string') writer.bytes(Buffer.from(value as string));
-  else writer[scalar](written as never);
+    halves.setBigInt64(0, value);
+    writer[scalar]({ low: halves.getInt32(4), high: halves.getInt32(0) } as never);
+  } else if (scalar === 'string') writer.string(value as string);
+  else if (scalar === 'int32') writer.int32(value as number);
+  else writer[scalar](value as never);
 }

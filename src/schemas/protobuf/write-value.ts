@@ -2,7 +2,10 @@
 
 import { clipText } from '../../base/text/clip-text.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
+import { shortestFloat } from '../shortest-float.ts';
 import { ValueError } from '../value-error.ts';
+import { type FindSymbols, findAnyType } from './any-types.ts';
+import { bigintOfLong, fieldsOfMessage, type Library, libraryOf, unknownFieldsOf } from './library-messages.ts';
 import {
   type Enum,
   type Field,
@@ -25,19 +28,26 @@ import {
   shortFormOf,
   type ValueStyle,
 } from './well-known-values.ts';
-import { writeMessage } from './wire.ts';
+import { readMessage, UNKNOWN_FIELDS, writeMessage } from './wire.ts';
 
+/** Writes one value. */
 export class ValueWriter {
   readonly #style: ValueStyle;
   readonly #symbols: Symbols;
+  readonly #findOther: FindSymbols | undefined;
+  /** Inside a message of protobufjs, plain objects have its conventions too. */
+  #isInProtobufJs = false;
 
-  constructor(style: ValueStyle, symbols: Symbols) {
+  constructor(style: ValueStyle, symbols: Symbols, findOther?: FindSymbols) {
+    this.#findOther = findOther;
     this.#style = style;
     this.#symbols = symbols;
   }
 
   message(type: Message, value: unknown, depth: number): FieldValues {
     if (depth >= MAX_VALUE_DEPTH) throw new ValueError(`more than ${MAX_VALUE_DEPTH} levels of nesting`);
+    const library = this.#libraryOf(type, value);
+    if (library !== undefined) return this.#libraryMessage(type, value as Plain, library, depth);
     if (isTransparent(type)) {
       const field = isWellKnown(type, 'Value') ? type.fieldsByName.get(kindOf(value))! : type.fields[0]!;
       return new Map([[field, this.#field(field, value, depth)]]);
@@ -45,16 +55,43 @@ export class ValueWriter {
     const isExpanded = isWellKnown(type, 'Any') && isPlain(value) && Object.hasOwn(value, '@type');
     const object = isExpanded ? this.#any(value, depth) : (shortFormOf(type)?.expand(value) ?? value);
     if (!isPlain(object)) throw ValueError.expected('an object', value);
+    return this.#fields(type, object, depth);
+  }
+
+  #libraryOf(type: Message, value: unknown): Library | undefined {
+    if (this.#style === 'json' || !isPlain(value)) return undefined;
+    const library = libraryOf(value) ?? (this.#isInProtobufJs ? 'protobufjs' : undefined);
+    if (library === undefined || !type.file.isWellKnown) return library;
+    // A Struct can also be given as its content, which may have any property.
+    if (library === 'protobuf-es')
+      return !isTransparent(type) || value['$typeName'] === type.fullName ? library : undefined;
+    return Object.keys(value).every((key) => type.fieldsByName.has(key)) ? library : undefined;
+  }
+
+  #libraryMessage(type: Message, message: Plain, library: Library, depth: number): FieldValues {
+    const outer = this.#isInProtobufJs;
+    this.#isInProtobufJs = library === 'protobufjs';
+    const values = this.#fields(type, fieldsOfMessage(type, message, library), depth);
+    this.#isInProtobufJs = outer;
+    const unknown = unknownFieldsOf(message);
+    if (unknown === undefined) return values;
+    // The schema may have fields with these numbers, and then the bytes must fit them.
+    readMessage({ ...type, requiredFields: [] }, unknown, { extensions: this.#symbols.extensions, checkOnly: true });
+    return values.set(UNKNOWN_FIELDS, unknown);
+  }
+
+  #fields(type: Message, object: Plain, depth: number): FieldValues {
     const values: FieldValues = new Map();
-    for (const key of Object.keys(object)) {
+    for (const key of object.constructor === Object ? Object.keys(object) : keysOfInstance(type, object)) {
       try {
         this.#property(type, key, object[key], values, depth);
       } catch (error) {
         throw ValueError.within(`.${key}`, error);
       }
     }
-    const missing = type.requiredFields.find((field) => !values.has(field));
-    if (missing !== undefined) throw new ValueError(`the required field ${missing.key} is missing`);
+    for (const field of type.requiredFields) {
+      if (!values.has(field)) throw new ValueError(`the required field ${field.key} is missing`);
+    }
     return values;
   }
 
@@ -65,9 +102,9 @@ export class ValueWriter {
       const keys = clipText(type.fields.map((each) => each.key).join(', '));
       throw new ValueError(`${type.name} has no such field${keys === '' ? '' : `; it has ${keys}`}`);
     }
-    const holdsNull = isWellKnown(field.message, 'Value') || field.enum?.fullName === NULL_VALUE;
-    if (value === null && (!holdsNull || field.label === 'repeated')) return;
-    if (values.has(field)) throw new ValueError(`the field is given twice, as ${field.name} and ${field.key}`);
+    if (value === null && !holdsNull(field)) return;
+    if (field.name !== field.key && values.has(field))
+      throw new ValueError(`the field is given twice, as ${field.name} and ${field.key}`);
     const rival = field.oneof && [...values.keys()].find((each) => each.oneof === field.oneof);
     if (rival !== undefined)
       throw new ValueError(`${rival.key} is set too, and the oneof ${field.oneof!.name} holds one field`);
@@ -80,12 +117,16 @@ export class ValueWriter {
   }
 
   #any({ '@type': url, ...rest }: Plain, depth: number): Plain {
-    const type = typeof url === 'string' ? this.#symbols.get(url.slice(url.lastIndexOf('/') + 1)) : undefined;
-    if (type?.kind !== 'message') throw ValueError.expected('a @type that the schema or its imports define', url);
+    const found = typeof url === 'string' ? findAnyType(url, this.#symbols, this.#findOther) : undefined;
+    if (found === undefined) throw ValueError.expected('a @type that the schema or its imports define', url);
+    const { type, symbols } = found;
+    const writer = new ValueWriter(this.#style, symbols, (name) =>
+      this.#symbols.get(name) ? this.#symbols : this.#findOther?.(name),
+    );
     if (hasSpecialJson(type) && Object.keys(rest).join() !== 'value') {
       throw new ValueError(`an Any of ${type.name} has only @type and value`);
     }
-    const content = this.message(type, hasSpecialJson(type) ? rest['value'] : rest, depth + 1);
+    const content = writer.message(type, hasSpecialJson(type) ? rest['value'] : rest, depth + 1);
     return { typeUrl: url, value: writeMessage(content) };
   }
 
@@ -93,26 +134,28 @@ export class ValueWriter {
     if (field.label !== 'repeated') return this.#item(field, value, depth);
     if (isMap(field)) return this.#entries(field.message!, value, depth + 1);
     if (!Array.isArray(value)) throw ValueError.expected('an array', value);
-    return Array.from(value, (item, index) => {
-      try {
-        return this.#item(field, item, depth);
-      } catch (error) {
-        throw ValueError.within(`[${index}]`, error);
-      }
-    });
+    const items: unknown[] = [];
+    try {
+      for (const item of value) items.push(this.#item(field, item, depth));
+    } catch (error) {
+      throw ValueError.within(`[${items.length}]`, error);
+    }
+    return items;
   }
 
   #entries(entry: Message, map: unknown, depth: number): FieldValues[] {
     if (!(map instanceof Map) && !isPlain(map)) throw ValueError.expected('an object', map);
     const keyField = entry.fieldsByNumber.get(1)!;
     const valueField = entry.fieldsByNumber.get(2)!;
+    // 1, '1' and '01' are one key.
+    const keys = keyField.scalar === 'string' ? undefined : new Set();
     return (map instanceof Map ? [...map] : Object.entries(map)).map(([key, value]) => {
       try {
         const isBool = keyField.scalar === 'bool' && (key === 'true' || key === 'false');
-        return new Map([
-          [keyField, this.#item(keyField, isBool ? key === 'true' : key, depth)],
-          [valueField, this.#item(valueField, value, depth)],
-        ]);
+        const written = this.#item(keyField, isBool ? key === 'true' : key, depth);
+        if (keys?.has(written)) throw new ValueError(`the key ${written} is given twice`);
+        keys?.add(written);
+        return new Map().set(keyField, written).set(valueField, this.#item(valueField, value, depth));
       } catch (error) {
         throw ValueError.within(`[${JSON.stringify(String(key))}]`, error);
       }
@@ -123,11 +166,12 @@ export class ValueWriter {
     if (field.message !== undefined) return this.message(field.message, value, depth + 1);
     if (field.enum !== undefined) return enumNumber(field.enum, value);
     const scalar = field.scalar!;
-    if (SCALARS[scalar].range !== undefined) return integer(scalar, value);
+    if (scalar === 'string') return string(value);
+    if (field.scalarType.range !== undefined) return integer(scalar, value);
     if (scalar === 'float' || scalar === 'double') return float(scalar, value);
     if (scalar === 'bytes') return this.#bytes(value);
-    if (typeof value === (scalar === 'bool' ? 'boolean' : 'string')) return value;
-    throw ValueError.expected(scalar === 'bool' ? 'true or false' : 'a string', value);
+    if (typeof value === 'boolean') return value;
+    throw ValueError.expected('true or false', value);
   }
 
   #bytes(value: unknown): Buffer {
@@ -137,6 +181,34 @@ export class ValueWriter {
     if (digits === undefined || digits.length % 4 === 1) throw ValueError.expected('bytes in base64', value);
     return Buffer.from(digits, 'base64');
   }
+}
+
+/** A class can have fields as getters, which `Object.keys` does not list. */
+function keysOfInstance(type: Message, object: Plain): string[] {
+  const keys = Object.keys(object);
+  const has = (field: Field) => keys.includes(field.key) || keys.includes(field.name);
+  // The last prototype is that of all objects.
+  for (
+    let from = Object.getPrototypeOf(object);
+    from && Object.getPrototypeOf(from);
+    from = Object.getPrototypeOf(from)
+  ) {
+    for (const key of Object.getOwnPropertyNames(from)) {
+      const field = type.fieldsByName.get(key);
+      if (field !== undefined && !has(field) && Object.getOwnPropertyDescriptor(from, key)!.get) keys.push(key);
+    }
+  }
+  return keys;
+}
+
+function holdsNull(field: Field): boolean {
+  return field.label !== 'repeated' && (isWellKnown(field.message, 'Value') || field.enum?.fullName === NULL_VALUE);
+}
+
+function string(value: unknown): string {
+  if (typeof value !== 'string') throw ValueError.expected('a string', value);
+  if (!value.isWellFormed()) throw new ValueError('the string has half of a surrogate pair, which UTF-8 cannot hold');
+  return value;
 }
 
 /** The field of google.protobuf.Value that holds this value. */
@@ -159,6 +231,9 @@ function enumNumber(type: Enum, value: unknown): unknown {
 
 /** Strings of digits are valid, because Protobuf's JSON mapping writes 64-bit integers that way. */
 function integer(scalar: Scalar, value: unknown): number | bigint {
+  // Every integer type holds 31 bits.
+  if (typeof value === 'number' && value === (value & 0x7fffffff)) return is64Bit(scalar) ? BigInt(value) : value + 0;
+  if (typeof value === 'bigint' && scalar === 'int64' && BigInt.asIntN(64, value) === value) return value;
   const [min, max] = SCALARS[scalar].range!;
   let whole: number | bigint | undefined;
   if (typeof value === 'number') {
@@ -166,21 +241,34 @@ function integer(scalar: Scalar, value: unknown): number | bigint {
     else if (Number.isInteger(value) && is64Bit(scalar)) {
       throw ValueError.expected('a bigint or a string, because a number of this size has lost digits', value);
     }
+  } else if (typeof value === 'bigint') {
+    whole = value;
   } else if (typeof value === 'string' || isNumber(value)) {
     const digits = /^(-?\d{1,20})(?:\.0+)?$/.exec(String(value))?.[1];
     if (digits !== undefined) whole = BigInt(digits);
+  } else {
+    whole = bigintOfLong(value);
   }
   if (whole === undefined || whole < min || whole > max)
     throw ValueError.expected(`an integer from ${min} to ${max}`, value);
   return is64Bit(scalar) ? BigInt(whole) : Number(whole);
 }
 
+/** A fraction gets the nearest value of the type, because few have an exact one. An integer must keep its digits. */
 function float(scalar: 'float' | 'double', value: unknown): number {
+  if (typeof value === 'number' && scalar === 'double') return value;
   if (value === 'NaN' || value === 'Infinity' || value === '-Infinity') return Number(value);
   if (!isNumber(value) && !(typeof value === 'string' && /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(value))) {
     throw ValueError.expected('a number', value);
   }
   const number = scalar === 'float' ? Math.fround(Number(value)) : Number(value);
-  if (Number.isFinite(number) || Object.is(number, value)) return number;
+  if (Object.is(number, value) || (Number.isFinite(number) && !changesInteger(scalar, value, number))) return number;
   throw ValueError.expected(`a number that fits a ${scalar}`, value);
+}
+
+function changesInteger(scalar: 'float' | 'double', given: unknown, rounded: number): boolean {
+  if (typeof given === 'number' ? !Number.isSafeInteger(given) : !/^-?\d+$/.test(String(given))) return false;
+  const whole = BigInt(String(given));
+  // Decoded JSON has the shortest digits that round to a value, and must be accepted again.
+  return whole !== BigInt(rounded) && String(whole) !== String(scalar === 'float' ? shortestFloat(rounded) : rounded);
 }
