@@ -6,6 +6,8 @@
  * usage: node dist/bench/serializers.js [FORMAT]
  */
 import assert from 'node:assert/strict';
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { fileDesc } from '@bufbuild/protobuf/codegenv2';
 import avsc from 'avsc';
 import { Cluster } from '../src/client/cluster.ts';
 import { deserialized, serialized, string } from '../src/client/public/serializers.ts';
@@ -13,7 +15,8 @@ import { LazySchemas } from '../src/client/schemas/lazy-schemas.ts';
 import { BatchDeserializer } from '../src/client/schemas/schema-reads.ts';
 import { SchemaSends } from '../src/client/schemas/schema-sends.ts';
 import { settingsOf } from '../src/client/schemas/serdes.ts';
-import { avro, startBroker } from '../src/index.ts';
+import { avro, protobuf, startBroker } from '../src/index.ts';
+import { protobufFormat } from '../src/schemas/protobuf/protobuf-format.ts';
 import { median } from './results.ts';
 
 const MAX_RATIO = 1.5;
@@ -56,6 +59,23 @@ const FORMATS: Readonly<Record<string, () => Contest>> = {
       serde: avro({ schema }),
       value: { ...ORDER, id: BigInt(ORDER.id) },
       library: { name: 'avsc', encode: () => type.toBuffer(ORDER), decode: (payload) => type.fromBuffer(payload) },
+    };
+  },
+
+  protobuf() {
+    const schema = `syntax = "proto3"; message Order { int64 id = 1; string customer = 2; double total = 3;
+      bool paid = 4; optional string note = 5; repeated string tags = 6; }`;
+    const type = fileDesc(protobufFormat.parse({ text: schema }).serializedText()).messages[0]!;
+    const value = { ...ORDER, id: BigInt(ORDER.id) };
+    const message = create(type, value);
+    return {
+      serde: protobuf({ schema }),
+      value,
+      library: {
+        name: '@bufbuild/protobuf',
+        encode: () => toBinary(type, message),
+        decode: (payload) => fromBinary(type, payload),
+      },
     };
   },
 };

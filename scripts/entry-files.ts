@@ -33,7 +33,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     schemas/load-schema schemas/own-registry schemas/record-decoder schemas/record-encoder
     schemas/registry-client schemas/registry-contents schemas/registry-errors schemas/registry-import
     schemas/registry-options schemas/registry-types schemas/schema-diff schemas/serdes
-    schemas/internal-topics/internal-topics
+    schemas/internal-topics/internal-topics schemas/schema-cache
     queue/job-queue queue/queue queue/queue-setup
     queue/queue-leaders`,
   config: `* container/container-sources container/initial-topics options/http options/log options/sasl`,
@@ -85,7 +85,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     restored-batches served-partition statistics throttle leaders/leaders leaders/topic-follower
     stream/leader-stream`,
   schemas: `check-payloads decimal exact-json format formats framing limits avro/avro-format avro/logical-types
-    avro/types protobuf/model protobuf/protobuf-format`,
+    avro/types protobuf/model protobuf/protobuf-format
+    mentions protobuf/generated-code protobuf/well-known`,
   security: `* oauth/* quotas/* sasl/* tls/certificate-authority tls/distinguished-name tls/principal-mapping
     tls/stores tls/tls-options`,
   storage: `cleaner/cleaning-engine cleaner/log-cleaner cleaner/removal-limits cleaner/worker-engine

@@ -77,7 +77,7 @@ export interface ParsedSchema {
 export interface CodecOptions {
   /** Protobuf: the message, by its indexes in the frame or by its name. The default is the first one. */
   readonly message?: readonly number[] | string;
-  /** Decoded values get the shape of this schema, which has the same format. Only Avro needs it. */
+  /** Decoded values get the shape of this schema, which has the same format. JSON Schema ignores it. */
   readonly reader?: ParsedSchema;
   /** Is called once for each property of a program's values that `encode` leaves out because the schema lacks it. */
   readonly onUnknownField?: (message: string) => void;

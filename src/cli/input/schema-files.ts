@@ -1,11 +1,10 @@
 /** Reads the schema files that a command line names. */
-import { dirname, join } from 'node:path';
-import { knownLength } from '../../base/bytes/byte-source.ts';
 import { schemaTypeOf } from '../../client/schemas/load-schema.ts';
 import type { SchemaFile } from '../../client/schemas/registry-types.ts';
-import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
+import { avroNames } from '../../schemas/mentions.ts';
 import { invalidArgument } from './arguments.ts';
 import { readTextFile } from './input-file.ts';
+import { findImports } from './schema-imports.ts';
 
 export async function readSchemaFile(option: string, path: string): Promise<SchemaFile> {
   const text = await readTextFile(option, path);
@@ -13,48 +12,20 @@ export async function readSchemaFile(option: string, path: string): Promise<Sche
   return { name: path, text };
 }
 
-const MENTIONS = {
-  AVRO: undefined,
-  PROTOBUF: /\bimport\s+(?:public\s+|weak\s+)?["']([^"'\n]+)["']\s*;/g,
-  JSON: /"\$ref"\s*:\s*"([^"#]+)[^"]*"/g,
-};
-
 /**
- * Returns the schema of the first path, and then what it refers to, each after what it needs. Imports and `$ref`s are
- * found among the other paths, beside the file that has them, or from the working directory. Avro needs them as paths.
+ * Returns the schema of the first path, and then what it refers to, each after what it needs. The other paths are
+ * preferred to files that are found. In Protobuf, they may also have the messages that an Any holds.
  */
-export async function readSchemaFiles(option: string, [path, ...others]: readonly string[]): Promise<SchemaFile[]> {
+export async function readSchemaFiles(option: string, [path, ...paths]: readonly string[]): Promise<SchemaFile[]> {
   const main = await readSchemaFile(option, path!);
-  const pattern = MENTIONS[schemaTypeOf(main)];
-  const references: SchemaFile[] = [];
-  if (pattern === undefined) {
-    for (const other of others) references.push(await readSchemaFile(option, other));
-    return [main, ...references];
+  const type = schemaTypeOf(main);
+  const given: SchemaFile[] = [];
+  for (const each of type === 'JSON' ? [] : paths) given.push(await readSchemaFile(option, each));
+  const known = type === 'AVRO' ? given.flatMap(({ text }) => avroNames(text).defined) : [];
+  const references = new Map<string, SchemaFile>();
+  for (const file of [...given, main]) {
+    for (const { name, text } of await findImports(file, { type, paths, known })) references.set(name, { name, text });
+    if (file !== main && !references.has(file.name)) references.set(file.name, file);
   }
-  const seen = new Set<string>();
-  const visit = async (file: SchemaFile): Promise<void> => {
-    for (const [, name = ''] of file.text.matchAll(pattern)) {
-      if (seen.has(name) || seen.add(name).size > DEFAULT_SCHEMA_LIMITS.maxReferences) continue;
-      const given = others.find(
-        (other) => `/${other}`.endsWith(`/${name}`) || name.endsWith(`/${other.split('/').at(-1)}`),
-      );
-      const found = given ?? [dirname(file.name), dirname(main.name), '.'].map((from) => join(from, name)).find(isFile);
-      // The format knows some names itself, and reports the others.
-      if (found === undefined) continue;
-      const reference = await readSchemaFile(option, found);
-      await visit(reference);
-      references.push({ name, text: reference.text });
-    }
-  };
-  await visit(main);
-  return [main, ...references];
-}
-
-/** A name in a schema must not make the command read a device or wait for a pipe. */
-function isFile(path: string): boolean {
-  try {
-    return knownLength(path) !== undefined;
-  } catch {
-    return false;
-  }
+  return [main, ...references.values()];
 }

@@ -3,7 +3,7 @@ import { type Clock, systemClock } from '../../base/clock.ts';
 import { messageOf, type SluiceError } from '../../base/errors.ts';
 import type { RecordHeader } from '../../records/reader.ts';
 import { stringifyExactJson } from '../../schemas/exact-json.ts';
-import type { SchemaCodec } from '../../schemas/format.ts';
+import type { CodecOptions, SchemaCodec } from '../../schemas/format.ts';
 import { type Frame, payloadOf, readFrame, SCHEMA_ID_HEADERS } from '../../schemas/framing.ts';
 import { asSluiceError } from '../errors.ts';
 import { decodeInternalRecord, type InternalField } from './internal-topics/internal-topics.ts';
@@ -60,8 +60,11 @@ export interface DecoderOptions {
   readonly key?: FileSchema;
   readonly value?: FileSchema;
   readonly clock?: Clock;
+  /** Takes the place of `schema.codec(message)`. */
+  readonly codecOf?: CodecOf;
 }
 
+type CodecOf = (schema: LoadedSchema, message: CodecOptions['message']) => SchemaCodec;
 type Part = 'key' | 'value';
 type Pending<T> = T | Promise<T>;
 type LoadedFile = { readonly schema: LoadedSchema; readonly bare: SchemaCodec };
@@ -73,10 +76,17 @@ export class RecordDecoder {
   readonly #cache: SchemaCache | undefined;
   readonly #files: Readonly<Record<Part, LoadedFile | undefined>>;
   readonly #clock: Clock;
+  readonly #codecOf: CodecOf;
   #outage: { readonly error: SluiceError; readonly untilMs: number } | undefined;
 
   /** Throws INVALID_SCHEMA for a wrong file. */
-  constructor({ lookup, key, value, clock = systemClock }: DecoderOptions) {
+  constructor({
+    lookup,
+    key,
+    value,
+    clock = systemClock,
+    codecOf = (schema, message) => schema.codec(message),
+  }: DecoderOptions) {
     const guarded =
       lookup &&
       ({
@@ -85,8 +95,9 @@ export class RecordDecoder {
         version: (subject, version, settings) => lookup.version(subject, version, settings),
       } satisfies SchemaLookup);
     this.#cache = guarded && new SchemaCache(guarded, clock);
-    this.#files = { key: key && loadFile(key), value: value && loadFile(value) };
+    this.#files = { key: key && loadFile(key, codecOf), value: value && loadFile(value, codecOf) };
     this.#clock = clock;
+    this.#codecOf = codecOf;
   }
 
   /** Returns a promise only if a schema has to be fetched. Never throws or rejects. */
@@ -106,13 +117,13 @@ export class RecordDecoder {
     if (bytes === null) return undefined;
     const frame = readFrame(bytes, record.headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value);
     const file = this.#files[part];
-    if (file !== undefined) return decodeWithFile(file, bytes, frame);
+    if (file !== undefined) return decodeWithFile(file, bytes, frame, this.#codecOf);
     // No schema has the id 0, but small binary integers begin like it.
     if (frame === undefined || this.#cache === undefined || (frame.schemaId.id ?? 1) <= 0) return undefined;
     const cached = this.#cache.get(frame.schemaId, `${record.topic}-${part}`);
-    if (!(cached instanceof Promise)) return decodeCached(cached, frame);
+    if (!(cached instanceof Promise)) return decodeCached(cached, frame, this.#codecOf);
     return cached.then(
-      (loaded) => decodeCached(loaded, frame),
+      (loaded) => decodeCached(loaded, frame, this.#codecOf),
       (thrown: unknown) => {
         const error = asSluiceError(thrown);
         if (this.#outage?.error !== error)
@@ -136,20 +147,20 @@ function internalPart(field: InternalField, bytes: Buffer | null): DecodedPart |
     : { kind: 'failed', reason: field.problem, bytes };
 }
 
-function loadFile({ files, message }: FileSchema): LoadedFile {
+function loadFile({ files, message }: FileSchema, codecOf: CodecOf): LoadedFile {
   const schema = loadSchemaFiles(files);
-  return { schema, bare: schema.codec(message) };
+  return { schema, bare: codecOf(schema, message) };
 }
 
-function decodeCached({ schema, error }: CachedSchema, frame: Frame): DecodedPart {
-  return schema === undefined ? failure(frame, error) : decodeFrame(schema, frame);
+function decodeCached({ schema, error }: CachedSchema, frame: Frame, codecOf: CodecOf): DecodedPart {
+  return schema === undefined ? failure(frame, error) : decodeFrame(schema, frame, codecOf);
 }
 
-function decodeFrame(schema: LoadedSchema, frame: Frame): DecodedPart {
+function decodeFrame(schema: LoadedSchema, frame: Frame, codecOf: CodecOf): DecodedPart {
   const { type } = schema.parsed;
   try {
     const { payload, messageIndexes } = payloadOf(frame, type);
-    const codec = schema.codec(messageIndexes);
+    const codec = codecOf(schema, messageIndexes);
     return {
       kind: 'decoded',
       json: stringifyExactJson(codec.decodeJson(payload)),
@@ -163,8 +174,13 @@ function decodeFrame(schema: LoadedSchema, frame: Frame): DecodedPart {
 }
 
 /** A payload of Avro without a prefix can begin like one, so both readings are tried. */
-function decodeWithFile({ schema, bare }: LoadedFile, bytes: Buffer, frame: Frame | undefined): DecodedPart {
-  const framed = frame && decodeFrame(schema, frame);
+function decodeWithFile(
+  { schema, bare }: LoadedFile,
+  bytes: Buffer,
+  frame: Frame | undefined,
+  codecOf: CodecOf,
+): DecodedPart {
+  const framed = frame && decodeFrame(schema, frame, codecOf);
   if (framed?.kind === 'decoded') return framed;
   try {
     return {

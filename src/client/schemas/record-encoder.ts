@@ -65,7 +65,7 @@ export class PartEncoder {
   }
 
   /** Throws SERIALIZATION_FAILED, which names the field. */
-  encodeText(text: string): Buffer {
+  encodeText(text: string, codec = this.codec): Buffer {
     let json: JsonValue;
     try {
       json = parseExactJson(text);
@@ -73,7 +73,7 @@ export class PartEncoder {
       const remedy = 'Write JSON. A string needs double quotes.';
       throw new SluiceError('SERIALIZATION_FAILED', `not JSON: ${messageOf(cause)}`, { cause, remedy });
     }
-    return this.#framed(this.codec.encodeJson(json));
+    return this.#framed(codec.encodeJson(json));
   }
 
   /** Encodes a value of a program. */

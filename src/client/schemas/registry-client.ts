@@ -78,6 +78,13 @@ export class RegistryClient implements SchemaLookup {
     return toVersion(await this.#call('GET', path(['subjects', subject, 'versions', version], { deleted }), aVersion));
   }
 
+  /** The latest version of each subject of the default context. */
+  async latestVersions(): Promise<SchemaVersion[]> {
+    return (await this.#call<SchemaVersion[]>('GET', path(['schemas'], { latestOnly: true }), listOf(aVersion))).map(
+      toVersion,
+    );
+  }
+
   async schemaById(id: number, subject?: string): Promise<SchemaText> {
     return toText(await this.#call('GET', path(['schemas', 'ids', id], { subject }), aSchema));
   }

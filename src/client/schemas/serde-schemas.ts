@@ -3,10 +3,12 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import { stringifyExactJson } from '../../schemas/exact-json.ts';
 import { invalidSchema, type ResolvedReference, type SchemaCodec } from '../../schemas/format.ts';
 import { type Frame, findPayload, type SchemaId } from '../../schemas/framing.ts';
+import type { ProtobufSchema } from '../../schemas/protobuf/protobuf-format.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { invalidOption } from '../errors.ts';
 import type { ContentPlace } from '../public/serializers.ts';
+import { generatedDecoder, withGeneratedFiles } from './generated-protobuf.ts';
 import { contextPrefix, inContextOf, LoadedSchema, loadSchema, resolveReferences } from './load-schema.ts';
 import { noRegistry, ownRegistry } from './own-registry.ts';
 import { PartEncoder } from './record-encoder.ts';
@@ -32,11 +34,13 @@ export class SerdeSchemas {
   readonly #registry: RegistryClient;
   /** The option `schema`. */
   readonly #own: LoadedSchema | undefined;
+  readonly #decodeGenerated: ((payload: Buffer) => unknown) | undefined;
   readonly #cache: SchemaCache;
   readonly #decoders = new WeakMap<LoadedSchema, FrameDecoder>();
 
   /** Rejects with NO_REGISTRY, INVALID_SCHEMA, or an error of the registry. */
-  static async open(settings: SerdeSettings, context: SerdeContext): Promise<SerdeSchemas> {
+  static async open(given: SerdeSettings, context: SerdeContext): Promise<SerdeSchemas> {
+    const settings = withGeneratedFiles(given);
     const { cluster, signal } = context;
     const { operationTimeoutMs } = cluster.options;
     const registry =
@@ -60,6 +64,7 @@ export class SerdeSchemas {
     this.#part = context.part;
     this.#registry = registry;
     this.#own = own;
+    this.#decodeGenerated = generatedDecoder(settings);
     this.#cache = new SchemaCache(registry, context.cluster.dependencies.clock);
   }
 
@@ -158,11 +163,9 @@ export class SerdeSchemas {
       const isOther = (subject === 'record' || subject === 'topic-record') && own.parsed.name !== written.name;
       return isOther ? written : writer.parsed.codec({ reader: own.parsed });
     }
-    try {
-      return own.codec(written.name);
-    } catch {
-      return written;
-    }
+    const isGenerated = this.#decodeGenerated !== undefined && own.codec(this.#settings.message).name === written.name;
+    const decodeWith = isGenerated ? this.#decodeGenerated : undefined;
+    return (writer.parsed as ProtobufSchema).codec({ message: written.messageIndexes, reader: own.parsed, decodeWith });
   }
 }
 

@@ -20,6 +20,7 @@ import {
 } from '../arguments.ts';
 import { invalidOption } from '../errors.ts';
 import type { ContentPlace, Serde } from '../public/serializers.ts';
+import { isEsSchema, isJsType, messageNameOf, type ProtobufEsSchema, type ProtobufJsType } from './protobuf-types.ts';
 import { type RegistryOptions, registryAddresses } from './registry-options.ts';
 import type { SchemaReference, SchemaTypeName } from './registry-types.ts';
 
@@ -53,6 +54,13 @@ export interface ProtobufOptions<T = unknown> extends SchemaOptions<T> {
   readonly message?: string;
 }
 
+/** With generated code, consumers get the messages of its library. */
+export type GeneratedProtobufOptions<T = unknown> = Omit<ProtobufOptions<T>, 'schema' | 'message'> &
+  (
+    | { readonly schema: ProtobufEsSchema<T>; readonly message?: undefined }
+    | { readonly schema: string; readonly message: ProtobufJsType<T> }
+  );
+
 /** A schema that is registered, or looked up, together with the one that refers to it. */
 export interface InlineReference {
   readonly name: string;
@@ -68,8 +76,20 @@ export function avro<T>(options: SchemaOptions<T> = {}): Serde<T> {
 }
 
 /** Protobuf. `sluice schemas types` writes `T`. Throws INVALID_OPTION. */
-export function protobuf<T>(options: ProtobufOptions<T> = {}): Serde<T> {
-  return schemaSerde('PROTOBUF', options);
+export function protobuf<T>(options: ProtobufOptions<T> | GeneratedProtobufOptions<T> = {}): Serde<T> {
+  const { schema, message } = options ?? {};
+  if (isJsType(schema) || (isJsType(message) && typeof schema !== 'string')) {
+    throw invalidOption(
+      'a type of protobufjs lacks parts of its .proto file',
+      'Pass the text of the file as schema, and the type as message.',
+    );
+  }
+  if (isEsSchema(schema) && message !== undefined)
+    throw invalidOption('a schema of protobuf-es names its message itself');
+  const messageType = isEsSchema(schema) ? schema : isJsType(message) ? message : undefined;
+  if (messageType === undefined) return schemaSerde('PROTOBUF', options);
+  const named = { ...options, message: messageNameOf(messageType) };
+  return schemaSerde('PROTOBUF', named, messageType);
 }
 
 /** JSON that is checked against a JSON Schema. `sluice schemas types` writes `T`. Throws INVALID_OPTION. */
@@ -81,6 +101,8 @@ export interface SerdeSettings extends Omit<SchemaOptions, 'registry'> {
   readonly type: SchemaTypeName;
   readonly registry: RegistryOptions | undefined;
   readonly message?: string;
+  /** The generated code of `message`. */
+  readonly messageType?: ProtobufEsSchema | ProtobufJsType;
 }
 
 /** A program can have this package both as ES modules and as CommonJS. */
@@ -104,14 +126,18 @@ const inline = fields<InlineReference>(
   { subject: text, references: listOf(aReference) },
 );
 
-function schemaSerde<T>(type: SchemaTypeName, options: SchemaOptions<T>): Serde<T> {
+function schemaSerde<T>(
+  type: SchemaTypeName,
+  options: SchemaOptions<T>,
+  messageType?: SerdeSettings['messageType'],
+): Serde<T> {
   checked('options', options, anObject, 'Pass the schema as { schema }.');
   if ('type' in options || '$schema' in options) {
     throw invalidOption('the options are a schema', 'Pass the schema as { schema }.');
   }
   checkOptions(options, {
     registry: either('a URL, a list of URLs or an object', text, listOf(text), anObject),
-    schema: type === 'PROTOBUF' ? text : aSchema,
+    schema: type === 'PROTOBUF' && !isEsSchema(messageType) ? text : aSchema,
     references: listOf(aReference),
     register: flag,
     version: either('"latest" or a whole number', oneOf('latest'), wholeNumber(1)),
@@ -125,7 +151,7 @@ function schemaSerde<T>(type: SchemaTypeName, options: SchemaOptions<T>): Serde<
     check: callback,
     ...(type === 'PROTOBUF' && { message: text }),
   });
-  const settings: SerdeSettings = { ...options, type, registry: registryOptionsOf(options.registry) };
+  const settings: SerdeSettings = { ...options, type, messageType, registry: registryOptionsOf(options.registry) };
   const needsName = options.subject === 'record' || options.subject === 'topic-record';
   if (options.schema === undefined && (needsName || options.references !== undefined || options.register === true)) {
     throw invalidOption(`${needsName ? 'this subject' : options.register ? 'register' : 'references'} needs a schema`);

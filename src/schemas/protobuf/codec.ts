@@ -41,11 +41,15 @@ export class ProtobufCodec implements SchemaCodec {
   }
 
   decode(payload: Buffer): unknown {
+    return this.decodeFrom(payload, 0);
+  }
+
+  decodeFrom(bytes: Buffer, start: number): unknown {
     const { decodeWith, conversion } = this.#settings;
-    if (decodeWith === undefined) return this.#decode(payload, 'program');
+    if (decodeWith === undefined) return this.#decode(bytes, start, 'program');
     try {
-      if (conversion !== undefined) this.#read(payload);
-      return decodeWith(payload);
+      if (conversion !== undefined) this.#read(bytes, start);
+      return decodeWith(bytes.subarray(start));
     } catch (cause) {
       const problem = cause instanceof ValueError ? cause : new ValueError(messageOf(cause));
       throw new SluiceError('DESERIALIZATION_FAILED', this.#describe(problem), { cause });
@@ -53,11 +57,15 @@ export class ProtobufCodec implements SchemaCodec {
   }
 
   decodeJson(payload: Buffer): JsonValue {
-    return this.#decode(payload, 'json') as JsonValue;
+    return this.#decode(payload, 0, 'json') as JsonValue;
   }
 
   encode(value: unknown): Buffer {
     return this.#encode(value, 'program');
+  }
+
+  encodeAfter(prefix: Buffer, value: unknown): Buffer {
+    return this.#encode(value, 'program', prefix);
   }
 
   encodeJson(value: JsonValue): Buffer {
@@ -73,10 +81,10 @@ export class ProtobufCodec implements SchemaCodec {
     }
   }
 
-  #decode(payload: Buffer, style: ValueStyle): unknown {
+  #decode(bytes: Buffer, start: number, style: ValueStyle): unknown {
     try {
-      const values = this.#read(payload);
-      return new ValueReader(style, this.#symbols, payload.length, this.#settings.findOther).message(
+      const values = this.#read(bytes, start);
+      return new ValueReader(style, this.#symbols, bytes.length - start, this.#settings.findOther).message(
         this.#type,
         values,
         0,
@@ -86,17 +94,18 @@ export class ProtobufCodec implements SchemaCodec {
     }
   }
 
-  #read(payload: Buffer): FieldValues {
-    const values = readMessage(this.#type, payload, { extensions: this.#symbols.extensions, isExact: true });
+  #read(bytes: Buffer, start: number): FieldValues {
+    const values = readMessage(this.#type, bytes, { extensions: this.#symbols.extensions, isExact: true }, start);
     const { conversion } = this.#settings;
-    conversion?.check(readMessage(conversion.writer.type, payload, conversion.writer), values);
+    conversion?.check(readMessage(conversion.writer.type, bytes, conversion.writer, start), values);
     return values;
   }
 
-  #encode(value: unknown, style: ValueStyle): Buffer {
+  #encode(value: unknown, style: ValueStyle, prefix?: Buffer): Buffer {
     try {
       return writeMessage(
         new ValueWriter(style, this.#symbols, this.#settings.findOther).message(this.#type, value, 0),
+        prefix,
       );
     } catch (error) {
       throw new SluiceError('SERIALIZATION_FAILED', this.#describe(error));

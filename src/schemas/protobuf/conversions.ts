@@ -3,8 +3,17 @@
  * differ in such a way, a payload is read with both, and the values must be equal.
  */
 
+import { MAX_INCOMPATIBILITIES } from '../limits.ts';
 import { ValueError } from '../value-error.ts';
-import type { Enum, Extensions, Field, FieldValues, Message } from './model.ts';
+import {
+  allMessages,
+  type Enum,
+  type Extensions,
+  type Field,
+  type FieldValues,
+  type Message,
+  type ProtoFile,
+} from './model.ts';
 import { typeText } from './printer.ts';
 
 /** Recursive types can pair each message with each other one. Beyond this, the values are compared in any case. */
@@ -74,6 +83,36 @@ export class Conversion {
   }
 }
 
+/** The fields of a new version that cannot hold every value of the earlier one, although Protobuf allows the change. */
+export function lossyChanges(proposed: ProtoFile, earlier: ProtoFile): string[] {
+  const earlierTypes = new Map(allMessages(earlier).map((type) => [type.fullName, type]));
+  const lines: string[] = [];
+  for (const type of allMessages(proposed)) {
+    for (const to of type.fields) {
+      const from = earlierTypes.get(type.fullName)?.fieldsByNumber.get(to.number);
+      const change = from && lossyChange(from, to);
+      if (change === undefined) continue;
+      lines.push(
+        `${to.fullName}: ${change}. Sluice's consumers fail on an old value that does not fit, and others change it.`,
+      );
+      if (lines.length === MAX_INCOMPATIBILITIES) return lines;
+    }
+  }
+  return lines;
+}
+
+function lossyChange(from: Field, to: Field): string | undefined {
+  if (from.label === 'repeated' && to.label !== 'repeated') return 'it is no longer repeated';
+  const moved = from.enum?.values.find(({ number }) => isRenumbered(number, from.enum, to.enum));
+  if (moved !== undefined) return `${moved.name} has another number`;
+  const [old, now] = [from, to].map((field) =>
+    field.scalar === 'bool' ? ([0n, 1n] as const) : field.scalarType.range,
+  );
+  const isNarrower =
+    old && now ? now[0] > old[0] || now[1] < old[1] : from.scalar === 'bytes' && to.scalar === 'string';
+  return isNarrower ? `${typeText(from)} becomes ${typeText(to)}` : undefined;
+}
+
 function differs(from: Field, to: Field): boolean {
   if (from.scalar !== to.scalar || (from.label === 'repeated' && to.label !== 'repeated')) return true;
   if (to.oneof !== undefined && to.oneof.name !== from.oneof?.name) return true;
@@ -82,7 +121,8 @@ function differs(from: Field, to: Field): boolean {
 
 /** A new name for a number is harmless. A name that has moved to another number is not. */
 function isRenumbered(number: number, from: Enum | undefined, to: Enum | undefined): boolean {
-  return (to?.numbers.get(from?.names.get(number) ?? '') ?? number) !== number;
+  const moved = to?.numbers.get(from?.names.get(number) ?? '');
+  return moved !== undefined && moved !== number;
 }
 
 function renumbered(number: number, from: Enum): ValueError {

@@ -13,7 +13,7 @@ import {
 import { DEFAULT_SCHEMA_LIMITS, type SchemaLimits } from '../limits.ts';
 import { ProtobufCodec } from './codec.ts';
 import { compareFiles } from './compare.ts';
-import { Conversion } from './conversions.ts';
+import { Conversion, lossyChanges } from './conversions.ts';
 import { readDescriptor, writeDescriptor } from './descriptor.ts';
 import { Linker } from './linker.ts';
 import { allMessages, type Message, type ProtoFile, qualify } from './model.ts';
@@ -40,6 +40,8 @@ export const protobufFormat: SchemaFormat<ProtobufSchema> = {
   },
 
   compare: (reader, writer, options) => compareFiles(reader.file, writer.file, options?.proposed ?? 'reader'),
+
+  warnings: (proposed, earlier) => (earlier === undefined ? [] : lossyChanges(proposed.file, earlier.file)),
 };
 
 /** A text that declares anything has a space, a brace or a semicolon. */

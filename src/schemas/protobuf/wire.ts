@@ -47,10 +47,10 @@ export interface ReadOptions {
 }
 
 /** Throws a `ValueError`. The values of bytes fields share their memory with `bytes`. */
-export function readMessage(type: Message, bytes: Buffer, options: ReadOptions): FieldValues {
+export function readMessage(type: Message, bytes: Buffer, options: ReadOptions, start = 0): FieldValues {
   const values: FieldValues = new Map();
   try {
-    new MessageReader(bytes, options).fields(type, values, 0, undefined);
+    new MessageReader(bytes, options, start).fields(type, values, 0, undefined);
   } catch (error) {
     throw asValueError(error);
   }
@@ -62,9 +62,10 @@ class MessageReader {
   readonly #reader: Reader;
   readonly #options: ReadOptions;
 
-  constructor(bytes: Buffer, options: ReadOptions) {
+  constructor(bytes: Buffer, options: ReadOptions, start: number) {
     this.#bytes = bytes;
     this.#reader = protobufjs().Reader.create(bytes);
+    this.#reader.pos = start;
     this.#options = options;
   }
 
@@ -244,8 +245,9 @@ function wireTypeOf(field: Field): number {
 export const UNKNOWN_FIELDS = newField('', MAX_FIELD_NUMBER + 1, 'bytes');
 
 /** The values must fit their fields. */
-export function writeMessage(values: FieldValues): Buffer {
+export function writeMessage(values: FieldValues, prefix?: Buffer): Buffer {
   const writer = protobufjs().Writer.create();
+  if (prefix !== undefined) writer.raw(prefix);
   writeFields(writer, values);
   return writer.finish(true) as Buffer;
 }

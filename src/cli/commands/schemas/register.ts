@@ -1,21 +1,22 @@
 /** `sluice schemas register` and `check` */
+import { statSync } from 'node:fs';
 import { SluiceError } from '../../../base/errors.ts';
 import { visibleLines } from '../../../base/text/visible-text.ts';
-import { inContextOf, loadSchema, schemaTypeOf } from '../../../client/schemas/load-schema.ts';
-import type { RegistryClient } from '../../../client/schemas/registry-client.ts';
-import { unlessNotFound } from '../../../client/schemas/registry-errors.ts';
-import type { SchemaReference, SchemaText, SchemaTypeName } from '../../../client/schemas/registry-types.ts';
+import { inContextOf, schemaTypeOf } from '../../../client/schemas/load-schema.ts';
+import type { SchemaReference, SchemaTypeName } from '../../../client/schemas/registry-types.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { withRegistry } from '../../connection/open-registry.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { invalidArgument } from '../../input/arguments.ts';
 import { readSchemaFile } from '../../input/schema-files.ts';
-import { printJson, printLine, printRows } from '../../output/output.ts';
+import { printJson, printLine, printMessage, printRows } from '../../output/output.ts';
+import { Proposal } from './proposal.ts';
 import { parseVersion, VERSION_COLUMNS, versionRow } from './versions.ts';
 
 export interface ProposalOptions extends RegistryFlags {
   readonly type?: SchemaTypeName;
   readonly reference: readonly string[];
+  readonly importPath: readonly string[];
   readonly normalize: boolean;
 }
 
@@ -23,48 +24,62 @@ interface CheckOptions extends ProposalOptions {
   readonly against?: string;
 }
 
-export async function registerSchema(subject: string, path: string, options: ProposalOptions): Promise<void> {
-  const { normalize, json } = options;
-  const registered = await withProposal(subject, path, options, async (registry, schema) => {
-    const { version, ...ids } = await registry.register(subject, schema, { normalize });
-    return version === undefined
-      ? registry.find(subject, schema, { normalize })
-      : { ...schema, ...ids, subject, version };
+export function registerSchema(subject: string, path: string, options: ProposalOptions): Promise<void> {
+  return withProposal(subject, path, options, async (proposal) => {
+    const { main, newImports } = proposal;
+    // A schema that is refused must not leave its imports behind.
+    for (const file of newImports.length === 0 ? [] : [...newImports, main]) {
+      const { isCompatible, messages } = await proposal.check(file);
+      if (isCompatible) continue;
+      const lines = [`${file.path} is not compatible with ${file.subject}, so nothing was registered`, ...messages];
+      throw new SluiceError('SCHEMA_INCOMPATIBLE', lines.join('\n  '));
+    }
+    for (const file of [...newImports, main]) {
+      const registered = await proposal.register(file);
+      printWarnings(registered.warnings);
+      if (file === main) printRows([versionRow(registered)], { json: options.json, columns: VERSION_COLUMNS });
+      else printMessage(visibleLines(`registered ${file.path} as version ${registered.version} of ${file.subject}`));
+    }
   });
-  printRows([versionRow(registered)], { json, columns: VERSION_COLUMNS });
 }
 
 export async function checkSchema(subject: string, path: string, options: CheckOptions): Promise<void> {
-  const { normalize, against } = options;
-  const version = against === undefined ? undefined : parseVersion(against, '--against');
-  const result = await withProposal(subject, path, options, async (registry, schema) => {
-    if (version === undefined && (await registry.versions(subject).catch(unlessNotFound)) === undefined) {
-      // Registries differ in what they answer for a subject that does not exist.
-      await loadSchema(registry, {
-        ...schema,
-        references: schema.references.map((each) => inContextOf(subject, each)),
-      });
-      return { compatible: true, firstVersion: true, messages: [] };
+  const version = options.against === undefined ? undefined : parseVersion(options.against, '--against');
+  const result = await withProposal(subject, path, options, async (proposal) => {
+    const refused: string[] = [];
+    for (const file of proposal.newImports) {
+      const { isCompatible, messages, warnings } = await proposal.check(file);
+      printWarnings(warnings);
+      if (!isCompatible) refused.push(`${file.path} is not compatible with ${file.subject}`, ...messages);
     }
-    const { isCompatible, messages } = await registry.check(subject, schema, { version, normalize });
-    return { compatible: isCompatible, firstVersion: false, messages };
+    const { isCompatible, isFirstVersion, messages, warnings } = await proposal.check(proposal.main, version);
+    printWarnings(warnings);
+    const compatible = isCompatible && refused.length === 0;
+    return { compatible, firstVersion: isFirstVersion, messages: [...messages, ...refused] };
   });
   if (!result.compatible) process.exitCode = ExitCode.FAILED;
   if (options.json) return printJson({ subject, ...result });
   const verdict = result.firstVersion
-    ? 'would be the first version of'
+    ? `${result.compatible ? 'would' : 'cannot'} be the first version of`
     : `is ${result.compatible ? '' : 'not '}compatible with`;
   printLine(visibleLines([`${path} ${verdict} ${subject}`, ...result.messages].join('\n  ')));
 }
 
-/** Reads the file before it connects, and adds its name to what is wrong with it. */
+function printWarnings(warnings: readonly string[] = []): void {
+  for (const line of warnings) printMessage(visibleLines(`warning: ${line}`));
+}
+
+/** Reads the file before it connects. */
 async function withProposal<T>(
   subject: string,
   path: string,
   options: ProposalOptions,
-  run: (registry: RegistryClient, schema: SchemaText) => Promise<T>,
+  run: (proposal: Proposal) => Promise<T>,
 ): Promise<T> {
   const file = await readSchemaFile('file', path);
+  const { type = schemaTypeOf(file), importPath: folders, normalize } = options;
+  const wrong = folders.find((folder) => !statSync(folder, { throwIfNoEntry: false })?.isDirectory());
+  if (wrong !== undefined) throw invalidArgument('--import-path', wrong, 'there is no such folder');
   const given = options.reference.map(parseReference);
   return withRegistry(options, async (registry) => {
     const references: SchemaReference[] = [];
@@ -72,14 +87,7 @@ async function withProposal<T>(
       const version = each.version || (await registry.version(inContextOf(subject, each).subject, 'latest')).version;
       references.push({ ...each, version });
     }
-    try {
-      return await run(registry, { schemaType: options.type ?? schemaTypeOf(file), schema: file.text, references });
-    } catch (cause) {
-      if (!(cause instanceof SluiceError && cause.code === 'INVALID_SCHEMA')) throw cause;
-      const remedy =
-        cause.remedy ?? 'Correct the file. --type sets its format, and --reference names what it refers to.';
-      throw new SluiceError(cause.code, `${path}: ${cause.message}`, { cause, remedy });
-    }
+    return run(await Proposal.read(registry, file, { subject, type, references, folders, normalize }));
   });
 }
 

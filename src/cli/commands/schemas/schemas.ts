@@ -25,6 +25,7 @@ export function addSchemasCommand(program: Command): void {
         collect,
         [],
       )
+      .option('--import-path <folder>', 'look here too for the files that it refers to (repeatable)', collect, [])
       .option('--normalize', 'ignore differences in spelling, such as the order of properties', false);
 
   command('list', 'list subjects with their latest version')
@@ -41,9 +42,10 @@ export function addSchemasCommand(program: Command): void {
     .option('--id <id>', 'the schema with this id or GUID')
     .action(lazy(async () => (await import('./get.ts')).getSchema));
 
-  withFile('register <subject> <file>', 'add the schema in a file as a new version, unless the subject has it').action(
-    lazy(async () => (await import('./register.ts')).registerSchema),
-  );
+  withFile(
+    'register <subject> <file>',
+    'add a schema file and its imports as new versions, unless they are registered',
+  ).action(lazy(async () => (await import('./register.ts')).registerSchema));
 
   withFile('check <subject> <file>', 'explain why a schema could not be registered, and then exit with 1')
     .option('--against <version>', 'compare with this version (default: as the compatibility level says)')

@@ -6,12 +6,12 @@ import { serveJobs } from '../../../base/workers/serve-jobs.ts';
 import { loadSchema, loadSchemaFiles } from '../../../client/schemas/load-schema.ts';
 import { type DecodedPart, RecordDecoder } from '../../../client/schemas/record-decoder.ts';
 import { PartEncoder } from '../../../client/schemas/record-encoder.ts';
-import type { SchemaLookup } from '../../../client/schemas/registry-types.ts';
 import { diffSchemas } from '../../../client/schemas/schema-diff.ts';
 import { compileFieldFilter, type FieldFilter } from '../../../inspect/field-filter/field-filter.ts';
 import { stringifyExactJson } from '../../../schemas/exact-json.ts';
 import type { SchemaExample } from '../api-types.ts';
 import { matchesTexts } from '../records/record-filter.ts';
+import { AnySchemas, type MessageLookup } from './any-schemas.ts';
 import { exampleValue } from './example-value.ts';
 import type { DecodedParts, DecodeJob, Job, Lookup, Part, SchemaJob, SentRecord } from './worker-messages.ts';
 
@@ -20,7 +20,7 @@ const MAX_FILTERS = 16;
 /** A few bytes can decode to much JSON, which the console's own process would have to hold. */
 const MAX_RESULT_CHARS = 64 * 1024 * 1024;
 
-const decoders = new BoundedMap<string, RecordDecoder>(MAX_DECODERS);
+const decoders = new BoundedMap<string, { decoder: RecordDecoder; anySchemas: AnySchemas }>(MAX_DECODERS);
 const filters = new BoundedMap<string, FieldFilter>(MAX_FILTERS);
 /** That of the current job, because a decoder outlasts the job that has made it. */
 let ask: <Result>(lookup: Lookup) => Promise<Result>;
@@ -30,7 +30,8 @@ serveJobs((job: Job, running) => {
   return run(job);
 });
 
-const lookup: SchemaLookup = {
+const lookup: MessageLookup = {
+  schemasWithMessage: (...parameters) => ask({ method: 'schemasWithMessage', parameters }),
   schemaById: (...parameters) => ask({ method: 'schemaById', parameters }),
   schemaByGuid: (...parameters) => ask({ method: 'schemaByGuid', parameters }),
   version: (...parameters) => ask({ method: 'version', parameters }),
@@ -41,7 +42,7 @@ async function run({ name, input }: Job): Promise<unknown> {
     case 'decode':
       return decode(input);
     case 'encode':
-      return (await openEncoder(input)).encoder.encodeText(input.json);
+      return encode(input);
     case 'example':
       return example(input);
     case 'compare':
@@ -59,17 +60,23 @@ async function decode(job: DecodeJob): Promise<(DecodedParts | null)[]> {
   const { scope, topic, hasRegistry, files, filter: expression, texts, maxChars, needsRegistry } = job;
   const filter =
     expression === undefined ? undefined : cached(filters, expression, () => compileFieldFilter(expression));
-  const decoder = cached(
-    decoders,
-    `${scope} ${hasRegistry} ${topic}`,
-    () => new RecordDecoder({ lookup: hasRegistry ? lookup : undefined, ...files }),
-  );
+  const { decoder, anySchemas } = cached(decoders, `${scope} ${hasRegistry} ${topic}`, () => {
+    const registry = hasRegistry ? lookup : undefined;
+    const anySchemas = new AnySchemas(registry, [...(files.key?.files ?? []), ...(files.value?.files ?? [])]);
+    const codecOf = anySchemas.codec.bind(anySchemas);
+    return { anySchemas, decoder: new RecordDecoder({ lookup: registry, codecOf, ...files }) };
+  });
   const isNeeded = (part: Part): boolean => Boolean(needsRegistry || filter?.uses(part) || texts?.[part]);
+  const unlessNeeded = (error: unknown): false => {
+    if (isNeeded('key') || isNeeded('value')) throw error;
+    return false;
+  };
   const results: (DecodedParts | null)[] = [];
   let chars = 0;
   for (const sent of job.records) {
     const record = withBuffers(sent);
-    const decoded = await decoder.decode({ ...record, topic });
+    let decoded = await decoder.decode({ ...record, topic });
+    while (await anySchemas.loadMissing().catch(unlessNeeded)) decoded = await decoder.decode({ ...record, topic });
     const jsonOf = (part: Part): { readonly json: string } | undefined => {
       const content = decoded[part];
       // Without the schema, a search would miss records and not say so.
@@ -123,6 +130,19 @@ async function openEncoder({ part, choice: { subject, version, message }, file }
   if (file === undefined) throw new SluiceError('INVALID_ARGUMENT', 'name the subject of the schema');
   const encoder = new PartEncoder(part, loadSchemaFiles(file.files), { message: message ?? file.message });
   return { encoder, version: null };
+}
+
+async function encode(job: SchemaJob & { readonly json: string }): Promise<Buffer> {
+  const { encoder } = await openEncoder(job);
+  const anySchemas = new AnySchemas(lookup, job.file?.files ?? []);
+  const codec = anySchemas.codec(encoder.schema, encoder.codec.messageIndexes);
+  for (;;) {
+    try {
+      return encoder.encodeText(job.json, codec);
+    } catch (error) {
+      if (!(await anySchemas.loadMissing())) throw error;
+    }
+  }
 }
 
 async function example(job: SchemaJob): Promise<SchemaExample> {

@@ -8,7 +8,7 @@ import type { FileSchema } from '../../../client/schemas/record-decoder.ts';
 import { RegistryClient } from '../../../client/schemas/registry-client.ts';
 import { unlessNotFound } from '../../../client/schemas/registry-errors.ts';
 import type { RegistryOptions } from '../../../client/schemas/registry-options.ts';
-import type { SubjectVersion } from '../../../client/schemas/registry-types.ts';
+import type { SchemaVersion, SubjectVersion } from '../../../client/schemas/registry-types.ts';
 import type { UserConnection } from '../../../http/login/user-connection.ts';
 import { RequestError } from '../../../http/request-error.ts';
 import type { DecodedData, SchemaChoice, SchemaExample } from '../api-types.ts';
@@ -38,6 +38,8 @@ const TIMEOUTS = { requestTimeoutMs: 8000, operationTimeoutMs: 8000 };
 /** A change of rights or schemas takes effect after this time at the latest. */
 const CACHE_MS = 10_000;
 const MAX_CACHED = 1000;
+/** Of the schemas that a worker parses to find one message. */
+const MAX_CANDIDATES = 10;
 
 let scopes = 0;
 
@@ -157,7 +159,13 @@ export class UserSchemas {
 
   /** Runs a job in a worker. */
   run<Name extends keyof Jobs>(name: Name, input: Jobs[Name]['input'], signal?: AbortSignal) {
-    const lookUp = (lookup: Lookup) => this.ask<unknown>((registry) => answer(registry, lookup), signal);
+    // All schemas can be large, so they are kept only for one job.
+    let latest: Promise<SchemaVersion[]> | undefined;
+    const lookUp = async (lookup: Lookup): Promise<unknown> => {
+      if (lookup.method !== 'schemasWithMessage') return this.ask((registry) => answer(registry, lookup), signal);
+      latest ??= this.ask((registry) => registry.latestVersions(), signal).catch(noneUnlessAway);
+      return candidatesFor(...lookup.parameters, await latest);
+    };
     return this.#options.processes.run({ name, input } as Job, lookUp, signal) as Promise<Jobs[Name]['output']>;
   }
 
@@ -201,7 +209,29 @@ export class UserSchemas {
   }
 }
 
-function answer(registry: RegistryClient, { method, parameters }: Lookup): Promise<unknown> {
+function answer(
+  registry: RegistryClient,
+  { method, parameters }: Exclude<Lookup, { method: 'schemasWithMessage' }>,
+): Promise<unknown> {
   if (method === 'version') return registry.version(...parameters);
   return method === 'schemaById' ? registry.schemaById(...parameters) : registry.schemaByGuid(...parameters);
+}
+
+/** There may be no registry, or one that does not list its schemas for this user. */
+function noneUnlessAway(error: unknown): [] {
+  if (!(error instanceof SluiceError) || error.code === 'REGISTRY_UNREACHABLE' || error.code === 'ABORTED') throw error;
+  return [];
+}
+
+/** Goes by the words of the texts, because only workers parse schemas. The subject with the message's name is first, then the newest. */
+function candidatesFor(fullName: string, versions: readonly SchemaVersion[]): SchemaVersion[] {
+  const words = fullName.split('.');
+  const declares = (text: string) => [...text.matchAll(/\bmessage\s+(\w+)/g)].some(([, name]) => name === words.at(-1));
+  return versions
+    .filter(
+      ({ schemaType, schema }) =>
+        schemaType === 'PROTOBUF' && words.every((word) => schema.includes(word)) && declares(schema),
+    )
+    .sort((a, b) => Number(b.subject === fullName) - Number(a.subject === fullName) || b.id - a.id)
+    .slice(0, MAX_CANDIDATES);
 }

@@ -1,8 +1,9 @@
 /** What the console and its worker processes send to each other. Everything is plain data. */
 import type { FileSchema } from '../../../client/schemas/record-decoder.ts';
-import type { SchemaLookup, SchemaText } from '../../../client/schemas/registry-types.ts';
+import type { SchemaText } from '../../../client/schemas/registry-types.ts';
 import type { ChangedLine, DecodedData, SchemaChoice, SchemaExample } from '../api-types.ts';
 import type { FieldTexts } from '../records/record-filter.ts';
+import type { MessageLookup } from './any-schemas.ts';
 
 export type Part = 'key' | 'value';
 
@@ -63,5 +64,5 @@ export interface SchemaJob {
 
 /** A call of the registry, which the console makes for a worker as the user of its job. */
 export type Lookup = {
-  [Method in keyof SchemaLookup]: { readonly method: Method; readonly parameters: Parameters<SchemaLookup[Method]> };
-}[keyof SchemaLookup];
+  [Method in keyof MessageLookup]: { readonly method: Method; readonly parameters: Parameters<MessageLookup[Method]> };
+}[keyof MessageLookup];
