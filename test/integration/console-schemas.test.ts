@@ -76,7 +76,7 @@ describe('schemas in the console', () => {
     (await browse(page, 'orders', query)).map(({ offset }) => offset);
 
   before(async () => {
-    const topics = { orders: 1, bare: 1, shapes: 1, many: 1, live: 1, guid: 1 };
+    const topics = { orders: 1, bare: 1, shapes: 1, many: 1, live: 1, guid: 1, events: 1 };
     broker = await startBroker({ topics, schemaRegistry: true });
     client = new Client({ brokers: broker.bootstrapServers });
     page = await openConsole({ bootstrapServers: broker.bootstrapServers });
@@ -305,6 +305,32 @@ describe('schemas in the console', () => {
     isLate = false;
     assert.equal((await browse(slow, 'orders'))[0]?.value?.decoded?.json, EXACT_ORDER);
   });
+
+  it('shows, filters and sends an Any whose message is in another subject', async () => {
+    for (const [subject, text] of Object.entries({
+      'events-value': 'message Event { google.protobuf.Any body = 1; }',
+      payments: 'package shop; message Paid { int64 cents = 1; google.protobuf.Any cause = 2; }',
+      lookalike: 'package old.shop; message Paid { string cents = 1; }',
+      users: 'message User { string name = 1; }',
+    })) {
+      await register(page, subject, `syntax = "proto3"; import "google/protobuf/any.proto"; ${text}`, {
+        type: 'PROTOBUF',
+      });
+    }
+    const values = [
+      '{"@type":"t/shop.Paid","cents":9007199254740993,"cause":{"@type":"t/User","name":"Ada"}}',
+      '{"@type":"t/google.protobuf.Duration","value":"3s"}',
+      '{"typeUrl":"t/Unknown","value":"CAE="}',
+      // The registered User lacks a field of these bytes.
+      '{"typeUrl":"t/User","value":"EAE="}',
+    ].map((body) => `{"body":${body}}`);
+    await send(page, 'events', values);
+    assert.deepEqual(
+      (await browse(page, 'events')).map(({ value }) => value?.decoded?.json),
+      values,
+    );
+    assert.equal((await browse(page, 'events', { filter: 'value.body.cause.name == "Ada"' })).length, 1);
+  });
 });
 
 it('works without a registry', async () => {
@@ -403,33 +429,4 @@ it('asks the registry of three secured brokers as the user, from the address of 
       sharesLogin ? 'REGISTRY_ACCESS_DENIED' : 'READ_ONLY',
     );
   }
-});
-
-it('the console shows, filters and sends an Any whose message is in another subject', async (t) => {
-  const broker = await startBroker({ topics: { events: 1 }, schemaRegistry: true });
-  const page = await openConsole({ bootstrapServers: broker.bootstrapServers });
-  t.after(() => broker.close());
-  for (const [subject, text] of Object.entries({
-    'events-value': 'message Event { google.protobuf.Any body = 1; }',
-    payments: 'package shop; message Paid { int64 cents = 1; google.protobuf.Any cause = 2; }',
-    lookalike: 'package old.shop; message Paid { string cents = 1; }',
-    users: 'message User { string name = 1; }',
-  })) {
-    await register(page, subject, `syntax = "proto3"; import "google/protobuf/any.proto"; ${text}`, {
-      type: 'PROTOBUF',
-    });
-  }
-  const values = [
-    '{"@type":"t/shop.Paid","cents":9007199254740993,"cause":{"@type":"t/User","name":"Ada"}}',
-    '{"@type":"t/google.protobuf.Duration","value":"3s"}',
-    '{"typeUrl":"t/Unknown","value":"CAE="}',
-    // The registered User lacks a field of these bytes.
-    '{"typeUrl":"t/User","value":"EAE="}',
-  ].map((body) => `{"body":${body}}`);
-  await send(page, 'events', values);
-  assert.deepEqual(
-    (await browse(page, 'events')).map(({ value }) => value?.decoded?.json),
-    values,
-  );
-  assert.equal((await browse(page, 'events', { filter: 'value.body.cause.name == "Ada"' })).length, 1);
 });

@@ -275,6 +275,8 @@ export function newMessage(name: string, file: ProtoFile): Message {
 
 export function newField(name: string, number: number, type: string): Field {
   const jsonName = defaultJsonName(name);
+  // The name from the table is compared by its address, and a part of the text by its characters.
+  const scalar = SCALAR_NAMES.find((each) => each === type);
   // With all properties from the start, fields have one shape in V8, which makes the codec faster.
   return {
     name,
@@ -284,9 +286,9 @@ export function newField(name: string, number: number, type: string): Field {
     number,
     jsonName,
     key: jsonName,
-    scalar: isScalar(type) ? type : undefined,
-    scalarType: SCALARS[isScalar(type) ? type : 'int32'],
-    typeName: isScalar(type) ? undefined : type,
+    scalar,
+    scalarType: SCALARS[scalar ?? 'int32'],
+    typeName: scalar === undefined ? type : undefined,
     label: undefined,
     isGroup: undefined,
     oneof: undefined,

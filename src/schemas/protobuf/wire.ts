@@ -13,7 +13,6 @@ import {
   type Extensions,
   type Field,
   type FieldValues,
-  inOrderOfNumbers,
   isNumeric,
   MAX_FIELD_NUMBER,
   type Message,
@@ -241,11 +240,14 @@ function wireTypeOf(field: Field): number {
   return field.isDelimited ? WireType.startGroup : WireType.bytes;
 }
 
+/** Like `FieldValues`, but cheaper to make. Writing needs no look-ups. */
+export type FieldList = { readonly field: Field; readonly value: unknown }[];
+
 /** Its value is bytes that are written as they are, after all fields. */
 export const UNKNOWN_FIELDS = newField('', MAX_FIELD_NUMBER + 1, 'bytes');
 
 /** The values must fit their fields. */
-export function writeMessage(values: FieldValues, prefix?: Buffer): Buffer {
+export function writeMessage(values: FieldValues | FieldList, prefix?: Buffer): Buffer {
   const writer = protobufjs().Writer.create();
   if (prefix !== undefined) writer.raw(prefix);
   writeFields(writer, values);
@@ -259,17 +261,17 @@ export function tagBytes(number: number, wireType: number): Uint8Array {
     .finish();
 }
 
-function isInOrder(values: FieldValues): boolean {
-  let last = 0;
-  for (const { number } of values.keys()) {
-    if (number < last) return false;
-    last = number;
+function sorted(values: FieldValues | FieldList): FieldList {
+  const list = Array.isArray(values) ? values : Array.from(values, ([field, value]) => ({ field, value }));
+  for (let at = 1; at < list.length; at++) {
+    if (list[at]!.field.number < list[at - 1]!.field.number)
+      return list.sort((a, b) => a.field.number - b.field.number);
   }
-  return true;
+  return list;
 }
 
-function writeFields(writer: Writer, values: FieldValues): void {
-  for (const [field, value] of isInOrder(values) ? values : inOrderOfNumbers(values)) {
+function writeFields(writer: Writer, values: FieldValues | FieldList): void {
+  for (const { field, value } of sorted(values)) {
     if (field === UNKNOWN_FIELDS) {
       writer.raw(value as Buffer);
     } else if (field.label !== 'repeated') {
@@ -308,5 +310,7 @@ function writeScalar(writer: Writer, scalar: Scalar, value: unknown): void {
     writer[scalar]({ low: halves.getInt32(4), high: halves.getInt32(0) } as never);
   } else if (scalar === 'string') writer.string(value as string);
   else if (scalar === 'int32') writer.int32(value as number);
+  else if (scalar === 'double') writer.double(value as number);
+  else if (scalar === 'bool') writer.bool(value as boolean);
   else writer[scalar](value as never);
 }

@@ -6,16 +6,7 @@ import { shortestFloat } from '../shortest-float.ts';
 import { ValueError } from '../value-error.ts';
 import { type FindSymbols, findAnyType } from './any-types.ts';
 import { bigintOfLong, fieldsOfMessage, type Library, libraryOf, unknownFieldsOf } from './library-messages.ts';
-import {
-  type Enum,
-  type Field,
-  type FieldValues,
-  is64Bit,
-  isMap,
-  type Message,
-  SCALARS,
-  type Scalar,
-} from './model.ts';
+import { type Enum, type Field, is64Bit, isMap, type Message, SCALARS, type Scalar } from './model.ts';
 import type { Symbols } from './symbols.ts';
 import {
   hasSpecialJson,
@@ -28,7 +19,7 @@ import {
   shortFormOf,
   type ValueStyle,
 } from './well-known-values.ts';
-import { readMessage, UNKNOWN_FIELDS, writeMessage } from './wire.ts';
+import { type FieldList, readMessage, UNKNOWN_FIELDS, writeMessage } from './wire.ts';
 
 /** Writes one value. */
 export class ValueWriter {
@@ -44,13 +35,13 @@ export class ValueWriter {
     this.#symbols = symbols;
   }
 
-  message(type: Message, value: unknown, depth: number): FieldValues {
+  message(type: Message, value: unknown, depth: number): FieldList {
     if (depth >= MAX_VALUE_DEPTH) throw new ValueError(`more than ${MAX_VALUE_DEPTH} levels of nesting`);
     const library = this.#libraryOf(type, value);
     if (library !== undefined) return this.#libraryMessage(type, value as Plain, library, depth);
     if (isTransparent(type)) {
       const field = isWellKnown(type, 'Value') ? type.fieldsByName.get(kindOf(value))! : type.fields[0]!;
-      return new Map([[field, this.#field(field, value, depth)]]);
+      return [{ field, value: this.#field(field, value, depth) }];
     }
     const isExpanded = isWellKnown(type, 'Any') && isPlain(value) && Object.hasOwn(value, '@type');
     const object = isExpanded ? this.#any(value, depth) : (shortFormOf(type)?.expand(value) ?? value);
@@ -68,7 +59,7 @@ export class ValueWriter {
     return Object.keys(value).every((key) => type.fieldsByName.has(key)) ? library : undefined;
   }
 
-  #libraryMessage(type: Message, message: Plain, library: Library, depth: number): FieldValues {
+  #libraryMessage(type: Message, message: Plain, library: Library, depth: number): FieldList {
     const outer = this.#isInProtobufJs;
     this.#isInProtobufJs = library === 'protobufjs';
     const values = this.#fields(type, fieldsOfMessage(type, message, library), depth);
@@ -77,38 +68,40 @@ export class ValueWriter {
     if (unknown === undefined) return values;
     // The schema may have fields with these numbers, and then the bytes must fit them.
     readMessage({ ...type, requiredFields: [] }, unknown, { extensions: this.#symbols.extensions, checkOnly: true });
-    return values.set(UNKNOWN_FIELDS, unknown);
+    return [...values, { field: UNKNOWN_FIELDS, value: unknown }];
   }
 
-  #fields(type: Message, object: Plain, depth: number): FieldValues {
-    const values: FieldValues = new Map();
+  #fields(type: Message, object: Plain, depth: number): FieldList {
+    const values: FieldList = [];
     for (const key of object.constructor === Object ? Object.keys(object) : keysOfInstance(type, object)) {
       try {
-        this.#property(type, key, object[key], values, depth);
+        this.#property(type, key, object, values, depth);
       } catch (error) {
         throw ValueError.within(`.${key}`, error);
       }
     }
     for (const field of type.requiredFields) {
-      if (!values.has(field)) throw new ValueError(`the required field ${field.key} is missing`);
+      if (!values.some((each) => each.field === field))
+        throw new ValueError(`the required field ${field.key} is missing`);
     }
     return values;
   }
 
-  #property(type: Message, key: string, value: unknown, values: FieldValues, depth: number): void {
+  #property(type: Message, key: string, object: Plain, values: FieldList, depth: number): void {
+    const value = object[key];
     if (value === undefined) return;
     const field = type.fieldsByName.get(key) ?? this.#extension(type, key);
     if (field === undefined) {
       const keys = clipText(type.fields.map((each) => each.key).join(', '));
       throw new ValueError(`${type.name} has no such field${keys === '' ? '' : `; it has ${keys}`}`);
     }
-    if (value === null && !holdsNull(field)) return;
-    if (field.name !== field.key && values.has(field))
+    if (!isSet(field, value)) return;
+    if (key !== field.key && Object.hasOwn(object, field.key) && isSet(field, object[field.key]))
       throw new ValueError(`the field is given twice, as ${field.name} and ${field.key}`);
-    const rival = field.oneof && [...values.keys()].find((each) => each.oneof === field.oneof);
+    const rival = field.oneof && values.find((each) => each.field.oneof === field.oneof)?.field;
     if (rival !== undefined)
       throw new ValueError(`${rival.key} is set too, and the oneof ${field.oneof!.name} holds one field`);
-    values.set(field, this.#field(field, value, depth));
+    values.push({ field, value: this.#field(field, value, depth) });
   }
 
   #extension(type: Message, key: string): Field | undefined {
@@ -143,7 +136,7 @@ export class ValueWriter {
     return items;
   }
 
-  #entries(entry: Message, map: unknown, depth: number): FieldValues[] {
+  #entries(entry: Message, map: unknown, depth: number): FieldList[] {
     if (!(map instanceof Map) && !isPlain(map)) throw ValueError.expected('an object', map);
     const keyField = entry.fieldsByNumber.get(1)!;
     const valueField = entry.fieldsByNumber.get(2)!;
@@ -155,7 +148,10 @@ export class ValueWriter {
         const written = this.#item(keyField, isBool ? key === 'true' : key, depth);
         if (keys?.has(written)) throw new ValueError(`the key ${written} is given twice`);
         keys?.add(written);
-        return new Map().set(keyField, written).set(valueField, this.#item(valueField, value, depth));
+        return [
+          { field: keyField, value: written },
+          { field: valueField, value: this.#item(valueField, value, depth) },
+        ];
       } catch (error) {
         throw ValueError.within(`[${JSON.stringify(String(key))}]`, error);
       }
@@ -201,13 +197,15 @@ function keysOfInstance(type: Message, object: Plain): string[] {
   return keys;
 }
 
-function holdsNull(field: Field): boolean {
+function isSet(field: Field, value: unknown): boolean {
+  if (value !== null) return value !== undefined;
   return field.label !== 'repeated' && (isWellKnown(field.message, 'Value') || field.enum?.fullName === NULL_VALUE);
 }
 
 function string(value: unknown): string {
   if (typeof value !== 'string') throw ValueError.expected('a string', value);
-  if (!value.isWellFormed()) throw new ValueError('the string has half of a surrogate pair, which UTF-8 cannot hold');
+  if (!(value as string & { isWellFormed(): boolean }).isWellFormed())
+    throw new ValueError('the string has half of a surrogate pair, which UTF-8 cannot hold');
   return value;
 }
 
