@@ -1,8 +1,8 @@
 /** Finds the files that a schema file refers to. */
-import { readdirSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { knownLength } from '../../base/bytes/byte-source.ts';
 import { recoverWith } from '../../base/errors.ts';
+import { disk } from '../../base/files/disk.ts';
 import { percentDecoded } from '../../base/text/percent-decoded.ts';
 import type { SchemaFile, SchemaTypeName } from '../../client/schemas/registry-types.ts';
 import { invalidSchema } from '../../schemas/format.ts';
@@ -117,7 +117,10 @@ class AvroFiles {
 
 function namesIn(folder: string): string[] {
   try {
-    return readdirSync(folder).sort();
+    return disk
+      .list(folder)
+      .map(({ name }) => name)
+      .sort();
   } catch {
     return [];
   }

@@ -1,6 +1,6 @@
 /** `sluice schemas register` and `check` */
-import { statSync } from 'node:fs';
 import { SluiceError } from '../../../base/errors.ts';
+import { disk } from '../../../base/files/disk.ts';
 import { visibleLines } from '../../../base/text/visible-text.ts';
 import { inContextOf, schemaTypeOf } from '../../../client/schemas/load-schema.ts';
 import type { SchemaReference, SchemaTypeName } from '../../../client/schemas/registry-types.ts';
@@ -78,7 +78,7 @@ async function withProposal<T>(
 ): Promise<T> {
   const file = await readSchemaFile('file', path);
   const { type = schemaTypeOf(file), importPath: folders, normalize } = options;
-  const wrong = folders.find((folder) => !statSync(folder, { throwIfNoEntry: false })?.isDirectory());
+  const wrong = folders.find((folder) => !disk.exists(folder));
   if (wrong !== undefined) throw invalidArgument('--import-path', wrong, 'there is no such folder');
   const given = options.reference.map(parseReference);
   return withRegistry(options, async (registry) => {
