@@ -99,7 +99,7 @@ export function exactNumberOf(text: string): number | bigint | ExactNumber {
   return isKept ? number : new ExactNumber(text);
 }
 
-function significantDigits(text: string): string {
+export function significantDigits(text: string): string {
   const digits = text.replace(/e.*|[-.]/gi, '');
   let start = 0;
   let end = digits.length;

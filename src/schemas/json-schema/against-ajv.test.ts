@@ -5,6 +5,7 @@ import { Ajv } from 'ajv';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { atDepth, fc } from '../../base/random-tests.test-support.ts';
 import { jsonSchemaFormat } from './json-schema.ts';
+import { PlainCheck } from './plain-check.ts';
 
 type Schema = Record<string, unknown> | boolean;
 
@@ -123,6 +124,10 @@ for (const [draft, Oracle] of [
       if (ajv) ajv.opts.unevaluated = false;
       const validate = ajv?.compile(schema as Schema);
       const codec = parsed.codec();
+      const plain = new PlainCheck(parsed.graph.root, 100_000, false);
+      for (const { value, payload } of samples.slice(0, 60)) {
+        assert.equal(plain.accepts(value), codec.check(payload) === undefined, `the fast path, for ${payload}`);
+      }
       const accepted = samples.map(({ value, payload }) => {
         if (validate === undefined) return codec.check(payload) === undefined;
         const isValid = validate(value);

@@ -1,4 +1,5 @@
 /** Checks the keywords of a schema and turns them into nodes. Keywords that its draft does not know are ignored. */
+import { SluiceError } from '../../base/errors.ts';
 import { clipText } from '../../base/text/clip-text.ts';
 import { Decimal } from '../decimal.ts';
 import { isJsonObject, type JsonObject, type JsonValue } from '../exact-json.ts';
@@ -17,24 +18,63 @@ const MAX_MULTIPLE_LENGTH = 100;
 
 const TYPES = ['null', 'boolean', 'integer', 'number', 'string', 'array', 'object'];
 
+/** As in Confluent's registry. */
+const DEFAULT_DRAFT: Draft = 7;
+/** The keywords that restrict values, by the draft that introduced them. */
+const KEYWORDS: Readonly<Record<Draft, string>> = {
+  4: `type enum minimum maximum exclusiveMinimum exclusiveMaximum multipleOf minLength maxLength pattern items minItems
+    maxItems uniqueItems properties patternProperties additionalProperties required minProperties maxProperties
+    dependencies allOf anyOf oneOf not`,
+  6: 'const contains propertyNames',
+  7: 'if',
+  2019: 'unevaluatedItems unevaluatedProperties dependentRequired dependentSchemas minContains maxContains $recursiveRef',
+  2020: 'prefixItems $dynamicRef',
+};
+const FIRST_DRAFTS = new Map(
+  Object.entries(KEYWORDS).flatMap(([draft, names]) =>
+    names.split(/\s+/).map((name) => [name, Number(draft) as Draft] as const),
+  ),
+);
+
 export interface SchemaGraph {
   readonly root: SchemaNode;
-  readonly nodeCount: number;
+  /** All subschemas. */
+  readonly places: readonly { readonly node: SchemaNode; readonly path: string; readonly byDefault?: JsonValue }[];
+  /** One line for each keyword that has no effect in its draft. */
+  readonly ignored: readonly string[];
 }
 
 /** Throws INVALID_SCHEMA. */
 export function buildNodes(documents: Documents, limits: SchemaLimits): SchemaGraph {
-  return new Builder(documents, limits).build();
+  try {
+    return new Builder(documents, limits, impliedDraft).build();
+  } catch (error) {
+    if (!(error instanceof SluiceError)) throw error;
+    // Registries hold schemas whose later keywords are wrong, because draft 07 does not look at them.
+    const graph = new Builder(documents, limits, () => DEFAULT_DRAFT).build();
+    return { ...graph, ignored: [`The schema is read as draft 07: ${error.message}`, ...graph.ignored] };
+  }
+}
+
+/** pydantic and TypeBox name no draft, and TypeBox mixes them. So each subschema gets the draft that its keywords need. */
+function impliedDraft(json: JsonObject): Draft {
+  let draft: Draft = typeof json.$ref === 'string' && json.$ref.includes('#/$defs/') ? 2019 : DEFAULT_DRAFT;
+  for (const keyword of Object.keys(json)) draft = Math.max(draft, FIRST_DRAFTS.get(keyword) ?? 0) as Draft;
+  return draft;
 }
 
 class Builder {
   readonly documents: Documents;
+  /** For subschemas without `$schema`. */
+  readonly draftOf: (json: JsonObject) => Draft;
+  readonly ignored: string[] = [];
   readonly #limits: SchemaLimits;
   readonly #nodes = new Map<JsonObject, { node: SchemaNode; resource: Resource; path: string }>();
   readonly #patterns = new Map<string, Pattern>();
   #patternsCost = 0;
 
-  constructor(documents: Documents, limits: SchemaLimits) {
+  constructor(documents: Documents, limits: SchemaLimits, draftOf: Builder['draftOf']) {
+    this.draftOf = draftOf;
     this.documents = documents;
     this.#limits = limits;
   }
@@ -47,7 +87,8 @@ class Builder {
       fill(node, new Keywords(this, schema, resource, path));
     const heights = new Map<SchemaNode, number>();
     for (const { node, path } of this.#nodes.values()) this.#heightInPlace(node, 0, heights, path);
-    return { root, nodeCount: this.#nodes.size };
+    const places = [...this.#nodes].map(([schema, { node, path }]) => ({ node, path, byDefault: schema.default }));
+    return { root, places, ignored: this.ignored };
   }
 
   nodeOf({ schema, resource }: Located, path: string): SchemaNode {
@@ -105,7 +146,9 @@ function fill(node: SchemaNode, keywords: Keywords): void {
   if (typeof json.format === 'string') node.format = json.format;
   const targets = keywords.targets();
   // Before 2019-09, the keywords beside a $ref have no effect.
-  if (draft < 2019 && targets.length > 0) {
+  const isOnlyReference = draft < 2019 && targets.length > 0;
+  keywords.noteIgnored(isOnlyReference);
+  if (isOnlyReference) {
     node.allOf = targets;
     return;
   }
@@ -205,13 +248,24 @@ class Keywords {
   constructor(builder: Builder, json: JsonObject, resource: Resource, path: string) {
     this.builder = builder;
     this.json = json;
-    this.draft = resource.draft;
+    this.draft = resource.draft ?? builder.draftOf(json);
     this.#resource = resource;
     this.#path = path;
   }
 
   fail(keyword: string, expected: string): never {
     throw invalidSchema(`${clipText(this.#path)}.${keyword} must be ${expected}`);
+  }
+
+  noteIgnored(isOnlyReference: boolean): void {
+    for (const keyword of Object.keys(this.json)) {
+      const first = FIRST_DRAFTS.get(keyword);
+      if (first === undefined || (first <= this.draft && !isOnlyReference)) continue;
+      const place = `${isOnlyReference ? 'beside $ref ' : ''}in draft ${this.draft}`;
+      this.builder.ignored.push(
+        `${clipText(this.#path)}.${keyword} has no effect ${place}. Name a later draft in $schema.`,
+      );
+    }
   }
 
   targets(): SchemaNode[] {

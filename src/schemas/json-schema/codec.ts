@@ -5,7 +5,11 @@ import { clipText } from '../../base/text/clip-text.ts';
 import { ExactNumber, exactNumberOf, type JsonValue, parseExactJson, stringifyExactJson } from '../exact-json.ts';
 import type { SchemaCodec } from '../format.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
+import { ValueError } from '../value-error.ts';
 import type { SchemaGraph } from './build-nodes.ts';
+import { PlainCheck } from './plain-check.ts';
+import { forProgram, fromProgram, type LongNumbers } from './program-values.ts';
+import { ALWAYS, type SchemaNode } from './schema-node.ts';
 import { Budget, TooMuchWork, Validator } from './validator.ts';
 
 /** The work for one payload. A step is one value against one subschema. */
@@ -14,24 +18,47 @@ const STEPS_PER_NODE = 10;
 const STEPS_PER_BYTE = 50;
 const MAX_STEPS = 2_000_000;
 
+/** Finds every number that `JSON.parse` may round, and some harmless texts. */
+const LONG_NUMBER = /\d(?:[\d.]{15}|[eE][+-]?\d{3,}(?:[\s,\]}]|$))/;
+const NO_PREFIX = Buffer.alloc(0);
+
+export interface JsonCodecOptions {
+  /** With false, every JSON value passes. */
+  readonly validate?: boolean;
+  readonly checkFormats?: boolean;
+  readonly longNumbers?: LongNumbers;
+}
+
 export class JsonSchemaCodec implements SchemaCodec {
   readonly name: string | undefined;
-  readonly #graph: SchemaGraph;
+  readonly #root: SchemaNode;
+  readonly #baseSteps: number;
+  readonly #checksFormats: boolean;
+  readonly #longNumbers: LongNumbers;
+  readonly #plain: PlainCheck;
 
-  constructor(graph: SchemaGraph, name: string | undefined) {
-    this.#graph = graph;
+  constructor(graph: SchemaGraph, name: string | undefined, options: JsonCodecOptions) {
     this.name = name;
+    this.#root = options.validate === false ? ALWAYS : graph.root;
+    this.#baseSteps = BASE_STEPS + STEPS_PER_NODE * graph.places.length;
+    this.#checksFormats = options.checkFormats ?? false;
+    this.#longNumbers = options.longNumbers ?? 'fail';
+    this.#plain = new PlainCheck(this.#root, MAX_STEPS, this.#checksFormats);
   }
 
   decode(payload: Buffer): unknown {
-    let hasRounding = false;
-    const value = this.#decode(payload, (text) => {
-      const number = exactNumberOf(text);
-      hasRounding ||= number instanceof ExactNumber;
-      return number;
-    });
-    // The check needs all digits of a fraction, but a program expects a number.
-    return hasRounding ? parseExactJson(payload.toString(), { number: numberForPrograms }) : value;
+    return this.decodeFrom(payload, 0);
+  }
+
+  decodeFrom(bytes: Buffer, start: number): unknown {
+    const plain = parseIfExact(bytes.toString(undefined, start));
+    if (this.#plain.accepts(plain)) return plain;
+    const value = this.#decode(bytes.subarray(start), exactNumberOf);
+    try {
+      return forProgram(value, this.#longNumbers);
+    } catch (error) {
+      throw this.#failed('DESERIALIZATION_FAILED', error);
+    }
   }
 
   decodeJson(payload: Buffer): JsonValue {
@@ -39,15 +66,35 @@ export class JsonSchemaCodec implements SchemaCodec {
   }
 
   encode(value: unknown): Buffer {
-    let payload: Buffer;
+    return this.encodeAfter(NO_PREFIX, value);
+  }
+
+  encodeAfter(prefix: Buffer, value: unknown): Buffer {
+    const text = this.#plain.accepts(value) ? JSON.stringify(value) : this.#exactText(value);
+    const bytes = Buffer.allocUnsafe(prefix.length + Buffer.byteLength(text));
+    for (let at = 0; at < prefix.length; at++) bytes[at] = prefix[at]!;
+    bytes.write(text, prefix.length);
+    return bytes;
+  }
+
+  #exactText(value: unknown): string {
+    let json: JsonValue;
     try {
-      payload = Buffer.from(stringifyExactJson(value));
+      json = fromProgram(value);
     } catch (error) {
-      throw new SluiceError('SERIALIZATION_FAILED', messageOf(error), { cause: error });
+      throw this.#failed('SERIALIZATION_FAILED', error);
     }
-    const problem = this.check(payload);
+    if (this.#plain.accepts(json)) return JSON.stringify(json);
+    const text = stringifyExactJson(json);
+    const problem = this.check(Buffer.from(text));
     if (problem !== undefined) throw new SluiceError('SERIALIZATION_FAILED', problem);
-    return payload;
+    return text;
+  }
+
+  #failed(code: SluiceError['code'], cause: unknown): SluiceError {
+    return new SluiceError(code, cause instanceof ValueError ? cause.describe(this.name ?? '$') : messageOf(cause), {
+      cause,
+    });
   }
 
   encodeJson(value: JsonValue): Buffer {
@@ -77,20 +124,26 @@ export class JsonSchemaCodec implements SchemaCodec {
   }
 
   #problemOf(value: JsonValue, bytes: number): string | undefined {
-    const { root, nodeCount } = this.#graph;
-    const budget = new Budget(Math.min(MAX_STEPS, BASE_STEPS + STEPS_PER_NODE * nodeCount + STEPS_PER_BYTE * bytes));
-    const validator = new Validator(budget);
+    const root = this.#root;
+    const budget = new Budget(Math.min(MAX_STEPS, this.#baseSteps + STEPS_PER_BYTE * bytes));
+    const validator = new Validator(budget, true, this.#checksFormats);
     const failure = validator.check(root, value);
     if (failure === undefined) return undefined;
     // In `not` or `oneOf`, a pattern that is assumed to match can refuse a valid value.
-    if (validator.hasGuessed && new Validator(budget, false).check(root, value) === undefined) return undefined;
+    if (validator.hasGuessed && new Validator(budget, false, this.#checksFormats).check(root, value) === undefined)
+      return undefined;
     return `${clipText((this.name ?? '$') + failure.path)} ${failure.problem()}`;
   }
 }
 
-function numberForPrograms(text: string): JsonValue {
-  const number = exactNumberOf(text);
-  return number instanceof ExactNumber ? Number(text) : number;
+/** Undefined if the text needs the exact parser. Bytes that are not UTF-8 have become U+FFFD. */
+function parseIfExact(text: string): unknown {
+  if (LONG_NUMBER.test(text) || text.includes('\ufffd')) return undefined;
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Keeps the zero of `19.90`. */

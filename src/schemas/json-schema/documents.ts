@@ -6,8 +6,6 @@ import { invalidSchema } from '../format.ts';
 
 export type Draft = 4 | 6 | 7 | 2019 | 2020;
 
-/** As in Confluent's registry. */
-const DEFAULT_DRAFT: Draft = 7;
 const DEFAULT_BASE = 'schema://registry/';
 const MAX_URI_LENGTH = 2000;
 
@@ -26,7 +24,8 @@ const MAP_KEYWORDS = new Set([
 export interface Resource {
   readonly root: JsonValue;
   readonly uri: string;
-  readonly draft: Draft;
+  /** Undefined if no `$schema` names one. */
+  readonly draft: Draft | undefined;
   readonly anchors: Map<string, JsonObject>;
 }
 
@@ -42,7 +41,7 @@ export class Documents {
   readonly #resourceOf = new Map<JsonValue, Resource>();
 
   constructor(main: JsonValue, references: readonly { readonly name: string; readonly schema: JsonValue }[]) {
-    this.main = this.#addResource(main, DEFAULT_BASE, DEFAULT_DRAFT);
+    this.main = this.#addResource(main, DEFAULT_BASE, undefined);
     for (const { name, schema } of references) {
       const uri = absolute(name, this.main.uri);
       const resource = this.#addResource(schema, uri, this.main.draft);
@@ -87,7 +86,7 @@ export class Documents {
     return overrides ? { schema: outer, resource: this.main } : target;
   }
 
-  #addResource(root: JsonValue, base: string, outerDraft: Draft): Resource {
+  #addResource(root: JsonValue, base: string, outerDraft: Draft | undefined): Resource {
     const draft = draftOf(root) ?? outerDraft;
     const resource = { root, uri: absolute(idOf(root, draft), base), draft, anchors: new Map() };
     if (!this.#byUri.has(resource.uri)) this.#byUri.set(resource.uri, resource);
@@ -121,7 +120,7 @@ function draftOf(schema: JsonValue): Draft | undefined {
   return number === undefined ? undefined : (Number(number) as Draft);
 }
 
-function idOf(schema: JsonValue, draft: Draft): string {
+function idOf(schema: JsonValue, draft: Draft | undefined): string {
   if (!isJsonObject(schema)) return '';
   const id = draft === 4 ? (schema.id ?? schema.$id) : schema.$id;
   return typeof id === 'string' ? id : '';

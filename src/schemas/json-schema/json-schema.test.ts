@@ -93,7 +93,8 @@ test('numbers are checked and converted with all their digits', () => {
   separates({ uniqueItems: true }, '[9007199254740992,9007199254740993]', '[{"a":1,"b":2},{"b":2,"a":1.0}]');
   const codec = parse(true).codec();
   const payload = Buffer.from('[9007199254740993,19.90,0.10000000000000000001]');
-  assert.deepEqual(codec.decode(payload), [9007199254740993n, 19.9, 0.1]);
+  assert.deepEqual(codec.decode(Buffer.from('[9007199254740993,19.90]')), [9007199254740993n, 19.9]);
+  assert.throws(() => codec.decode(payload), /\[2\]: a number cannot hold/);
   assert.equal(stringifyExactJson(codec.decodeJson(payload)), payload.toString());
   assert.deepEqual(codec.encodeJson(codec.decodeJson(payload)), payload);
   assert.equal(
@@ -124,7 +125,7 @@ test('patterns run in linear time, and those that RE2 cannot run refuse nothing'
   separates({ pattern: '^(?!\\.)(?!.*\\.\\.)(?=.*\\d)[a-z.\\d]+$' }, '"a.1"', '"a..1"');
   separates({ pattern: '^[\\s\\u00e9]\\s\\p{L}(?<!x)[^]$' }, '"é\u00a0ü\\n"', '"é xa"');
   separates({ pattern: '^\\p{Letter}\\p{Script=Greek}$' }, '"éα"', '"éa"');
-  for (const pattern of ['(?i)[a-\\uffff]!', 'a(?=b)', '(a)\\1', '^(?=a)b|c', '^a{2000}$']) {
+  for (const pattern of ['(?i)[a-\\uffff]!', 'a(?=b)', '(a)\\1', '^(?=a)b|c', '^(ab){2000}$']) {
     assert.equal(problemOf({ pattern }, '"x"'), undefined, pattern);
     assert.equal(problemOf({ not: { pattern } }, '"x"'), undefined, pattern);
   }

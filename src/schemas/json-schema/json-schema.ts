@@ -3,6 +3,7 @@ import { clipText } from '../../base/text/clip-text.ts';
 import { Decimal } from '../decimal.ts';
 import { isJsonObject, type JsonObject, type JsonValue, parseExactJson, stringifyExactJson } from '../exact-json.ts';
 import {
+  type CodecOptions,
   checkSourceSize,
   invalidSchema,
   type ParsedSchema,
@@ -12,17 +13,19 @@ import {
 } from '../format.ts';
 import { DEFAULT_SCHEMA_LIMITS, type SchemaLimits } from '../limits.ts';
 import { buildNodes, type SchemaGraph } from './build-nodes.ts';
-import { JsonSchemaCodec } from './codec.ts';
+import { type JsonCodecOptions, JsonSchemaCodec } from './codec.ts';
 import { compareSchemas } from './compare/compare.ts';
 import { Documents } from './documents.ts';
 import { typeScriptOf } from './typescript.ts';
 import { normalizedJson } from './values.ts';
+import { warningsOf } from './warnings.ts';
 
 export const jsonSchemaFormat: SchemaFormat<JsonSchema> = {
   type: 'JSON',
   parse: (source, limits = DEFAULT_SCHEMA_LIMITS) => new JsonSchema(source, limits),
   compare: (reader, writer, options = {}) =>
     compareSchemas(reader.graph.root, writer.graph.root, reader.name ?? writer.name ?? '$', options),
+  warnings: (proposed) => proposed.warnings(),
 };
 
 export class JsonSchema implements ParsedSchema {
@@ -60,8 +63,12 @@ export class JsonSchema implements ParsedSchema {
     return normalizedJson(parseExactJson(this.#text));
   }
 
-  codec(): SchemaCodec {
-    return new JsonSchemaCodec(this.graph, this.name);
+  warnings(checksFormats = false): string[] {
+    return warningsOf(this.graph, checksFormats);
+  }
+
+  codec(options: CodecOptions & JsonCodecOptions = {}): SchemaCodec {
+    return new JsonSchemaCodec(this.graph, this.name, options);
   }
 
   typeScript(options: { readonly rootName?: string } = {}): string {

@@ -1,7 +1,7 @@
 /**
  * The regular expressions of schemas. They run in RE2, whose time is linear in the text. RE2 has no lookarounds or
- * backreferences. Lookaheads right after `^`, the usual place, run as patterns of their own. Other patterns that RE2
- * cannot run are valid, but cannot be tested.
+ * backreferences. Lookaheads right after `^`, the usual place, run as patterns of their own. Simple patterns run in
+ * JavaScript's engine, which is faster and takes counts above 1000. All others are valid, but cannot be tested.
  */
 import type * as Re2 from 're2js';
 import { loadPackage } from '../../base/process/load-package.ts';
@@ -25,7 +25,7 @@ const IN_RE2 = new Map([
 ]);
 
 interface Part {
-  readonly program: Re2.RE2JS;
+  readonly program: { test(text: string): boolean };
   readonly mustMatch: boolean;
 }
 
@@ -54,15 +54,30 @@ export class Pattern {
     }
     // To ignore case, RE2 visits each character of a range, and a range of Unicode can have a hundred thousand.
     if (/\(\?[a-zA-Z]*i/.test(source) && /\\[pPux]|[^ -~]/.test(source)) return;
-    this.#parts = compile(tokens);
+    this.#parts = compileSimple(tokens) ?? compile(tokens);
     if (this.#parts === undefined && !isJavaScriptPattern(source)) {
       throw invalidSchema(`The pattern ${clipText(source)} is not a regular expression`);
     }
   }
 
-  /** Undefined if RE2 cannot run the pattern. */
+  get canRun(): boolean {
+    return this.#parts !== undefined;
+  }
+
+  /** Undefined if the pattern cannot run. */
   test(text: string): boolean | undefined {
     return this.#parts?.every(({ program, mustMatch }) => program.test(text) === mustMatch);
+  }
+}
+
+/** With one start and one repetition to backtrack into, the work for each character is at most the pattern's size. */
+function compileSimple(tokens: readonly string[]): Part[] | undefined {
+  if (tokens[0] !== '^' || tokens.some((token) => /^[(|]/.test(token))) return undefined;
+  if (tokens.filter((token) => /^[?*+{]/.test(token) && !/^\{\d{1,3}\}$/.test(token)).length > 1) return undefined;
+  try {
+    return [{ program: new RegExp(tokens.join(''), 'u'), mustMatch: true }];
+  } catch {
+    return undefined;
   }
 }
 

@@ -7,6 +7,7 @@ import { clipText } from '../../base/text/clip-text.ts';
 import { ExactNumber, isJsonObject, type JsonObject, type JsonValue } from '../exact-json.ts';
 import type { Pattern } from './pattern.ts';
 import { ANY_COUNT, type Bound, NEVER, type Range, type SchemaNode } from './schema-node.ts';
+import { STRING_FORMATS } from './string-formats.ts';
 import { decimalOf, describeKinds, isNumber, type JsonNumber, kindOf, normalizedJson, propertyStep } from './values.ts';
 
 /** Of schemas in schemas while one value is checked. It keeps the stack from overflowing. */
@@ -57,12 +58,14 @@ export class Validator {
   hasGuessed = false;
   readonly #budget: Budget;
   readonly #guess: boolean;
+  readonly #checksFormats: boolean;
   /** Without these, references that share their targets would need exponential time. */
   readonly #results = new Map<SchemaNode, Map<JsonValue, { failure?: Failure; evaluated?: Evaluated }>>();
   #nesting = 0;
 
   /** `guess` is the result of patterns that cannot be tested. */
-  constructor(budget: Budget, guess = true) {
+  constructor(budget: Budget, guess = true, checksFormats = false) {
+    this.#checksFormats = checksFormats;
     this.#budget = budget;
     this.#guess = guess;
   }
@@ -105,7 +108,11 @@ export class Validator {
     return undefined;
   }
 
-  #checkString({ length, pattern }: SchemaNode, text: string): Failure | undefined {
+  #checkString({ length, pattern, format }: SchemaNode, text: string): Failure | undefined {
+    if (this.#checksFormats && format !== undefined) {
+      this.#budget.spend(text.length / CHARACTERS_PER_STEP);
+      if (STRING_FORMATS.get(format)?.(text) === false) return fail(() => `must have the format ${format}`);
+    }
     if (length !== ANY_COUNT) {
       this.#budget.spend(text.length / CHARACTERS_PER_STEP);
       let count = 0;
