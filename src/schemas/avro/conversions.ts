@@ -4,8 +4,16 @@ import { isUtf8 } from 'node:buffer';
 import { ValueError } from '../value-error.ts';
 import { isPromotable, namesMatch } from './compare.ts';
 import { bytesOfUnscaled, unscaledOf } from './decimals.ts';
-import { type LogicalType, logicalTypeOf } from './logical-types.ts';
-import { type AvroType, branchName, describeType, isNamed, type NamedType, type UnionType } from './types.ts';
+import { logicalTypeOf } from './logical-types.ts';
+import {
+  type AvroType,
+  branchName,
+  describeType,
+  isNamed,
+  type LogicalType,
+  type NamedType,
+  type UnionType,
+} from './types.ts';
 
 /** By Avro's rules, without a look at the content. Neither type is a union. */
 export function isResolvable(reader: AvroType, writer: AvroType): boolean {

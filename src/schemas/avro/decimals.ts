@@ -2,7 +2,7 @@
 
 import { ExactNumber } from '../exact-json.ts';
 import { ValueError } from '../value-error.ts';
-import type { LogicalType } from './logical-types.ts';
+import type { LogicalType } from './types.ts';
 
 /** Converting between digits and bytes takes more than linear time. */
 export const MAX_DECIMAL_DIGITS = 1000;

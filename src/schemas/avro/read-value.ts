@@ -7,7 +7,7 @@ import { matchingFields } from './compare.ts';
 import { branchesFor, conversionOf, describeMeaning, isReadable } from './conversions.ts';
 import { defaultOf, MAX_DEFAULT_VALUES } from './defaults.ts';
 import { Input } from './input.ts';
-import { logicalTypeOf, type ValueStyle } from './logical-types.ts';
+import { logicalTypeOf } from './logical-types.ts';
 import { fieldsReader, type Read, type ReadStep } from './record-code.ts';
 import { skipValue } from './skip-value.ts';
 import {
@@ -18,6 +18,7 @@ import {
   type PrimitiveKind,
   type RecordType,
   type UnionType,
+  type ValueStyle,
 } from './types.ts';
 import { layoutOf } from './unions.ts';
 

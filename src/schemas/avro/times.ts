@@ -1,7 +1,7 @@
 /** Dates, times of day and timestamps. */
 
 import { ValueError } from '../value-error.ts';
-import type { LogicalType } from './logical-types.ts';
+import type { LogicalType } from './types.ts';
 
 const DAY_MS = 86_400_000;
 const MAX_DATE_MS = 8.64e15;

@@ -77,6 +77,26 @@ export interface FixedType extends Definition {
   readonly size: number;
 }
 
+/** Whom a value is for: programs, or people who read JSON. */
+export type ValueStyle = 'program' | 'json';
+
+export interface LogicalType {
+  /** For messages. */
+  readonly name: string;
+  /** Values convert only between types of the same quantity. */
+  readonly quantity: 'decimal' | 'uuid' | 'date' | 'time' | 'timestamp';
+  /** The digits after the point of a decimal, or of the seconds of a time. */
+  readonly digits: number;
+  /** Of a timestamp, if its type tells it. */
+  readonly zone?: 'UTC' | 'local';
+  /** What programs get. Without it, they get the underlying type, and `read` is called only for JSON. */
+  readonly programType?: 'string' | 'Date';
+  readonly jsonType: 'string' | 'number';
+  read(wire: unknown, style: ValueStyle): unknown;
+  /** Returns a value of the underlying type. What it does not recognize, it returns unchanged. */
+  write(value: unknown): unknown;
+}
+
 export function isPrimitiveKind(name: string): name is PrimitiveKind {
   return PRIMITIVES.includes(name as PrimitiveKind);
 }

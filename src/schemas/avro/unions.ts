@@ -4,8 +4,8 @@
  */
 
 import { ExactNumber } from '../exact-json.ts';
-import { logicalTypeOf, type ValueStyle } from './logical-types.ts';
-import { type AvroType, branchName, type UnionType } from './types.ts';
+import { logicalTypeOf } from './logical-types.ts';
+import { type AvroType, branchName, type UnionType, type ValueStyle } from './types.ts';
 
 export type Shape = 'null' | 'boolean' | 'number' | 'bigint' | 'string' | 'Buffer' | 'Date' | 'array' | 'object';
 

@@ -5,10 +5,10 @@ import { Decimal } from '../decimal.ts';
 import { ExactNumber } from '../exact-json.ts';
 import { shortestFloat } from '../shortest-float.ts';
 import { ValueError } from '../value-error.ts';
-import { logicalTypeOf, type ValueStyle } from './logical-types.ts';
+import { logicalTypeOf } from './logical-types.ts';
 import type { Output } from './output.ts';
 import type { Write } from './record-code.ts';
-import type { AvroType } from './types.ts';
+import type { AvroType, ValueStyle } from './types.ts';
 
 export function scalarWriter(type: AvroType, style: ValueStyle): Write {
   const logical = logicalTypeOf(type);

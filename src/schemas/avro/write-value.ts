@@ -4,7 +4,7 @@ import { clipText } from '../../base/text/clip-text.ts';
 import { ValueError } from '../value-error.ts';
 import { defaultOf } from './defaults.ts';
 import { checkDepth } from './input.ts';
-import { logicalTypeOf, type ValueStyle } from './logical-types.ts';
+import { logicalTypeOf } from './logical-types.ts';
 import { fieldsWriter, type Write } from './record-code.ts';
 import {
   type AvroType,
@@ -14,6 +14,7 @@ import {
   isNullable,
   type RecordType,
   type UnionType,
+  type ValueStyle,
 } from './types.ts';
 import { layoutOf, type Shape, shapeOfType, shapeOfValue } from './unions.ts';
 import { Fit, fitOf, scalarWriter } from './write-scalar.ts';
