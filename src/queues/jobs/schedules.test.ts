@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { ErrorCode } from '../../protocol/error-codes.ts';
 import { SCHEDULED_SEQUENCE } from '../../records/delivery-time.ts';
+import { refuseAppend } from '../../storage/log/prepare-append.ts';
 import { type Declaration, scheduledTimesIn } from './schedules.ts';
 import { type TestLedger, withLedger } from './test-ledger.test-support.ts';
 
@@ -26,6 +28,8 @@ function timesOfJobs(queue: TestLedger): string[] {
 for (const [what, cron, day, times] of [
   ['a time that summer time skips', '30 2 * * *', '2027-03-28', ['01:00']],
   ['a time that its end repeats', '30 2 * * *', '2027-10-31', ['00:30']],
+  ['a skipped time among several', '30 2,14 * * *', '2027-03-28', ['01:00']],
+  ['a repeated time among several', '15,30 2,14 * * *', '2027-10-31', ['00:15', '00:30']],
   ['each hour of that night', '0 * * * *', '2027-10-31', ['01:00', '02:00', '03:00']],
 ] as const) {
   it(`adds one job for ${what}, whoever leads and declares it`, () =>
@@ -71,4 +75,15 @@ it('refuses invalid schedules, and batches of clients that claim to be scheduled
       false,
     );
     assert.equal(queue.source.log.nextOffset, 0);
+  }));
+
+it('tries one schedule a second while the partition refuses jobs', (t) =>
+  withLedger({}, async (queue) => {
+    for (const name of 'abc') declare(queue, { name, everyMs: MINUTE });
+    const append = t.mock.method(queue.source, 'append', () => refuseAppend(ErrorCode.NOT_ENOUGH_REPLICAS, 'too few'));
+    await queue.pass(MINUTE);
+    assert.equal(append.mock.callCount(), 1);
+    append.mock.restore();
+    await queue.pass(1000);
+    assert.equal(timesOfJobs(queue).length, 3);
   }));

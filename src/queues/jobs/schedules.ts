@@ -1,8 +1,9 @@
 /** Adds a job at each time of a schedule. The job itself records its time, so a new leader neither repeats nor skips one. */
 import type { Clock, Timer } from '../../base/clock.ts';
-import { messageOf } from '../../base/errors.ts';
+import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { MAX_JOB_ID_BYTES, MAX_SCHEDULE_BYTES, MAX_SCHEDULES } from '../../protocol/apis/job-limits.ts';
+import { errorName } from '../../protocol/error-codes.ts';
 import type { ScheduleFact, SnapshotItem } from '../../protocol/state/job-facts.ts';
 import { BatchWriter, buildBatch } from '../../records/builder.ts';
 import { DELIVER_AT_HEADER, SCHEDULED_SEQUENCE } from '../../records/delivery-time.ts';
@@ -117,6 +118,8 @@ export class Schedules {
         sleepMs = Math.min(sleepMs, nextMsOf(schedule) - nowMs);
       } catch (error) {
         this.problem = `schedule ${schedule.name}: ${messageOf(error)}`;
+        // The partition would refuse the others too, and their missed times are expensive to compute.
+        if (error instanceof SluiceError) break;
       }
     }
     if (this.#byName.size > 0)
@@ -144,7 +147,7 @@ export class Schedules {
       { origin: 'coordinator' },
       ALL_REPLICAS,
     );
-    if (!outcome.ok) throw new Error(outcome.message);
+    if (!outcome.ok) throw new SluiceError(errorName(outcome.errorCode), outcome.message);
     // A failed write or flush closes the ledger.
     outcome.durable?.catch(() => undefined);
     schedule.lastMs = lastMs;
