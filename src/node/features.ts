@@ -120,6 +120,7 @@ function createQueues(node: NodeContext, core: Core) {
     deadLetters,
     settingsOf,
   });
+  ledgers.onLoaded = (ledger) => partitions.resumeDeadLetters(ledger);
   let metrics: QueueMetrics | undefined;
   const feature: Feature = {
     metrics: async () => {

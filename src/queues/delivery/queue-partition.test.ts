@@ -4,9 +4,11 @@ import { seededRandom } from '../../base/random.ts';
 import { forEachSeed, isThorough } from '../../base/random-tests.test-support.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { QueueLimit } from '../../protocol/apis/queue-tags.ts';
+import { JobState } from '../../protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { buildBatch } from '../../records/builder.ts';
 import { withDirectory } from '../../storage/log/log.test-support.ts';
+import { refuseAppend } from '../../storage/log/prepare-append.ts';
 import { AcknowledgeType } from '../share/acknowledgement-batches.ts';
 import { type Job, LOCK_MS, TestQueue } from '../share/test-queue.test-support.ts';
 
@@ -377,3 +379,34 @@ it('ends every job, and keeps each key in order and its counts right, whatever h
       assert.deepEqual([[...unfinished], await queue.counts()], [[], {}]);
     }),
   ));
+
+it('repeats no job while the disk is full, and keeps its ledger for retention and DeleteRecords', (t) =>
+  withQueue({}, async (queue) => {
+    const source = queue.sources[0]!;
+    queue.keepsLocks = false;
+    queue.add(['a']);
+    const jobs = await queue.fetch('m');
+    Object.defineProperty(source.log, 'isDiskFull', { value: true, configurable: true });
+    const append = t.mock.method(source, 'append', () => refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'full'));
+    assert.deepEqual(await queue.acknowledge('m', jobs, accept), [ErrorCode.NOT_LEADER_OR_FOLLOWER]);
+    for (let second = 0; second < 3; second++) {
+      await queue.advance(1000);
+      assert.deepEqual(await queue.counts(), { waiting: 1 });
+      assert.deepEqual(await queue.fetch('m'), []);
+      assert.equal([...queue.ledgers.loaded()].length, 1);
+    }
+    Reflect.deleteProperty(source.log, 'isDiskFull');
+    append.mock.restore();
+    await queue.advance(1000);
+    assert.deepEqual(attemptsOf(await queue.fetch('m')), ['a#1']);
+  }));
+
+it('writes the dead letters of an earlier leader without a worker', () =>
+  withQueue({}, async (queue) => {
+    queue.add(['a']);
+    (await queue.table()).change(0, { state: JobState.dying, attempts: 1, losses: 0, timeMs: 1 });
+    await queue.settle();
+    queue.raiseLeaderEpoch();
+    await queue.advance(1000);
+    assert.equal(queue.dead.length, 1);
+  }));

@@ -141,11 +141,36 @@ export class QueuePartition implements GroupPartition, QueueCalls {
 
   async describe(): Promise<QueueCounts | ErrorCode> {
     this.wasUsed = true;
+    if (this.#deliveries === undefined && this.#waitsForSpace) return this.#describeWithoutDelivery();
     const ledger = this.#deliveries?.ledger ?? (await this.#load({ begins: false }));
     if (typeof ledger === 'number') return ledger;
     if (this.isClosed) return NOT_LEADER.errorCode;
     const deliveries = this.#deliveries;
     return deliveries === undefined ? countWithoutTable(ledger, this.#dependencies.clock) : countJobs(deliveries);
+  }
+
+  async #describeWithoutDelivery(): Promise<QueueCounts | ErrorCode> {
+    const key = this.#key;
+    const ledger = await this.#dependencies.ledgers.of(this.source);
+    if (typeof ledger === 'number') return ledger;
+    if (this.isClosed) return NOT_LEADER.errorCode;
+    if (this.#deliveries !== undefined) return countJobs(this.#deliveries);
+    const table = new Map(ledger.tables()).get(key.groupId);
+    if (table === undefined) return countWithoutTable(ledger, this.#dependencies.clock);
+    const ignore = () => undefined;
+    const deliveries = new JobDeliveries({ key, ledger, table, wake: ignore, onClosed: ignore }, this.#dependencies);
+    const counts = countJobs(deliveries);
+    deliveries.close();
+    return counts;
+  }
+
+  /**
+   * Each change would fail and close the ledger, so jobs and dead letters would repeat every second, and neither retention nor
+   * DeleteRecords could make room. With a replica to spare, the failure makes that one the leader instead.
+   */
+  get #waitsForSpace(): boolean {
+    const { log, state, effectiveMinIsr } = this.source;
+    return !log.hasRoomForFacts && state.inSyncReplicas.length <= effectiveMinIsr;
   }
 
   get problem(): Problem | undefined {
@@ -228,6 +253,7 @@ export class QueuePartition implements GroupPartition, QueueCalls {
     const key = this.#key;
     const ledger = await this.#dependencies.ledgers.of(this.source);
     if (typeof ledger === 'number') return ledger;
+    if (this.#waitsForSpace) return ErrorCode.KAFKA_STORAGE_ERROR;
     const table = await ledger.table(key.groupId, options);
     if (this.isClosed) return NOT_LEADER.errorCode;
     this.#stateFailure = undefined;

@@ -97,18 +97,21 @@ function known(offset: Offset): AddedJob {
 }
 
 function duplicateFinder(
-  { state, unindexedIds, clock }: JobLedger,
+  { state, source, unindexedIds, clock }: JobLedger,
   retryAgeMs: number,
 ): (id: string) => Offset | undefined {
   const keptMs = Math.max(state.limits.keepIdsMs, retryAgeMs);
   const keptFromMs = keptMs > 0 ? clock.wallMs() - keptMs : Infinity;
+  // The queue's own group decides. Otherwise a group that somebody has used once would keep each id for ever.
+  const own = state.all.get(state.nameOf(source.topic));
   return (id) => {
     const unindexed = unindexedIds.get(id);
     if (unindexed !== undefined) return unindexed;
     const hash = hashId(id);
     for (const table of state.all.values()) {
       const row = table.rowWithId(hash);
-      if (row !== undefined && (!isFinished(row.state) || row.timeMs >= keptFromMs)) return row.offset;
+      if (row === undefined || (own !== undefined && table !== own && row.offset < own.indexedTo)) continue;
+      if (!isFinished(row.state) || row.timeMs >= keptFromMs) return row.offset;
     }
     return undefined;
   };

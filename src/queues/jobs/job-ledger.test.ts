@@ -279,3 +279,67 @@ describe('retention', () => {
       }));
   }
 });
+
+describe('a ledger whose jobs one group has finished', () => {
+  for (const [what, groupId] of [
+    ['a reset', 't'],
+    ['a new group', 'other'],
+  ] as const) {
+    it(`holds retention back for the jobs of ${what}`, () =>
+      withLedger({}, async (queue) => {
+        const { log } = queue.source;
+        await queue.add(['a', 'b']);
+        await queue.finish([0, 1]);
+        await queue.settle(queue.ledger.snapshots.write());
+        assert.ok(log.retainedFrom > 1);
+        if (groupId === 't') await queue.settle(queue.ledger.reset('t', 0));
+        assert.deepEqual(await queue.unfinished(groupId), [0, 1]);
+        assert.equal(log.retainedFrom, 0);
+        await queue.reload();
+        await queue.settle(log.flush());
+        assert.equal(log.retainedFrom, 0);
+      }));
+  }
+
+  it('refuses DeleteRecords with too few in-sync replicas, and cancels nothing', () =>
+    withLedger({}, async (queue) => {
+      const { source } = queue;
+      await queue.add(['a', 'b']);
+      await queue.finish([0]);
+      source.update({ ...source.state, partitionEpoch: 1, replicas: [1, 2] });
+      source.setMinInSyncReplicas(2);
+      assert.equal(await queue.ledger.cancelBelow(2), ErrorCode.NOT_ENOUGH_REPLICAS);
+      assert.deepEqual(await queue.unfinished(), [1]);
+    }));
+
+  it('frees an id although a group that nobody uses still has its job', () =>
+    withLedger({}, async (queue) => {
+      await queue.table();
+      await queue.table('abandoned');
+      await queue.add(['a', 'b']);
+      await queue.finish([0]);
+      const { nextOffset } = queue.source.log;
+      assert.deepEqual(await queue.add(['a', 'b']), [nextOffset, [1]]);
+    }));
+});
+
+for (const hasSnapshot of [true, false]) {
+  it(`finishes jobs on a full disk and frees their segment, ${hasSnapshot ? 'with' : 'without'} a snapshot`, () =>
+    withLedger({ retentionMs: HOUR }, async (queue) => {
+      const { log } = queue.source;
+      await queue.table();
+      await queue.add(['a', 'b']);
+      log.roll();
+      await queue.add(['c']);
+      if (hasSnapshot) await queue.settle(queue.ledger.snapshots.write());
+      queue.disk.isFull = true;
+      assert.equal(await queue.add(['d']), ErrorCode.KAFKA_STORAGE_ERROR);
+      await queue.finish([0, 1]);
+      queue.disk.hasReserveFor = () => !hasSnapshot;
+      await queue.pass(2 * HOUR);
+      await queue.settle(log.flush());
+      assert.equal(log.applyRetention(queue.clock.wallMs()), 1);
+      await queue.reload();
+      assert.deepEqual(await queue.unfinished(), [2]);
+    }));
+}

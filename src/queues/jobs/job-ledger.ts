@@ -180,9 +180,8 @@ export class JobLedger implements Ledger, LedgerParts {
     this.state.evict();
     this.failure = undefined;
     void this.index();
-    if (this.source.log.isDiskFull) return;
     // Only DeleteRecords on a full disk, or a broker that does not know queues, leaves such jobs.
-    this.#cancelBelow(this.source.startOffset);
+    if (!this.source.log.isDiskFull) this.#cancelBelow(this.source.startOffset);
     try {
       if (!this.isClosed) this.snapshots.releaseExpired();
     } catch (error) {
@@ -293,6 +292,7 @@ export class JobLedger implements Ledger, LedgerParts {
     table?.close();
     this.writer.addEvent({ group, event, seed, indexedTo: table?.indexedTo ?? 0, holder: null, changes: [] });
     this.state.applyEvent({ group, event, seed });
+    this.snapshots.holdUnfinished();
     if (event === TableEvent.reset) this.idsKnownAt = this.source.highWatermark;
     this.#wakeWatchers();
     this.#scheduleIndex();
@@ -307,6 +307,8 @@ export class JobLedger implements Ledger, LedgerParts {
       const keepsSchedules = this.schedules.isEmpty || offset <= this.writer.snapshotOffset;
       return keepsSchedules ? ErrorCode.NONE : ErrorCode.KAFKA_STORAGE_ERROR;
     }
+    // The snapshot could not be committed, so the request would fail and yet cancel the jobs.
+    if (this.source.state.inSyncReplicas.length < this.source.effectiveMinIsr) return ErrorCode.NOT_ENOUGH_REPLICAS;
     await this.index();
     this.#cancelBelow(offset);
     return this.snapshots.write();

@@ -44,6 +44,7 @@ const LATE: ProblemKind = {
 };
 
 export class JobLedgers implements Ledgers {
+  onLoaded: ((ledger: JobLedger) => void) | undefined;
   readonly #dependencies: GroupStartDependencies;
   readonly #entries = new Map<Partition, Entry>();
   #timer: Timer | undefined;
@@ -102,6 +103,7 @@ export class JobLedgers implements Ledgers {
     const ledger = new JobLedger(source, this.#dependencies);
     const entry = { ledger, loading: ledger.load(), log: source.log, failure };
     this.#entries.set(source, entry);
+    void entry.loading.then(() => isServing(ledger) && this.onLoaded?.(ledger));
     this.#timer ??= this.#dependencies.clock.every(MAINTENANCE_MS, this.#maintain, { keepsProcessAlive: false });
     return entry;
   }
@@ -116,6 +118,8 @@ export class JobLedgers implements Ledgers {
       const message = ledger.failure ?? (ledger.isLoaded ? undefined : failure);
       if (message !== undefined) yield { kind: NO_JOBS, subject, failure: { message } };
       if (!isServing(ledger)) continue;
+      if (!ledger.source.log.hasRoomForFacts)
+        yield { kind: NO_JOBS, subject, failure: { message: 'the disk is full' } };
       const { problem } = ledger.schedules;
       if (problem !== undefined) yield { kind: LATE, subject, failure: { message: problem } };
       for (const [group, { isFull }] of ledger.tables()) {

@@ -19,10 +19,13 @@ const MAX_BYTES_WITHOUT_FACT = 2 ** 20;
 /** Limits the snapshots that only serve retention. */
 const RELEASE_BYTES_PER_MS = 100;
 const ITEM_BYTES = 100;
+/** Such a snapshot fits into the reserve of the disk. */
+const MAX_ROWS_ON_FULL_DISK = 5000;
 
 export class Snapshots {
   readonly #ledger: LedgerParts;
   #last: SnapshotSummary = { bytes: 0, retainFrom: 0 };
+  #heldFrom: Offset = 0;
   #seenAtSnapshot = 0;
   #seenAtFact = 0;
   #nextReleaseMs = 0;
@@ -42,8 +45,19 @@ export class Snapshots {
       return ErrorCode.KAFKA_STORAGE_ERROR;
     }
     if (ledger.isClosed) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
-    ledger.source.log.retainFrom(JOBS_HOLD, snapshot.retainFrom);
+    this.#heldFrom = snapshot.retainFrom;
+    this.holdUnfinished();
     return ErrorCode.NONE;
+  }
+
+  /** After a reset, or for a new group, jobs are unfinished that the last snapshot does not need. */
+  holdUnfinished(): void {
+    const { source, state, isClosed } = this.#ledger;
+    if (isClosed) return;
+    const startOffset = state.lowest('startOffset');
+    this.#last = { ...this.#last, retainFrom: Math.min(this.#last.retainFrom, startOffset) };
+    this.#heldFrom = Math.min(this.#heldFrom, startOffset);
+    source.log.retainFrom(JOBS_HOLD, this.#heldFrom);
   }
 
   noteFact(): void {
@@ -71,6 +85,14 @@ export class Snapshots {
     const isCurrent = heldFrom === writer.snapshotOffset && state.seenBytes === this.#seenAtSnapshot;
     const expiredTo = this.#expiredTo(heldFrom, isCurrent);
     if (expiredTo === undefined || startOffset < expiredTo || state.lowest('resultsFrom') < expiredTo) return;
+    if (log.isDiskFull && expiredTo <= writer.snapshotOffset) {
+      // The last snapshot and the facts after it say the same as a new one, which may not fit.
+      const retainFrom = Math.min(writer.snapshotOffset, startOffset, state.lowest('resultsFrom'));
+      void this.#inTurn(async () => (await writer.committed()) || this.adopt({ ...this.#last, retainFrom }));
+      return;
+    }
+    const rows = [...state.all.values()].reduce((sum, { size }) => sum + size, 0);
+    if (!log.hasRoomForFacts || (log.isDiskFull && rows > MAX_ROWS_ON_FULL_DISK)) return;
     this.#nextReleaseMs = clock.monotonicMs() + this.#last.bytes / RELEASE_BYTES_PER_MS;
     writer.writeAll();
     // In the old segment, the snapshot would keep that from expiring.
@@ -94,9 +116,13 @@ export class Snapshots {
   }
 
   /** Resolves when a snapshot with all changes so far is committed and flushed. */
-  async write(): Promise<ErrorCode> {
+  write(): Promise<ErrorCode> {
+    return this.#inTurn(() => this.#write());
+  }
+
+  async #inTurn(work: () => Promise<ErrorCode>): Promise<ErrorCode> {
     while (this.#writing !== undefined) await this.#writing;
-    this.#writing = this.#write().finally(() => {
+    this.#writing = work().finally(() => {
       this.#writing = undefined;
     });
     return this.#writing;

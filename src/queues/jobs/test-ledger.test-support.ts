@@ -41,13 +41,20 @@ export class TestLedger {
   readonly clock = new SimulatedClock();
   readonly source: Partition;
   readonly ledgers: JobLedgers;
+  readonly disk = {
+    isFull: false,
+    isAvailable: (): boolean => !this.disk.isFull,
+    hasReserveFor: (): boolean => true,
+    take: (): boolean => true,
+    noteFull: (): void => undefined,
+  };
   ledger!: JobLedger;
   shareState: StoredShareState = { stateEpoch: 1, startOffset: -1, stateBatches: [] };
 
   constructor(directory: string, options: Options) {
     const { clock } = this;
     const config = { ...options, queue: { ...LIMITS, ...options }, policy: { retentionHolds: ['jobs'] } };
-    const log = newLog(`${directory}/t-0`, config, testDependencies({ clock }));
+    const log = newLog(`${directory}/t-0`, config, { ...testDependencies({ clock }), diskSpace: this.disk });
     const state = { leader: 1, leaderEpoch: 0, partitionEpoch: 0, replicas: [1], inSyncReplicas: [1] };
     this.source = new Partition(
       { topicId: log.topicId!, log, brokerId: 1, state, minInSyncReplicas: 1 },

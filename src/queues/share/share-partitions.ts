@@ -5,11 +5,13 @@ import type { Problem } from '../../base/problem.ts';
 import { withTimeout } from '../../base/scheduling/waiting.ts';
 import { noStateLimit, type StateLimit } from '../../base/state-limits.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import { JobState } from '../../protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { BatchCache } from '../delivery/job-records.ts';
 import { QueuePartition, type QueuePartitionDependencies } from '../delivery/queue-partition.ts';
+import type { Ledger } from '../jobs/ledger-types.ts';
 import { type ShareError, shareError } from './acknowledgement-batches.ts';
 import type { GroupPartition } from './group-partition.ts';
 import type { QueueCounts } from './queue-counts.ts';
@@ -91,6 +93,14 @@ export class SharePartitions {
   onPartitionChanged(source: Partition): void {
     if (source.log.config.queue === undefined || !this.#plain.delete(source)) return;
     for (const each of this.#loaded.values()) if (each.source === source && each.queue === undefined) each.close();
+  }
+
+  /** The dead letters that an earlier leader has not written must not wait for a worker. */
+  resumeDeadLetters(ledger: Ledger): void {
+    const { topicId, partition } = ledger.source;
+    for (const [groupId, table] of ledger.tables()) {
+      if (groupId !== null && table.count(JobState.dying) > 0) void this.describe(groupId, topicId, partition);
+    }
   }
 
   /** A queue may have been resumed, or have got higher limits or its replicas back. */

@@ -106,6 +106,7 @@ export class TestQueue {
     const ledgers = new JobLedgers(shared);
     const noCluster = () => assert.fail('there is no other broker');
     this.ledgers = ledgers;
+    ledgers.onLoaded = (ledger) => this.#partitions.resumeDeadLetters(ledger);
     this.#partitions = new SharePartitions({
       ...shared,
       ledgers,

@@ -16,8 +16,12 @@ import type { DirectoryWriter } from './directory-writer.ts';
 export const RESERVE_FILE = '.sluice-reserve';
 /** Enough for a start, which writes several files of one block each, and for deletions, which need some hundred bytes. */
 const RESERVE_BYTES = 2 ** 20;
-/** Rolls leave room for the records about their uploads, and those leave room for the metadata log. */
-const KEPT_BYTES: Readonly<Record<ReserveUse, number>> = { roll: 0.75 * RESERVE_BYTES, append: 0.25 * RESERVE_BYTES };
+/** Rolls and the facts of queues leave room for the records about uploads, and those leave room for the metadata log. */
+const KEPT_BYTES: Readonly<Record<ReserveUse, number>> = {
+  roll: 0.75 * RESERVE_BYTES,
+  facts: 0.5 * RESERVE_BYTES,
+  append: 0.25 * RESERVE_BYTES,
+};
 /**
  * Must be free in addition to the reserve before records are accepted again. Otherwise the next appends would fill the
  * disk again.

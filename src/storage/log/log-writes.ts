@@ -130,8 +130,20 @@ export class LogWrites implements WritePressure {
   }
 
   /** Then staged batches are dropped too: the space that a full disk has released is not for records. */
-  get #isDiskFull(): boolean {
-    return !this.usesReserve && this.#log.diskSpace?.isAvailable() === false;
+  #isDiskFull(added?: Buffer): boolean {
+    if (this.usesReserve || this.#log.diskSpace?.isAvailable() !== false) return false;
+    if (!this.hasReserveForFacts) return true;
+    const bytes = added ?? this.#staged.view();
+    for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
+      if (!batch.isControl(batch.attributes(bytes, at))) return true;
+    }
+    return false;
+  }
+
+  /** Unfinished jobs hold retention back, and cannot finish without the control batches of their queue. */
+  get hasReserveForFacts(): boolean {
+    const { diskSpace, config } = this.#log;
+    return config.queue !== undefined && diskSpace?.hasReserveFor?.('facts') === true;
   }
 
   /** Whether the disk is full, and this log may write all the same. */
@@ -172,7 +184,7 @@ export class LogWrites implements WritePressure {
   /** Keeps no reference to `bytes`. After a refusal, nothing of them is in the log. Call `report` afterwards. */
   add(bytes: Buffer, lastOffset: Offset, maxTimestamp: Timestamp, time: WriteTime): AppendRefused | undefined {
     const { diskSpace, health, verifications, writer } = this.#log;
-    if (this.#isDiskFull) return storageError(health.noteError(fullDisk(), 'append to the log'));
+    if (this.#isDiskFull(bytes)) return storageError(health.noteError(fullDisk(), 'append to the log'));
     // On a disk that is nearly full, only the write can tell whether the batches fit.
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'wake-up';
     let refused: AppendRefused | undefined;
@@ -264,7 +276,7 @@ export class LogWrites implements WritePressure {
       const staged = this.#staged.view();
       let length: number;
       try {
-        if (this.#isDiskFull) throw fullDisk();
+        if (this.#isDiskFull()) throw fullDisk();
         length = this.#fittingBytes(staged) || this.#rollFor(staged);
       } catch (error) {
         const refused = this.#failed(error);
@@ -339,7 +351,7 @@ export class LogWrites implements WritePressure {
   #nextJob(): QueuedJob | undefined {
     const upkeep = this.#hasUpkeepFailed ? undefined : indexJob(this.#log);
     if (upkeep !== undefined || !this.isPending) return upkeep;
-    if (this.#isDiskFull) throw fullDisk();
+    if (this.#isDiskFull()) throw fullDisk();
     const staged = this.#staged.view();
     return this.#appendJob(this.#fittingBytes(staged) || this.#rollFor(staged));
   }
@@ -370,7 +382,7 @@ export class LogWrites implements WritePressure {
     return {
       cost: length / this.#weight,
       begin: () => {
-        isRefused = this.#isDiskFull;
+        isRefused = this.#isDiskFull();
         return isRefused ? undefined : { kind: 'write', file, bytes: bytes(), position: segment.size, isAppend: true };
       },
       finish: (result) => {

@@ -200,6 +200,11 @@ export class Log {
     return this.#parts.diskSpace?.isFull === true && !this.#parts.writes.usesReserve;
   }
 
+  /** Whether a queue can store what becomes of its jobs. */
+  get hasRoomForFacts(): boolean {
+    return !this.isDiskFull || this.#parts.writes.hasReserveForFacts;
+  }
+
   /** Like `writeNow`, but does not wait for a writer thread. */
   startWrite(): void {
     this.#parts.writes.start();

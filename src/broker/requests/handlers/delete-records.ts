@@ -1,5 +1,6 @@
 /** DeleteRecords (21), versions 0-2: deletes the records of partitions up to an offset. */
 
+import { withTimeout } from '../../../base/scheduling/waiting.ts';
 import { isQueue } from '../../../config/queues.ts';
 import { topicConfigsOf } from '../../../metadata/image.ts';
 import { type DeleteRecordsResponse, deleteRecords } from '../../../protocol/apis/delete-records.ts';
@@ -12,6 +13,9 @@ import { onTopics } from '../rights.ts';
 
 type PartitionResult = DeleteRecordsResponse['topics'][number]['partitions'][number];
 
+/** In Kafka, the leader deletes even with a timeout of 0. */
+const MIN_SNAPSHOT_WAIT_MS = 5000;
+
 export const handleDeleteRecords = (services: BrokerServices) =>
   handler(deleteRecords, [onTopics(Operation.delete, 'topics')], async (request): Promise<DeleteRecordsResponse> => {
     const deleteFrom = async (topic: string, partitionIndex: number, offset: number): Promise<PartitionResult> => {
@@ -23,7 +27,10 @@ export const handleDeleteRecords = (services: BrokerServices) =>
       const below = offset === -1 ? found.highWatermark : offset;
       if (isQueue(topicConfigsOf(services.quorum.image(), topic))) {
         const ledger = await findLedger(services, found);
-        const errorCode = typeof ledger === 'number' ? ledger : await ledger.cancelBelow(below);
+        if (typeof ledger === 'number') return { partitionIndex, lowWatermark: -1, errorCode: ledger };
+        const waitMs = Math.max(request.timeoutMs, MIN_SNAPSHOT_WAIT_MS);
+        const errorCode =
+          (await withTimeout(services.clock, waitMs, ledger.cancelBelow(below))) ?? ErrorCode.REQUEST_TIMED_OUT;
         if (errorCode !== ErrorCode.NONE) return { partitionIndex, lowWatermark: -1, errorCode };
       }
       return { partitionIndex, ...(await found.deleteRecords(below, request.timeoutMs)) };
