@@ -6,8 +6,8 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import { loadPackage } from '../../base/process/load-package.ts';
 import { Decimal } from '../../schemas/decimal.ts';
 import { isJsonObject, type JsonValue, parseExactJson } from '../../schemas/exact-json.ts';
-import { calculate, compare, forLibrary, sizeOf } from './operators.ts';
-import { invalidFilter, type Translation, translate, VARIABLES, type Variable } from './translate.ts';
+import { calculate, compare, forLibrary, sizeOf } from '../../schemas/cel/operators.ts';
+import { invalidFilter, type Translation, translate, VARIABLES, type Variable } from '../../schemas/cel/translate.ts';
 
 const MAX_EXPRESSION_LENGTH = 4096;
 const MAX_EXPRESSION_DEPTH = 100;

@@ -7,7 +7,7 @@ import type * as Re2 from 're2js';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { loadPackage } from '../../base/process/load-package.ts';
 import { nearestName } from '../../config/suggest.ts';
-import { Decimal } from '../../schemas/decimal.ts';
+import { Decimal } from '../decimal.ts';
 
 export const VARIABLES = ['key', 'value', 'headers', 'partition', 'offset', 'timestamp'] as const;
 export type Variable = (typeof VARIABLES)[number];

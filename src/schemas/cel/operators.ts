@@ -3,7 +3,7 @@
  * and JSON often carries large ones in strings. So all numbers are one exact type here, and a string of digits counts
  * as a number when it meets one.
  */
-import { Decimal } from '../../schemas/decimal.ts';
+import { Decimal } from '../decimal.ts';
 
 /** `==`, `!=`, `<`, `<=`, `>`, `>=` and `in`. Throws if the values have no order. */
 export function compare(operator: string, a: unknown, b: unknown): boolean {
