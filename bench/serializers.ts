@@ -8,6 +8,7 @@
 import assert from 'node:assert/strict';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { fileDesc } from '@bufbuild/protobuf/codegenv2';
+import { Ajv } from 'ajv';
 import avsc from 'avsc';
 import { Cluster } from '../src/client/cluster.ts';
 import { deserialized, serialized, string } from '../src/client/public/serializers.ts';
@@ -15,7 +16,7 @@ import { LazySchemas } from '../src/client/schemas/lazy-schemas.ts';
 import { BatchDeserializer } from '../src/client/schemas/schema-reads.ts';
 import { SchemaSends } from '../src/client/schemas/schema-sends.ts';
 import { settingsOf } from '../src/client/schemas/serdes.ts';
-import { avro, protobuf, startBroker } from '../src/index.ts';
+import { avro, jsonSchema, protobuf, startBroker } from '../src/index.ts';
 import { protobufFormat } from '../src/schemas/protobuf/protobuf-format.ts';
 import { median } from './results.ts';
 
@@ -75,6 +76,29 @@ const FORMATS: Readonly<Record<string, () => Contest>> = {
         name: '@bufbuild/protobuf',
         encode: () => toBinary(type, message),
         decode: (payload) => fromBinary(type, payload),
+      },
+    };
+  },
+  json() {
+    const text = { type: 'string' };
+    const properties = {
+      id: { type: 'integer' },
+      customer: text,
+      total: { type: 'number', minimum: 0 },
+      paid: { type: 'boolean' },
+      note: { type: ['null', 'string'] },
+      tags: { type: 'array', items: text },
+    };
+    const schema = { type: 'object', properties, required: ['id', 'customer', 'total'], additionalProperties: false };
+    const validate = new Ajv().compile(schema);
+    const valid = (value: unknown) => (validate(value) ? value : assert.fail());
+    return {
+      serde: jsonSchema({ schema }),
+      value: ORDER,
+      library: {
+        name: 'ajv',
+        encode: () => Buffer.from(JSON.stringify(valid(ORDER))),
+        decode: (payload) => valid(JSON.parse(payload.toString())),
       },
     };
   },

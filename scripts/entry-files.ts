@@ -86,7 +86,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     stream/leader-stream`,
   schemas: `check-payloads decimal exact-json format formats framing limits avro/avro-format avro/logical-types
     avro/types protobuf/model protobuf/protobuf-format
-    mentions protobuf/generated-code protobuf/well-known`,
+    mentions protobuf/generated-code protobuf/well-known cel/condition json-schema/json-schema rules`,
   security: `* oauth/* quotas/* sasl/* tls/certificate-authority tls/distinguished-name tls/principal-mapping
     tls/stores tls/tls-options`,
   storage: `cleaner/cleaning-engine cleaner/log-cleaner cleaner/removal-limits cleaner/worker-engine

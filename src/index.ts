@@ -156,6 +156,7 @@ export type { SchemaReference } from './client/schemas/registry-types.ts';
 export {
   avro,
   type InlineReference,
+  type JsonSchemaOptions,
   jsonSchema,
   type ProtobufOptions,
   protobuf,

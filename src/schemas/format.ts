@@ -101,6 +101,8 @@ export interface SchemaCodec {
   encodeAfter?(prefix: Buffer, value: unknown): Buffer;
   /** A value for people and filters, with all digits. `stringifyExactJson` prints it. */
   decodeJson(payload: Buffer): JsonValue;
+  /** The variable `message` of rules, if it differs from `decodeJson`. */
+  decodeForRules?(payload: Buffer): unknown;
   /** Accepts what `decodeJson` returns, also after `stringifyExactJson` and `parseExactJson`. */
   encodeJson(value: JsonValue): Buffer;
   /** Why the payload is invalid, or undefined. Never throws. Its time and memory are bounded by the payload's size. */

@@ -23,10 +23,12 @@ export class LoadedSchema {
   readonly parsed: ParsedSchema;
   /** The length of all its texts. */
   readonly size: number;
+  readonly ruleSet: unknown;
   readonly #codecs = new BoundedMap<string, SchemaCodec>(MAX_CODECS);
 
   /** Throws INVALID_SCHEMA. */
-  constructor(type: SchemaTypeName, source: SchemaSource) {
+  constructor(type: SchemaTypeName, source: SchemaSource, ruleSet?: unknown) {
+    this.ruleSet = ruleSet;
     this.parsed = formatOf(type).parse(source);
     this.size = (source.references ?? []).reduce((sum, { text }) => sum + text.length, source.text.length);
   }
@@ -45,7 +47,7 @@ export class LoadedSchema {
 
 /** Rejects with INVALID_SCHEMA, or with the error of a look-up. */
 export async function loadSchema(lookup: Pick<SchemaLookup, 'version'>, schema: SchemaText): Promise<LoadedSchema> {
-  return new LoadedSchema(schema.schemaType, await resolveReferences(lookup, schema));
+  return new LoadedSchema(schema.schemaType, await resolveReferences(lookup, schema), schema.ruleSet);
 }
 
 /** Fetches the direct and indirect references, and lists each after those that it needs. */

@@ -3,9 +3,11 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import { type JsonValue, parseExactJson } from '../../schemas/exact-json.ts';
 import type { SchemaCodec } from '../../schemas/format.ts';
 import { SCHEMA_ID_HEADERS, type SchemaId, writeSchemaId } from '../../schemas/framing.ts';
+import { compileRules, type RuleCheck } from '../../schemas/rules.ts';
 import { type LoadedSchema, loadSchema, loadSchemaFiles } from './load-schema.ts';
 import type { FileSchema } from './record-decoder.ts';
 import type { SchemaLookup } from './registry-types.ts';
+import { parseWith, type StandardSchema } from './standard-schema.ts';
 
 export type Framing = 'prefix' | 'header';
 
@@ -27,12 +29,24 @@ export interface SchemaHeader {
   readonly value: Buffer;
 }
 
+interface EncoderSettings extends Pick<RegisteredChoice, 'message' | 'framing' | 'id'> {
+  readonly guid?: string;
+  /** Default: that of `message`. */
+  readonly codec?: SchemaCodec;
+  /** Default: that of the schema. */
+  readonly ruleSet?: unknown;
+  readonly skipRules?: readonly string[];
+  readonly standard?: StandardSchema;
+}
+
 /** Encodes the keys or the values of records with one schema. */
 export class PartEncoder {
   readonly schema: LoadedSchema;
   readonly codec: SchemaCodec;
   /** Undefined for a schema from a file, whose payloads name no schema. */
   readonly schemaId: SchemaId | undefined;
+  readonly #checkRules: RuleCheck | undefined;
+  readonly #standard: StandardSchema | undefined;
   readonly #headerName: string;
   readonly #header: SchemaHeader | undefined;
   readonly #prefix: Buffer | undefined;
@@ -52,10 +66,12 @@ export class PartEncoder {
   constructor(
     part: 'key' | 'value',
     schema: LoadedSchema,
-    { message, framing, id, guid }: Pick<RegisteredChoice, 'message' | 'framing' | 'id'> & { readonly guid?: string },
+    { message, framing, id, guid, codec, ruleSet = schema.ruleSet, skipRules, standard }: EncoderSettings,
   ) {
     this.schema = schema;
-    this.codec = schema.codec(message);
+    this.codec = codec ?? schema.codec(message);
+    this.#checkRules = compileRules(ruleSet, 'WRITE', { skipRules });
+    this.#standard = standard;
     this.#headerName = SCHEMA_ID_HEADERS[part];
     if (id === undefined) return;
     this.schemaId = framing === 'header' && guid !== undefined ? { guid } : { id };
@@ -78,7 +94,9 @@ export class PartEncoder {
 
   /** Encodes a value of a program. */
   encode(value: unknown): Buffer {
-    if (this.#prefix !== undefined && this.codec.encodeAfter) return this.codec.encodeAfter(this.#prefix, value);
+    if (this.#standard !== undefined) parseWith(this.#standard, value);
+    if (this.#prefix !== undefined && this.#checkRules === undefined && this.codec.encodeAfter)
+      return this.codec.encodeAfter(this.#prefix, value);
     return this.#framed(this.codec.encode(value));
   }
 
@@ -89,6 +107,7 @@ export class PartEncoder {
   }
 
   #framed(payload: Buffer): Buffer {
+    this.#checkRules?.(this.codec, payload);
     return this.#prefix === undefined ? payload : Buffer.concat([this.#prefix, payload]);
   }
 }

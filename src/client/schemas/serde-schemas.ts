@@ -3,7 +3,9 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import { stringifyExactJson } from '../../schemas/exact-json.ts';
 import { invalidSchema, type ResolvedReference, type SchemaCodec } from '../../schemas/format.ts';
 import { type Frame, findPayload, type SchemaId } from '../../schemas/framing.ts';
+import { JsonSchema } from '../../schemas/json-schema/json-schema.ts';
 import type { ProtobufSchema } from '../../schemas/protobuf/protobuf-format.ts';
+import { compileRules, type RuleCheck } from '../../schemas/rules.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { invalidOption } from '../errors.ts';
@@ -16,6 +18,7 @@ import { RegistryClient } from './registry-client.ts';
 import type { SchemaReference, SchemaText, SchemaVersion } from './registry-types.ts';
 import { type CachedSchema, SchemaCache } from './schema-cache.ts';
 import type { InlineReference, SerdeSettings } from './serdes.ts';
+import { parseWith } from './standard-schema.ts';
 
 /** Decodes the records that name one schema. */
 export type FrameDecoder = (frame: Frame) => unknown;
@@ -76,13 +79,22 @@ export class SerdeSchemas {
     const subject = this.#subjectOf(topic);
     if (schema !== undefined && version === undefined) {
       const { id, guid } = await this.#register(subject, { schema, references }, framing === 'header');
-      return new PartEncoder(this.#part, this.#own!, { message, framing, id, guid });
+      // A version inherits rules from its subject, and the response to a registration does not show them.
+      const { ruleSet } = await this.#registry.schemaById(id!, subject);
+      return this.#newEncoder(subject, this.#own!, { id, guid, ruleSet });
     }
     const found = await this.#registry.version(subject, version ?? 'latest');
     if (found.schemaType !== type)
       throw invalidSchema(`${subject} has a schema of type ${found.schemaType}, not ${type}`);
-    const { id, guid } = found;
-    return new PartEncoder(this.#part, await loadSchema(this.#registry, found), { message, framing, id, guid });
+    return this.#newEncoder(subject, await loadSchema(this.#registry, found), found);
+  }
+
+  #newEncoder(subject: string, schema: LoadedSchema, { id, guid, ruleSet }: Partial<SchemaVersion>): PartEncoder {
+    const { message, framing, skipRules, standard, checkFormats } = this.#settings;
+    const json = schema.parsed instanceof JsonSchema ? schema.parsed : undefined;
+    for (const line of json?.warnings(checkFormats) ?? []) warn(`subject ${subject}: ${line}`);
+    const codec = json?.codec({ checkFormats });
+    return new PartEncoder(this.#part, schema, { message, framing, id, guid, codec, ruleSet, skipRules, standard });
   }
 
   /** Not every registry returns the version and the GUID of a registration. `isWhole` asks for them. */
@@ -100,7 +112,8 @@ export class SerdeSchemas {
     const text: SchemaText = { schemaType: type, schema: textOf(definition.schema), references };
     if (register) {
       const done = await this.#registry.register(subject, text, { normalize });
-      for (const line of done.warnings ?? []) warn(`subject ${subject}: ${line}`);
+      // The encoder finds the warnings of a JSON Schema itself, with any registry.
+      if (type !== 'JSON') for (const line of done.warnings ?? []) warn(`subject ${subject}: ${line}`);
       if (!isWhole || (done.version !== undefined && done.guid !== undefined)) return done;
     }
     return this.#registry.find(subject, text, { normalize });
@@ -137,19 +150,23 @@ export class SerdeSchemas {
   }
 
   #newDecoder(writer: LoadedSchema): FrameDecoder {
-    const { type, check } = this.#settings;
+    const { type, check, standard } = this.#settings;
+    let checkRules: RuleCheck | undefined;
     const codecs = new WeakMap<SchemaCodec, SchemaCodec>();
     let last: { readonly messageIndexes: readonly number[] | undefined; readonly codec: SchemaCodec } | undefined;
     return (frame) => {
       if (writer.parsed.type !== type) throw new Error(`its schema has the type ${writer.parsed.type}, not ${type}`);
       const { start, messageIndexes } = findPayload(frame, type);
       if (last === undefined || last.messageIndexes !== messageIndexes) {
+        checkRules ??= compileRules(writer.ruleSet, 'READ', this.#settings);
         const written = writer.codec(messageIndexes);
         if (!codecs.has(written)) codecs.set(written, this.#readingCodec(writer, written));
         last = { messageIndexes, codec: codecs.get(written)! };
       }
       const { codec } = last;
-      const content = codec.decodeFrom ? codec.decodeFrom(frame.data, start) : codec.decode(frame.data.subarray(start));
+      checkRules?.(writer.codec(messageIndexes), frame.data.subarray(start));
+      const decoded = codec.decodeFrom ? codec.decodeFrom(frame.data, start) : codec.decode(frame.data.subarray(start));
+      const content = standard === undefined ? decoded : parseWith(standard, decoded);
       return check === undefined ? content : check(content);
     };
   }
@@ -157,7 +174,8 @@ export class SerdeSchemas {
   /** Records of a type that the program's schema does not have keep the shape that they were written with. */
   #readingCodec(writer: LoadedSchema, written: SchemaCodec): SchemaCodec {
     const own = this.#own;
-    if (own === undefined || own.parsed.type === 'JSON') return written;
+    if (writer.parsed instanceof JsonSchema) return writer.parsed.codec(this.#settings);
+    if (own === undefined) return written;
     if (own.parsed.type === 'AVRO') {
       const { subject } = this.#settings;
       const isOther = (subject === 'record' || subject === 'topic-record') && own.parsed.name !== written.name;

@@ -23,6 +23,7 @@ import type { ContentPlace, Serde } from '../public/serializers.ts';
 import { isEsSchema, isJsType, messageNameOf, type ProtobufEsSchema, type ProtobufJsType } from './protobuf-types.ts';
 import { type RegistryOptions, registryAddresses } from './registry-options.ts';
 import type { SchemaReference, SchemaTypeName } from './registry-types.ts';
+import { isStandardSchema, jsonSchemaOf, type StandardSchema } from './standard-schema.ts';
 
 export interface SchemaOptions<T = unknown> {
   /** A URL, several, or options. Default: the registry of the cluster, with the login of the client. */
@@ -46,6 +47,23 @@ export interface SchemaOptions<T = unknown> {
   readonly normalize?: boolean;
   /** As in `json()`: gets received content, and returns it or throws. */
   readonly check?: (content: unknown) => T;
+  /** With false, consumers check records neither against their JSON Schema nor against conditions. Default true. */
+  readonly validate?: boolean;
+  /** The names of rules of the schema that are not run. Any other rule that Sluice cannot run is an error. */
+  readonly skipRules?: readonly string[];
+}
+
+export interface JsonSchemaOptions<T = unknown> extends SchemaOptions<T> {
+  /** A JSON Schema, or a schema of zod, Valibot or TypeBox. `T` is then the type of its output. */
+  readonly schema?:
+    | string
+    | { readonly '~standard': { readonly types?: { readonly output: T } } }
+    | { readonly static: T }
+    | object;
+  /** Whether strings must match their `format`, such as `date-time`. Default false. */
+  readonly checkFormats?: boolean;
+  /** What consumers get for a fraction with more digits than a number holds. Default `'fail'`. */
+  readonly longNumbers?: 'fail' | 'round' | 'string';
 }
 
 export interface ProtobufOptions<T = unknown> extends SchemaOptions<T> {
@@ -89,15 +107,19 @@ export function protobuf<T>(options: ProtobufOptions<T> | GeneratedProtobufOptio
   const messageType = isEsSchema(schema) ? schema : isJsType(message) ? message : undefined;
   if (messageType === undefined) return schemaSerde('PROTOBUF', options);
   const named = { ...options, message: messageNameOf(messageType) };
-  return schemaSerde('PROTOBUF', named, messageType);
+  return schemaSerde('PROTOBUF', named, { messageType });
 }
 
 /** JSON that is checked against a JSON Schema. `sluice schemas types` writes `T`. Throws INVALID_OPTION. */
-export function jsonSchema<T>(options: SchemaOptions<T> = {}): Serde<T> {
-  return schemaSerde('JSON', options);
+export function jsonSchema<T>(options: JsonSchemaOptions<T> = {}): Serde<T> {
+  const standard = options?.schema;
+  if (!isStandardSchema(standard)) return schemaSerde('JSON', options);
+  return schemaSerde('JSON', { ...options, schema: jsonSchemaOf(standard) }, { standard });
 }
 
-export interface SerdeSettings extends Omit<SchemaOptions, 'registry'> {
+export interface SerdeSettings extends Omit<JsonSchemaOptions, 'registry'> {
+  /** What `schema` was made from. */
+  readonly standard?: StandardSchema;
   readonly type: SchemaTypeName;
   readonly registry: RegistryOptions | undefined;
   readonly message?: string;
@@ -129,7 +151,7 @@ const inline = fields<InlineReference>(
 function schemaSerde<T>(
   type: SchemaTypeName,
   options: SchemaOptions<T>,
-  messageType?: SerdeSettings['messageType'],
+  { messageType, standard }: Pick<SerdeSettings, 'messageType' | 'standard'> = {},
 ): Serde<T> {
   checked('options', options, anObject, 'Pass the schema as { schema }.');
   if ('type' in options || '$schema' in options) {
@@ -149,9 +171,19 @@ function schemaSerde<T>(
     framing: oneOf('prefix', 'header'),
     normalize: flag,
     check: callback,
+    validate: flag,
+    skipRules: listOf(text),
+    ...(type === 'JSON' && { checkFormats: flag, longNumbers: oneOf('fail', 'round', 'string') }),
     ...(type === 'PROTOBUF' && { message: text }),
   });
-  const settings: SerdeSettings = { ...options, type, messageType, registry: registryOptionsOf(options.registry) };
+  if (type === 'JSON') refuseLibraryObjects(options);
+  const settings: SerdeSettings = {
+    ...options,
+    type,
+    messageType,
+    standard,
+    registry: registryOptionsOf(options.registry),
+  };
   const needsName = options.subject === 'record' || options.subject === 'topic-record';
   if (options.schema === undefined && (needsName || options.references !== undefined || options.register === true)) {
     throw invalidOption(`${needsName ? 'this subject' : options.register ? 'register' : 'references'} needs a schema`);
@@ -159,6 +191,15 @@ function schemaSerde<T>(
   const serde = { serialize: unbound, deserialize: unbound, [SETTINGS]: settings };
   // Logging the serializer must not show the credentials.
   return Object.defineProperty(serde, SETTINGS, { enumerable: false });
+}
+
+/** As a JSON Schema, the internals of a validation library would accept every value. */
+function refuseLibraryObjects({ schema, references = [] }: Pick<SchemaOptions, 'schema' | 'references'>): void {
+  const members = Object(schema);
+  if (isStandardSchema(schema) || ['parse', 'validate', 'Check'].some((name) => typeof members[name] === 'function')) {
+    throw invalidOption('a schema is an object of a validation library', 'Convert it to JSON Schema first.');
+  }
+  for (const each of references) if ('schema' in each) refuseLibraryObjects(each);
 }
 
 function registryOptionsOf(registry: SchemaOptions['registry']): RegistryOptions | undefined {

@@ -1,5 +1,5 @@
 /**
- * The operators of filters. CEL separates int, uint and double, but a person who looks at a record sees only numbers,
+ * The operators of conditions. CEL separates int, uint and double, but a person who looks at a record sees only numbers,
  * and JSON often carries large ones in strings. So all numbers are one exact type here, and a string of digits counts
  * as a number when it meets one.
  */
@@ -18,6 +18,12 @@ export function compare(operator: string, a: unknown, b: unknown): boolean {
   if (order === undefined) throw new TypeError('The values have no order');
   if (order === 0) return operator.endsWith('=');
   return operator.startsWith('<') ? order < 0 : order > 0;
+}
+
+/** Throws for a test such as `"PAID" != 0`, which would hold for every record. */
+export function checkComparable(operator: string, a: unknown, b: unknown): void {
+  if (operator === 'in' || a === null || b === null || a?.constructor === b?.constructor) return;
+  if (orderOf(a, b) === undefined) throw new TypeError('The values have different types');
 }
 
 function isEqual(a: unknown, b: unknown): boolean {

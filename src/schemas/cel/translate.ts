@@ -1,5 +1,5 @@
 /**
- * Checks the names in a filter and translates it to the CEL expression that the library evaluates. The library cannot
+ * Checks the names in a condition and translates it to the CEL expression that the library evaluates. The library cannot
  * replace its operators or count its work, so the translation calls functions for both. Their names start with `_`.
  */
 import type { ASTNode } from '@marcbachmann/cel-js';
@@ -9,8 +9,12 @@ import { loadPackage } from '../../base/process/load-package.ts';
 import { nearestName } from '../../config/suggest.ts';
 import { Decimal } from '../decimal.ts';
 
-export const VARIABLES = ['key', 'value', 'headers', 'partition', 'offset', 'timestamp'] as const;
-export type Variable = (typeof VARIABLES)[number];
+export interface Source {
+  /** Other clients run a rule too, so it fails if its result could differ from that of standard CEL. */
+  readonly kind: 'filter' | 'rule';
+  readonly text: string;
+  readonly variables: readonly string[];
+}
 
 const MAX_PATTERN_INSTRUCTIONS = 5000;
 const MAX_DURATION_LENGTH = 40;
@@ -36,36 +40,36 @@ function arities(...rows: [names: string[], counts: number[]][]): ReadonlyMap<st
 
 export interface Translation {
   readonly expression: string;
-  readonly variables: ReadonlySet<Variable>;
+  readonly variables: ReadonlySet<string>;
   /** The literals, which the expression names by their index. */
   readonly numbers: readonly Decimal[];
   readonly patterns: readonly Re2.RE2JS[];
 }
 
-export function translate(root: ASTNode, source: string): Translation {
+export function translate(root: ASTNode, source: Source): Translation {
   const translator = new Translator(source);
   const { variables, numbers, patterns } = translator;
   return { expression: translator.write(root), variables, numbers, patterns };
 }
 
-export function invalidFilter(source: string, problem: string, at?: number, remedy?: string): SluiceError {
-  const rest = source.slice(at).trim().split('\n')[0]!;
+export function invalidCondition(source: Source, problem: string, at?: number, remedy?: string): SluiceError {
+  const rest = source.text.slice(at).trim().split('\n')[0]!;
   const excerpt = rest === '' ? 'its end' : `"${rest.slice(0, 20)}"`;
   const place = at === undefined ? '' : ` at column ${at + 1} (${excerpt})`;
-  return new SluiceError('INVALID_ARGUMENT', `The filter is not valid${place}: ${problem}`, {
+  return new SluiceError('INVALID_ARGUMENT', `The ${source.kind} is not valid${place}: ${problem}`, {
     remedy: remedy ?? 'Write a condition such as value.orderId == 4711 && key.startsWith("eu-").',
   });
 }
 
 class Translator {
-  readonly variables = new Set<Variable>();
+  readonly variables = new Set<string>();
   readonly numbers: Decimal[] = [];
   readonly patterns: Re2.RE2JS[] = [];
-  readonly #source: string;
+  readonly #source: Source;
   readonly #loopVariables: string[] = [];
   #nodeCount = 0;
 
-  constructor(source: string) {
+  constructor(source: Source) {
     this.#source = source;
   }
 
@@ -98,8 +102,15 @@ class Translator {
       case 'map':
       case '.?':
       case '[?]':
-        return this.#fail(node.start, 'filters have no map literals or optional fields', 'Compare single fields.');
+        return this.#fail(
+          node.start,
+          `${this.#source.kind}s have no map literals or optional fields`,
+          'Compare single fields.',
+        );
       default: {
+        if (node.op === '/' && this.#source.kind === 'rule' && !node.args.some(isDouble)) {
+          this.#fail(node.start, 'a division needs an operand such as 2.0 or double(x)');
+        }
         const name = '+-*/%'.includes(node.op) ? '_calculate' : '_compare';
         return `${name}("${node.op}", ${this.write(node.args[0])}, ${this.write(node.args[1])})`;
       }
@@ -110,17 +121,17 @@ class Translator {
     if (value instanceof Uint8Array) return `b"${Buffer.from(value).toString('hex').replace(/../g, '\\x$&')}"`;
     if (value === null || typeof value === 'boolean' || typeof value === 'string') return JSON.stringify(value);
     // The parser has rounded a fraction to a double, so its digits come from the source.
-    const text = typeof value === 'number' ? this.#source.slice(node.start, node.end) : String(value);
+    const text = typeof value === 'number' ? this.#source.text.slice(node.start, node.end) : String(value);
     const number = Decimal.parse(text) ?? this.#fail(node.start, 'the number is out of range');
     return `_number(${this.numbers.push(number) - 1})`;
   }
 
   #variable(node: ASTNode, name: string): string {
     if (this.#loopVariables.includes(name)) return `_${name}`;
-    const variable = VARIABLES.find((known) => known === name);
+    const variable = this.#source.variables.find((known) => known === name);
     if (variable === undefined) {
-      const nearest = nearestName(name, VARIABLES);
-      const remedy = `Start with one of ${VARIABLES.join(', ')}, as in value.${name}, or put text in quotes.`;
+      const nearest = nearestName(name, this.#source.variables);
+      const remedy = `Start with one of ${this.#source.variables.join(', ')}, as in value.${name}, or put text in quotes.`;
       return this.#fail(node.start, `"${name}" is not known`, nearest ? `Did you mean ${nearest}?` : remedy);
     }
     this.variables.add(variable);
@@ -141,7 +152,7 @@ class Translator {
   }
 
   #method(node: ASTNode, name: string, receiver: ASTNode, args: ASTNode[]): string {
-    this.#checkCall(METHODS, name, args, Math.max(node.start, this.#source.indexOf(name, receiver.end)));
+    this.#checkCall(METHODS, name, args, Math.max(node.start, this.#source.text.indexOf(name, receiver.end)));
     if (LOOPS.includes(name)) return this.#loop(name, receiver, args[0]!, args[1]!);
     if (name === 'matches') return `_matches(${this.write(receiver)}, ${this.#pattern(args[0]!)})`;
     const steps = name.startsWith('get') && args.length > 0 ? TIME_ZONE_STEPS : 0;
@@ -197,6 +208,10 @@ class Translator {
   }
 
   #fail(at: number, problem: string, remedy?: string): never {
-    throw invalidFilter(this.#source, problem, at, remedy);
+    throw invalidCondition(this.#source, problem, at, remedy);
   }
+}
+
+function isDouble(node: ASTNode): boolean {
+  return node.op === 'call' ? node.args[0] === 'double' : node.op === 'value' && typeof node.args === 'number';
 }

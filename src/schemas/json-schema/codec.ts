@@ -52,7 +52,7 @@ export class JsonSchemaCodec implements SchemaCodec {
 
   decodeFrom(bytes: Buffer, start: number): unknown {
     const plain = parseIfExact(bytes.toString(undefined, start));
-    if (this.#plain.accepts(plain)) return plain;
+    if (this.#plain.accepts(plain, true)) return plain;
     const value = this.#decode(bytes.subarray(start), exactNumberOf);
     try {
       return forProgram(value, this.#longNumbers);

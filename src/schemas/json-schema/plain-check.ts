@@ -24,6 +24,7 @@ class Plan {
   readonly values: ReadonlySet<unknown> | undefined;
   readonly required: ReadonlySet<string>;
   readonly needsValidator: boolean;
+  readonly takesEveryString: boolean;
   /** Records mostly have their properties in the same order, which saves the look-ups. */
   readonly lastProperties: Property[] = [];
   items: Plan | undefined;
@@ -61,6 +62,8 @@ class Plan {
       node.not,
       node.condition,
     ].some(Boolean);
+    const restricts = this.needsValidator || values || node.pattern || node.anyOf || node.allOf.length > 0;
+    this.takesEveryString = this.allows.string && node.length === ANY_COUNT && !restricts;
   }
 }
 
@@ -70,6 +73,7 @@ export class PlainCheck {
   readonly #maxSteps: number;
   readonly #root: Plan;
   #budget = new Budget(0);
+  #isParsed = false;
 
   constructor(root: SchemaNode, maxSteps: number, checksFormats: boolean) {
     this.#checksFormats = checksFormats;
@@ -77,8 +81,9 @@ export class PlainCheck {
     this.#root = this.#planOf(root);
   }
 
-  /** False does not mean that the value is invalid. */
-  accepts(value: unknown): boolean {
+  /** False does not mean that the value is invalid. `isParsed` says that it comes from `JSON.parse`. */
+  accepts(value: unknown, isParsed = false): boolean {
+    this.#isParsed = isParsed;
     this.#budget = new Budget(this.#maxSteps);
     try {
       return this.#value(this.#root, value, 0);
@@ -98,8 +103,12 @@ export class PlainCheck {
   }
 
   #value(plan: Plan, value: unknown, depth: number): boolean {
-    const { node } = plan;
     this.#budget.spend(1);
+    return (typeof value === 'string' && plan.takesEveryString) || this.#keywords(plan, value, depth);
+  }
+
+  #keywords(plan: Plan, value: unknown, depth: number): boolean {
+    const { node } = plan;
     if (plan.needsValidator) return this.#value(this.#planOf(ALWAYS), value, depth) && this.#validates(node, value);
     if (!this.#own(plan, value, depth) || plan.values?.has(value) === false) return false;
     return (node.allOf.length === 0 && node.anyOf === undefined) || this.#combinations(node, value, depth);
@@ -117,8 +126,8 @@ export class PlainCheck {
       return (Number.isInteger(value) ? allows.integer : allows.fraction) && this.#number(node, value);
     if (typeof value === 'boolean') return allows.boolean;
     if (value === null) return allows.null;
-    if (typeof value !== 'object' || depth >= MAX_VALUE_DEPTH || (value as Partial<Date>).toJSON !== undefined)
-      return false;
+    if (typeof value !== 'object' || depth >= MAX_VALUE_DEPTH) return false;
+    if (!this.#isParsed && (value as Partial<Date>).toJSON !== undefined) return false;
     if (Array.isArray(value)) return allows.array && this.#array(plan, value, depth + 1);
     return allows.object && this.#object(plan, value as Record<string, unknown>, depth + 1);
   }
@@ -145,7 +154,7 @@ export class PlainCheck {
   }
 
   #object(plan: Plan, object: Record<string, unknown>, depth: number): boolean {
-    if (Object.getPrototypeOf(object) !== Object.prototype) return false;
+    if (!this.#isParsed && Object.getPrototypeOf(object) !== Object.prototype) return false;
     let position = 0;
     let required = 0;
     for (const name in object) {

@@ -11,6 +11,7 @@ import type { FindSymbols } from './any-types.ts';
 import type { Conversion } from './conversions.ts';
 import type { FieldValues, Message } from './model.ts';
 import { ValueReader } from './read-value.ts';
+import { ruleValueOf } from './rule-value.ts';
 import type { Symbols } from './symbols.ts';
 import type { ValueStyle } from './well-known-values.ts';
 import { readMessage, writeMessage } from './wire.ts';
@@ -58,6 +59,10 @@ export class ProtobufCodec implements SchemaCodec {
 
   decodeJson(payload: Buffer): JsonValue {
     return this.#decode(payload, 0, 'json') as JsonValue;
+  }
+
+  decodeForRules(payload: Buffer): unknown {
+    return ruleValueOf(this.#type, this.decodeJson(payload));
   }
 
   encode(value: unknown): Buffer {

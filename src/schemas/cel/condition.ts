@@ -1,0 +1,127 @@
+/** A condition in the Common Expression Language (CEL), with exact numbers and bounded work. */
+import type * as Cel from '@marcbachmann/cel-js';
+import type * as Re2 from 're2js';
+import { messageOf, SluiceError } from '../../base/errors.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
+import { Decimal } from '../decimal.ts';
+import { ExactNumber, isJsonObject, type JsonValue } from '../exact-json.ts';
+import { calculate, checkComparable, compare, forLibrary, sizeOf } from './operators.ts';
+import { invalidCondition, type Source, type Translation, translate } from './translate.ts';
+
+const MAX_EXPRESSION_LENGTH = 4096;
+const MAX_EXPRESSION_DEPTH = 100;
+/** For one record. A step is an operator, an element of a list or map, or 16 characters. */
+const MAX_STEPS = 2_000_000;
+/** What the library's exception for a missing field costs, in steps. */
+const FAILURE_STEPS = 20;
+
+export class Condition {
+  readonly #translation: Translation;
+  readonly #evaluate: (variables: Cel.Context) => unknown;
+  readonly #tooMuchWork: SluiceError;
+  #stepsLeft = 0;
+
+  /** Throws INVALID_ARGUMENT with the place of the mistake. */
+  constructor(source: Source) {
+    const { kind, text } = source;
+    if (text.length > MAX_EXPRESSION_LENGTH) {
+      throw new SluiceError('INVALID_ARGUMENT', `The ${kind} has more than ${MAX_EXPRESSION_LENGTH} characters`, {
+        remedy: `Shorten the ${kind}.`,
+      });
+    }
+    this.#tooMuchWork = new SluiceError(
+      'INVALID_ARGUMENT',
+      `The ${kind} needs more than ${MAX_STEPS} steps for one record`,
+      { remedy: `Simplify the ${kind}, for example with fewer nested loops.` },
+    );
+    const cel = loadPackage('@marcbachmann/cel-js') as typeof Cel;
+    this.#translation = translate(parse(cel, source), source);
+    const evaluate = this.#environment(cel, source).parse(this.#translation.expression);
+    const { valid, type, error } = evaluate.check();
+    if (!valid) throw invalidCondition(source, error?.summary ?? 'the types do not match');
+    if (type !== 'bool' && type !== 'dyn') throw invalidCondition(source, 'it is neither true nor false');
+    this.#evaluate = evaluate;
+  }
+
+  /** Those that the condition reads. */
+  get variables(): ReadonlySet<string> {
+    return this.#translation.variables;
+  }
+
+  /** Returns an error if a field is missing or has another type. Throws INVALID_ARGUMENT if it needs too much work. */
+  evaluate(variables: Record<string, unknown>): unknown {
+    this.#stepsLeft = MAX_STEPS;
+    let result: unknown;
+    try {
+      result = this.#evaluate(variables);
+    } catch (error) {
+      result = error;
+    }
+    if (this.#stepsLeft < 0) throw this.#tooMuchWork;
+    return result;
+  }
+
+  #spend(steps: number): void {
+    this.#stepsLeft -= steps;
+    if (this.#stepsLeft < 0) throw this.#tooMuchWork;
+  }
+
+  #read<T>(value: T): T {
+    this.#spend(sizeOf(value, this.#stepsLeft));
+    return value;
+  }
+
+  /** Declares the variables, and the functions that a translation calls. */
+  #environment(cel: typeof Cel, source: Source): Cel.Environment {
+    const { numbers, patterns } = this.#translation;
+    const environment = new cel.Environment({ homogeneousAggregateLiterals: false, limits: { maxDepth: 1000 } });
+    environment.registerType('Decimal', { ctor: Decimal as unknown as new () => Decimal, fields: {} });
+    for (const name of source.variables) environment.registerVariable(name, 'dyn');
+    const plain = new cel.Environment({ unlistedVariablesAreDyn: true });
+    const otherTypes = new Map(['+', '-'].map((operator) => [operator, plain.parse(`a ${operator} b`)]));
+    return environment
+      .registerFunction('_number(int): dyn', (index: bigint) => numbers[Number(index)])
+      .registerFunction('_compare(string, dyn, dyn): bool', (operator: string, a: unknown, b: unknown) => {
+        if (source.kind === 'rule') checkComparable(operator, a, b);
+        return compare(operator, this.#read(a), operator === 'in' && b instanceof Map ? b : this.#read(b));
+      })
+      .registerFunction(
+        '_calculate(string, dyn, dyn): dyn',
+        (operator: string, a: unknown, b: unknown) =>
+          calculate(operator, this.#read(a), this.#read(b)) ?? otherTypes.get(operator)!({ a, b }),
+      )
+      .registerFunction('_argument(dyn, string, int): dyn', (value: unknown, name: string, steps: bigint) => {
+        this.#spend(Number(steps));
+        return forLibrary(name === 'size' && typeof value === 'object' ? value : this.#read(value), name);
+      })
+      .registerFunction('_loop(dyn, int): dyn', (items: unknown, steps: bigint) => {
+        const count = items instanceof Map ? items.size : Array.isArray(items) ? items.length : 0;
+        this.#spend(count * (Number(steps) + FAILURE_STEPS));
+        return items;
+      })
+      .registerFunction('_matches(dyn, int): bool', (text: unknown, index: bigint) => {
+        if (typeof text !== 'string') throw new TypeError('Only a string matches a pattern');
+        const pattern: Re2.RE2JS = patterns[Number(index)]!;
+        this.#spend(1 + (text.length * pattern.programSize()) / 64);
+        return pattern.test(text);
+      });
+  }
+}
+
+function parse(cel: typeof Cel, source: Source): Cel.ASTNode {
+  try {
+    return new cel.Environment({ limits: { maxDepth: MAX_EXPRESSION_DEPTH } }).parse(source.text).ast;
+  } catch (error) {
+    if (!(error instanceof cel.ParseError)) throw invalidCondition(source, messageOf(error));
+    throw invalidCondition(source, error.summary, error.range?.start);
+  }
+}
+
+/** The library takes the type of an object from its property `constructor`, which a record may have as a field. */
+export function withMaps(value: JsonValue): unknown {
+  if (value instanceof Decimal) return value;
+  if (typeof value === 'number' || typeof value === 'bigint' || value instanceof ExactNumber)
+    return Decimal.fromJson(String(value));
+  if (Array.isArray(value)) return value.map(withMaps);
+  return isJsonObject(value) ? new Map(Object.entries(value).map(([name, item]) => [name, withMaps(item)])) : value;
+}
