@@ -21,6 +21,8 @@ export const JOB_ATTEMPTS_HEADER = 'sluice-job-attempts';
 export const JOB_BACKOFF_HEADER = 'sluice-job-backoff';
 /** `TIME:NAME` */
 export const JOB_SCHEDULED_HEADER = 'sluice-job-scheduled';
+/** When a job for a fixed time was added. Its uid has this time, because a queue that is created again can repeat the other. */
+export const JOB_ADDED_HEADER = 'sluice-job-added';
 
 export interface JobHeaders {
   id?: string;
@@ -30,6 +32,7 @@ export interface JobHeaders {
   attempts: number;
   backoff?: JobBackoff;
   dueMs?: Timestamp;
+  addedMs?: Timestamp;
   scheduled?: { name: string; atMs: Timestamp };
 }
 
@@ -77,6 +80,9 @@ export function jobHeadersOf(cursor: RecordCursor): Readonly<JobHeaders> {
       if (match !== null) job.scheduled = { name: match[2]!, atMs: Number(match[1]) };
     } else if (isKey(bytes, keyAt, keyLength, DELIVER_AT_HEADER)) {
       isDelayed = true;
+    } else if (isKey(bytes, keyAt, keyLength, JOB_ADDED_HEADER)) {
+      const addedMs = parseDigits(bytes, from, to);
+      if (Number.isSafeInteger(addedMs)) job.addedMs = addedMs;
     }
   });
   if (isDelayed) job.dueMs = deliveryTimeOf(cursor) || undefined;
@@ -110,6 +116,7 @@ function defaults(): JobHeaders {
     attempts: 0,
     backoff: undefined,
     dueMs: undefined,
+    addedMs: undefined,
     scheduled: undefined,
   };
 }

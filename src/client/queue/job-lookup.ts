@@ -8,7 +8,7 @@ import { FetchedBatch } from '../consumer/fetched-batch.ts';
 import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';
 import { SchemaReads } from '../schemas/schema-reads.ts';
 import { between } from '../share/limits.ts';
-import { idOf, uidOf } from './job.ts';
+import { uidOf } from './job.ts';
 import type { JobInfo, JobPage, JobStateName, ListJobsOptions } from './queue.ts';
 import type { QueueLeaders } from './queue-leaders.ts';
 
@@ -42,6 +42,17 @@ export async function findJob(leaders: QueueLeaders, id: string, action: JobActi
     return jobs.some((job) => !isFinished(job));
   });
   return found.find((job) => !isFinished(job)) ?? found.sort((left, right) => right.timeMs - left.timeMs)[0];
+}
+
+/** The end of a job whose id belongs to another one now. Undefined if it is forgotten, or if the queue was created again. */
+export async function findReplacedJob(
+  leaders: QueueLeaders,
+  { id, partition, offset }: FoundJob,
+): Promise<DescribedJob | undefined> {
+  const [job] = (await leaders.ask(partition, { action: JobAction.get, ids: [`${partition}-${offset}`] })).jobs;
+  if (job === undefined || !isFinished(job)) return undefined;
+  const cursor = batchOf(leaders.topic, { ...job, partition })?.cursor();
+  return cursor?.next() && jobHeadersOf(cursor).id === id ? job : undefined;
 }
 
 export function cancelJob(leaders: QueueLeaders, id: string): Promise<boolean> {
@@ -164,7 +175,8 @@ function describeRecord<V>(batch: FetchedBatch, by: Deserializers<string, V>): P
   const options = jobHeadersOf(cursor);
   const record = new ReceivedRecord(batch, cursor, by);
   return {
-    id: idOf(record, options),
+    // A job for later that was sent again has its first position as `job.id`, but `cancel` needs the present one.
+    id: options.id ?? `${record.partition}-${record.offset}`,
     uid: uidOf(record, options),
     name: options.name,
     key: record.key ?? undefined,

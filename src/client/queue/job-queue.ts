@@ -285,11 +285,11 @@ export class JobQueue<V, R = unknown> {
 }
 
 function toAddedJob(
-  { id, dueMs }: JobRecord<unknown>,
+  { id, uidMs }: JobRecord<unknown>,
   receipt: Receipt & { readonly isDuplicate?: boolean },
 ): AddedJob {
   const { topic, partition, offset, timestamp, isDuplicate = false } = receipt;
   const position = `${partition}-${offset}`;
-  const uid = formatUid(topic, position, isDuplicate ? timestamp : (dueMs ?? timestamp));
+  const uid = formatUid(topic, position, isDuplicate ? timestamp : (uidMs ?? timestamp));
   return { id: id ?? position, uid, isDuplicate, topic, partition, offset, timestamp };
 }

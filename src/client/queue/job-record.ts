@@ -18,6 +18,7 @@ import {
 } from '../../records/delivery-time.ts';
 import {
   formatBackoff,
+  JOB_ADDED_HEADER,
   JOB_ATTEMPTS_HEADER,
   JOB_BACKOFF_HEADER,
   JOB_HEADER_PREFIX,
@@ -41,7 +42,8 @@ export interface JobRecord<V> {
   readonly key?: string;
   readonly headers?: readonly Header[];
   readonly id?: string;
-  readonly dueMs?: Timestamp;
+  /** The time in the job's uid, unless that is the timestamp of its record. */
+  readonly uidMs?: Timestamp;
   /** The name of the option that makes this a job for later. */
   readonly delayOption?: string;
   /** The name of an option that works only if the brokers know the topic as a queue. */
@@ -113,8 +115,10 @@ export function toJobRecord<V>(clock: Clock, topic: string, value: V, options: A
   if (attempts !== undefined) headers.push({ key: JOB_ATTEMPTS_HEADER, value: String(attempts) });
   if (backoff !== undefined) headers.push({ key: JOB_BACKOFF_HEADER, value: formatBackoff(completeBackoff(backoff)) });
   if (dueMs !== undefined) headers.push({ key: DELIVER_AT_HEADER, value: String(dueMs) });
+  const addedMs = at === undefined ? undefined : Math.floor(clock.wallMs());
+  if (addedMs !== undefined) headers.push({ key: JOB_ADDED_HEADER, value: String(addedMs) });
   const queueOption = QUEUE_OPTIONS.find((option) => options[option] !== undefined);
-  return { topic, value, key, headers, id, dueMs: dueMs ?? dueTimeIn(headers), delayOption, queueOption };
+  return { topic, value, key, headers, id, uidMs: addedMs ?? dueMs ?? dueTimeIn(headers), delayOption, queueOption };
 }
 
 function delayOptionOf({ at, delayMs }: AddOptions): string | undefined {

@@ -2,21 +2,24 @@
 import { getOrCreate } from '../../base/collections/maps.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { onAbort } from '../../base/scheduling/waiting.ts';
+import type { Offset } from '../../base/units.ts';
 import { MAX_JOBS_PER_REQUEST, MAX_RESULT_BYTES } from '../../protocol/apis/job-limits.ts';
 import { type DescribedJob, JobAction } from '../../protocol/apis/sluice-jobs.ts';
 import { unlessAborted } from '../abort.ts';
 import { type BrokerConnection, ping } from '../broker-connection.ts';
 import { aborted, clientClosed, mayRetry } from '../errors.ts';
-import { findJob, fromJson, isFinished, stateOf } from './job-lookup.ts';
+import { findJob, findReplacedJob, fromJson, isFinished, stateOf } from './job-lookup.ts';
 import type { ResultOptions } from './queue.ts';
 import type { QueueLeaders } from './queue-leaders.ts';
 
 interface Waiter {
+  readonly offset: Offset;
   resolve(job: DescribedJob | undefined): void;
   reject(error: unknown): void;
 }
 
-const WAIT_MS = 10_000;
+/** If an id is used again just before a request, the end of its earlier job is noticed only after this time. */
+const WAIT_MS = 1000;
 /** If the ids need several requests, only the last can wait. */
 const BRIEF_WAIT_MS = 100;
 
@@ -61,10 +64,11 @@ export class JobResults {
     if (job === undefined || isFinished(job)) return job;
     signal.throwIfAborted();
     const { partition } = job;
-    return getOrCreate(this.#watchers, partition, () => new PartitionWatcher(this.#leaders, partition)).wait(
-      id,
-      signal,
-    );
+    const watcher = getOrCreate(this.#watchers, partition, () => new PartitionWatcher(this.#leaders, partition));
+    const latest = await watcher.wait(id, job.offset, signal);
+    if (latest === undefined || latest.offset === job.offset) return latest;
+    // Between two requests, the job has finished and its id was used again.
+    return (await findReplacedJob(this.#leaders, job)) ?? this.#finished(id, signal);
   }
 
   /** The calls that still wait reject with CLIENT_CLOSED. */
@@ -90,10 +94,10 @@ class PartitionWatcher {
     this.#partition = partition;
   }
 
-  /** Resolves with undefined if the job is unknown. It never settles after the signal has fired. */
-  wait(id: string, signal: AbortSignal): Promise<DescribedJob | undefined> {
+  /** Waits until the job is finished, unknown (undefined), or not the one at `offset`. It never settles after the signal has fired. */
+  wait(id: string, offset: Offset, signal: AbortSignal): Promise<DescribedJob | undefined> {
     return new Promise((resolve, reject) => {
-      const waiter = { resolve, reject };
+      const waiter = { offset, resolve, reject };
       getOrCreate(this.#waiters, id, () => new Set()).add(waiter);
       onAbort(signal, () => {
         this.#remove(id, waiter);
@@ -149,8 +153,8 @@ class PartitionWatcher {
       const known = new Map(jobs.map((job) => [job.id, job]));
       for (const { id, waiters } of asked) {
         const job = known.get(id);
-        if (job !== undefined && !isFinished(job)) continue;
         for (const waiter of waiters) {
+          if (job?.offset === waiter.offset && !isFinished(job)) continue;
           this.#remove(id, waiter);
           waiter.resolve(job);
         }

@@ -80,7 +80,7 @@ export class HeldJob<V> implements Job<V> {
   }
 
   get id(): string {
-    return idOf(this.record, this.#options);
+    return this.#options.id ?? addedPosition(this.record);
   }
 
   get uid(): string {
@@ -160,12 +160,8 @@ export function toJson(value: unknown, maxBytes: number): Buffer {
   }
 }
 
-export function idOf(record: ReceivedRecord<string, unknown>, { id }: JobHeaders): string {
-  return id ?? addedPosition(record);
-}
-
-export function uidOf(record: ReceivedRecord<string, unknown>, { dueMs }: JobHeaders): string {
-  const time = dueMs ?? record.header(DELAYED_UNTIL_HEADER)?.toString() ?? record.timestamp;
+export function uidOf(record: ReceivedRecord<string, unknown>, { addedMs, dueMs }: JobHeaders): string {
+  const time = addedMs ?? dueMs ?? record.header(DELAYED_UNTIL_HEADER)?.toString() ?? record.timestamp;
   return formatUid(record.topic, addedPosition(record), time);
 }
 

@@ -88,7 +88,9 @@ export async function readTimestamps(ledger: JobLedger, duplicates: readonly Add
   const reader = new JobReader(ledger);
   for (const job of duplicates.toSorted((a, b) => a.offset - b.offset)) {
     const record = await reader.record(job.offset);
-    if (record !== undefined) job.timestamp = jobHeadersOf(record).dueMs ?? record.timestamp;
+    if (record === undefined) continue;
+    const { addedMs, dueMs } = jobHeadersOf(record);
+    job.timestamp = addedMs ?? dueMs ?? record.timestamp;
   }
 }
 
