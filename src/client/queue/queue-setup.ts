@@ -39,6 +39,8 @@ export class QueueSetup {
     const option = topicConfigs(this.#options)[0]?.option;
     if (option !== undefined) await this.require(option);
     else if ((await this.#define(this.#definition({ adopts: false }))) !== null) await this.#plain.topic();
+    // The first jobs, too, take turns among the partitions.
+    await this.#cluster.topic(this.#topic, { signal: this.#signal });
   });
 
   /** Makes sure that the brokers hold back jobs for later. Without that, they would run at once. */
