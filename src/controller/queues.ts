@@ -56,7 +56,7 @@ export function defineQueue(
 ): Decision<SluiceDefineQueueResponse> {
   const whyNot = whyNoQueue(image, request, policies);
   if (whyNot !== undefined) return { records: [], result: { errorCode: ErrorCode.NONE, whyNot } };
-  const steps = stepsOf(image, request, policies.config);
+  const steps = stepsOf(image, request, policies);
   const denial = steps.map((step) => denialOf(step, request, policies.access)).find((each) => each !== undefined);
   const records = denial ?? recordsOf(image, request, steps, policies);
   return isApiError(records) ? { records: [], result: records } : { records, result: { errorCode: ErrorCode.NONE } };
@@ -65,7 +65,7 @@ export function defineQueue(
 /** Any broker can tell whether `defineQueue` has something to do. So workers start without a controller. */
 export function checkQueue(image: MetadataImage, request: Request, caller: Caller): SluiceDefineQueueResponse {
   const whyNot = whyNoQueue(image, request, caller) ?? null;
-  const isCurrent = whyNot === null && stepsOf(image, request, caller.config).length === 0;
+  const isCurrent = whyNot === null && stepsOf(image, request, caller).length === 0;
   return { errorCode: ErrorCode.NONE, whyNot, isCurrent, deadLetterPrefix: caller.config.get(PREFIX_OPTION) ?? '' };
 }
 
@@ -102,7 +102,7 @@ function isWorker({ topic, groupId }: Request, access: Access): boolean {
   return access.has(Operation.read, ResourceType.group, groupId);
 }
 
-function stepsOf(image: MetadataImage, request: Request, config: BrokerConfig): Step[] {
+function stepsOf(image: MetadataImage, request: Request, caller: Caller): Step[] {
   const { topic, groupId, creates } = request;
   const kindOf = (name: string) => (image.topics.byName.has(name) ? 'topic' : 'new topic');
   const own = topicConfigsOf(image, topic);
@@ -114,7 +114,7 @@ function stepsOf(image: MetadataImage, request: Request, config: BrokerConfig): 
   const steps: Step[] = [{ kind: kindOf(topic), name: topic, configs, isForWorkers }];
   if (groupId !== null) {
     const ofGroup = configsOf(image, RESOURCE_TYPE.GROUP, groupId);
-    const group = groupStep(groupId, ofGroup, request.groupConfigs, config);
+    const group = groupStep(groupId, ofGroup, request.groupConfigs, caller);
     steps.push(group);
     const named = group.configs.find(({ name }) => name === DEAD_LETTER_TOPIC_CONFIG);
     const name = named?.value ?? ofGroup.get(DEAD_LETTER_TOPIC_CONFIG);
@@ -129,14 +129,18 @@ function groupStep(
   groupId: string,
   own: ReadonlyMap<string, string>,
   wanted: Request['groupConfigs'],
-  config: BrokerConfig,
+  { config, access }: Caller,
 ): Step {
   const effective = new Map(describeGroupConfigs(config, own, {}).map(({ name, value }) => [name, value]));
+  const defaults = queueGroupDefaults(groupId, config.get(PREFIX_OPTION) ?? '');
+  // An option that equals the broker's default must be stored too, or the next worker would set the queue's default.
+  const mayAlter = access.has(Operation.alterConfigs, ResourceType.group, groupId);
+  const replacesDefault = ({ name, value }: ConfigChange): boolean =>
+    mayAlter && !own.has(name) && defaults.has(name) && !isSameValue(value, defaults.get(name));
   const configs = wanted
     .filter(({ name, isDefault }) => !isDefault || !own.has(name))
     .flatMap((each) => (each.name === DELIVERY_LIMIT_CONFIG ? attemptsConfigs(each.value, own, config) : each))
-    .filter(({ name, value }) => !isSameValue(value, effective.get(name)));
-  const defaults = queueGroupDefaults(groupId, config.get(PREFIX_OPTION) ?? '');
+    .filter((each) => replacesDefault(each) || !isSameValue(each.value, effective.get(each.name)));
   const isForWorkers = configs.every(({ name, value }) => !own.has(name) && defaults.get(name) === value);
   return { kind: 'group', name: groupId, configs, isForWorkers };
 }
