@@ -81,6 +81,10 @@ export function describeTopicConfigs(
   );
   return names.map((name) => {
     const option: Option = topicOptions[name];
+    // A queue keeps delivery times by itself. Earlier clients would try to turn this on, which needs a right and excludes tiering.
+    if (name === 'sluice.delayed.delivery.enable' && config.get('sluice.queue.enable') && !overrides.has(name)) {
+      return entry(name, option, 'true', [{ name, value: 'true', source: CONFIG_SOURCE.DEFAULT }], false, options);
+    }
     const value = isSensitive(option) ? null : config.text(name);
     const synonyms = topicSynonymList(broker, overrides, name, value);
     // MirrorMaker does not copy a config that is read-only.
