@@ -1,12 +1,12 @@
-/** The jobs of a queue as the command line and the console use them: with text as values, and with null for what a job lacks. */
+/** The jobs of a queue as the command line and the console use them: with bytes as values, and with null for what a job lacks. */
 import { SluiceError } from '../base/errors.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { string } from '../client/public/serializers.ts';
+import { buffer } from '../client/public/serializers.ts';
 import { JobQueue } from '../client/queue/job-queue.ts';
 import type { JobInfo, ScheduleInfo } from '../client/queue/queue.ts';
 import { QueueSetup } from '../client/queue/queue-setup.ts';
 
-export type QueueAction<T> = (queue: JobQueue<string, unknown>, setup: QueueSetup) => Promise<T>;
+export type QueueAction<T> = (queue: JobQueue<Buffer, unknown>, setup: QueueSetup, cluster: Cluster) => Promise<T>;
 
 /** It creates nothing, so a misspelt name is an error. */
 export async function withQueue<T>(
@@ -18,19 +18,19 @@ export async function withQueue<T>(
   const options = { groupId, setup: false };
   const setup = new QueueSetup(cluster, topic, options, cluster.closing);
   await setup.require('this action');
-  const queue = new JobQueue<string, unknown>(cluster, topic, { ...options, value: string });
+  const queue = new JobQueue<Buffer, unknown>(cluster, topic, { ...options, value: buffer });
   try {
-    return await action(queue, setup);
+    return await action(queue, setup, cluster);
   } finally {
     await queue.close();
   }
 }
 
 /** Workers decode JSON by default, so anything else would become a dead letter. */
-export function checkedValue(value: string, { raw }: { readonly raw?: boolean }): string {
+export function checkedValue(value: string, { raw }: { readonly raw?: boolean }): Buffer {
   try {
     if (!raw) JSON.parse(value);
-    return value;
+    return Buffer.from(value);
   } catch (cause) {
     throw new SluiceError('INVALID_ARGUMENT', 'the value of the job is not JSON', {
       cause,
@@ -51,9 +51,9 @@ export function scheduleNotFound(name: string): SluiceError {
   });
 }
 
-export function shownJob(job: JobInfo<string, unknown>) {
+export function shownJob(job: JobInfo<Buffer, unknown>) {
   const { id, partition, offset, state, attempts, priority } = job;
-  const { uid = null, name = null, key = null, value = null, reason = null, progress = null, result = null } = job;
+  const { uid = null, name = null, key = null, reason = null, progress = null, result = null } = job;
   const { addedAt = null, dueAt = null, finishedAt = null } = job;
   return {
     id,
@@ -68,7 +68,7 @@ export function shownJob(job: JobInfo<string, unknown>) {
     dueAt,
     finishedAt,
     key,
-    value,
+    value: job.value?.toString() ?? null,
     reason,
     progress,
     result,

@@ -30,7 +30,7 @@ export async function requireRegistry(cluster: Cluster, options: RegistryFlags):
   return registry;
 }
 
-async function findRegistry(cluster: Cluster, options: RegistryFlags): Promise<RegistryClient | undefined> {
+export async function findRegistry(cluster: Cluster, options: RegistryFlags): Promise<RegistryClient | undefined> {
   const signal = cluster.closing;
   const named = namedUrl(options);
   const own =

@@ -45,7 +45,8 @@ export async function openEncoding(
   };
 }
 
-async function openPart(
+/** Undefined if the options name no schema for this part. */
+export async function openPart(
   part: Part,
   cluster: Cluster,
   topic: string,

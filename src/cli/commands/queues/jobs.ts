@@ -7,6 +7,7 @@ import { wholeNumber } from '../../input/arguments.ts';
 import { pointInTime } from '../../input/times.ts';
 import { printJson, printMessage, printRows, type Row } from '../../output/output.ts';
 import { formatInstant, shorten } from './cells.ts';
+import { decodeValues, encodeValue } from './job-values.ts';
 import { durationIfSet, type JobFlags, jobOptionsOf, onQueue, printDone, type QueueFlags } from './queue-flags.ts';
 
 interface AddFlags extends JobFlags {
@@ -46,7 +47,9 @@ export async function add(queue: string, text: string, flags: AddFlags): Promise
     delayMs: durationIfSet('--delay', flags.delay),
     at,
   };
-  const { id, uid, isDuplicate } = await onQueue(queue, flags, (jobs) => jobs.add(value, options));
+  const { id, uid, isDuplicate } = await onQueue(queue, flags, async (jobs, _, cluster) =>
+    jobs.add(await encodeValue(cluster, queue, value, flags), options),
+  );
   printDone(
     flags,
     { queue, id, uid, isDuplicate },
@@ -56,7 +59,10 @@ export async function add(queue: string, text: string, flags: AddFlags): Promise
 
 export async function printJobs(queue: string, flags: ListFlags): Promise<void> {
   const options = { state: flags.state, limit: wholeNumber('--limit', flags.limit, 1), cursor: flags.cursor };
-  const page = await onQueue(queue, flags, (jobs) => jobs.list(options));
+  const page = await onQueue(queue, flags, async (jobs, _, cluster) => {
+    const stored = await jobs.list(options);
+    return { ...stored, jobs: await decodeValues(cluster, stored.jobs, flags) };
+  });
   const jobs = page.jobs.map(shownJob);
   if (flags.json) return printJson({ jobs, cursor: page.cursor ?? null });
   if (jobs.length === 0)
@@ -67,7 +73,10 @@ export async function printJobs(queue: string, flags: ListFlags): Promise<void> 
 }
 
 export async function printJob(queue: string, id: string, flags: QueueFlags): Promise<void> {
-  const job = await onQueue(queue, flags, (jobs) => jobs.get(id));
+  const job = await onQueue(queue, flags, async (jobs, _, cluster) => {
+    const stored = await jobs.get(id);
+    return stored && (await decodeValues(cluster, [stored], flags))[0];
+  });
   if (job === undefined) throw jobNotFound(id, 'job');
   if (flags.json) return printJson(shownJob(job));
   const cells = Object.entries(rowOf(shownJob(job), (text) => text)).filter(([, value]) => value !== null);

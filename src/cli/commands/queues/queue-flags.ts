@@ -16,6 +16,7 @@ export interface JobFlags extends QueueFlags {
   readonly priority?: string;
   readonly attempts?: string;
   readonly backoff?: string;
+  readonly schema?: string;
   readonly raw: boolean;
 }
 

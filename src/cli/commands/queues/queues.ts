@@ -124,5 +124,6 @@ function withJobOptions(command: Command): Command {
     .option('--priority <number>', 'from 1 (first) to 10 (default: 5)')
     .option(...ATTEMPTS)
     .option(...BACKOFF)
+    .option('--schema <schema>', 'encode the value with a registered schema, such as latest')
     .option('--raw', 'the value is any text, not JSON', false);
 }

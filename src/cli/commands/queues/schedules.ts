@@ -6,6 +6,7 @@ import { checkedValue, scheduleNotFound, shownSchedule } from '../../../inspect/
 import { duration } from '../../input/times.ts';
 import { printJson, printMessage, printRows } from '../../output/output.ts';
 import { formatInstant } from './cells.ts';
+import { encodeValue } from './job-values.ts';
 import { type JobFlags, jobOptionsOf, onQueue, printDone, type QueueFlags } from './queue-flags.ts';
 
 interface ScheduleFlags extends JobFlags {
@@ -26,7 +27,9 @@ export async function printSchedules(queue: string, flags: QueueFlags): Promise<
 
 export async function schedule(queue: string, name: string, text: string, flags: ScheduleFlags): Promise<void> {
   const [when, value, options] = [timesOf(flags), checkedValue(text, flags), jobOptionsOf(flags)];
-  await onQueue(queue, flags, (jobs) => jobs.schedule(name, when, value, options));
+  await onQueue(queue, flags, async (jobs, _, cluster) =>
+    jobs.schedule(name, when, await encodeValue(cluster, queue, value, flags), options),
+  );
   printDone(flags, { queue, name }, `Scheduled ${name}.`);
 }
 

@@ -1,5 +1,9 @@
 /** `sluice queues create`, `pause`, `resume` and `limit` */
+
+import { SluiceError } from '../../../base/errors.ts';
+import { sharePartitionsOf } from '../../../client/admin/queue-counts.ts';
 import { createQueue } from '../../../client/queue/queue-setup.ts';
+import type { QueueAction } from '../../../inspect/jobs.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { duration } from '../../input/times.ts';
@@ -39,7 +43,7 @@ export async function create(queue: string, flags: CreateFlags): Promise<void> {
 
 export async function pause(queue: string, flags: QueueFlags): Promise<void> {
   const { group = queue } = flags;
-  await onQueue(queue, flags, (jobs) => jobs.pause());
+  await onGroup(queue, flags, (jobs) => jobs.pause());
   printDone(
     flags,
     { queue, group, isPaused: true },
@@ -49,7 +53,7 @@ export async function pause(queue: string, flags: QueueFlags): Promise<void> {
 
 export async function resume(queue: string, flags: QueueFlags): Promise<void> {
   const { group = queue } = flags;
-  await onQueue(queue, flags, (jobs) => jobs.resume());
+  await onGroup(queue, flags, (jobs) => jobs.resume());
   printDone(flags, { queue, group, isPaused: false }, `Resumed group ${group}.`);
 }
 
@@ -57,7 +61,23 @@ export async function limit(queue: string, max: string, flags: QueueFlags & { re
   const { group = queue } = flags;
   const rateLimit =
     max === 'off' ? undefined : { max: wholeNumber('the limit', max, 1), perMs: duration('--per', flags.per) };
-  await onQueue(queue, flags, (_, setup) => setup.setRateLimit(rateLimit ?? false));
+  await onGroup(queue, flags, (_, setup) => setup.setRateLimit(rateLimit ?? false));
   const text = rateLimit === undefined ? 'no rate limit' : `a limit of ${formatRateLimit(rateLimit)}`;
   printDone(flags, { queue, group, rateLimit }, `Group ${group} has ${text}.`);
+}
+
+/** Any name can have the configs of a group. So with a wrong one the command would succeed, and the workers continue. */
+function onGroup(queue: string, flags: QueueFlags, action: QueueAction<void>): Promise<void> {
+  const { group = queue } = flags;
+  return onQueue(queue, flags, async (jobs, setup, cluster) => {
+    const isOfQueue = await sharePartitionsOf(cluster, group).then(
+      (partitions) => partitions.some(({ topic }) => topic === queue),
+      // An operator must be able to pause a queue while its coordinator is away.
+      (error: unknown) => !(error instanceof SluiceError && error.code === 'GROUP_ID_NOT_FOUND'),
+    );
+    if (isOfQueue) return action(jobs, setup, cluster);
+    throw new SluiceError('GROUP_ID_NOT_FOUND', `queue ${queue} has no group ${group}`, {
+      remedy: `Name the group of its workers with --group. If it has never had a worker, first run sluice queues create ${queue}`,
+    });
+  });
 }

@@ -88,7 +88,7 @@ function listJobs(request: ApiRequest): Promise<JobList> {
   });
 }
 
-function listed(info: JobInfo<string, unknown>, maxChars: number): JobList['jobs'][number] {
+function listed(info: JobInfo<Buffer, unknown>, maxChars: number): JobList['jobs'][number] {
   const { offset, key, value, progress, result, ...rest } = shownJob(info);
   const cut = (content: string | null) =>
     content !== null && content.length > maxChars ? `${content.slice(0, maxChars)}…` : content;
