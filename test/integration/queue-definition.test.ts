@@ -171,3 +171,24 @@ describe('the definition of a queue', { concurrency: true, timeout: 60_000 }, ()
     assert.deepEqual([(await queue.get('a'))?.state, await findings()], ['cancelled', []]);
   });
 });
+
+it('lets a reader see jobs but not change them, and audits the changes', async () => {
+  const denied = { code: 'TOPIC_AUTHORIZATION_FAILED' };
+  await using own = client.queue<number>('guarded', { partitions: 1 });
+  await using foreign = worker.queue<number>('guarded');
+  await own.add(1, { id: 'a' });
+  await allow('read', 'topic', 'guarded');
+  await eventually(async () => assert.equal((await foreign.get('a'))?.state, 'waiting'));
+  await assert.rejects(foreign.add(2, { id: 'b' }), denied);
+  await assert.rejects(foreign.cancel('a'), denied);
+  await assert.rejects(foreign.schedule('s', { everyMs: 1000 }, 3), denied);
+  await assert.rejects(foreign.unschedule('s'), denied);
+  await own.cancel('a');
+  const lines = broker.lines
+    .map(({ fields }) => fields)
+    .filter((each) => each['action'] === 'SluiceJobs' && each['resourceName'] === 'guarded');
+  assert.deepEqual(
+    lines.map((each) => each['outcome']),
+    ['denied', 'denied', 'denied', 'done'],
+  );
+});

@@ -30,6 +30,7 @@ import { sluiceDefineQueue } from '../../protocol/apis/sluice-define-queue.ts';
 import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
 import { sluiceImportProgress } from '../../protocol/apis/sluice-import-progress.ts';
 import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
+import { JobAction, sluiceJobs } from '../../protocol/apis/sluice-jobs.ts';
 import { sluiceRestoreRecords } from '../../protocol/apis/sluice-restore-records.ts';
 import { unregisterBroker } from '../../protocol/apis/unregister-broker.ts';
 import { unregisterController } from '../../protocol/apis/unregister-controller.ts';
@@ -94,6 +95,14 @@ export const AUDITED_CHANGES: ReadonlyMap<number, ChangesOf> = new Map([
     if (groupId === null) return [ofTopic];
     return [ofTopic, change('group', groupId, errorCode, details(RESOURCE_TYPE.GROUP, groupConfigs))];
   }),
+  audited(sluiceJobs, ({ topic, partition, groupId, action, ids, schedule, offset }, { errorCode }) => [
+    action === JobAction.rewind
+      ? change('group', groupId, errorCode, () => ({ topic, partition, rewind: offset }))
+      : change('topic', topic, errorCode, () => ({
+          partition,
+          [nameOfCode(JobAction, action)]: action === JobAction.schedule ? schedule?.name : ids,
+        })),
+  ]),
   audited(deleteTopics, (_, { responses }, topicName) =>
     responses.map(({ name, topicId, errorCode }) => change('topic', name ?? topicName(topicId) ?? topicId, errorCode)),
   ),

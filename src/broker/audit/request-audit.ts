@@ -8,6 +8,7 @@ import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import type { Reply } from '../../network/reply-queue.ts';
 import { sessionKey } from '../../network/session-slots.ts';
 import { type OffsetCommitRequest, offsetCommit } from '../../protocol/apis/offset-commit.ts';
+import { JobAction, type SluiceJobsRequest, sluiceJobs } from '../../protocol/apis/sluice-jobs.ts';
 import { joinParts } from '../../protocol/codec.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import { decodeResponseFrame } from '../../protocol/frames.ts';
@@ -30,6 +31,7 @@ export interface AuditedRequest extends Pick<RequestContext, 'header' | 'connect
 const MAX_COMMIT_BURST = 10;
 const COMMIT_INTERVAL_MS = 60_000;
 const COMMITS = sessionKey<{ groupId: string; count: number; updatedMs: number }>('audited commits');
+const JOB_CHANGES: readonly number[] = [JobAction.cancel, JobAction.schedule, JobAction.unschedule, JobAction.rewind];
 
 export class RequestAudit {
   readonly #log: AuditLog;
@@ -58,6 +60,7 @@ export class RequestAudit {
   }
 
   #isAudited({ api, body, connection }: AuditedRequest): boolean {
+    if (api.key === sluiceJobs.key) return JOB_CHANGES.includes((body as SluiceJobsRequest).action);
     if (api.key !== offsetCommit.key) return (body as { readonly validateOnly?: boolean }).validateOnly !== true;
     // The coordinator accepts a commit without a generation from anybody, whatever its member id.
     const { generationIdOrMemberEpoch, groupId } = body as OffsetCommitRequest;
