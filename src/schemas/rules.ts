@@ -3,9 +3,12 @@ import { isObject } from '../base/collections/values.ts';
 import { messageOf, SluiceError } from '../base/errors.ts';
 import { clipText } from '../base/text/clip-text.ts';
 import { Condition, withMaps } from './cel/condition.ts';
-import type { SchemaCodec } from './format.ts';
+import type { SchemaCodec, SchemaSource } from './format.ts';
 
 const MAX_RULES = 100;
+const NOT_IN_TAG = /[^\w.:-]+/;
+/** Escapes, and a descriptor in base64. */
+const MAY_HIDE_TAGS = /\\[ux0-7]|^[\w+/=\s]+$/i;
 const FAILURES = { WRITE: 'SERIALIZATION_FAILED', READ: 'DESERIALIZATION_FAILED' } as const;
 
 type Direction = keyof typeof FAILURES;
@@ -40,6 +43,22 @@ export function compileRules(
     const message = codec.decodeForRules ? codec.decodeForRules(payload) : withMaps(codec.decodeJson(payload));
     for (const check of checks) check(message);
   };
+}
+
+/**
+ * Leaves out the rules for tags that no field has. A registry's default rules, such as one that encrypts what is tagged `PII`,
+ * come with every schema. A tag counts if its name is anywhere in the texts or the metadata.
+ */
+export function rulesInUse(ruleSet: unknown, source: SchemaSource, metadata: unknown): unknown {
+  if (!isObject(ruleSet) || !Array.isArray(ruleSet.domainRules) || ruleSet.domainRules.length > MAX_RULES)
+    return ruleSet;
+  const texts = [source, ...(source.references ?? [])].map(({ text }) => text).concat(JSON.stringify(metadata ?? {}));
+  if (texts.some((text) => MAY_HIDE_TAGS.test(text))) return ruleSet;
+  const words = new Set(texts.flatMap((text) => text.split(NOT_IN_TAG)));
+  const isAbsent = (tag: unknown) => typeof tag === 'string' && !NOT_IN_TAG.test(tag) && !words.has(tag);
+  const isUnused = ({ type, tags }: Rule) =>
+    (type === 'ENCRYPT' || type === 'CEL_FIELD') && Array.isArray(tags) && tags.length > 0 && tags.every(isAbsent);
+  return { ...ruleSet, domainRules: ruleSet.domainRules.filter((rule) => !isUnused(Object(rule))) };
 }
 
 function applies(rule: Rule, direction: Direction): boolean {

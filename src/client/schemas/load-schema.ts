@@ -13,6 +13,7 @@ import {
 } from '../../schemas/format.ts';
 import { formatOf } from '../../schemas/formats.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
+import { rulesInUse } from '../../schemas/rules.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import type { SchemaFile, SchemaLookup, SchemaReference, SchemaText, SchemaTypeName } from './registry-types.ts';
 
@@ -47,7 +48,8 @@ export class LoadedSchema {
 
 /** Rejects with INVALID_SCHEMA, or with the error of a look-up. */
 export async function loadSchema(lookup: Pick<SchemaLookup, 'version'>, schema: SchemaText): Promise<LoadedSchema> {
-  return new LoadedSchema(schema.schemaType, await resolveReferences(lookup, schema), schema.ruleSet);
+  const source = await resolveReferences(lookup, schema);
+  return new LoadedSchema(schema.schemaType, source, rulesInUse(schema.ruleSet, source, schema.metadata));
 }
 
 /** Fetches the direct and indirect references, and lists each after those that it needs. */

@@ -10,9 +10,10 @@ import { asSluiceError, clientClosed } from '../errors.ts';
 import { bufferFull } from '../producer/send-buffer.ts';
 import { notAcknowledged } from '../producer/sender.ts';
 import type { ContentPlace, Serializer } from '../public/serializers.ts';
+import { copyRecord } from './copy-record.ts';
 import { LazySchemas } from './lazy-schemas.ts';
 import type { PartEncoder } from './record-encoder.ts';
-import { settingsOf } from './serdes.ts';
+import { type SerdeSettings, settingsOf } from './serdes.ts';
 
 interface Contents {
   readonly topic: string;
@@ -26,8 +27,6 @@ type Part = ContentPlace['part'];
 const MAX_WAITING_RECORDS = 500_000;
 /** A program that repeats a refused record must not send a request each time. */
 const REFUSAL_MS = 1000;
-/** Deeper values are circular, and the encoder refuses them. */
-const MAX_COPY_DEPTH = 1000;
 
 export class SchemaSends {
   readonly key: TopicEncoders | undefined;
@@ -35,6 +34,7 @@ export class SchemaSends {
   /** Resolves when the calls so far have had their turn. Undefined if none waits. */
   waiting: Promise<void> | undefined;
   readonly #cluster: Cluster;
+  readonly #settings: Record<Part, SerdeSettings | undefined>;
   readonly #stop = new AbortController();
   #waitingRecords = 0;
   #isClosing = false;
@@ -46,8 +46,9 @@ export class SchemaSends {
 
   private constructor(cluster: Cluster, serializers: Record<Part, object>) {
     this.#cluster = cluster;
+    this.#settings = { key: settingsOf(serializers.key), value: settingsOf(serializers.value) };
     [this.key, this.value] = (['key', 'value'] as const).map((part) => {
-      const settings = settingsOf(serializers[part]);
+      const settings = this.#settings[part];
       return (
         settings && new TopicEncoders(cluster, new LazySchemas(settings, { cluster, part, signal: this.#stop.signal }))
       );
@@ -77,7 +78,7 @@ export class SchemaSends {
       if (this.key?.lacks(topic, key)) loads.add(this.key.load(topic));
       if (this.value?.lacks(topic, value)) loads.add(this.value.load(topic));
     }
-    const copies = records.map((record) => copyOf(record, 0, new Map()) as R);
+    const copies = records.map((record) => copyRecord(record, this.#settings));
     this.#waitingRecords += copies.length;
     const turn = Promise.all([this.waiting, ...loads]).then((failures) => {
       this.#waitingRecords -= copies.length;
@@ -157,25 +158,4 @@ class TopicEncoders implements Serializer<unknown> {
   ) {
     return content === null || content === undefined ? given : this.#encoders.get(topic)!.headers(given);
   }
-}
-
-/** Unlike `structuredClone`, keeps Buffers. Instances of classes can have private state, and are not copied. */
-function copyOf(value: unknown, depth: number, copies: Map<object, unknown>): unknown {
-  if (typeof value !== 'object' || value === null || depth > MAX_COPY_DEPTH) return value;
-  if (copies.has(value)) return copies.get(value);
-  if (value instanceof Uint8Array) return Buffer.from(value);
-  if (value instanceof Date) return new Date(value);
-  if (value instanceof Map) {
-    const map = new Map<unknown, unknown>();
-    copies.set(value, map);
-    for (const [key, item] of value) map.set(key, copyOf(item, depth + 1, copies));
-    return map;
-  }
-  const prototype: unknown = Object.getPrototypeOf(value);
-  const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
-  if (!isPlain && !Array.isArray(value)) return value;
-  const copy = (Array.isArray(value) ? [...value] : { ...value }) as Record<string, unknown>;
-  copies.set(value, copy);
-  for (const name of Object.keys(copy)) copy[name] = copyOf(copy[name], depth + 1, copies);
-  return copy;
 }

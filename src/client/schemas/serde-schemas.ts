@@ -80,13 +80,14 @@ export class SerdeSchemas {
     if (schema !== undefined && version === undefined) {
       const { id, guid } = await this.#register(subject, { schema, references }, framing === 'header');
       // A version inherits rules from its subject, and the response to a registration does not show them.
-      const { ruleSet } = await this.#registry.schemaById(id!, subject);
+      const stored = { ...(await this.#registry.schemaById(id!, subject)), subject };
+      const ruleSet = stored.ruleSet && (await loadSchema(this.#registry, stored)).ruleSet;
       return this.#newEncoder(subject, this.#own!, { id, guid, ruleSet });
     }
     const found = await this.#registry.version(subject, version ?? 'latest');
     if (found.schemaType !== type)
       throw invalidSchema(`${subject} has a schema of type ${found.schemaType}, not ${type}`);
-    return this.#newEncoder(subject, await loadSchema(this.#registry, found), found);
+    return this.#newEncoder(subject, await loadSchema(this.#registry, found), { id: found.id, guid: found.guid });
   }
 
   #newEncoder(subject: string, schema: LoadedSchema, { id, guid, ruleSet }: Partial<SchemaVersion>): PartEncoder {
@@ -174,7 +175,8 @@ export class SerdeSchemas {
   /** Records of a type that the program's schema does not have keep the shape that they were written with. */
   #readingCodec(writer: LoadedSchema, written: SchemaCodec): SchemaCodec {
     const own = this.#own;
-    if (writer.parsed instanceof JsonSchema) return writer.parsed.codec(this.#settings);
+    if (writer.parsed instanceof JsonSchema)
+      return writer.parsed.codec({ ...this.#settings, prefersNumbers: this.#settings.standard !== undefined });
     if (own === undefined) return written;
     if (own.parsed.type === 'AVRO') {
       const { subject } = this.#settings;

@@ -176,7 +176,7 @@ function schemaSerde<T>(
     ...(type === 'JSON' && { checkFormats: flag, longNumbers: oneOf('fail', 'round', 'string') }),
     ...(type === 'PROTOBUF' && { message: text }),
   });
-  if (type === 'JSON') refuseLibraryObjects(options);
+  if (type !== 'PROTOBUF') refuseLibraryObjects(options);
   const settings: SerdeSettings = {
     ...options,
     type,
@@ -197,7 +197,22 @@ function schemaSerde<T>(
 function refuseLibraryObjects({ schema, references = [] }: Pick<SchemaOptions, 'schema' | 'references'>): void {
   const members = Object(schema);
   if (isStandardSchema(schema) || ['parse', 'validate', 'Check'].some((name) => typeof members[name] === 'function')) {
-    throw invalidOption('a schema is an object of a validation library', 'Convert it to JSON Schema first.');
+    throw invalidOption(
+      'a schema is an object of a validation library',
+      'Only jsonSchema() takes zod or Valibot, as its option schema. Convert other schemas first.',
+    );
+  }
+  const parts = new Set([members]);
+  for (const part of typeof schema === 'string' ? [] : parts) {
+    for (const [name, inner] of Object.entries(part)) {
+      if (isStandardSchema(inner)) {
+        throw invalidOption(
+          `${name} in the schema is an object of a validation library`,
+          'Write the whole schema with that library, as in jsonSchema({ schema: z.object({ ... }) }).',
+        );
+      }
+      if (typeof inner === 'object' && inner !== null) parts.add(inner);
+    }
   }
   for (const each of references) if ('schema' in each) refuseLibraryObjects(each);
 }

@@ -14,6 +14,12 @@ const VALIBOT_CHECKS = [
   'raw_check',
   'brand',
   'readonly',
+  'trim',
+  'trim_start',
+  'trim_end',
+  'to_lower_case',
+  'to_upper_case',
+  'normalize',
 ];
 
 export interface StandardSchema {

@@ -10,6 +10,7 @@ import { type AvroDocument, parseAvro } from './parse.ts';
 import { printCanonical, printNormalized } from './print.ts';
 import { ValueReaders } from './read-value.ts';
 import type { Read, Write } from './record-code.ts';
+import { ruleValueOf } from './rule-value.ts';
 import { skipValue } from './skip-value.ts';
 import { type AvroType, innerTypes, isNamed, type ValueStyle } from './types.ts';
 import { avroTypeScript } from './typescript.ts';
@@ -89,6 +90,10 @@ class AvroCodec implements SchemaCodec {
 
   decodeJson(payload: Buffer): JsonValue {
     return this.#decode(payload, 0, 'json') as JsonValue;
+  }
+
+  decodeForRules(payload: Buffer): unknown {
+    return ruleValueOf(this.#reader, this.decodeJson(payload));
   }
 
   encode(value: unknown): Buffer {

@@ -9,6 +9,8 @@ const MAX_DATE_MS = 8.64e15;
 const COUNT = /^-?\d{1,19}$/;
 /** Digits that are far more likely a date, such as 20260131, than a count. */
 const COMPACT_DATE = /^(19|2\d)\d\d((0[1-9]|1[0-2])([0-3]\d(\d{4}|\d{6})?)?)?$/;
+/** The days from 1997 to 2243. No date is written with five digits. */
+const COUNT_OF_DAYS = /^[1-9]\d{4}$/;
 const MIN_COMPACT_DAY = 19000101;
 const UNITS: Readonly<Record<number, string>> = { 3: 'millis', 6: 'micros', 9: 'nanos' };
 const ISO_TIME = /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)?)?$/;
@@ -27,10 +29,14 @@ export const DATE: LogicalType = {
     if (value instanceof Date) {
       // Midnight in a zone east of Greenwich would become the day before.
       if (value.getTime() % DAY_MS === 0) return value.getTime() / DAY_MS;
+      // Database drivers return a date as local midnight.
+      const isMidnight = new Date(value).setHours(0, 0, 0, 0) === value.getTime();
+      if (isMidnight && value.getDate() === value.getUTCDate()) return Math.floor(value.getTime() / DAY_MS);
       throw ValueError.expected('a date such as "2025-12-31", or a Date at midnight in UTC', value.toJSON() ?? value);
     }
     const isCompact = typeof value === 'number' && value >= MIN_COMPACT_DAY && COMPACT_DATE.test(String(value));
     if (typeof value !== 'string' && !isCompact) return value;
+    if (COUNT_OF_DAYS.test(String(value))) return Number(value);
     if (COUNT.test(String(value)) && Math.abs(Number(value)) * DAY_MS > MAX_DATE_MS) return BigInt(value);
     const ms = parseTime(`${value}T00:00`, 3);
     if (ms === undefined) throw ValueError.expected('a date such as "2025-12-31"', value);

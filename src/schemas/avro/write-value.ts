@@ -1,6 +1,8 @@
 /** Makes the functions that check values of programs or JSON against a schema, and encode them. */
 
+import { types } from 'node:util';
 import { clipText } from '../../base/text/clip-text.ts';
+import { opaqueTypeOf } from '../opaque-objects.ts';
 import { ValueError } from '../value-error.ts';
 import { defaultOf } from './defaults.ts';
 import { checkDepth } from './input.ts';
@@ -64,6 +66,9 @@ export class ValueWriters {
       for (const key in members) {
         if (key !== names[position++] && !type.fieldsByName.has(key)) this.#unknownField(type, members, key, reported);
       }
+      // An Error or a URL can have the fields without listing them.
+      if (members.constructor !== Object && opaqueTypeOf(members) && !names.some((name) => name in members))
+        throw new ValueError(`expected an object with properties, but found a ${opaqueTypeOf(members)}`);
       writeFields ??= fieldsWriter(type.fields.map((field) => this.#field(field)));
       writeFields(output, members, depth + 1);
     };
@@ -150,8 +155,8 @@ function arrayWriter(writeItem: Write): Write {
 
 function mapWriter(writeValue: Write): Write {
   return (output, value, depth) => {
-    const map = value instanceof Map ? withStringKeys(value) : undefined;
-    const keys = map === undefined ? Object.keys(membersOf(value)) : [...map.keys()];
+    const map = isMap(value) ? withStringKeys(value) : undefined;
+    const keys = map === undefined ? keysOfMap(value) : [...map.keys()];
     if (keys.length > 0) {
       checkDepth(depth);
       output.int(keys.length);
@@ -166,6 +171,18 @@ function mapWriter(writeValue: Write): Write {
     }
     output.int(0);
   };
+}
+
+/** Under Jest, a Map can be of another realm. */
+function isMap(value: unknown): value is Map<unknown, unknown> {
+  return value instanceof Map || (value?.constructor !== Object && types.isMap(value));
+}
+
+function keysOfMap(value: unknown): string[] {
+  const keys = Object.keys(membersOf(value));
+  const opaque = keys.length === 0 ? opaqueTypeOf(value as object) : undefined;
+  if (opaque !== undefined) throw new ValueError(`expected an object with properties or a Map, but found a ${opaque}`);
+  return keys;
 }
 
 function withStringKeys(map: ReadonlyMap<unknown, unknown>): Map<string, unknown> {

@@ -27,6 +27,8 @@ export interface JsonCodecOptions {
   readonly validate?: boolean;
   readonly checkFormats?: boolean;
   readonly longNumbers?: LongNumbers;
+  /** Whether an integer beyond 2^53 is a number if a double holds it exactly. `z.number()` refuses a bigint. */
+  readonly prefersNumbers?: boolean;
 }
 
 export class JsonSchemaCodec implements SchemaCodec {
@@ -35,6 +37,7 @@ export class JsonSchemaCodec implements SchemaCodec {
   readonly #baseSteps: number;
   readonly #checksFormats: boolean;
   readonly #longNumbers: LongNumbers;
+  readonly #prefersNumbers: boolean;
   readonly #plain: PlainCheck;
 
   constructor(graph: SchemaGraph, name: string | undefined, options: JsonCodecOptions) {
@@ -43,6 +46,7 @@ export class JsonSchemaCodec implements SchemaCodec {
     this.#baseSteps = BASE_STEPS + STEPS_PER_NODE * graph.places.length;
     this.#checksFormats = options.checkFormats ?? false;
     this.#longNumbers = options.longNumbers ?? 'fail';
+    this.#prefersNumbers = options.prefersNumbers ?? false;
     this.#plain = new PlainCheck(this.#root, MAX_STEPS, this.#checksFormats);
   }
 
@@ -55,7 +59,7 @@ export class JsonSchemaCodec implements SchemaCodec {
     if (this.#plain.accepts(plain, true)) return plain;
     const value = this.#decode(bytes.subarray(start), exactNumberOf);
     try {
-      return forProgram(value, this.#longNumbers);
+      return forProgram(value, this.#longNumbers, this.#prefersNumbers);
     } catch (error) {
       throw this.#failed('DESERIALIZATION_FAILED', error);
     }

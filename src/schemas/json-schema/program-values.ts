@@ -3,6 +3,7 @@ import { types } from 'node:util';
 import { clipText } from '../../base/text/clip-text.ts';
 import { ExactNumber, isJsonObject, type JsonValue, setProperty, significantDigits } from '../exact-json.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
+import { opaqueTypeOf } from '../opaque-objects.ts';
 import { ValueError } from '../value-error.ts';
 import { propertyStep } from './values.ts';
 
@@ -37,7 +38,7 @@ export function fromProgram(value: unknown, depth = 0): JsonValue {
   if (value instanceof Date && Number.isNaN(value.getTime())) throw new ValueError('the Date is invalid');
   if ('toJSON' in value && typeof value.toJSON === 'function') return fromProgram(value.toJSON(), depth + 1);
   const isPlain = Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype;
-  if (!isPlain && (Symbol.iterator in value || OPAQUE_TYPES.some((is) => is(value)))) {
+  if (!isPlain && (Symbol.iterator in value || opaqueTypeOf(value) || OPAQUE_TYPES.some((is) => is(value)))) {
     throw new ValueError(
       `JSON cannot hold this ${value.constructor.name}; convert it to an object, an array or a string`,
     );
@@ -45,13 +46,18 @@ export function fromProgram(value: unknown, depth = 0): JsonValue {
   return mapParts(value, (part) => fromProgram(part, depth + 1));
 }
 
-export function forProgram(value: JsonValue, longNumbers: LongNumbers): JsonValue {
+export function forProgram(value: JsonValue, longNumbers: LongNumbers, prefersNumbers: boolean): JsonValue {
+  if (prefersNumbers && typeof value === 'bigint' && isDouble(value)) return Number(value);
   if (Array.isArray(value) || isJsonObject(value))
-    return mapParts(value, (part) => forProgram(part as JsonValue, longNumbers));
+    return mapParts(value, (part) => forProgram(part as JsonValue, longNumbers, prefersNumbers));
   if (!(value instanceof ExactNumber)) return value;
   if (longNumbers === 'string') return value.text;
   if (longNumbers === 'round' || isPrintedDouble(value.text)) return Number(value.text);
   throw new ValueError(`a number cannot hold ${clipText(value.text)}; set longNumbers to 'string' or 'round'`);
+}
+
+function isDouble(integer: bigint): boolean {
+  return Number.isFinite(Number(integer)) && BigInt(Number(integer)) === integer;
 }
 
 /** Such as 0.10000000000000001, which is how C prints 0.1. */
