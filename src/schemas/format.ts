@@ -101,6 +101,8 @@ export interface SchemaCodec {
   encodeAfter?(prefix: Buffer, value: unknown): Buffer;
   /** A value for people and filters, with all digits. `stringifyExactJson` prints it. */
   decodeJson(payload: Buffer): JsonValue;
+  /** For scripts: in the writer's shape, and with the stored numbers and bytes of Kafka Connect's types. */
+  decodeStoredJson?(payload: Buffer): JsonValue;
   /** The variable `message` of rules, if it differs from `decodeJson`. */
   decodeForRules?(payload: Buffer): unknown;
   /** Accepts what `decodeJson` returns, also after `stringifyExactJson` and `parseExactJson`. */

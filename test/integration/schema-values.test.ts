@@ -5,11 +5,13 @@ import { runInNewContext } from 'node:vm';
 import protobufjs from 'protobufjs';
 import * as v from 'valibot';
 import { z } from 'zod';
+import { RecordDecoder } from '../../src/client/schemas/record-decoder.ts';
 import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
 import {
   avro,
   Client,
   type Deserializer,
+  json,
   jsonSchema,
   protobuf,
   type Serializer,
@@ -112,4 +114,24 @@ test('a condition sees the bytes and the values of unions in Avro', () => {
   check(['null', 'bytes'], 'size(message.a) == 2', Buffer.from('ab'));
   check({ type: 'array', items: ['int', 'long'] }, 'message.a[0] > 0', [5]);
   assert.throws(() => check(['int', 'long'], 'message.a != 5', 5), /not met/);
+});
+
+test('an object that is reused for the next job keeps each of its values', async () => {
+  for (const [name, value] of Object.entries({ plain: json(), typed: avro({ schema: recordOf('int') }) })) {
+    const queue = client.queue(name, { value });
+    const job = { a: 1 };
+    const added = [queue.add(job), queue.addAll([{ value: Object.assign(job, { a: 2 }) }])];
+    job.a = 3;
+    await Promise.all(added);
+    assert.deepEqual(await roundTrip(name, value, []), [{ a: 1 }, { a: 2 }]);
+  }
+});
+
+test("scripts get the stored numbers of Debezium's types", async () => {
+  const type = ['null', { type: 'int', 'connect.name': 'io.debezium.time.Date' }];
+  const decoder = new RecordDecoder({ value: { files: [{ name: 'r.avsc', text: JSON.stringify(recordOf(type)) }] } });
+  const payload = codecOf(type).encodeJson({ a: 20484 });
+  const { value } = await decoder.decode({ topic: 'rows', key: null, value: payload, headers: [] });
+  assert.equal(value?.kind === 'decoded' && value.json, '{"a":20484}');
+  assert.deepEqual(codecOf(type).decodeJson(payload), { a: '2026-01-31' });
 });

@@ -10,11 +10,12 @@ import { PROCESSING_TIMEOUT_MS } from '../consumer/consumer.ts';
 import type { ConsumerOptions } from '../consumer/consumer-options.ts';
 import type { ClusterOptions } from '../options.ts';
 import type { ProducerOptions } from '../producer/options.ts';
+import { JobSnapshots } from './job-snapshots.ts';
 import type { NamedQueue, Queue, QueueOptions } from '../queue/queue.ts';
 import type { ShareConsumer, ShareConsumerOptions } from '../share/share-consumer.ts';
 import { ClientConsumer, type ClientConsumerOptions } from './client-consumer.ts';
 import { ClientProducer, type ClientProducerOptions } from './client-producer.ts';
-import { buffer, type Content, type Deserializer, type Serializer, unchanged } from './serializers.ts';
+import { buffer, type Content, type Deserializer, json, type Serializer, unchanged } from './serializers.ts';
 
 export interface ClientOptions extends Omit<ClusterOptions, 'bootstrapServers'> {
   /** `host:port`; several separated by commas, or as a list. The client finds the other brokers through any of them. */
@@ -102,16 +103,26 @@ export class Client implements AsyncDisposable {
       ({ JobQueue }) => new JobQueue<V, R>(this.#cluster, name, options),
     );
     const loaded = loading.catch(() => undefined);
+    const snapshots = new JobSnapshots<V>(name, options.value ?? json());
     const queue: Queue<V, R> = {
       name,
-      add: (value, settings) => loading.then((inner) => inner.add(value, settings)),
-      addAll: (jobs) => loading.then((inner) => inner.addAll(jobs)),
+      add: async (value, settings) => {
+        const job = [snapshots.value(value), snapshots.options(settings)] as const;
+        return (await loading).add(...job);
+      },
+      addAll: async (jobs) => {
+        const all = snapshots.jobs(jobs);
+        return (await loading).addAll(all);
+      },
       process: (handler, settings) => loading.then((inner) => inner.process(handler, settings)),
       get: (id) => loading.then((inner) => inner.get(id)),
       cancel: (id) => loading.then((inner) => inner.cancel(id)),
       list: (settings) => loading.then((inner) => inner.list(settings)),
       result: (id, settings) => loading.then((inner) => inner.result(id, settings)),
-      schedule: (...declaration) => loading.then((inner) => inner.schedule(...declaration)),
+      schedule: async (schedule, when, value, settings) => {
+        const declaration = [snapshots.options(when), snapshots.value(value), snapshots.options(settings)] as const;
+        return (await loading).schedule(schedule, ...declaration);
+      },
       unschedule: (schedule) => loading.then((inner) => inner.unschedule(schedule)),
       schedules: () => loading.then((inner) => inner.schedules()),
       pause: () => loading.then((inner) => inner.pause()),

@@ -13,6 +13,7 @@ import { cancelJob, checkListOptions, getJob, listJobs } from './job-lookup.ts';
 import { JobProducer } from './job-producer.ts';
 import { type JobRecord, SCHEDULE_OPTIONS, shortText, toJobRecord } from './job-record.ts';
 import { JobResults } from './job-results.ts';
+import { snapshotSerializer } from '../public/job-snapshots.ts';
 import type {
   AddedJob,
   AddOptions,
@@ -68,7 +69,13 @@ export class JobQueue<V, R = unknown> {
     this.#options = options;
     this.#serde = options.value ?? json();
     this.#setup = new QueueSetup(cluster, name, options, cluster.closing);
-    const producing = { lingerMs: 0, ...options.producer, createTopics: false, key: string, value: this.#serde };
+    const producing = {
+      lingerMs: 0,
+      ...options.producer,
+      createTopics: false,
+      key: string,
+      value: snapshotSerializer(this.#serde),
+    };
     this.#producer = new ClientProducer(
       cluster,
       producing,
@@ -232,7 +239,9 @@ export class JobQueue<V, R = unknown> {
     checkTimes(when);
     checkOptions(checked('options', options, anObject), SCHEDULE_OPTIONS);
     const job = this.#toRecord(value, { ...options, name: options.name ?? name });
-    return this.#asQueue('schedule', () => putSchedule(this.#leaders, this.#serde, { name, when, job }));
+    return this.#asQueue('schedule', () =>
+      putSchedule(this.#leaders, snapshotSerializer(this.#serde), { name, when, job }),
+    );
   }
 
   async unschedule(name: string): Promise<boolean> {

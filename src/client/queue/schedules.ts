@@ -66,16 +66,16 @@ export async function listSchedules(leaders: QueueLeaders): Promise<ScheduleInfo
 }
 
 async function serializeJob<V>(cluster: Cluster, by: Serializer<V>, job: JobRecord<V>): Promise<ProducerRecord> {
-  const { topic } = job;
+  const { topic, value, headers } = job;
   const schemas = SchemaSends.for(cluster, string, by);
-  const serialize = ({ value, headers }: JobRecord<V>): ProducerRecord => ({
+  const serialize = (): ProducerRecord => ({
     topic,
     headers: schemas?.value?.headers(topic, value, headers) ?? headers,
     value: serialized(schemas?.value ?? by, value, topic, 'value'),
   });
   try {
-    if (schemas === undefined || schemas.mayPass(job)) return serialize(job);
-    return await new Promise((resolve, reject) => schemas.defer([job], ([copy]) => resolve(serialize(copy!)), reject));
+    if (schemas === undefined || schemas.mayPass(job)) return serialize();
+    return await new Promise((resolve, reject) => schemas.defer([job], () => resolve(serialize()), reject));
   } finally {
     await schemas?.close(Infinity);
   }

@@ -1,4 +1,4 @@
-/** Copies a record that waits for its schema, because the program may reuse its objects for the next one. */
+/** Copies a record that waits for its schema or its queue, because the program may reuse its objects for the next one. */
 import { types } from 'node:util';
 import type { SerdeSettings } from './serdes.ts';
 
@@ -9,10 +9,7 @@ const MAX_COPY_DEPTH = 1000;
 /** An instance can refer to much of the program. After so many objects of a record, instances are not copied. */
 const MAX_OBJECTS_WITH_INSTANCES = 10_000;
 
-export function copyRecord<R extends Partial<Record<Part, unknown>>>(
-  record: R,
-  settings: Record<Part, SerdeSettings | undefined>,
-): R {
+export function copyRecord<R extends object>(record: R, settings: Partial<Record<Part, SerdeSettings>>): R {
   if (!isPlain(record)) return record;
   const entries = Object.entries(record).map(([name, content]) => [
     name,

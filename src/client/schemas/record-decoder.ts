@@ -60,14 +60,15 @@ export interface DecoderOptions {
   readonly key?: FileSchema;
   readonly value?: FileSchema;
   readonly clock?: Clock;
-  /** Takes the place of `schema.codec(message)`. */
+  /** Default: `schema.codec(message)`, with the stored numbers of Kafka Connect's types. */
   readonly codecOf?: CodecOf;
 }
 
-type CodecOf = (schema: LoadedSchema, message: CodecOptions['message']) => SchemaCodec;
+type CodecOf = (schema: LoadedSchema, message: CodecOptions['message']) => JsonDecoder;
+type JsonDecoder = Pick<SchemaCodec, 'name' | 'decodeJson'>;
 type Part = 'key' | 'value';
 type Pending<T> = T | Promise<T>;
-type LoadedFile = { readonly schema: LoadedSchema; readonly bare: SchemaCodec };
+type LoadedFile = { readonly schema: LoadedSchema; readonly bare: JsonDecoder };
 
 /** After a failure, the registry is left alone for this long, so that not every record waits for it. */
 const REGISTRY_PAUSE_MS = 10_000;
@@ -80,13 +81,7 @@ export class RecordDecoder {
   #outage: { readonly error: SluiceError; readonly untilMs: number } | undefined;
 
   /** Throws INVALID_SCHEMA for a wrong file. */
-  constructor({
-    lookup,
-    key,
-    value,
-    clock = systemClock,
-    codecOf = (schema, message) => schema.codec(message),
-  }: DecoderOptions) {
+  constructor({ lookup, key, value, clock = systemClock, codecOf = codecForScripts }: DecoderOptions) {
     const guarded =
       lookup &&
       ({
@@ -138,6 +133,11 @@ export class RecordDecoder {
     const isAway = outage?.error.code === 'REGISTRY_UNREACHABLE' && outage.untilMs > this.#clock.monotonicMs();
     return isAway ? Promise.reject(outage.error) : request();
   }
+}
+
+function codecForScripts(schema: LoadedSchema, message: CodecOptions['message']): JsonDecoder {
+  const codec = schema.codec(message);
+  return codec.decodeStoredJson ? { name: codec.name, decodeJson: codec.decodeStoredJson.bind(codec) } : codec;
 }
 
 function internalPart(field: InternalField, bytes: Buffer | null): DecodedPart | undefined {

@@ -5,6 +5,7 @@ import { DEFAULT_SCHEMA_LIMITS, MAX_VALUE_DEPTH } from '../limits.ts';
 import { ValueError } from '../value-error.ts';
 import { compareAvro } from './compare.ts';
 import { Input } from './input.ts';
+import { withoutConnectTypes } from './logical-types.ts';
 import { Output } from './output.ts';
 import { type AvroDocument, parseAvro } from './parse.ts';
 import { printCanonical, printNormalized } from './print.ts';
@@ -71,8 +72,13 @@ class AvroCodec implements SchemaCodec {
   /** They are made on first use, so a broker that only checks payloads generates no code. */
   readonly #readers: Partial<Record<ValueStyle, Read>> = {};
   readonly #writers: Partial<Record<ValueStyle, Write>> = {};
+  #storedCodec: AvroCodec | undefined;
 
-  constructor(writer: AvroSchema, reader: AvroType, onUnknownField: CodecOptions['onUnknownField']) {
+  constructor(
+    writer: Pick<AvroSchema, 'name' | 'root'>,
+    reader: AvroType,
+    onUnknownField: CodecOptions['onUnknownField'],
+  ) {
     this.name = writer.name;
     this.#writer = writer.root;
     this.#reader = reader;
@@ -92,8 +98,20 @@ class AvroCodec implements SchemaCodec {
     return this.#decode(payload, 0, 'json') as JsonValue;
   }
 
+  decodeStoredJson(payload: Buffer): JsonValue {
+    return this.#stored.decodeJson(payload);
+  }
+
+  get #stored(): AvroCodec {
+    if (this.#storedCodec === undefined) {
+      const root = withoutConnectTypes(checkedNesting(this.#writer));
+      this.#storedCodec = new AvroCodec({ name: this.name, root }, root, undefined);
+    }
+    return this.#storedCodec;
+  }
+
   decodeForRules(payload: Buffer): unknown {
-    return ruleValueOf(this.#reader, this.decodeJson(payload));
+    return ruleValueOf(this.#stored.#reader, this.decodeStoredJson(payload));
   }
 
   encode(value: unknown): Buffer {

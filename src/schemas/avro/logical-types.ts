@@ -5,7 +5,7 @@ import { formatGuid, parseGuid } from '../framing.ts';
 import { ValueError } from '../value-error.ts';
 import { connectDecimal, decimal, MAX_DECIMAL_BYTES, MAX_DECIMAL_DIGITS, VARIABLE_SCALE_DECIMAL } from './decimals.ts';
 import { DATE, timeOfDay, timestamp } from './times.ts';
-import type { AvroType, LogicalType } from './types.ts';
+import type { AvroType, LogicalType, RecordType } from './types.ts';
 
 const known = new WeakMap<AvroType, LogicalType | undefined>();
 
@@ -70,6 +70,22 @@ function findConnectType(type: Exclude<AvroType, { kind: 'union' }>): LogicalTyp
   }
   const [kind, time] = CONNECT_TIMES.get(name) ?? [];
   return time && kind === type.kind ? { ...time, name, zone: undefined, programType: undefined } : undefined;
+}
+
+/** A copy whose JSON has the stored numbers and bytes in place of Connect's types. */
+export function withoutConnectTypes(type: AvroType, copies = new Map<AvroType, AvroType>()): AvroType {
+  const inner = (each: AvroType) => copies.get(each) ?? withoutConnectTypes(each, copies);
+  if (type.kind === 'union') return { ...type, branches: type.branches.map(inner) };
+  if (type.kind === 'array') return { ...type, items: inner(type.items) };
+  if (type.kind === 'map') return { ...type, values: inner(type.values) };
+  if (type.kind === 'enum' || type.kind === 'fixed') return type;
+  const properties = new Map([...type.properties].filter(([name]) => name !== 'connect.name'));
+  if (type.kind !== 'record') return { ...type, properties };
+  const record: RecordType = { ...type, properties, fields: [], fieldsByName: new Map() };
+  copies.set(type, record);
+  for (const field of type.fields) record.fields.push({ ...field, type: inner(field.type) });
+  for (const field of record.fields) record.fieldsByName.set(field.name, field);
+  return record;
 }
 
 const UUID: LogicalType = {
