@@ -134,7 +134,7 @@ test('records keep their order and content while the registry is away, and later
     { id: 2n },
     { id: 3n },
   ]);
-  assert.equal(proxy.requests.length, 4, String(proxy.requests));
+  assert.equal(proxy.requests.length, 3, String(proxy.requests));
 });
 
 test('closing ends the wait for a registry that does not answer', async () => {

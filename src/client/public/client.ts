@@ -10,11 +10,11 @@ import { PROCESSING_TIMEOUT_MS } from '../consumer/consumer.ts';
 import type { ConsumerOptions } from '../consumer/consumer-options.ts';
 import type { ClusterOptions } from '../options.ts';
 import type { ProducerOptions } from '../producer/options.ts';
-import { JobSnapshots } from './job-snapshots.ts';
 import type { NamedQueue, Queue, QueueOptions } from '../queue/queue.ts';
 import type { ShareConsumer, ShareConsumerOptions } from '../share/share-consumer.ts';
 import { ClientConsumer, type ClientConsumerOptions } from './client-consumer.ts';
 import { ClientProducer, type ClientProducerOptions } from './client-producer.ts';
+import { JobSnapshots } from './job-snapshots.ts';
 import { buffer, type Content, type Deserializer, json, type Serializer, unchanged } from './serializers.ts';
 
 export interface ClientOptions extends Omit<ClusterOptions, 'bootstrapServers'> {

@@ -3,10 +3,10 @@
  * Invalid arguments pass unchanged, because the queue reports them.
  */
 import { isObject } from '../../base/collections/values.ts';
-import type { Serializer } from './serializers.ts';
+import type { NewJob } from '../queue/queue.ts';
 import { copyRecord } from '../schemas/copy-record.ts';
 import { type SerdeSettings, settingsOf } from '../schemas/serdes.ts';
-import type { NewJob } from '../queue/queue.ts';
+import type { Serializer } from './serializers.ts';
 
 export class JobSnapshots<V> {
   readonly #topic: string;

@@ -6,6 +6,7 @@ import { unlessAborted } from '../abort.ts';
 import { abortSignal, anObject, atLeast, checked, checkOptions, fields, iterable, optional } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { ClientProducer, type OutgoingRecord, type Receipt } from '../public/client-producer.ts';
+import { snapshotSerializer } from '../public/job-snapshots.ts';
 import { json, type Serde, string } from '../public/serializers.ts';
 import { toHandler } from './handlers.ts';
 import { formatUid } from './job.ts';
@@ -13,7 +14,6 @@ import { cancelJob, checkListOptions, getJob, listJobs } from './job-lookup.ts';
 import { JobProducer } from './job-producer.ts';
 import { type JobRecord, SCHEDULE_OPTIONS, shortText, toJobRecord } from './job-record.ts';
 import { JobResults } from './job-results.ts';
-import { snapshotSerializer } from '../public/job-snapshots.ts';
 import type {
   AddedJob,
   AddOptions,

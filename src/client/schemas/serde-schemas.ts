@@ -1,8 +1,9 @@
 /** Finds the schemas for one serializer of one producer or consumer. */
+import { createHash, getFips } from 'node:crypto';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { stringifyExactJson } from '../../schemas/exact-json.ts';
 import { invalidSchema, type ResolvedReference, type SchemaCodec } from '../../schemas/format.ts';
-import { type Frame, findPayload, type SchemaId } from '../../schemas/framing.ts';
+import { type Frame, findPayload, formatGuid, type SchemaId } from '../../schemas/framing.ts';
 import { JsonSchema } from '../../schemas/json-schema/json-schema.ts';
 import type { ProtobufSchema } from '../../schemas/protobuf/protobuf-format.ts';
 import { compileRules, type RuleCheck } from '../../schemas/rules.ts';
@@ -79,6 +80,7 @@ export class SerdeSchemas {
     const subject = this.#subjectOf(topic);
     if (schema !== undefined && version === undefined) {
       const { id, guid } = await this.#register(subject, { schema, references }, framing === 'header');
+      if (isGuidOfText(guid, this.#own!)) return this.#newEncoder(subject, this.#own!, { id, guid });
       // A version inherits rules from its subject, and the response to a registration does not show them.
       const stored = { ...(await this.#registry.schemaById(id!, subject)), subject };
       const ruleSet = stored.ruleSet && (await loadSchema(this.#registry, stored)).ruleSet;
@@ -187,6 +189,12 @@ export class SerdeSchemas {
     const decodeWith = isGenerated ? this.#decodeGenerated : undefined;
     return (writer.parsed as ProtobufSchema).codec({ message: written.messageIndexes, reader: own.parsed, decodeWith });
   }
+}
+
+/** A GUID is the MD5 of the text together with any rules, so one of the text alone shows that there are none. */
+function isGuidOfText(guid: string | undefined, { parsed }: LoadedSchema): boolean {
+  // In FIPS mode, Node has no MD5.
+  return !getFips() && guid === formatGuid(createHash('md5').update(parsed.canonicalText()).digest());
 }
 
 function calledForSubject(subjectOf: (place: ContentPlace) => string, place: ContentPlace): string {

@@ -18,8 +18,12 @@ const STEPS_PER_NODE = 10;
 const STEPS_PER_BYTE = 50;
 const MAX_STEPS = 2_000_000;
 
-/** Finds every number that `JSON.parse` may round, and some harmless texts. */
-const LONG_NUMBER = /\d(?:[\d.]{15}|[eE][+-]?\d{3,}(?:[\s,\]}]|$))/;
+/**
+ * These find every number that `JSON.parse` may round, and some harmless texts. `PlainCheck` refuses large ones. V8 skips
+ * ahead in a text only if the repetition is written out.
+ */
+const LONG_NUMBER = new RegExp('[0-9.]'.repeat(16));
+const TINY_NUMBER = /\d[eE]-\d\d\d+(?:[\s,\]}]|$)/;
 const NO_PREFIX = Buffer.alloc(0);
 
 export interface JsonCodecOptions {
@@ -142,7 +146,8 @@ export class JsonSchemaCodec implements SchemaCodec {
 
 /** Undefined if the text needs the exact parser. Bytes that are not UTF-8 have become U+FFFD. */
 function parseIfExact(text: string): unknown {
-  if (LONG_NUMBER.test(text) || text.includes('\ufffd')) return undefined;
+  if (LONG_NUMBER.test(text) || (text.includes('-') && TINY_NUMBER.test(text)) || text.includes('\ufffd'))
+    return undefined;
   try {
     return JSON.parse(text);
   } catch {
