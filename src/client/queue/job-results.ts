@@ -176,6 +176,6 @@ function resultOf(about: string, job: DescribedJob | undefined): unknown {
   const result = fromJson(job.result);
   if (job.result === null || result !== undefined) return result;
   throw new SluiceError('RESULT_NOT_KEPT', `${about} is done, but its result was not kept`, {
-    remedy: `Let the handler return a value whose JSON has at most ${MAX_RESULT_BYTES} bytes.`,
+    remedy: `Let the handler return a value whose JSON has at most ${MAX_RESULT_BYTES} bytes. A bigint or a cycle has no JSON.`,
   });
 }
