@@ -19,7 +19,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     requests/dispatch requests/fetch-sessions requests/handler-failures requests/handlers
     requests/in-place requests/internal-requests requests/leader-counts requests/listener-apis
     requests/pipelining requests/request-errors requests/request-log requests/request-statistics
-    requests/serving-gate requests/share-sessions transactions/marker-writer
+    requests/queue-offsets requests/serving-gate requests/share-sessions transactions/marker-writer
     transactions/transaction-verifier`,
   client: `api-versions arguments bootstrap broker-connection cluster coordinator-link credentials dependencies
     errors external-codec find-coordinator group-by-topic list-offsets metadata-cache offset-request

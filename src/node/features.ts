@@ -5,6 +5,7 @@ import type { RunningCoordinator } from '../broker/coordinators.ts';
 import type { Feature } from '../broker/features/feature.ts';
 import { ProblemMonitor } from '../broker/features/problem-monitor.ts';
 import type { FrameHandler } from '../broker/requests/internal-requests.ts';
+import { beginTable } from '../broker/requests/queue-offsets.ts';
 import { ShareSessions } from '../broker/requests/share-sessions.ts';
 import type { BrokerServices, FeatureServices } from '../broker/services.ts';
 import { QUEUE_FEATURE } from '../config/queues.ts';
@@ -20,6 +21,7 @@ import { Permits } from '../queues/delivery/permits.ts';
 import { JobLedgers } from '../queues/jobs/job-ledgers.ts';
 import { LostStates } from '../queues/share/lost-states.ts';
 import { SharePartitions } from '../queues/share/share-partitions.ts';
+import { IdleGroups } from '../queues/upkeep/idle-groups.ts';
 import { QueueFindings } from '../queues/upkeep/queue-findings.ts';
 import { SoleReplicaFlush } from '../queues/upkeep/sole-replica-flush.ts';
 import { RegistryEndpoint } from '../registry/validation/registry-endpoint.ts';
@@ -144,6 +146,7 @@ function createQueues(node: NodeContext, core: Core) {
     features: [
       delays,
       new LostStates(core),
+      new IdleGroups({ ...core, beginTable: (partition) => beginTable(core.services(), partition) }),
       new SoleReplicaFlush(clock),
       new QueueFindings({ ...core, ledgers }),
       feature,

@@ -192,3 +192,19 @@ it('lets a reader see jobs but not change them, and audits the changes', async (
     ['denied', 'denied', 'denied', 'done'],
   );
 });
+
+it('holds back retention for a group without workers when its topic becomes a queue', async () => {
+  const topic = 'two-groups';
+  await admin.createTopics([{ name: topic, partitions: 1 }]);
+  const { id } = await eventually(async () => services.quorum.image().topics.byName.get(topic) ?? assert.fail());
+  await eventually(async () => {
+    await admin.resetShareGroupOffsets('asleep', [{ topic, partition: 0, offset: 0n }]);
+  });
+  await admin.createQueue(topic);
+  await client.queue(topic).add(1);
+  assert.equal(await firstJob(client.queue(topic)), 1);
+  const ledger = [...services.queues.ledgers.loaded()].find(({ source }) => source.topicId === id)!;
+  await eventually(async () => assert.equal(new Map(ledger.tables()).get('asleep')?.startOffset, 0));
+  await ledger.snapshots.write();
+  assert.equal(logOf(topic).retainedFrom, 0);
+});

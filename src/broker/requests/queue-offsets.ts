@@ -67,6 +67,10 @@ async function changeTable(
   }
 }
 
+export function beginTable(services: BrokerServices, partition: NamedSharePartition): Promise<OffsetResponse> {
+  return askQueueLeader(services, { ...partition, action: JobAction.reset, offset: NO_START_OFFSET });
+}
+
 /** Makes one attempt, and never rejects. */
 export async function askQueueLeader(services: BrokerServices, request: OffsetRequest): Promise<OffsetResponse> {
   const leader =

@@ -223,6 +223,13 @@ describe('a group', () => {
       assert.deepEqual(await queue.unfinished('next'), [1, 2]);
     }));
 
+  it('gets no table if it is deleted while it begins', () =>
+    withLedger({}, async (queue) => {
+      const { ledger } = queue;
+      await queue.settle(Promise.all([ledger.table('gone', { begins: true }), ledger.forget('gone')]));
+      assert.deepEqual([...ledger.state.all.keys()], [null]);
+    }));
+
   it('gets no jobs of open or aborted transactions', () =>
     withLedger({}, async (queue) => {
       const producer = (producerId: number) => ({

@@ -42,6 +42,8 @@ export class JobLedger implements Ledger, LedgerParts {
   readonly #watchers = new Map<Offset, Set<() => void>>();
   #catchingUp: Promise<void> | undefined;
   #isIndexScheduled = false;
+  /** The groups whose start is being read. */
+  readonly #beginning = new Set<{ readonly name: string }>();
 
   constructor(source: Partition, dependencies: GroupStartDependencies) {
     this.source = source;
@@ -193,7 +195,11 @@ export class JobLedger implements Ledger, LedgerParts {
     const { state } = this;
     const name = state.nameOf(groupId);
     if (!state.all.has(name)) {
+      const beginning = { name };
+      this.#beginning.add(beginning);
       const start = await findGroupStart(this.source, { groupId, begins }, this.#dependencies);
+      // The table of a group that was deleted meanwhile would hold back retention for ever.
+      if (!this.#beginning.delete(beginning)) return NOT_LEADER;
       if (typeof start !== 'object') return start;
       const errorCode = await (state.all.has(name) ? this.committed() : this.#begin(name, start));
       if (errorCode !== ErrorCode.NONE) return errorCode;
@@ -284,6 +290,7 @@ export class JobLedger implements Ledger, LedgerParts {
 
   forget(groupId: string): Promise<ErrorCode> {
     const name = this.state.nameOf(groupId);
+    for (const each of this.#beginning) if (each.name === name) this.#beginning.delete(each);
     return this.state.all.has(name) ? this.#commitEvent(name, TableEvent.forget, null) : this.committed();
   }
 
