@@ -19,6 +19,8 @@ const SEED = {
   /** A delayed record has the state of its copy. */
   followsCopies: bool('0+'),
   stateBatches: array('0+', STATE_BATCH),
+  /** Jobs that were cancelled for all groups before, ascending. */
+  cancelled: array('0+', { firstOffset: int64('0+'), lastOffset: int64('0+') }, { tag: 0 }),
 };
 
 const SCHEDULE = {

@@ -11,6 +11,7 @@ import { type JobHeaders, jobHeadersOf } from '../../records/job-headers.ts';
 import { viewHeaders } from '../../records/reader.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
 import type { InflationBudget } from '../delay/inflation-budget.ts';
+import { isCancelled } from './cancelled-jobs.ts';
 import { firstIndex } from './job-rows.ts';
 import type { JobStatus } from './ledger-types.ts';
 import { type Table, WAITING } from './table.ts';
@@ -51,6 +52,9 @@ function addJob(table: Table, offset: Offset, headers: JobHeaders, keyHash: numb
   // Share state counts a delayed record as finished, and follows its copy.
   if (dueMs !== undefined && (status === WAITING || seed.followsCopies || dueMs > seed.atMs)) {
     status = { state: JobState.waiting, attempts: 0, losses: 0, timeMs: dueMs };
+  }
+  if (status !== undefined && offset < seed.endOffset && isCancelled(seed, offset)) {
+    status = { state: JobState.cancelled, attempts: 0, losses: 0, timeMs: seed.atMs };
   }
   if (offset < table.knownTo) table.applySeed(offset, status);
   else if (status !== undefined) table.add(offset, headers, keyHash, status);

@@ -230,6 +230,18 @@ describe('a group', () => {
       assert.deepEqual([...ledger.state.all.keys()], [null]);
     }));
 
+  it('does not get jobs that were cancelled before, but those that a reset of another group has skipped', () =>
+    withLedger({}, async (queue) => {
+      await queue.add(['skipped', 'a', 'b', 'c']);
+      await queue.append(queue.batchOf([{ [DELIVER_AT_HEADER]: queue.clock.wallMs() + HOUR }]));
+      await queue.settle(queue.ledger.reset('t', 1));
+      await queue.table();
+      assert.equal(new JobQueries(queue.ledger, 't').cancel(['a', 'c', '0-4']), 3);
+      assert.deepEqual(await queue.unfinished('later'), [0, 2]);
+      await queue.reload();
+      assert.deepEqual(await queue.unfinished('later'), [0, 2]);
+    }));
+
   it('gets no jobs of open or aborted transactions', () =>
     withLedger({}, async (queue) => {
       const producer = (producerId: number) => ({

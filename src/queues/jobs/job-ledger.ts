@@ -6,6 +6,7 @@ import type { Offset } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { type Seed, TableEvent } from '../../protocol/state/job-facts.ts';
 import type { Partition } from '../../replication/partition.ts';
+import { cancelledRanges } from './cancelled-jobs.ts';
 import { FactWriter } from './fact-writer.ts';
 import { findGroupStart, type GroupStart, type GroupStartDependencies } from './group-start.ts';
 import { JobReader } from './job-reader.ts';
@@ -233,11 +234,14 @@ export class JobLedger implements Ledger, LedgerParts {
     return this.writer.committed();
   }
 
-  async #begin(name: string, start: GroupStart): Promise<ErrorCode> {
+  async #begin(name: string, start: GroupStart, { isReset = false } = {}): Promise<ErrorCode> {
     if (this.state.all.size >= MAX_TABLES) return ErrorCode.GROUP_MAX_SIZE_REACHED;
     const unnamed = this.state.all.get(null);
     const takes = unnamed !== undefined && (start.hasProgress || start.startOffset <= unnamed.startOffset);
-    return this.#commitEvent(name, takes ? TableEvent.takeUnnamed : TableEvent.begin, this.#seedOf(start));
+    const seed = this.#seedOf(start);
+    if (takes) return this.#commitEvent(name, TableEvent.takeUnnamed, seed);
+    const cancelled = isReset ? [] : cancelledRanges(this.state.all.values(), seed.scanFrom);
+    return this.#commitEvent(name, TableEvent.begin, { ...seed, cancelled });
   }
 
   #seedOf(start: GroupStart): Seed {
@@ -247,14 +251,14 @@ export class JobLedger implements Ledger, LedgerParts {
     const followsCopies = log.config.delaysDelivery === true && (startOffset > logStart || stateBatches.length > 0);
     // Jobs for later may lie below the start.
     const scanFrom = followsCopies ? logStart : Math.min(startOffset, this.state.lowest('startOffset'));
-    return { scanFrom, startOffset, endOffset, atMs: this.clock.wallMs(), followsCopies, stateBatches };
+    return { scanFrom, startOffset, endOffset, atMs: this.clock.wallMs(), followsCopies, stateBatches, cancelled: [] };
   }
 
   async reset(groupId: string, startOffset: Offset): Promise<ErrorCode> {
     const name = this.state.nameOf(groupId);
     const start = { startOffset, stateBatches: [], hasProgress: true };
     if (!this.state.all.has(name)) {
-      if (!this.state.all.has(null)) return this.#begin(name, start);
+      if (!this.state.all.has(null)) return this.#begin(name, start, { isReset: true });
       void this.#begin(name, { ...start, startOffset: 0 });
     }
     const seed = { ...this.#seedOf(start), scanFrom: this.source.startOffset, followsCopies: false };

@@ -20,6 +20,8 @@ export const WAITING: JobStatus = { state: JobState.waiting, attempts: 0, losses
 const RETRY_WINDOW_MS = 120_000;
 const MAX_RETRY_IDS = 200_000;
 const MAX_COUNT = 255;
+/** As the `losses` of a cancelled job: a reset has skipped it, which concerns no other group. */
+const SKIPPED = MAX_COUNT;
 const MAX_BACKOFF_MS = 2 ** 31 - 1;
 
 export function isFinished(state: number): boolean {
@@ -92,6 +94,13 @@ export class Table implements JobTable {
     for (let next = from; this.#rows.seekFrom(next); ) {
       next = this.#rows.offset + 1;
       yield this.#currentRow();
+    }
+  }
+
+  *cancelledForAll(from: Offset): Generator<Offset> {
+    if (this.count(JobState.cancelled) === 0) return;
+    for (const { offset, state, losses } of this.rows(from)) {
+      if (state === JobState.cancelled && losses !== SKIPPED) yield offset;
     }
   }
 
@@ -247,7 +256,8 @@ export class Table implements JobTable {
     for (const { offset, attempts, timeMs, state } of this.rows(0)) {
       const isDelayed = state === JobState.waiting && attempts === 0 && timeMs > seed.atMs;
       if (offset >= seed.startOffset) this.#removeCurrent();
-      else if (!isDelayed) this.apply(offset, { state: JobState.cancelled, attempts, losses: 0, timeMs: seed.atMs });
+      else if (!isDelayed)
+        this.apply(offset, { state: JobState.cancelled, attempts, losses: SKIPPED, timeMs: seed.atMs });
     }
     this.#rows.trimEnd();
     this.seed = seed;
@@ -273,7 +283,7 @@ export class Table implements JobTable {
 
   *save(): Generator<SnapshotItem> {
     const { group, indexedTo, knownTo } = this;
-    const seed = indexedTo < this.seed.endOffset ? this.seed : { ...this.seed, stateBatches: [] };
+    const seed = indexedTo < this.seed.endOffset ? this.seed : { ...this.seed, stateBatches: [], cancelled: [] };
     yield { table: { group, seed, indexedTo, knownTo } };
     for (const [offset, holder] of this.#holders) yield { lock: { offset, holder } };
     for (const columns of this.#rows.save()) yield { page: { columns } };

@@ -153,5 +153,13 @@ export class Tables {
 
 /** Every record from `offset` on is a job. */
 export function seedAt(offset: Offset): Seed {
-  return { scanFrom: offset, startOffset: offset, endOffset: offset, atMs: 0, followsCopies: false, stateBatches: [] };
+  return {
+    scanFrom: offset,
+    startOffset: offset,
+    endOffset: offset,
+    atMs: 0,
+    followsCopies: false,
+    stateBatches: [],
+    cancelled: [],
+  };
 }
