@@ -242,6 +242,21 @@ describe('a group', () => {
       assert.deepEqual(await queue.unfinished('later'), [0, 2]);
     }));
 
+  it('that began at the end is the only one to hold jobs, once those that it has skipped are gone', () =>
+    withLedger({}, async (queue) => {
+      const groups = () => [...queue.ledger.state.all.keys()];
+      await queue.add(['skipped']);
+      await queue.table('latest');
+      const later = await queue.add(['later']);
+      await queue.pass(2 * HOUR);
+      assert.deepEqual(groups(), [null, 'latest']);
+      new JobQueries(queue.ledger, 't').cancel(['skipped']);
+      await queue.pass(2 * HOUR);
+      assert.deepEqual(groups(), ['latest']);
+      await queue.reload();
+      assert.deepEqual([groups(), await queue.unfinished('latest')], [['latest'], later]);
+    }));
+
   it('gets no jobs of open or aborted transactions', () =>
     withLedger({}, async (queue) => {
       const producer = (producerId: number) => ({

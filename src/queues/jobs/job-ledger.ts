@@ -185,6 +185,8 @@ export class JobLedger implements Ledger, LedgerParts {
     void this.index();
     // Only DeleteRecords on a full disk, or a broker that does not know queues, leaves such jobs.
     if (!this.source.log.isDiskFull) this.#cancelBelow(this.source.startOffset);
+    if (this.state.isUnnamedNeedless && this.source.log.hasRoomForFacts)
+      void this.#commitEvent(null, TableEvent.forget, null);
     try {
       if (!this.isClosed) this.snapshots.releaseExpired();
     } catch (error) {
@@ -298,7 +300,7 @@ export class JobLedger implements Ledger, LedgerParts {
     return this.state.all.has(name) ? this.#commitEvent(name, TableEvent.forget, null) : this.committed();
   }
 
-  #commitEvent(group: string, event: number, seed: Seed | null): Promise<ErrorCode> {
+  #commitEvent(group: string | null, event: number, seed: Seed | null): Promise<ErrorCode> {
     const table = this.state.all.get(group);
     table?.close();
     this.writer.addEvent({ group, event, seed, indexedTo: table?.indexedTo ?? 0, holder: null, changes: [] });

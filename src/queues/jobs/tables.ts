@@ -88,6 +88,15 @@ export class Tables {
     }
   }
 
+  /** Whether a group that has skipped jobs has begun, and the unnamed table has none of these any more. */
+  get isUnnamedNeedless(): boolean {
+    const unnamed = this.all.get(null);
+    if (unnamed === undefined || this.all.size === 1) return false;
+    const [first] = unnamed.rows(0);
+    const firstOffset = first?.offset ?? unnamed.indexedTo;
+    return [...this.all.values()].some((table) => table !== unnamed && table.seed.startOffset <= firstOffset);
+  }
+
   #rename(table: Table, group: string | null): void {
     this.all.delete(table.group);
     table.group = group;
