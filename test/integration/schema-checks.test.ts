@@ -64,6 +64,18 @@ for (const [schemaType, serde, schema] of [
   });
 }
 
+test('rules that a subject gets later apply to the next producer, in one new version', async () => {
+  const schema = '{"type":"object"}';
+  await send('later', jsonSchema({ schema }), { cents: 1 });
+  await registry.setConfig('later-value', {
+    defaultRuleSet: { domainRules: [condition('message.cents > 0')] },
+    overrideRuleSet: { domainRules: [ENCRYPT] },
+  });
+  await assert.rejects(send('later', jsonSchema({ schema }), { cents: 1 }), /rule hide of the schema cannot run/);
+  await send('later', jsonSchema({ schema, skipRules: ['hide'] }), { cents: 1 });
+  assert.equal((await registry.version('later-value', 'latest')).version, 2);
+});
+
 test('conditions see Protobuf as CEL defines it, and follow guards, modes and actions', () => {
   const text =
     'syntax = "proto3"; message A { int64 order_id = 1; E e = 2; A next = 3; string note = 4; } enum E { NEW = 0; PAID = 1; }';

@@ -36,6 +36,12 @@ export function hasGivenParts(stored: SchemaContent, given: OtherFields | undefi
   return hasContract(stored, own) || hasContract(stored, contractOf(given, stored, config));
 }
 
+/** False if the config has got rules since the version was registered. */
+export function hasRulesOf(config: RegistryConfig, stored: SchemaContent): boolean {
+  const { ruleSet } = contractOf(undefined, stored, config) ?? {};
+  return isDeepStrictEqual(withoutEmpty(stored.otherFields?.ruleSet), ruleSet);
+}
+
 export function metadataProperty({ otherFields }: SchemaContent, name: string): unknown {
   const metadata = otherFields?.metadata;
   const properties = isObject(metadata) ? metadata.properties : undefined;

@@ -6,7 +6,7 @@ import { guidOf } from '../store/guid.ts';
 import { MAX_SCHEMA_ID, type RegistryState, type SchemaContent, type SchemaVersion } from '../store/registry-state.ts';
 import { contextOf } from '../store/subjects.ts';
 import { findIncompatibilities, findWarnings, incompatibleSchema, versionsToCompare } from './compatibility.ts';
-import { contractOf, hasContract } from './data-contracts.ts';
+import { contractOf, hasContract, hasRulesOf } from './data-contracts.ts';
 import type { Outcome } from './outcome.ts';
 import { Proposal } from './proposal.ts';
 import { pinReferences } from './references.ts';
@@ -71,7 +71,9 @@ async function prepareVersion(
   const live = liveOf(view.versions(subject));
   // Serializers register their schema at each start, so this works in every mode.
   const existing = await proposal.find(version === undefined ? live : live.filter((each) => each.version === version));
-  if (existing !== undefined && (id ?? existing.id) === existing.id) return () => unchanged(existing);
+  const isPinned = id !== undefined || version !== undefined;
+  if (existing !== undefined && (id ?? existing.id) === existing.id && (isPinned || hasRulesOf(config, existing)))
+    return () => unchanged(existing);
   checkWritable(state, subject);
   if (id !== undefined) throw notPermitted(`Subject ${clipText(subject)} is not in import mode, so it takes no id`);
   if (effectiveMode(state, subject) === 'IMPORT') {
