@@ -96,7 +96,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     area: 'Configs',
     description:
       "Topics have more configs: those that begin with `sluice.`, and Confluent's four for the validation of schemas.",
-    path: /configs\[(sluice\.(record\.validation|delayed\.delivery)\.enable|(sluice|confluent)\.(key|value)\.[a-z.]+)\]$/,
+    path: /configs\[(sluice\.(record\.validation|delayed\.delivery)\.enable|sluice\.queue\.[a-z.]+|(sluice|confluent)\.(key|value)\.[a-z.]+)\]$/,
     kafka: /^absent$/,
   },
   {
@@ -198,8 +198,9 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     area: 'Share groups',
-    description: 'Groups have more configs, `sluice.share.*`, for pauses between deliveries and for the order per key.',
-    path: /configs\[sluice\.share\.[a-z.]+\]$/,
+    description:
+      'Groups have more configs, `sluice.share.*` and `sluice.queue.*`, for pauses, the order per key and job queues.',
+    path: /configs\[sluice\.(share|queue)\.[a-z.]+\]$/,
     kafka: /^absent$/,
   },
   {
