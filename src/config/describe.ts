@@ -81,7 +81,7 @@ export function describeTopicConfigs(
   );
   return names.map((name) => {
     const option: Option = topicOptions[name];
-    // A queue keeps delivery times by itself. Earlier clients would try to turn this on, which needs a right and excludes tiering.
+    // A queue turns this on when it is needed. Earlier clients would try that themselves, which needs a right and excludes tiering.
     if (name === 'sluice.delayed.delivery.enable' && config.get('sluice.queue.enable') && !overrides.has(name)) {
       return entry(name, option, 'true', [{ name, value: 'true', source: CONFIG_SOURCE.DEFAULT }], false, options);
     }

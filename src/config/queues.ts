@@ -1,6 +1,7 @@
 /** The configs of a job queue: of its topic, its group and the topic for its dead letters. */
 
 export const QUEUE_CONFIG = 'sluice.queue.enable';
+export const DELAYED_DELIVERY_CONFIG = 'sluice.delayed.delivery.enable';
 export const TAKES_DEAD_LETTERS_CONFIG = 'errors.deadletterqueue.group.enable';
 export const DEAD_LETTER_TOPIC_CONFIG = 'errors.deadletterqueue.topic.name';
 export const DELIVERY_LIMIT_CONFIG = 'share.delivery.count.limit';

@@ -6,6 +6,7 @@ import { describeGroupConfigs } from '../config/describe.ts';
 import {
   ATTEMPTS_CONFIG,
   DEAD_LETTER_TOPIC_CONFIG,
+  DELAYED_DELIVERY_CONFIG,
   DELIVERY_LIMIT_CONFIG,
   isQueue,
   isSameValue,
@@ -93,13 +94,22 @@ function whyNoQueue(image: MetadataImage, request: Request, { config, access }: 
 
 /** Before brokers knew queues, the client gave these two configs to the topic and the group. */
 function isOfEarlierRelease(image: MetadataImage, { topic, groupId }: Request): boolean {
-  if (groupId === null || topicConfigsOf(image, topic).get('sluice.delayed.delivery.enable') !== 'true') return false;
+  if (groupId === null || topicConfigsOf(image, topic).get(DELAYED_DELIVERY_CONFIG) !== 'true') return false;
   return configsOf(image, RESOURCE_TYPE.GROUP, groupId).has('sluice.share.retry.backoff.ms');
 }
 
 function isWorker({ topic, groupId }: Request, access: Access): boolean {
   if (groupId === null || !access.has(Operation.read, ResourceType.topic, topic)) return false;
   return access.has(Operation.read, ResourceType.group, groupId);
+}
+
+/** See queues/upkeep/delayed-copies.ts. */
+export function isLeaderAskingForCopies({ groupId, creates, adopts, topicConfigs }: Request, access: Access): boolean {
+  if (groupId !== null || creates || adopts || topicConfigs.length !== 1) return false;
+  return (
+    topicConfigs[0]!.name === DELAYED_DELIVERY_CONFIG &&
+    access.has(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME)
+  );
 }
 
 function stepsOf(image: MetadataImage, request: Request, caller: Caller): Step[] {
@@ -167,7 +177,7 @@ function denialOf({ kind, name, configs, isForWorkers }: Step, request: Request,
       `The topic ${name} is missing, and the user lacks Create on it.`,
     );
   }
-  if (isForWorkers && isWorker(request, access)) return undefined;
+  if ((isForWorkers && isWorker(request, access)) || isLeaderAskingForCopies(request, access)) return undefined;
   if (access.allows(Operation.alterConfigs, ResourceType[kind], name)) return undefined;
   const list = configs.map((each) => `${each.name}=${each.value ?? ''}`).join(', ');
   const errorCode = kind === 'topic' ? ErrorCode.TOPIC_AUTHORIZATION_FAILED : ErrorCode.GROUP_AUTHORIZATION_FAILED;

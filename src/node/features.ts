@@ -14,6 +14,7 @@ import { registryAddress } from '../config/schema-registry.ts';
 import { cachedShareGroupSettings } from '../config/share-group-settings.ts';
 import type { CreateTopics } from '../controller/internal-topics.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
+import { sluiceDefineQueue } from '../protocol/apis/sluice-define-queue.ts';
 import { sluiceMove } from '../protocol/apis/sluice-move.ts';
 import { BrokerDeadLetters } from '../queues/dead-letters/broker-dead-letters.ts';
 import { DelayedDelivery } from '../queues/delay/delayed-delivery.ts';
@@ -21,6 +22,7 @@ import { Permits } from '../queues/delivery/permits.ts';
 import { JobLedgers } from '../queues/jobs/job-ledgers.ts';
 import { LostStates } from '../queues/share/lost-states.ts';
 import { SharePartitions } from '../queues/share/share-partitions.ts';
+import { DelayedCopies } from '../queues/upkeep/delayed-copies.ts';
 import { IdleGroups } from '../queues/upkeep/idle-groups.ts';
 import { QueueFindings } from '../queues/upkeep/queue-findings.ts';
 import { SoleReplicaFlush } from '../queues/upkeep/sole-replica-flush.ts';
@@ -122,7 +124,16 @@ function createQueues(node: NodeContext, core: Core) {
     deadLetters,
     settingsOf,
   });
-  ledgers.onLoaded = (ledger) => partitions.resumeDeadLetters(ledger);
+  const copies = new DelayedCopies({
+    clock,
+    image,
+    ledgers,
+    define: (request) => core.controllerGateway.request(sluiceDefineQueue, request),
+  });
+  ledgers.onLoaded = (ledger) => {
+    partitions.resumeDeadLetters(ledger);
+    copies.watch();
+  };
   let metrics: QueueMetrics | undefined;
   const feature: Feature = {
     metrics: async () => {
@@ -145,6 +156,7 @@ function createQueues(node: NodeContext, core: Core) {
     services: { queues: { sessions, partitions, permits, ledgers, delays } },
     features: [
       delays,
+      copies,
       new LostStates(core),
       new IdleGroups({ ...core, beginTable: (partition) => beginTable(core.services(), partition) }),
       new SoleReplicaFlush(clock),

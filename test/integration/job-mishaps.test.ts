@@ -22,6 +22,23 @@ after(async () => {
 const queues = (line: string): Promise<string> => sluice.output(['queues', ...line.split(' ')]);
 
 describe('mishaps of jobs', { concurrency: true, timeout: 60_000 }, () => {
+  test('a plain consumer gets the copy of a job for later, and a worker gets the job once', async () => {
+    const queue = client.queue<string>('copied');
+    const ran: string[] = [];
+    const working = queue.process((job) => ran.push(job.value));
+    await queue.add('later', { delayMs: 100 });
+    await using consumer = client.consumer({ offsetReset: 'earliest' });
+    consumer.assign([{ topic: 'copied', partition: 0 }]);
+    for await (const record of consumer) {
+      if (record.header('sluice-deliver-at')) continue;
+      assert.equal(String(record.value), '"later"');
+      break;
+    }
+    await queue.add('last');
+    await eventually(async () => assert.deepEqual(ran, ['later', 'last']));
+    await Promise.all([queue.close(), working]);
+  });
+
   test('a job for a fixed time has another uid in a queue that is created again', async () => {
     const options = { id: 'launch', at: Date.now() };
     const first = await client.queue('again').add(1, options);

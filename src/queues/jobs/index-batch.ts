@@ -48,6 +48,7 @@ export function indexBatch(table: Table, bytes: Buffer, at: number, budget: Infl
 function addJob(table: Table, offset: Offset, headers: JobHeaders, keyHash: number): void {
   const { seed } = table;
   const { dueMs } = headers;
+  table.hasPlainDelay ||= dueMs !== undefined && isPlain(headers);
   let status = seededStatus(seed, offset);
   // Share state counts a delayed record as finished, and follows its copy.
   if (dueMs !== undefined && (status === WAITING || seed.followsCopies || dueMs > seed.atMs)) {
@@ -79,6 +80,10 @@ function seededStatus({ startOffset, endOffset, stateBatches }: Seed, offset: Of
   if (range.deliveryState !== AVAILABLE && range.deliveryState !== ARCHIVING) return undefined;
   const state = range.deliveryState === AVAILABLE ? JobState.waiting : JobState.dying;
   return { state, attempts: range.deliveryCount, losses: 0, timeMs: Math.max(0, range.notBeforeMs) };
+}
+
+function isPlain({ id, name, priority, attempts, backoff }: JobHeaders): boolean {
+  return (id ?? name ?? backoff) === undefined && priority === DEFAULT_PRIORITY && attempts === 0;
 }
 
 function keyHashOf({ bytes, keyAt, keyLength }: RecordCursor): number {

@@ -36,6 +36,8 @@ export class Table implements JobTable {
   /** Records below are read a second time, only to apply a new seed to their rows. */
   knownTo: Offset = 0;
   isFull = false;
+  /** Since its load, it has indexed a job for later that a plain topic with delayed delivery could have too. */
+  hasPlainDelay = false;
   listener: JobTableListener | undefined;
   readonly #owner: TableOwner;
   readonly #rows = new JobRows();

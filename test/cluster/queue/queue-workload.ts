@@ -10,7 +10,7 @@ import { resolveBounds } from '../../../src/client/consumer/start-position.ts';
 import { PlainSetup } from '../../../src/client/queue/plain-setup.ts';
 import { QueueSetup } from '../../../src/client/queue/queue-setup.ts';
 import { parseDeadLetter } from '../../../src/records/dead-letter.ts';
-import { DELIVER_AT_HEADER } from '../../../src/records/delivery-time.ts';
+import { DELAYED_OFFSET_HEADER, DELIVER_AT_HEADER } from '../../../src/records/delivery-time.ts';
 import { JOB_SCHEDULED_HEADER } from '../../../src/records/job-headers.ts';
 import type { RecordHeader } from '../../../src/records/reader.ts';
 import { JobCalls } from './job-calls.ts';
@@ -220,6 +220,8 @@ export class QueueWorkload {
     const lines: RecordLine[] = [];
     for await (const record of await this.#openReader(this.#options.name)) {
       const { partition, offset, key, value, headers } = record;
+      // With tables, the original is the job, and its copy is only for plain consumers.
+      if (this.#calls !== undefined && headers.some((header) => header.key === DELAYED_OFFSET_HEADER)) continue;
       const isDelayed = this.#calls === undefined && headers.some((header) => header.key === DELIVER_AT_HEADER);
       const scheduledMs = scheduledTimeOf(headers);
       const job = scheduledMs ?? idOf(value);

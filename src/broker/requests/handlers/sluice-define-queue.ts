@@ -1,7 +1,7 @@
 /** SluiceDefineQueue (21344), version 0: creates or changes a queue. The controller handles all but `validateOnly`. */
 import { isQueue } from '../../../config/queues.ts';
 import { apiError } from '../../../controller/api-error.ts';
-import { checkQueue } from '../../../controller/queues.ts';
+import { checkQueue, isLeaderAskingForCopies } from '../../../controller/queues.ts';
 import { topicConfigsOf } from '../../../metadata/image.ts';
 import {
   type SluiceDefineQueueRequest,
@@ -26,7 +26,7 @@ export const handleSluiceDefineQueue = (services: BrokerServices) => {
     'checked by the handler',
     (request, context) => {
       const { access } = context;
-      const refusal = refusalOf(request, access);
+      const refusal = isLeaderAskingForCopies(request, access) ? undefined : refusalOf(request, access);
       if (refusal !== undefined) return refusal;
       if (isLocal(request)) return respondLocally(services, request, access);
       return withMutationQuota(context, 0, (quota) => services.controller.defineQueue(request, access, quota));
