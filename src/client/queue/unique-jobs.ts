@@ -50,6 +50,7 @@ export class UniqueJobs {
   #quickTimer: Timer | undefined;
   #endQuickWait: ((hasSucceeded: boolean) => void) | undefined;
   #isClosing = false;
+  #isOneByOne = false;
 
   constructor(leaders: QueueLeaders, options: ResolvedProducerOptions) {
     this.#leaders = leaders;
@@ -92,8 +93,8 @@ export class UniqueJobs {
     const { clock } = this.#leaders.cluster.dependencies;
     const maxBytes = Math.min(MAX_ROUND_BYTES, this.#options.maxRequestBytes);
     while (this.#waiting.length > 0) {
-      // The jobs of one turn share a request.
-      await new Promise<void>((resolve) => clock.afterTurn(resolve));
+      // The jobs of one turn share a request, unless the program adds them one by one.
+      await (this.#isOneByOne ? undefined : new Promise<void>((resolve) => clock.afterTurn(resolve)));
       const jobs = [this.#waiting.shift()!];
       let bytes = BATCH_HEADER_BYTES + jobs[0]!.bytes;
       while (this.#waiting.length > 0 && jobs.length < MAX_JOBS_PER_REQUEST) {
@@ -102,6 +103,7 @@ export class UniqueJobs {
         jobs.push(this.#waiting.shift()!);
       }
       await this.#sendWithRetries(jobs);
+      this.#isOneByOne = jobs.length === 1 && this.#waiting.length <= 1;
     }
     this.#sending = undefined;
   }

@@ -11,11 +11,12 @@ const MAX_OBJECTS_WITH_INSTANCES = 10_000;
 
 export function copyRecord<R extends object>(record: R, settings: Partial<Record<Part, SerdeSettings>>): R {
   if (!isPlain(record)) return record;
-  const entries = Object.entries(record).map(([name, content]) => [
-    name,
-    copyOf(content, 0, new Map(), name === 'key' || name === 'value' ? settings[name] : undefined),
-  ]);
-  return Object.fromEntries(entries);
+  const copy = { ...record } as Record<string, unknown>;
+  for (const name of Object.keys(copy)) {
+    if (typeof copy[name] !== 'object') continue;
+    copy[name] = copyOf(copy[name], 0, new Map(), name === 'key' || name === 'value' ? settings[name] : undefined);
+  }
+  return copy as R;
 }
 
 /** Unlike `structuredClone`, keeps Buffers. Without `settings`, instances stay, because a serializer may call their methods. */

@@ -3,7 +3,7 @@
  * fetch, an acknowledgement and two writes of the leader. After a short wait, several jobs share them.
  */
 
-export const LINGER_MS = 2;
+export const LINGER_MS = 5;
 /** Responses that follow each other within this time are in quick succession. */
 const QUICK_MS = 2;
 const MIN_QUICK_RESPONSES = 8;

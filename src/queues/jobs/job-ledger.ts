@@ -20,6 +20,8 @@ import { Tables } from './tables.ts';
 
 /** Groups on one partition. */
 const MAX_TABLES = 1000;
+/** While no worker waits for them, jobs that are added one by one within this time share a read. */
+const SHARED_INDEX_MS = 2;
 const DELETED = 'its record was deleted';
 const NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER;
 
@@ -43,6 +45,8 @@ export class JobLedger implements Ledger, LedgerParts {
   readonly #watchers = new Map<Offset, Set<() => void>>();
   #catchingUp: Promise<void> | undefined;
   #isIndexScheduled = false;
+  /** When added jobs were last indexed, unless a job has changed since. A waiting worker would have taken one. */
+  #untakenSinceMs = -Infinity;
   /** The groups whose start is being read. */
   readonly #beginning = new Set<{ readonly name: string }>();
 
@@ -76,6 +80,7 @@ export class JobLedger implements Ledger, LedgerParts {
       store: (table, offset, change) => {
         if (this.state.all.get(table.group) !== table) return;
         this.writer.addChange(table, offset, change);
+        this.#untakenSinceMs = -Infinity;
         if (this.#watchers.size > 0 && isFinished(change.state))
           for (const wake of this.#watchers.get(offset) ?? []) wake();
       },
@@ -113,13 +118,17 @@ export class JobLedger implements Ledger, LedgerParts {
   #scheduleIndex(): void {
     if (this.#isIndexScheduled || this.failure !== undefined) return;
     this.#isIndexScheduled = true;
+    const { size } = this.unindexedIds;
+    if (size === 0) WakeUp.of(this.clock).respond(this.#indexAsScheduled);
+    else if (size === 1 && this.clock.monotonicMs() - this.#untakenSinceMs < SHARED_INDEX_MS)
+      this.clock.after(SHARED_INDEX_MS, this.#indexAsScheduled);
     // The client that has added jobs gets its response first, and can prepare the next ones meanwhile.
-    if (this.unindexedIds.size > 0) this.clock.afterTurn(this.#indexAsScheduled);
-    else WakeUp.of(this.clock).respond(this.#indexAsScheduled);
+    else this.clock.afterTurn(this.#indexAsScheduled);
   }
 
   readonly #indexAsScheduled = (): void => {
     this.#isIndexScheduled = false;
+    if (this.unindexedIds.size > 0) this.#untakenSinceMs = this.clock.monotonicMs();
     void this.index();
   };
 

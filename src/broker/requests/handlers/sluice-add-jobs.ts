@@ -1,5 +1,5 @@
 /** SluiceAddJobs (21345), version 0: like Produce to one partition of a queue, but without the jobs whose ids exist. */
-import { withTimeout } from '../../../base/scheduling/waiting.ts';
+import { Deadlines } from '../../../base/scheduling/deadlines.ts';
 import { MAX_JOB_WAIT_MS, MAX_JOBS_PER_REQUEST } from '../../../protocol/apis/job-limits.ts';
 import { sluiceAddJobs } from '../../../protocol/apis/sluice-add-jobs.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
@@ -10,8 +10,9 @@ import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { findLedger, readFailure } from '../job-requests.ts';
 
-export const handleSluiceAddJobs = (services: BrokerServices) =>
-  handler(
+export const handleSluiceAddJobs = (services: BrokerServices) => {
+  const deadlines = new Deadlines(services.clock);
+  return handler(
     sluiceAddJobs,
     [{ operation: Operation.write, resourceType: ResourceType.topic, name: 'topic' }],
     async (request, { connection }) => {
@@ -38,11 +39,7 @@ export const handleSluiceAddJobs = (services: BrokerServices) =>
       if (!Array.isArray(jobs)) return refusal(jobs.errorCode, jobs.recordErrors?.[0]?.message ?? jobs.message);
       const pause = source.pressure.backpressure();
       if (pause !== undefined) connection.pauseUntil?.(pause);
-      const errorCode = await withTimeout(
-        services.clock,
-        Math.min(request.timeoutMs, MAX_JOB_WAIT_MS),
-        ledger.committed(),
-      );
+      const errorCode = await deadlines.limit(ledger.committed(), Math.min(request.timeoutMs, MAX_JOB_WAIT_MS));
       if (errorCode !== ErrorCode.NONE) return refusal(errorCode ?? ErrorCode.REQUEST_TIMED_OUT);
       const duplicates = jobs.filter(({ isDuplicate }) => isDuplicate);
       try {
@@ -54,6 +51,7 @@ export const handleSluiceAddJobs = (services: BrokerServices) =>
     },
     { onlyForSluice: true },
   );
+};
 
 function refusal(errorCode: ErrorCode, errorMessage: string | null = null) {
   return { errorCode, errorMessage, jobs: [] };
