@@ -155,6 +155,7 @@ export type { RegistryAuth, RegistryOptions } from './client/schemas/registry-op
 export type { SchemaReference } from './client/schemas/registry-types.ts';
 export {
   avro,
+  type GeneratedProtobufOptions,
   type InlineReference,
   type JsonSchemaOptions,
   jsonSchema,
@@ -180,4 +181,5 @@ export async function startBroker(options?: EmbeddedBrokerOptions): Promise<Embe
   return embedded.startBroker(options);
 }
 
+export type { ProtobufEsFile, ProtobufEsSchema, ProtobufJsType } from './client/schemas/protobuf-types.ts';
 export type { EmbeddedBroker, EmbeddedBrokerConfig, EmbeddedBrokerOptions, RequestFault, WaitOptions };

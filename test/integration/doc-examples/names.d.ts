@@ -12,3 +12,7 @@ declare const kafka: import('sluice/kafkajs').Kafka;
 declare function invoiceFor(order: unknown): string;
 declare function send(email: unknown, options?: { signal: AbortSignal }): Promise<{ status: number }>;
 declare function ship(order: unknown): Promise<void>;
+declare const protobuf: typeof import('sluice').protobuf;
+declare const OrderSchema: import('sluice').ProtobufEsSchema<{ id: bigint }>;
+declare const text: string;
+declare const root: { lookupType(name: string): import('sluice').ProtobufJsType<{ id: bigint }> };
