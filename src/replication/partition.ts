@@ -36,7 +36,7 @@ import {
 import type { PartitionState } from './partition-state.ts';
 import { readBelowLocalLog, remoteOffset, searchWholeLog } from './remote-reads.ts';
 import type { FindRemoteStart } from './remote-start.ts';
-import { prepareRestored } from './restored-batches.ts';
+import { flushRestored, prepareRestored } from './restored-batches.ts';
 import type {
   AppendOptions,
   Deletion,
@@ -323,7 +323,10 @@ export class Partition implements ServedPartition {
     const missing = prepareRestored(batches, { nextOffset, leaderEpoch, allowsGaps: log.config.compactPolicy });
     if (!Buffer.isBuffer(missing)) return missing;
     const outcome = log.appendAsFollower(missing, { leaderEpoch }, 'soon');
-    if (outcome.ok) return { ...outcome, lastOffset: Math.max(outcome.lastOffset, nextOffset - 1) };
+    if (outcome.ok) {
+      flushRestored(log, missing.length);
+      return { ...outcome, lastOffset: Math.max(outcome.lastOffset, nextOffset - 1) };
+    }
     if (outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) this.#handOver();
     return outcome;
   }

@@ -15,6 +15,9 @@ import type { ActiveProducer } from '../storage/producers/producer-state.ts';
 const FIRST_RESTORED_PRODUCER_ID = 2 ** 52;
 /** One write goes to one segment, whose indexes have 32 bits for an offset. */
 const MAX_OFFSETS = 2 ** 31 - 1;
+const FLUSH_BYTES = 32 * 2 ** 20;
+
+const unflushedBytes = new WeakMap<object, number>();
 
 export interface RestoreTarget {
   readonly nextOffset: Offset;
@@ -73,4 +76,12 @@ export function abortMarkers(producers: readonly ActiveProducer[], firstOffset: 
     return bytes;
   });
   return Buffer.concat(markers);
+}
+
+/** Lets the disk write while the restore goes on, and not only after it. */
+export function flushRestored(log: { flush(): Promise<unknown> }, appendedBytes: number): void {
+  const bytes = (unflushedBytes.get(log) ?? 0) + appendedBytes;
+  unflushedBytes.set(log, bytes % FLUSH_BYTES);
+  // A log whose flush fails reports that itself, and goes offline.
+  if (bytes >= FLUSH_BYTES) log.flush().catch(() => undefined);
 }
