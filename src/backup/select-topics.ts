@@ -15,7 +15,7 @@ export interface Selection {
   readonly exclude?: readonly string[];
 }
 
-/** A user who may describe a topic that nobody has named in an ACL may describe topics in general. */
+/** A user who may describe a topic that no ACL names may describe topics in general. */
 const ANY_TOPIC = 'sluice-backup-any-topic';
 
 export function isInternal({ name, internal }: TopicInfo): boolean {

@@ -50,7 +50,7 @@ export async function* batchesIn(
   }
 }
 
-/** Brokers store batches without reading their records. A restore copies those that nobody can read as they are. */
+/** Brokers store batches without reading their records. A restore copies unreadable batches unchanged. */
 export function* recordsOf(bytes: Buffer): Generator<RecordView> {
   if (batch.isControl(batch.attributes(bytes, 0))) return;
   try {

@@ -1,7 +1,7 @@
 /**
  * Adds jobs with ids, one round of requests at a time. The hash of an id chooses its partition, whose leader drops duplicates.
  * The other partitions are asked first, because the id may be from a time when the topic had fewer. Leaders refuse a request
- * that counts other partitions than they do, so after that question nobody can add the id to its former partition.
+ * that counts other partitions than they do, so afterwards no client can add the id to its former partition.
  */
 
 import type { Timer } from '../../base/clock.ts';

@@ -48,7 +48,7 @@ const CALM_MS = 5000;
 const READ_BACKLOG_MS = 10;
 const CATCH_UP_TIMEOUT_MS = 2000;
 
-/** The limits that nobody has asked for, unlike a pause or a rate. */
+/** The limits that the user has not set, unlike a pause or a rate. */
 const LIMIT_WARNINGS: ReadonlyMap<number, string> = new Map([
   [QueueLimit.locks, 'its workers hold as many as they may. Raise share.partition.max.record.locks of the group'],
   [

@@ -61,7 +61,7 @@ export class JobLocks {
   readonly #locks = new Map<Offset, Lock>();
   readonly #suspects = new Set<Lock>();
   /**
-   * Their members may take them up again until the job goes to somebody else. No other member may: after a power failure, its
+   * Their members may take them up again until the job goes to another member. No other member may: after a power failure, its
    * offset can mean another job.
    */
   readonly #expired = new BoundedMap<Offset, Lock>(MAX_EXPIRED_LOCKS);

@@ -90,7 +90,7 @@ function placeOf({ quorum }: BrokerServices, groupId: string, { topic, partition
   return state && { key: { groupId, topicId: found.id, partition }, leaderEpoch: state.leaderEpoch };
 }
 
-/** A read with the stored leader epoch fences nobody. After a reset of the offsets, the summary no longer has that epoch. */
+/** A read with the stored leader epoch fences no leader. After a reset of the offsets, the summary no longer has that epoch. */
 async function read(states: ShareStateStore, { key, leaderEpoch }: Place): Promise<ShareStateResult<StoredShareState>> {
   const summary = await states.readSummary(key);
   if (!summary.ok) return summary;
