@@ -71,7 +71,13 @@ export const jobFacts = message('JobFacts', '0', '0+', {
       items: array('0+', {
         table: struct(
           '0+',
-          { group, seed: struct('0+', SEED), indexedTo: int64('0+'), knownTo: int64('0+') },
+          {
+            group,
+            seed: struct('0+', SEED),
+            indexedTo: int64('0+'),
+            knownTo: int64('0+'),
+            isAbandoned: bool('0+', { tag: 0 }),
+          },
           OPTIONAL,
         ),
         /** Little-endian. A column of zeros is empty. */

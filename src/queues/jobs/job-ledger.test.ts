@@ -94,6 +94,8 @@ describe('a new leader', () => {
         const states = new Map<number, unknown>();
         for (let step = 0; step < 70; step++) {
           await live.settle(step === 0 ? live.add(['first']) : randomStep(live, random));
+          // A job that is added alone waits for others before it is indexed.
+          await live.ledger.index();
           states.set(live.source.highWatermark, stateOf(live));
         }
         await withLedger({}, async (copy) => {
@@ -223,14 +225,30 @@ describe('a group', () => {
       assert.deepEqual(await queue.unfinished(), expected);
     }));
 
-  it('leaves its unfinished jobs to the next one, and runs finished ones again after a reset', () =>
+  for (const hasSnapshot of [false, true])
+    it(`that is deleted leaves all jobs but the cancelled ones to the next, ${hasSnapshot ? 'from a snapshot' : 'from facts'}`, () =>
+      withLedger({}, async (queue) => {
+        await queue.add(['a', 'b', 'c', 'd']);
+        await queue.finish([1]);
+        assert.equal(new JobQueries(queue.ledger, 't').cancel(['d']), 1);
+        await queue.settle(queue.ledger.forget('t'));
+        if (hasSnapshot) await queue.settle(queue.ledger.snapshots.write());
+        await queue.reload();
+        assert.equal(queue.ledger.state.lowest('startOffset'), 0);
+        assert.deepEqual([await queue.unfinished('latest'), await queue.unfinished('t')], [[], [0, 1, 2]]);
+        await queue.pass(1000);
+        assert.deepEqual([...queue.ledger.state.all.keys()], ['latest', '']);
+        await queue.settle(queue.ledger.reset('t', 1));
+        assert.deepEqual(await queue.unfinished('t'), [1, 2, 3]);
+      }));
+
+  it('with share state gets the jobs that a deleted group has finished', () =>
     withLedger({}, async (queue) => {
       await queue.add(['a', 'b', 'c']);
-      await queue.finish([1]);
+      await queue.finish([0, 1]);
       await queue.settle(queue.ledger.forget('t'));
-      assert.deepEqual([await queue.unfinished('latest'), await queue.unfinished('next')], [[], [0, 2]]);
-      await queue.settle(queue.ledger.reset('next', 1));
-      assert.deepEqual(await queue.unfinished('next'), [1, 2]);
+      queue.shareState = { stateEpoch: 1, startOffset: 1, stateBatches: [] };
+      assert.deepEqual(await queue.unfinished('other'), [1, 2]);
     }));
 
   it('gets no table if it is deleted while it begins', () =>

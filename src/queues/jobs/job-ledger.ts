@@ -295,7 +295,9 @@ export class JobLedger implements Ledger, LedgerParts {
   async #begin(name: string, start: GroupStart, { isReset = false } = {}): Promise<ErrorCode> {
     if (this.state.all.size >= MAX_TABLES) return ErrorCode.GROUP_MAX_SIZE_REACHED;
     const unnamed = this.state.all.get(null);
-    const takes = unnamed !== undefined && (start.hasProgress || start.startOffset <= unnamed.startOffset);
+    const takes =
+      unnamed !== undefined &&
+      (isReset || (!unnamed.isAbandoned && (start.hasProgress || start.startOffset <= unnamed.startOffset)));
     const seed = this.#seedOf(start);
     if (takes) return this.#commitEvent(name, TableEvent.takeUnnamed, seed);
     const cancelled = isReset ? [] : cancelledRanges(this.state.all.values(), seed.scanFrom);
@@ -322,7 +324,7 @@ export class JobLedger implements Ledger, LedgerParts {
     const start = { startOffset, stateBatches: [], hasProgress: true };
     if (!this.state.all.has(name)) {
       if (!this.state.all.has(null)) return this.#begin(name, start, { isReset: true });
-      void this.#begin(name, { ...start, startOffset: 0 });
+      void this.#begin(name, { ...start, startOffset: 0 }, { isReset: true });
     }
     const seed = { ...this.#seedOf(start), scanFrom: this.source.startOffset, followsCopies: false };
     return this.#commitEvent(name, TableEvent.reset, seed);

@@ -114,6 +114,7 @@ export class Replay {
         this.#restoring = state.create(item.table.group, item.table.seed);
         this.#restoring.indexedTo = item.table.indexedTo;
         this.#restoring.knownTo = item.table.knownTo;
+        this.#restoring.isAbandoned = item.table.isAbandoned;
       } else if (item.schedule !== null) schedules?.apply(item.schedule);
       else this.#restoring?.restore(item);
     }

@@ -40,6 +40,8 @@ export class Table implements JobTable {
   /** Records below are read a second time, only to apply a new seed to their rows. */
   knownTo: Offset = 0;
   isFull = false;
+  /** Its group was deleted. It keeps the unfinished jobs, but what that group has finished is new to the next one. */
+  isAbandoned = false;
   /** Since its load, it has indexed a job for later that a plain topic with delayed delivery could have too. */
   hasPlainDelay = false;
   listener: JobTableListener | undefined;
@@ -298,9 +300,9 @@ export class Table implements JobTable {
   }
 
   *save(): Generator<SnapshotItem> {
-    const { group, indexedTo, knownTo } = this;
+    const { group, indexedTo, knownTo, isAbandoned } = this;
     const seed = indexedTo < this.seed.endOffset ? this.seed : { ...this.seed, stateBatches: [], cancelled: [] };
-    yield { table: { group, seed, indexedTo, knownTo } };
+    yield { table: { group, seed, indexedTo, knownTo, isAbandoned } };
     for (const [offset, holder] of this.#holders) yield { lock: { offset, holder } };
     for (const columns of this.#rows.save()) yield { page: { columns } };
   }

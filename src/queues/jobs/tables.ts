@@ -99,6 +99,7 @@ export class Tables {
   #rename(table: Table, group: string | null): void {
     this.all.delete(table.group);
     table.group = group;
+    table.isAbandoned = group === null && table.indexedTo > 0;
     this.all.set(group, table);
   }
 
