@@ -3,6 +3,7 @@
  * Brokers and the controller depend only on this interface.
  */
 import type { BrokerId, LeaderEpoch, Offset } from '../base/units.ts';
+import type { Uuid } from '../base/uuid.ts';
 import type { MetadataDelta } from './delta.ts';
 import type { MetadataImage } from './image.ts';
 import type { PeerServer } from './quorums/raft/peer-server.ts';
@@ -72,6 +73,11 @@ export interface MetadataQuorum {
    * controller or is it. Only KRaft quorums have this.
    */
   lagProblem?(maxSilentMs: number): string | undefined;
+  /**
+   * Whether a committed record has deleted the topic, among those after the snapshot with which this node started. Only KRaft
+   * quorums have this.
+   */
+  hasDeleted?(topicId: Uuid): boolean;
   /** Answers the other nodes of the quorum. Only KRaft quorums have this. Returns undefined before the start. */
   peers?(): PeerServer | undefined;
   /** Only the active controller knows them, and only with ZooKeeper. */

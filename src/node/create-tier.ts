@@ -4,6 +4,7 @@ import { directoryIdentity } from '../base/files/directory-identity.ts';
 import { availableCores } from '../base/process/cores.ts';
 import { tierLocation } from '../config/tiered-storage.ts';
 import type { MetadataImage } from '../metadata/image.ts';
+import type { MetadataQuorum } from '../metadata/quorum.ts';
 import { listFolders, type ObjectStore } from '../object-store/object-store.ts';
 import { openObjectStore } from '../object-store/open-object-store.ts';
 import type { AlterPartition } from '../replication/isr-proposals.ts';
@@ -17,6 +18,7 @@ import type { NodeContext } from './node-context.ts';
 
 export interface TierParts {
   readonly image: () => MetadataImage;
+  readonly quorum: Pick<MetadataQuorum, 'hasDeleted'>;
   readonly replicas: Replicas;
   readonly alterPartition: AlterPartition;
   readonly createCatalog: () => Catalog;
@@ -25,7 +27,7 @@ export interface TierParts {
 /** Undefined without a store. It does no I/O, so a store in trouble delays no start. */
 export function createTier(
   context: NodeContext,
-  { image, replicas, alterPartition, createCatalog }: TierParts,
+  { image, quorum, replicas, alterPartition, createCatalog }: TierParts,
 ): Tier | undefined {
   const { nodeId: brokerId, staticConfig, config, clock, random, logger, fileSystem, brokerEpoch } = context;
   const location = tierLocation(staticConfig);
@@ -63,6 +65,7 @@ export function createTier(
     logDirectories: () => context.logs.onlineDirectories,
     config,
     image,
+    hasDeleted: (topicId) => quorum.hasDeleted?.(topicId) ?? false,
     clock,
     random,
     logger,

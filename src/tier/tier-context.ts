@@ -34,6 +34,8 @@ export interface TierDependencies {
   /** The current configuration, including dynamic values. */
   readonly config: () => BrokerConfig;
   readonly image: () => MetadataImage;
+  /** Whether the metadata log has the deletion of a topic, which may be from before this start. */
+  readonly hasDeleted: (topicId: Uuid) => boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

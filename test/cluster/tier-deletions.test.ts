@@ -71,6 +71,25 @@ test('the grace period runs from the deletion, also through a restart', async (c
   await site.untilPaths(folder, []);
 });
 
+test('a deletion that no broker has recorded counts from the next start', async (context) => {
+  const site = new TieredSite(context);
+  const first = await site.start('data', { config: GRACE });
+  const folder = await first.create('events', 'a');
+  // As if the broker were killed at that moment.
+  await first.services.tier!.context.catalog.close();
+  await first.admin.deleteTopic('events');
+  await first.stop();
+  let hours = 30;
+  const clock = { ...systemClock, wallMs: () => Date.now() + hours * HOUR_MS };
+  const second = await site.start('data', { config: GRACE, clock });
+  await assertKept(site, second, folder, 1);
+  assert.equal(problemOf(second, 'tier-unknown-topic'), undefined);
+  await second.stop();
+  hours = 54;
+  await site.start('data', { config: GRACE, clock });
+  await site.untilPaths(folder, []);
+});
+
 test('a deleted topic comes back, and its old objects are purged, as the manual says', async (context) => {
   const site = new TieredSite(context);
   const node = await site.start('data', { config: GRACE });

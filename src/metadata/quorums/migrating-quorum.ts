@@ -10,6 +10,7 @@ import { messageOf } from '../../base/errors.ts';
 import { suppressRepeats } from '../../base/logging/limited-logger.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
+import type { Uuid } from '../../base/uuid.ts';
 import type { MetadataImage } from '../image.ts';
 import { imageDifference } from '../image-difference.ts';
 import { recordsOf } from '../image-records.ts';
@@ -192,6 +193,10 @@ export class MigratingQuorum implements MetadataQuorum {
 
   lagProblem(maxSilentMs: number): string | undefined {
     return this.#current.lagProblem?.(maxSilentMs);
+  }
+
+  hasDeleted(topicId: Uuid): boolean {
+    return this.#current.hasDeleted?.(topicId) ?? false;
   }
 
   get unreadableTopics(): UnreadableTopics | undefined {

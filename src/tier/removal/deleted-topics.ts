@@ -45,7 +45,7 @@ export class DeletedTopics {
     this.uncatalogued = new UncataloguedPurges(context, this.#records);
   }
 
-  /** Records the deletion at once, because only running brokers know of it. After a failure, the next round does. */
+  /** Records the deletion at once, because the next snapshot of the metadata forgets it. After a failure, the next round does. */
   onDeleted({ name: topic, id: topicId, partitions }: TopicImage): void {
     this.#records.onDeleted(topicId);
     for (const partition of partitions.keys()) {

@@ -49,11 +49,17 @@ export class DeletionRecords {
   async record(partition: TopicIdPartition): Promise<Timestamp | undefined> {
     const prefix = partitionPrefix(partition);
     if (this.#markedAtMs.has(prefix)) return this.#markedAtMs.get(prefix);
-    const seenAtMs = this.#seenAtMs.get(partition.topicId);
+    const { clock, hasDeleted, signal } = this.#context;
     const atMs = await withCatalog(this.#context, partition, async (catalog) => {
-      if (seenAtMs === undefined) return catalog.deletedAtMs();
+      let seenAtMs = this.#seenAtMs.get(partition.topicId);
+      if (seenAtMs === undefined) {
+        const markedAtMs = catalog.deletedAtMs();
+        if (markedAtMs !== undefined || !hasDeleted(partition.topicId)) return markedAtMs;
+        // The brokers were down at the time, or were killed before they could commit it.
+        seenAtMs = clock.wallMs();
+      }
       // This replaces the time of an earlier deletion that a repair has undone.
-      await catalog.markDeleted(seenAtMs, this.#context.signal);
+      await catalog.markDeleted(seenAtMs, signal);
       if (catalog.totals().segments > 0) this.#announce(partition);
       return seenAtMs;
     });

@@ -30,6 +30,7 @@ export interface RemovalContext {
   readonly logger: Logger;
   readonly config: () => BrokerConfig;
   readonly image: () => MetadataImage;
+  readonly hasDeleted: (topicId: Uuid) => boolean;
   /** Fires when the broker stops. */
   readonly signal: AbortSignal;
 }

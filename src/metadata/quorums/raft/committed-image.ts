@@ -1,7 +1,9 @@
 /** The metadata image of a quorum node. Records change it when they are committed. */
 
+import { BoundedMap } from '../../../base/collections/bounded-map.ts';
 import { pushAll } from '../../../base/collections/push-all.ts';
 import type { Offset, Timestamp } from '../../../base/units.ts';
+import type { Uuid } from '../../../base/uuid.ts';
 import * as batch from '../../../records/batch.ts';
 import type { MetadataDelta } from '../../delta.ts';
 import type { MetadataImage } from '../../image.ts';
@@ -19,6 +21,8 @@ export interface ImageChange {
   readonly bytes: number;
 }
 
+const MAX_REMOVED_TOPICS = 10_000;
+
 export class CommittedImage {
   #image: MetadataImage;
   #timestamp: Timestamp;
@@ -27,6 +31,7 @@ export class CommittedImage {
   #transactions = new TransactionFilter();
   /** The result of `latestSecurity`, and the last batch with records that it includes. */
   #latest: { readonly security: SecurityImage; readonly last: LogBatch } | undefined;
+  readonly #removedTopics = new BoundedMap<Uuid, true>(MAX_REMOVED_TOPICS);
 
   constructor(image: MetadataImage, timestamp: Timestamp) {
     this.#image = image;
@@ -45,6 +50,11 @@ export class CommittedImage {
   /** Whether the committed records end inside a transaction, whose records are not in the image yet. */
   get isInTransaction(): boolean {
     return this.#transactions.isOpen;
+  }
+
+  /** Whether a record that this node has applied removes the topic. A snapshot only lacks it. */
+  hasRemoved(topicId: Uuid): boolean {
+    return this.#removedTopics.has(topicId);
   }
 
   /** The users and ACLs at the end of the log. Undefined if the log has no metadata. Throws like `commit`. */
@@ -87,6 +97,7 @@ export class CommittedImage {
     this.#timestamp = batch.maxTimestamp(last.bytes, 0);
     const { image, delta } = applyRecords(this.#image, records, last.lastOffset, last.epoch);
     this.#image = image;
+    for (const { kind, value } of records) if (kind === 'removeTopic') this.#removedTopics.set(value.topicId, true);
     return { image, delta, bytes: size };
   }
 

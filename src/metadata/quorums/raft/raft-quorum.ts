@@ -521,6 +521,10 @@ export class RaftQuorum implements MetadataQuorum {
     return silentMs > maxSilentMs ? `this node has stored no metadata for ${Math.round(silentMs)} ms` : undefined;
   }
 
+  hasDeleted(topicId: Uuid): boolean {
+    return this.#running?.log.committed.hasRemoved(topicId) ?? false;
+  }
+
   /** Whether this node is the only voter. */
   get isSoleVoter(): boolean {
     return this.#running?.isSoleVoter() === true;
