@@ -134,6 +134,8 @@ export class BatchRunner {
   /** By partition: the offset after the last resolved message. */
   readonly #resolved = new Map<string, TopicPartition & { readonly next: Offset }>();
   readonly #committed = new Map<string, Offset>();
+  /** By partition: how often the handler has failed on the messages that are being fetched again. */
+  readonly #failures = new Map<string, number>();
   readonly #stop = new AbortController();
   #uncommittedRecords = 0;
   #committedMs: number;
@@ -238,6 +240,7 @@ export class BatchRunner {
   #forget(name: string): void {
     this.#resolved.delete(name);
     this.#committed.delete(name);
+    this.#failures.delete(name);
   }
 
   get #maxConcurrency(): number {
@@ -313,14 +316,17 @@ export class BatchRunner {
       maxRetryTime = DEFAULT_RETRY.maxRetryTime,
     } = retry ?? {};
     let plain: FetchedBatch | undefined;
-    for (let failures = 0; ; ) {
+    const name = partitionName(running.topic, running.partition);
+    let failures = this.#failures.get(name) ?? 0;
+    this.#failures.delete(name);
+    for (let isRetry = false; ; isRetry = true) {
       try {
         const usesCodec = plain === undefined && needsRegisteredCodec(fetched);
         plain ??= usesCodec ? await withKafkaJSErrors(withRegisteredCodecs(fetched)) : fetched;
         if (usesCodec && this.#isEnding(running)) return;
-        const batch = toHandlerBatch(plain, failures === 0 ? undefined : running.next);
+        const batch = toHandlerBatch(plain, isRetry ? running.next : undefined);
         running.first = Number(batch.firstOffset() ?? batch.next);
-        if (failures === 0 || batch.messages.length > 0) await this.#handle(batch, running);
+        if (!isRetry || batch.messages.length > 0) await this.#handle(batch, running);
         return;
       } catch (error) {
         failures++;
@@ -338,6 +344,11 @@ export class BatchRunner {
         if (this.#isEnding(running)) return;
         if (this.#paused.isPaused(running)) return this.#seekToUnresolved(running);
         this.#parts.consumer.stillWorking();
+        // kafkajs fetches again for every retry, so a handler may overwrite the buffers of its messages.
+        if (running.next <= fetched.lastOffset && plain?.isIntact() === false) {
+          this.#failures.set(name, failures);
+          return this.#seekToUnresolved(running);
+        }
       }
     }
   }

@@ -65,6 +65,11 @@ export class FetchedBatch {
     return batch.codecOf(batch.attributes(this.#bytes, this.#at));
   }
 
+  /** False if the program has overwritten a key, value or header, which are views of an uncompressed batch. */
+  isIntact(): boolean {
+    return matchesChecksum(this.#bytes, this.#at);
+  }
+
   /**
    * Iterates over the records without creating an object for each. It also returns records outside of the requested
    * offsets, see `includes`. Throws CorruptRecords, here or from the cursor's `next`.

@@ -42,6 +42,10 @@ export class JoinedBatch extends FetchedBatch {
     return this.#span.epoch;
   }
 
+  override isIntact(): boolean {
+    return this.parts.every((part) => part.isIntact());
+  }
+
   override from(offset: Offset): JoinedBatch {
     const parts = this.parts.filter(({ lastOffset }) => lastOffset >= offset).map((part) => part.from(offset));
     return new JoinedBatch(this.#source, parts, { ...this.#span, first: Math.max(offset, this.#span.first) });

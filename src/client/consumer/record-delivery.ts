@@ -37,6 +37,8 @@ const RECORDS_PER_CLOCK_READING = 16;
 
 /** A record that a handler processes while the program reads records of other partitions. */
 export interface HandledRecord {
+  readonly batch: FetchedBatch;
+  readonly offset: Offset;
   /** Whether another member may process the record already, or soon. Then there is no point in another attempt. */
   readonly isRevoked: boolean;
   /** The record is processed. The next record of the partition can be delivered. */
@@ -140,10 +142,14 @@ export class RecordDelivery<R> {
       if (last === undefined || assigned.isRevoked || assigned.position !== last.position) continue;
       const { position, batch, first, leaderEpoch } = last;
       this.discard(assigned);
+      assigned.delivered = first;
+      if (!batch.isIntact()) {
+        this.#refetch(assigned);
+        continue;
+      }
       const rest = first > batch.baseOffset ? batch.from(first) : batch;
       const inProgress = { assigned, position, batch: rest, first, next: first, leaderEpoch };
       this.#pausedBatches.push({ assigned, position, batch: rest, cursor: undefined, inProgress });
-      assigned.delivered = first;
     }
   }
 
@@ -180,6 +186,8 @@ export class RecordDelivery<R> {
       this.#fetcher.wakeReader();
     };
     return {
+      batch: record.batch,
+      offset: record.first,
       get isRevoked() {
         return assigned.isRevoked || assigned.isLost;
       },
@@ -257,7 +265,10 @@ export class RecordDelivery<R> {
   /** The buffered batches cannot be used. Fetches again from the program's position. */
   #refetch(assigned: AssignedPartition): void {
     if (assigned.position !== undefined) this.#fetcher.drop([assigned.position]);
+    const { checkpoint } = assigned;
     startAt(assigned, readPosition(assigned, assigned.delivered, assigned.end));
+    // An aborted transaction must still return to its first record.
+    assigned.checkpoint = checkpoint;
     this.#fetcher.add([assigned.position!]);
   }
 

@@ -11,9 +11,10 @@ import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import { callback as aFunction, fields, text, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Consumer } from '../consumer/consumer.ts';
+import type { FetchedBatch } from '../consumer/fetched-batch.ts';
 import type { HandledRecord } from '../consumer/record-delivery.ts';
 import { Producer } from '../producer/producer.ts';
-import type { ReceivedRecord } from './received-record.ts';
+import { ReceivedRecord } from './received-record.ts';
 
 export type RecordHandler<K, V> = (record: ReceivedRecord<K, V>) => unknown;
 
@@ -100,10 +101,12 @@ export class HandlerRunner<K, V> {
   }
 
   /** Resolves with false if another member has to process the record. Rejects if all retries have failed. */
-  async #process(record: ReceivedRecord<K, V>, handled: HandledRecord): Promise<boolean> {
+  async #process(first: ReceivedRecord<K, V>, handled: HandledRecord): Promise<boolean> {
     const { retries, retryBackoffMs: firstMs, retryBackoffMaxMs: maxMs, deadLetterTopic, onError } = this.#options;
     const { clock, random } = this.#cluster.dependencies;
+    let record = first;
     for (let failures = 1; ; failures++) {
+      let deadLetter: { readonly topic: string; readonly error: unknown } | undefined;
       try {
         await this.#handler(record);
         return true;
@@ -113,14 +116,39 @@ export class HandlerRunner<K, V> {
         const isPermanent = error instanceof SluiceError && error.code === 'DESERIALIZATION_FAILED';
         if (failures > retries || isPermanent) {
           if (deadLetterTopic === undefined) throw error;
-          await this.#sendDeadLetter(deadLetterTopic, record, error);
-          return true;
+          deadLetter = { topic: deadLetterTopic, error };
         }
+      }
+      const stored = await this.#readAgain(first, handled);
+      if (stored === undefined) return !this.#consumer.closing.aborted;
+      record = stored;
+      if (deadLetter !== undefined) {
+        await this.#sendDeadLetter(deadLetter.topic, record, deadLetter.error);
+        return true;
       }
       await sleep(clock, backoffMs({ firstMs, maxMs }, failures, random), { signals: [this.#consumer.closing] });
       if (this.#consumer.closing.aborted || handled.isRevoked) return false;
       this.#consumer.stillWorking();
     }
+  }
+
+  /**
+   * The record as it is stored, because the handler may have changed its bytes or its deserialized value. Undefined if the
+   * consumer closes first, or if compaction has removed the record.
+   */
+  async #readAgain(record: ReceivedRecord<K, V>, handled: HandledRecord): Promise<ReceivedRecord<K, V> | undefined> {
+    let batch: FetchedBatch | undefined = handled.batch;
+    try {
+      if (!batch.isIntact()) batch = await this.#consumer.fetchAgain(batch, handled.offset);
+    } catch (error) {
+      if (this.#consumer.closing.aborted) return undefined;
+      throw error;
+    }
+    if (batch === undefined) return undefined;
+    for (const cursor = batch.cursor(); cursor.next(); ) {
+      if (cursor.offset === handled.offset) return ReceivedRecord.like(record, batch, cursor);
+    }
+    return undefined;
   }
 
   async #sendDeadLetter(topic: string, record: ReceivedRecord<K, V>, error: unknown): Promise<void> {

@@ -82,6 +82,11 @@ export class ReceivedRecord<K, V> {
     else this.value = value as V;
   }
 
+  /** The record at the cursor, with the deserializers of `record`. Static, so that programs do not see it on a record. */
+  static like<K, V>(record: ReceivedRecord<K, V>, batch: FetchedBatch, cursor: RecordCursor): ReceivedRecord<K, V> {
+    return new ReceivedRecord(batch, cursor, record.#deserializers);
+  }
+
   /** After a failure, copies and comparisons see the bytes instead, so that a `catch` block can pass the record on. */
   #deserialize(part: 'key' | 'value', raw: 'rawKey' | 'rawValue'): unknown {
     const bytes = this[raw];

@@ -1,0 +1,145 @@
+/** A program that changes a record and then fails gets the stored record again. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { until } from '../../src/base/until.test-support.ts';
+import { buffer, Client, type EmbeddedBroker, json, startBroker } from '../../src/index.ts';
+import { type ConsumerRunConfig, Kafka, type KafkaMessage, logLevel } from '../../src/kafkajs/index.ts';
+
+type Bytes = Uint8Array | null | undefined;
+
+const STORED = ['k0 0 h0', 'k1 1 h1', 'k2 2 h2'];
+const TWO_RETRIES = { retries: 2, retryBackoffMs: 1 };
+
+let broker: EmbeddedBroker;
+let client: Client;
+
+before(async () => {
+  broker = await startBroker({ config: { 'group.initial.rebalance.delay.ms': 0, 'offsets.topic.num.partitions': 1 } });
+  client = new Client({ brokers: broker.bootstrapServers });
+});
+after(async () => {
+  await client?.close();
+  await broker?.close();
+});
+
+async function fill(topic: string, compression: 'none' | 'gzip' = 'none'): Promise<void> {
+  await client.admin().createTopic({ name: topic, partitions: 1 });
+  await using producer = client.producer({ compression });
+  const headersOf = (index: number) => [{ key: 'h', value: `h${index}` }];
+  await producer.sendAll(STORED.map((_, at) => ({ topic, key: `k${at}`, value: `${at}`, headers: headersOf(at) })));
+}
+
+const readerOf = (topic: string) => ({ groupId: topic, topics: [topic], until: 'end' as const });
+
+/** Returns the text that the buffers had. */
+function overwrite(...buffers: Bytes[]): string {
+  const text = buffers.join(' ');
+  for (const each of buffers) each?.fill(0x78);
+  return text;
+}
+
+for (const compression of ['none', 'gzip'] as const) {
+  test(`run retries with the stored bytes, and the dead letter has them (compression: ${compression})`, async () => {
+    const topic = `run-${compression}`;
+    await fill(topic, compression);
+    await using consumer = client.consumer(readerOf(topic));
+    const seen: string[] = [];
+    await consumer.run(
+      (record) => {
+        seen.push(overwrite(record.key, record.value, record.header('h')));
+        if (record.offset === 1n) throw new Error('never');
+      },
+      { ...TWO_RETRIES, deadLetterTopic: `${topic}-dead` },
+    );
+    await using letters = client.consumer(readerOf(`${topic}-dead`));
+    for await (const letter of letters) seen.push(overwrite(letter.key, letter.value, letter.header('h')));
+    assert.deepEqual(
+      seen,
+      [0, 1, 1, 1, 2, 1].map((at) => STORED[at]),
+    );
+  });
+}
+
+test('run retries with a value that is deserialized again', async () => {
+  await client.producer().send({ topic: 'lists', value: '[1,2]' });
+  await using consumer = client.consumer({ ...readerOf('lists'), value: json<number[]>() });
+  const seen: unknown[] = [];
+  await consumer.run(({ value }) => assert.equal(seen.push(value!.pop()), 3), TWO_RETRIES);
+  assert.deepEqual(seen, [2, 2, 2]);
+});
+
+test('the loop after a break starts with the stored bytes', async () => {
+  await fill('loop');
+  await using consumer = client.consumer(readerOf('loop'));
+  const seen: string[] = [];
+  for (let loop = 0; loop < 2; loop++) {
+    for await (const record of consumer) {
+      if (seen.push(overwrite(record.key, record.value, record.header('h'))) === 2) break;
+    }
+  }
+  assert.deepEqual(
+    seen,
+    [0, 1, 1, 2].map((at) => STORED[at]),
+  );
+});
+
+test('an aborted transaction returns to its first record after a changed one was fetched again', async () => {
+  await fill('aborted');
+  await using consumer = client.consumer({ ...readerOf('aborted'), autoCommit: false });
+  await using producer = client.producer({ transactionalId: 'aborted' });
+  const seen: string[] = [];
+  const readUpTo = async (count: number): Promise<void> => {
+    for await (const record of consumer) {
+      if (seen.push(overwrite(record.key, record.value, record.header('h'))) === count) break;
+    }
+  };
+  const failing = producer.transaction(async (transaction) => {
+    await readUpTo(2);
+    await readUpTo(3);
+    await transaction.commitOffsets(consumer);
+    throw new Error('abort');
+  });
+  await assert.rejects(failing, /abort/);
+  await readUpTo(6);
+  assert.deepEqual(
+    seen,
+    [0, 1, 1, 0, 1, 2].map((at) => STORED[at]),
+  );
+});
+
+test('the next attempt of a job has the stored bytes', async () => {
+  await using queue = client.queue('jobs', { value: buffer, backoff: 0 });
+  await queue.add(Buffer.from('job'));
+  const seen: string[] = [];
+  void queue.process(({ value }) => assert.equal(seen.push(overwrite(value)), 2));
+  await until(() => seen.length === 2);
+  assert.deepEqual(seen, ['job', 'job']);
+});
+
+for (const handler of ['eachMessage', 'eachBatch'] as const) {
+  test(`${handler} of kafkajs retries with the stored bytes, as often as configured`, async (t) => {
+    await fill(handler);
+    const kafka = new Kafka({ brokers: [broker.bootstrapServers], logLevel: logLevel.NOTHING });
+    const retry = { retries: 2, initialRetryTime: 1, restartOnFailure: async () => false };
+    const consumer = kafka.consumer({ groupId: handler, retry, maxWaitTimeInMs: 50 });
+    t.after(() => consumer.disconnect());
+    const crashed = new Promise((resolve) => consumer.on(consumer.events.CRASH, resolve));
+    await consumer.connect();
+    await consumer.subscribe({ topic: handler, fromBeginning: true });
+    const seen: string[] = [];
+    const handle = ({ key, value, headers, offset }: KafkaMessage): void => {
+      seen.push(overwrite(key, value, headers?.['h'] as Bytes));
+      if (offset === '1') throw new Error('never');
+    };
+    const handlers: ConsumerRunConfig = {
+      eachMessage: async ({ message }) => handle(message),
+      eachBatch: async ({ batch }) => batch.messages.forEach(handle),
+    };
+    await consumer.run({ [handler]: handlers[handler] });
+    await crashed;
+    assert.deepEqual(
+      seen,
+      (handler === 'eachMessage' ? [0, 1, 1, 1] : [0, 1, 0, 1, 0, 1]).map((at) => STORED[at]),
+    );
+  });
+}
