@@ -80,6 +80,7 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
   }
 
   onLoaded(): void {
+    this.#assumedIds?.onLoaded();
     for (const manager of this.#managers.values()) manager.onLoaded();
     this.#scheduleExpiry();
   }
@@ -98,7 +99,7 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
     const { groups, offsets } = this.context;
     // A group that only commits offsets has no group record: create it with its first offset.
     if (value !== null && groups.get(key.group) === undefined) groups.set(new ClassicGroup(key.group, 'empty'));
-    const topicId = value === null ? undefined : topicIdOf(this.context, key.topic, value.topicId, position);
+    const topicId = value === null ? undefined : topicIdOf(this.context, key, value, position);
     const assumedId = topicId === value?.topicId ? undefined : topicId;
     offsets.replay(key, value, position, assumedId);
     if (topicId !== undefined) this.#cleaner?.onOffsetReplayed(key.topic, topicId);

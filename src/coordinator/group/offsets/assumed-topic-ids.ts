@@ -8,13 +8,14 @@
  * back, which has a leader epoch of 1,000 or more when a shard first sees it.
  */
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
+import { OFFSETS_TOPIC } from '../../../config/system-topics.ts';
 import { isCreatedAfter } from '../../../metadata/coordinator-epochs.ts';
 import type { MetadataDelta } from '../../../metadata/delta.ts';
-import { EPOCH_GAP, type TopicImage } from '../../../metadata/image.ts';
+import { EPOCH_GAP, type MetadataImage, type TopicImage } from '../../../metadata/image.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
 import type { RecordPosition } from '../../runtime/shard-state.ts';
 import type { GroupContext, GroupResult, GroupServices } from '../group-type.ts';
-import { offsetRecord } from './committed-offsets.ts';
+import { type OffsetKey, type OffsetValue, offsetRecord } from './committed-offsets.ts';
 
 /** Reserved for the metadata log, so no topic has it. */
 const ID_OF_NO_TOPIC: Uuid = 'AAAAAAAAAAAAAAAAAAAAAQ';
@@ -22,14 +23,30 @@ const TASK_KEY = 'assumed-topic-ids';
 const MAX_RECORDS_PER_WRITE = 200;
 const WRITE_INTERVAL_MS = 50;
 const OPEN_TRANSACTION_RETRY_MS = 1000;
+const MAX_NAMES_IN_WARNING = 20;
 
-/** The id of the topic to which a record with `storedId` belongs. */
-export function topicIdOf({ image }: GroupServices, name: string, storedId: Uuid, position: RecordPosition): Uuid {
+/** The id of the topic to which a record belongs. */
+export function topicIdOf(
+  { image }: GroupServices,
+  key: OffsetKey,
+  value: OffsetValue,
+  position: RecordPosition,
+): Uuid {
+  const storedId = value.topicId;
   if (storedId !== ZERO_UUID && storedId !== ID_OF_NO_TOPIC) return storedId;
-  const topic = image().topics.byName.get(name);
+  const topic = image().topics.byName.get(key.topic);
   const { partition = 0, leaderEpoch = -1 } = position;
   if (topic === undefined || isCreatedAfter(image(), topic, partition, leaderEpoch)) return ID_OF_NO_TOPIC;
+  // A topic never loses partitions, and their leader epochs never fall.
+  const current = topic.partitions[key.partition];
+  const isAhead = current === undefined || value.leaderEpoch > current.leaderEpoch;
+  if (isAhead && isOfEarlierLeader(image(), position)) return ID_OF_NO_TOPIC;
   return storedId === ZERO_UUID || mayBeRepaired(topic) ? topic.id : ID_OF_NO_TOPIC;
+}
+
+/** A client of the present leader can know newer metadata than this broker. */
+function isOfEarlierLeader({ topics }: MetadataImage, { partition = 0, leaderEpoch = -1 }: RecordPosition): boolean {
+  return leaderEpoch >= 0 && leaderEpoch < (topics.byName.get(OFFSETS_TOPIC)?.partitions[partition]?.leaderEpoch ?? 0);
 }
 
 function mayBeRepaired({ partitions }: TopicImage): boolean {
@@ -51,8 +68,44 @@ export class AssumedTopicIds {
 
   onMetadataUpdate({ createdTopics }: MetadataDelta): void {
     for (const { name, id } of createdTopics.filter(mayBeRepaired)) {
-      for (const group of this.#context.offsets.replaceTopicId(name, ID_OF_NO_TOPIC, id)) this.onAssumed(group);
+      const groups = this.#context.offsets.replaceTopicId(name, ID_OF_NO_TOPIC, id);
+      for (const group of groups) this.onAssumed(group);
+      this.#warnOfAssumption(groups, new Set([name]));
     }
+  }
+
+  /** Names what the load has decided. Not during the replay, because later records replace most offsets. */
+  onLoaded(): void {
+    const { offsets, image, logger } = this.#context;
+    const [groups, topics] = [new Set<string>(), new Set<string>()];
+    for (const group of this.#groups) {
+      for (const [topic, partitions] of offsets.topics(group) ?? []) {
+        if (!image().topics.byName.has(topic)) continue;
+        const assumed = [...partitions].filter(([, { isTopicIdAssumed }]) => isTopicIdAssumed);
+        const dropped = assumed.filter(([, { topicId }]) => topicId === ID_OF_NO_TOPIC);
+        if (dropped.length < assumed.length) {
+          groups.add(group);
+          topics.add(topic);
+        }
+        if (dropped.length === 0) continue;
+        logger.warn('Deleting committed offsets that belong to an earlier topic with the same name', {
+          group,
+          topic,
+          offsets: dropped.map(([partition, { offset }]) => `${partition}:${offset}`).join(','),
+          remedy: 'The group starts where auto.offset.reset says. Check its other offsets of this topic, too.',
+        });
+      }
+    }
+    this.#warnOfAssumption(groups, topics);
+  }
+
+  #warnOfAssumption(groups: ReadonlySet<string>, topics: ReadonlySet<string>): void {
+    if (groups.size === 0) return;
+    this.#context.logger.warn('Committed offsets have no topic id, and now count for the topics with their names', {
+      groups: listOf(groups),
+      topics: listOf(topics),
+      remedy: 'If such a topic was deleted and created again since the commit, reset the group, or it skips records.',
+    });
   }
 
   #store(): GroupResult<void> {
@@ -79,4 +132,9 @@ export class AssumedTopicIds {
     }
     return records.length > before || offsets.hasPendingTransactions(group);
   }
+}
+
+function listOf(names: ReadonlySet<string>): string {
+  const more = names.size - MAX_NAMES_IN_WARNING;
+  return [...names].slice(0, MAX_NAMES_IN_WARNING).join(',') + (more > 0 ? ` and ${more} more` : '');
 }
