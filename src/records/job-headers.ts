@@ -1,4 +1,5 @@
 /** The headers that make a record a job with options. Any producer may set them. */
+import { isUtf8 } from 'node:buffer';
 import type { Offset, Timestamp } from '../base/units.ts';
 import { MAX_PAUSE_MS } from '../protocol/apis/delivery-failure.ts';
 import {
@@ -49,8 +50,40 @@ const SCHEDULED = /^(\d{1,15}):(.+)$/s;
 const DIGIT_ZERO = 0x30;
 const NO_HEADERS: Readonly<JobHeaders> = Object.freeze(defaults());
 
+const SHORT_TEXT = `UTF-8 of 1 to ${MAX_JOB_ID_BYTES} bytes`;
+/** What a leader demands of each header. */
+const FORMATS: readonly {
+  readonly header: string;
+  readonly rule: string;
+  readonly isValid: (bytes: Buffer, from: number, to: number) => boolean;
+}[] = [
+  {
+    header: JOB_ID_HEADER,
+    rule: `${SHORT_TEXT} that does not look like a partition and offset, such as 0-17`,
+    isValid: (bytes, from, to) =>
+      isShortText(bytes, from, to) && !(isDigit(bytes[from]!) && POSITION.test(bytes.toString('latin1', from, to))),
+  },
+  { header: JOB_NAME_HEADER, rule: SHORT_TEXT, isValid: isShortText },
+  {
+    header: JOB_PRIORITY_HEADER,
+    rule: `a whole number from ${FIRST_PRIORITY} to ${LAST_PRIORITY}, as text`,
+    isValid: (bytes, from, to) => isBetween(parseDigits(bytes, from, to), FIRST_PRIORITY, LAST_PRIORITY),
+  },
+  {
+    header: JOB_ATTEMPTS_HEADER,
+    rule: `a whole number from 1 to ${MAX_ATTEMPTS}, as text`,
+    isValid: (bytes, from, to) => isBetween(parseDigits(bytes, from, to), 1, MAX_ATTEMPTS),
+  },
+  {
+    header: JOB_BACKOFF_HEADER,
+    rule: `DELAY,MULTIPLIER,MAX such as 1000,2,60000, with at most ${MAX_PAUSE_MS} ms and a multiplier from 1 to ${MAX_BACKOFF_MULTIPLIER}`,
+    isValid: (bytes, from, to) => parseBackoff(bytes.toString('latin1', from, to)) !== undefined,
+  },
+];
+
 /**
- * The options of the cursor's record. A malformed header counts as absent, and of several the last counts.
+ * The options of the cursor's record. Of several headers with one name, the last counts. A malformed one counts as absent: the
+ * leader refuses it, but the record may be older than the queue.
  *
  * @throws CorruptRecords
  */
@@ -87,6 +120,25 @@ export function jobHeadersOf(cursor: RecordCursor): Readonly<JobHeaders> {
   });
   if (isDelayed) job.dueMs = deliveryTimeOf(cursor) || undefined;
   return job;
+}
+
+/**
+ * Why the leader of a queue refuses the cursor's record; undefined if it does not.
+ *
+ * @throws CorruptRecords
+ */
+export function jobHeaderProblem(cursor: RecordCursor): string | undefined {
+  if (cursor.headerCount === 0) return undefined;
+  const { bytes } = cursor;
+  let problem: string | undefined;
+  cursor.forEachHeader((keyAt, keyLength, from, length) => {
+    for (const { header, rule, isValid } of FORMATS) {
+      if (!isKey(bytes, keyAt, keyLength, header)) continue;
+      if (length > 0 && length <= MAX_VALUE_BYTES && isValid(bytes, from, from + length)) return;
+      problem ??= `the header ${header} must be ${rule}`;
+    }
+  });
+  return problem;
 }
 
 /** The position that an id such as `0-17` names. Undefined for an id that a program has chosen. */
@@ -126,6 +178,21 @@ function isKey(bytes: Buffer, at: number, length: number, name: string): boolean
   if (length !== name.length) return false;
   for (let index = length - 1; index >= 0; index--) if (bytes[at + index] !== name.charCodeAt(index)) return false;
   return true;
+}
+
+/** Invalid UTF-8 has one replacement, so different ids would become equal. */
+function isShortText(bytes: Buffer, from: number, to: number): boolean {
+  if (to - from > MAX_JOB_ID_BYTES) return false;
+  for (let at = from; at < to; at++) if (bytes[at]! >= 0x80) return isUtf8(bytes.subarray(at, to));
+  return true;
+}
+
+function isDigit(byte: number): boolean {
+  return isBetween(byte - DIGIT_ZERO, 0, 9);
+}
+
+function isBetween(value: number, least: number, most: number): boolean {
+  return value >= least && value <= most;
 }
 
 /** NaN for anything but digits. */

@@ -2,7 +2,7 @@
  * Validation of the records in a batch. It decompresses the batch and reads every record, so it runs only if the maximum
  * timestamp of the header is in doubt or a topic config needs it: keys for compacted topics, the lowest timestamp for
  * `message.timestamp.before.max.ms`, the record size for `max.decompressed.message.bytes`, the headers for
- * `sluice.delayed.delivery.enable`, and everything for `sluice.record.validation.enable`.
+ * `sluice.delayed.delivery.enable` and queues, and everything for `sluice.record.validation.enable`.
  */
 import type { Int64 } from '../base/bytes/int64.ts';
 import type { Timestamp } from '../base/units.ts';
@@ -11,6 +11,7 @@ import { attributes, codecOf, exactMaxTimestamp, NO_TIMESTAMP } from './batch.ts
 import { CODECS } from './compression/codec-numbers.ts';
 import { CorruptRecords } from './corrupt-records.ts';
 import { deliveryTimeOf, deliveryTimeProblem, holdsCopies, holdsScheduledJobs } from './delivery-time.ts';
+import { jobHeaderProblem } from './job-headers.ts';
 import { setMaxTimestamp } from './patch-batch.ts';
 import { openRecords } from './reader.ts';
 
@@ -46,6 +47,8 @@ export interface RecordRules {
   readonly validatesRecords?: boolean;
   /** Whether the delivery times of records are checked. */
   readonly delaysDelivery?: boolean | undefined;
+  /** Whether the job headers of records are checked too. Needs `delaysDelivery`. */
+  readonly isQueue?: boolean;
   /** Maximum uncompressed size of a record in a compressed batch; unlimited by default. */
   readonly maxRecordBytes?: number;
   /** Maximum size of a batch's decompressed records, if they must be read. */
@@ -102,7 +105,10 @@ function validateEachRecord(bytes: Buffer, at: number, rules: RecordRules): Batc
     else if (createTime && isOutOfRange(cursor.timestamp, rules)) {
       message = `timestamp ${cursor.exactTimestamp} is outside the range that the topic accepts`;
       errorCode = ErrorCode.INVALID_TIMESTAMP;
-    } else if (rules.delaysDelivery === true) message = deliveryTimeProblem(deliveryTimeOf(cursor), rules.nowMs);
+    } else if (rules.delaysDelivery === true) {
+      message = deliveryTimeProblem(deliveryTimeOf(cursor), rules.nowMs);
+      if (rules.isQueue === true) message ??= jobHeaderProblem(cursor);
+    }
     if (message === undefined) continue;
     errors ??= [];
     if (errors.length < MAX_RECORD_ERRORS) errors.push({ index, message });
