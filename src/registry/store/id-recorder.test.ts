@@ -16,13 +16,13 @@ test('warns once if the highest ids do not reach the metadata', async () => {
     const logger: Logger = { ...silentLogger, warn: (_, fields) => void warnings.push(JSON.stringify(fields)) };
     const closing = new AbortController();
     const recordIds = async () => ({ errorCode: 35 });
-    const record = idRecorder(
+    const recorder = idRecorder(
       { clock, logger, image: () => emptyImage('c'), recordIds },
       () => [{ context, highestId: 1 }],
       closing.signal,
     );
     for (let round = 0; round < 12; round++) {
-      record();
+      recorder.onChange();
       await setImmediate();
       clock.advance(10_000);
     }

@@ -1,6 +1,9 @@
-/** Brings the highest ids into the metadata. It works in the background, because a registration needs no controller. */
+/**
+ * Brings the highest ids into the metadata: new ones before `_schemas` has them, and all others in the background. A registration
+ * needs no controller, so without one it goes on after a warning.
+ */
 import { SluiceError } from '../../base/errors.ts';
-import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
+import { backoffMs, sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import type { CoordinatorContext } from '../../coordinator/runtime/coordinator.ts';
 import { type HighestId, recordedSchemaIds, unrecordedSchemaIds } from '../../metadata/schema-ids.ts';
 
@@ -9,16 +12,26 @@ export interface IdRecorderContext extends Pick<CoordinatorContext, 'clock' | 'i
   readonly recordIds: (contexts: HighestId[]) => Promise<{ readonly errorCode: number }>;
 }
 
-/** The first pause also follows a success, so that an import does not change the metadata for each schema. */
+/** The first pause also follows a success, so that another registry does not change the metadata for each schema. */
 const BACKOFF = { firstMs: 200, maxMs: 10_000 };
 /** About half a minute, which is longer than an election of the controller. */
 const FAILURES_BEFORE_WARNING = 8;
+const MAX_RESERVE_MS = 2000;
+const NO_CONTROLLER = 'the controller is away, or runs Apache Kafka or an earlier release';
 
-/** Returns the function to call when `ids` may have risen. */
-export function idRecorder(context: IdRecorderContext, ids: () => HighestId[], closed: AbortSignal): () => void {
+export interface IdRecorder {
+  /** Call it when the highest ids may have risen. */
+  onChange(): void;
+  /** Resolves when the metadata has these ids, or when the log has warned that it lacks them. */
+  reserve(ids: HighestId[]): Promise<void>;
+}
+
+export function idRecorder(context: IdRecorderContext, ids: () => HighestId[], closed: AbortSignal): IdRecorder {
   const { clock, image, logger, recordIds } = context;
   let isRunning = false;
   let hasWarned = false;
+  /** Only the first registration waits for a controller that is away. */
+  let isControllerAway = false;
   const warnOnce = (reason: string): void => {
     if (hasWarned) return;
     hasWarned = true;
@@ -29,7 +42,11 @@ export function idRecorder(context: IdRecorderContext, ids: () => HighestId[], c
   };
   const attempt = async (unrecorded: HighestId[]): Promise<boolean> => {
     try {
-      return (await recordIds(unrecorded)).errorCode === 0;
+      if ((await recordIds(unrecorded)).errorCode !== 0) return false;
+      // The next outage gets its own warning.
+      if (isControllerAway) hasWarned = false;
+      isControllerAway = false;
+      return true;
     } catch (error) {
       if (!(error instanceof SluiceError)) throw error;
       // Controllers of Apache Kafka and of earlier releases lack the API.
@@ -48,13 +65,19 @@ export function idRecorder(context: IdRecorderContext, ids: () => HighestId[], c
         break;
       }
       failures = (await attempt(unrecorded)) ? 0 : failures + 1;
-      if (failures === FAILURES_BEFORE_WARNING)
-        warnOnce('the controller is away, or runs Apache Kafka or an earlier release');
+      if (failures === FAILURES_BEFORE_WARNING) warnOnce(NO_CONTROLLER);
       await sleep(clock, backoffMs(BACKOFF, failures + 1), { signals: [closed], keepsProcessAlive: false });
     }
     isRunning = false;
   };
-  return () => {
-    if (!isRunning) void run();
+  return {
+    onChange() {
+      if (!isRunning) void run();
+    },
+    async reserve(newIds) {
+      if (isControllerAway || (await withTimeout(clock, MAX_RESERVE_MS, attempt(newIds)))) return;
+      isControllerAway = true;
+      warnOnce(NO_CONTROLLER);
+    },
   };
 }

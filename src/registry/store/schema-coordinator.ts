@@ -17,7 +17,7 @@ import { Coordinator } from '../../coordinator/runtime/coordinator.ts';
 import type { Shard, ShardOptions } from '../../coordinator/runtime/shard.ts';
 import type { ShardState } from '../../coordinator/runtime/shard-state.ts';
 import { isActiveBroker, type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
-import { recordedSchemaIds } from '../../metadata/schema-ids.ts';
+import { type HighestId, recordedSchemaIds, unrecordedSchemaIds } from '../../metadata/schema-ids.ts';
 import {
   type SluiceReadSchemasRequest,
   type SluiceReadSchemasResponse,
@@ -30,12 +30,13 @@ import type {
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
 import { recordsOf } from './change-records.ts';
-import { type IdRecorderContext, idRecorder } from './id-recorder.ts';
+import { type IdRecorder, type IdRecorderContext, idRecorder } from './id-recorder.ts';
 import { failedRead, readAsLeader, untilReadable } from './read-committed.ts';
 import type { EncodedRecord } from './records.ts';
 import { SchemaCopy } from './schema-copy.ts';
-import type { DecideCommand, PrepareCommand } from './schema-store.ts';
+import type { Change, DecideCommand, PrepareCommand } from './schema-store.ts';
 import { cancellationOf, type LeaderContext, SchemasLeader, type Term } from './schemas-leader.ts';
+import { contextOf } from './subjects.ts';
 
 export interface SchemaCoordinatorContext extends LeaderContext, IdRecorderContext {
   readonly prepare: PrepareCommand;
@@ -87,6 +88,9 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
   readonly #logger: Logger;
   /** The last task of each queue key. Appends have the key null. */
   readonly #queues = new Map<string | null, Promise<unknown>>();
+  readonly #idRecorder: IdRecorder;
+  /** By context: the id that this leader has sent to the metadata, but not appended yet. It may still give that id out. */
+  #reserved: { readonly term: Term; readonly ids: Map<string, number> } | undefined;
   #commands = 0;
   #lastAppend: { readonly term: Term; readonly endOffset: Offset } | undefined;
 
@@ -97,13 +101,13 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     this.#logger = suppressRepeats(context.logger, context.clock);
     this.leader = new SchemasLeader(context, this);
     this.copy = new SchemaCopy(context, this.leader, context.memory);
-    const recordIds = idRecorder(context, () => this.copy.state.highestIds(), this.leader.closed);
+    this.#idRecorder = idRecorder(context, () => this.copy.state.highestIds(), this.leader.closed);
     let revision = -1;
     let checked: MetadataImage | undefined;
     this.copy.onCaughtUp = () => {
       if (this.shard(0) === undefined || (revision === this.copy.state.revision && checked === context.image())) return;
       [revision, checked] = [this.copy.state.revision, context.image()];
-      recordIds();
+      this.#idRecorder.onChange();
     };
   }
 
@@ -187,11 +191,28 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
       await untilReadable(partition, this.#remainingMs(run), waiting);
       if (this.#remainingMs(run) <= 0) return { response: REPLICAS_LAG };
     }
-    for (const [context, id] of recordedSchemaIds(this.context.image())) this.copy.state.markUsed(context, id);
-    // Nothing is awaited from the check of the end to the append.
+    if (this.#reserved?.term !== run.term) this.#reserved = { term: run.term, ids: new Map() };
+    const reserved = this.#reserved.ids;
+    for (const [context, id] of recordedSchemaIds(this.context.image())) {
+      if (id > (reserved.get(context) ?? 0)) this.copy.state.markUsed(context, id);
+    }
+    // Nothing is awaited from the last check of the end to the append.
     const decision = decide(this.copy.state);
     if (decision === 'stale') return decision;
-    const response = await this.#append(recordsOf(decision.changes, this.copy.state), success(decision.result), run);
+    const records = recordsOf(decision.changes, this.copy.state);
+    const ids = idsOf(decision.changes);
+    const newIds = unrecordedSchemaIds(this.context.image(), ids).filter(
+      ({ context, highestId }) => highestId > (reserved.get(context) ?? 0),
+    );
+    const startOffset = partition.log.nextOffset;
+    if (newIds.length > 0) {
+      for (const { context, highestId } of newIds) reserved.set(context, highestId);
+      await this.#idRecorder.reserve(newIds);
+      const isCurrent = partition.log.nextOffset === startOffset && this.copy.isAtEndOf(partition);
+      if (!isCurrent || this.#obstacle(run) !== undefined) return this.#decideAtEnd(decide, run);
+    }
+    const response = await this.#append(records, success(decision.result), run);
+    if (partition.log.nextOffset > startOffset) for (const { context } of ids) reserved.delete(context);
     const hasRemoved =
       response.errorCode === ErrorCode.NONE && decision.changes.some(({ type }) => type === 'removeVersion');
     return { response, hasRemoved };
@@ -271,6 +292,12 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     this.#queues.set(key, last);
     return result;
   }
+}
+
+function idsOf(changes: readonly Change[]): HighestId[] {
+  return changes.flatMap((change) =>
+    change.type === 'putVersion' ? [{ context: contextOf(change.version.subject), highestId: change.version.id }] : [],
+  );
 }
 
 function probeOf({ topicId, leaderEpoch }: Term): SluiceReadSchemasRequest {
