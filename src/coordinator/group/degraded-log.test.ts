@@ -175,9 +175,6 @@ describe('a topic that is deleted while too few replicas are in sync', () => {
     broker.change(newRecord('partitionChange', { topicId, partitionId: 0, leader: 1 }), DELETE);
     const coordinatorEpochs = coordinatorEpochsOf(broker.image);
     broker.change(newRecord('topic', { name: TEST_TOPIC, topicId: NEW_ID, coordinatorEpochs }));
-    const replicas = { replicas: [1], isr: [1], removingReplicas: [], addingReplicas: [], directories: [] };
-    const epochs = { leaderEpoch: 0, partitionEpoch: 0 };
-    broker.change(newRecord('partition', { topicId: NEW_ID, partitionId: 0, leader: 1, ...epochs, ...replicas }));
     appendWithoutId('later', 1, 1);
     broker.partition.update({ ...broker.partition.state, leaderEpoch: 2, partitionEpoch: 2 });
     for (let load = 0; load < 2; load++) {

@@ -38,30 +38,22 @@ async function load(t: TestContext, commits: readonly Commit[], { hasMoved = tru
   return { kept: topics.flatMap(({ partitions }) => partitions.map((each) => each.partitionIndex)), warnings };
 }
 
-for (const [what, commit] of [
-  ['a leader epoch that its partition has not reached', { partition: 0, leaderEpoch: 3 }],
-  ['a partition that the topic does not have', { partition: 1, leaderEpoch: -1 }],
-] as const) {
-  test(`an offset with ${what} is deleted, with one warning`, async (t) => {
-    const { kept, warnings } = await load(t, [commit]);
-    assert.deepEqual(kept, []);
-    assert.equal(warnings.length, 1);
-    assert.match(String(warnings[0]!['message']), /earlier topic with the same name/);
-    assert.equal(warnings[0]!['offsets'], `${commit.partition}:100`);
-  });
-}
+test('an offset of a partition that the topic does not have is deleted, with one warning', async (t) => {
+  const { kept, warnings } = await load(t, [{ partition: 1, leaderEpoch: -1 }]);
+  assert.deepEqual(kept, []);
+  assert.equal(warnings.length, 1);
+  assert.match(String(warnings[0]!['message']), /earlier topic with the same name/);
+  assert.equal(warnings[0]!['offsets'], '1:100');
+});
 
-test('an offset that can belong to the topic stays, and one warning says that this is assumed', async (t) => {
-  const { kept, warnings } = await load(t, [
-    { partition: 0, leaderEpoch: 3 },
-    { partition: 0, leaderEpoch: 0 },
-  ]);
+test('an offset with the leader epoch of another cluster stays, and one warning says that this is assumed', async (t) => {
+  const { kept, warnings } = await load(t, [{ partition: 0, leaderEpoch: 3 }]);
   assert.deepEqual(kept, [0]);
   assert.equal(warnings.length, 1);
   assert.match(String(warnings[0]!['message']), /have no topic id/);
   assert.equal(warnings[0]!['topics'], TEST_TOPIC);
 });
 
-test('a commit to the present coordinator can have a leader epoch that its metadata lacks', async (t) => {
-  assert.deepEqual((await load(t, [{ partition: 0, leaderEpoch: 3 }], { hasMoved: false })).kept, [0]);
+test('a commit to the present coordinator can be of a partition that its metadata lacks', async (t) => {
+  assert.deepEqual((await load(t, [{ partition: 1, leaderEpoch: 0 }], { hasMoved: false })).kept, [1]);
 });

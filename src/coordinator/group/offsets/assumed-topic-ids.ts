@@ -37,10 +37,8 @@ export function topicIdOf(
   const topic = image().topics.byName.get(key.topic);
   const { partition = 0, leaderEpoch = -1 } = position;
   if (topic === undefined || isCreatedAfter(image(), topic, partition, leaderEpoch)) return ID_OF_NO_TOPIC;
-  // A topic never loses partitions, and their leader epochs never fall.
-  const current = topic.partitions[key.partition];
-  const isAhead = current === undefined || value.leaderEpoch > current.leaderEpoch;
-  if (isAhead && isOfEarlierLeader(image(), position)) return ID_OF_NO_TOPIC;
+  // A topic never loses partitions. The leader epoch proves nothing: a tool may have copied it from another cluster.
+  if (key.partition >= topic.partitions.length && isOfEarlierLeader(image(), position)) return ID_OF_NO_TOPIC;
   return storedId === ZERO_UUID || mayBeRepaired(topic) ? topic.id : ID_OF_NO_TOPIC;
 }
 
