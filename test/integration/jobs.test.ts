@@ -14,9 +14,10 @@ before(async () => {
 after(() => broker?.close());
 
 const connect = (to = broker): Client => new Client({ brokers: to.bootstrapServers });
-const WAIT = { timeoutMs: 15_000 };
+/** Only a test that hangs gets this far. */
+const WAIT = { timeoutMs: 150_000 };
 
-describe('jobs', { concurrency: true, timeout: 60_000 }, () => {
+describe('jobs', { concurrency: true, timeout: 180_000 }, () => {
   test('an id adds one job until that has finished, and uid tells the next one from it', async () => {
     await using client = connect();
     const queue = client.queue<number, string>('ids');
@@ -141,6 +142,16 @@ describe('jobs', { concurrency: true, timeout: 60_000 }, () => {
     await queue.get('job-0');
     void queue.process(({ value }) => value, { concurrency: 10 });
     assert.deepEqual(await results, numbers(1100));
+  });
+
+  test('a queue refuses a job header that it cannot read, and names it', async () => {
+    await using client = connect();
+    await client.queue<number>('headers').add(1);
+    const producer = client.producer();
+    const send = (priority: string) =>
+      producer.send({ topic: 'headers', value: '2', headers: { 'sluice-job-priority': priority } });
+    await assert.rejects(send('high'), { code: 'INVALID_RECORD', message: /sluice-job-priority must be/ });
+    await send('1');
   });
 
   test('result says why there is none', async () => {

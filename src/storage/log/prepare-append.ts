@@ -105,6 +105,7 @@ const rules = {
   maxRecordBytes: Infinity,
   validatesRecords: false,
   delaysDelivery: false,
+  isQueue: false,
   segmentBytes: 0,
   timestampType: 'CreateTime' as LogConfig['timestampType'],
   timestampBeforeMaxMs: -1,
@@ -125,6 +126,7 @@ export function leaderRules(
   rules.maxRecordBytes = config.maxRecordBytes ?? Infinity;
   rules.validatesRecords = config.validatesRecords === true;
   rules.delaysDelivery = config.delaysDelivery === true || config.queue !== undefined;
+  rules.isQueue = config.queue !== undefined;
   rules.segmentBytes = config.segmentBytes;
   rules.timestampType = config.timestampType;
   rules.timestampBeforeMaxMs = config.timestampBeforeMaxMs;
