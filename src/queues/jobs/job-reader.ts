@@ -41,9 +41,10 @@ export class JobReader {
   }
 
   /** Notes where the details are now. The returned function reads them, even if the row has changed or left by then. */
-  locateDetails(table: Table, offset: Offset): () => Promise<JobDetails> {
+  locateDetails(table: Table, offset: Offset): () => JobDetails | Promise<JobDetails> {
     this.#ledger.writer.writePending();
     const factOffsets = DETAILS.map((detail) => table.factWith(detail, offset));
+    if (factOffsets.every((factOffset) => factOffset === 0)) return () => ({});
     return async () => {
       const details: JobDetails = {};
       for (const [at, detail] of DETAILS.entries()) {
