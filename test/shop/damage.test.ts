@@ -39,7 +39,7 @@ test('the check finds lost paused and waiting jobs, and that doctor is silent ab
   await using shop = await runningShop();
   await shop.visit((visit) => Promise.all([trim(visit, 'emails', 1n), trim(visit, 'invoices', 'latest')]));
   const expected = {
-    'queue emails': /^the topic lacks the job paused/,
+    'queue emails': /^0 jobs are paused/,
     'queue invoices': /^missing jobs: waiting/,
     doctor: /^no problems found/,
   };

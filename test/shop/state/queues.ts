@@ -58,7 +58,7 @@ export function queue(name: string, kinds: readonly Kind[], { isSetUpByWorker = 
       notes.unfinished = notes.unfinished.filter(({ value }) => !values.includes(value));
       await add(visit, name, notes, 'waiting');
       await assertRest(visit, name, notes);
-      // The broker counts a paused job also if its record is gone.
+      // Earlier releases count a paused job also if its record is gone.
       const stored = (await read(visit, name)).map(({ value }) => value);
       for (const { value } of notes.unfinished) assert.ok(stored.includes(value), `the topic lacks the job ${value}`);
     },
