@@ -218,7 +218,7 @@ export class DirectoryWriter {
   #forThread(job: FileJob | undefined): FileJob | 'held back' | undefined {
     if (job?.kind !== 'write' || !(job.file instanceof DirectoryFile)) return job;
     const { changes } = this.#options.files!;
-    if (changes.failure !== undefined) return undefined;
+    if (changes.failureOf(job.file.known.path) !== undefined) return undefined;
     return changes.holdsBack(job.file.known.path) ? 'held back' : { ...job, file: job.file.direct! };
   }
 

@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
+import { getOrCreate } from '../../base/collections/maps.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { FileThreads } from '../../base/file-threads/file-call.ts';
 import { makeDurableDirectory } from '../../base/files/durable-directory.ts';
@@ -38,6 +39,10 @@ export const RECOVERY_POINT_FILE = 'recovery-point-offset-checkpoint';
 export const START_OFFSET_FILE = 'log-start-offset-checkpoint';
 export const CLEANER_FILE = 'cleaner-offset-checkpoint';
 export const HIGH_WATERMARK_FILE = 'replication-offset-checkpoint';
+/** The segments that have a transaction index, so that a start notices when one is lost. */
+export const ABORTS_FILE = 'sluice-aborts-checkpoint';
+
+type OffsetsOf = (log: Log) => Offset | readonly Offset[] | undefined;
 
 /** What a directory contains at start. The maps are checkpoints, by partition name. */
 export interface DirectoryContent {
@@ -45,6 +50,7 @@ export interface DirectoryContent {
   readonly startOffsets: ReadonlyMap<string, Offset>;
   readonly highWatermarks: ReadonlyMap<string, Offset>;
   readonly cleanedTo: ReadonlyMap<string, Offset>;
+  readonly segmentsWithAborts: ReadonlyMap<string, readonly Offset[]>;
   /** Directories of partitions. */
   readonly live: readonly { readonly name: string; readonly partition: TopicPartition }[];
   /** Directories of deleted partitions that the last process had not removed yet. */
@@ -55,7 +61,6 @@ export interface DirectoryContent {
 
 const MAX_FORMER_IDS = 32;
 export const METADATA_LOG = '__cluster_metadata-0';
-const NO_OFFSETS: ReadonlyMap<string, Offset> = new Map();
 
 export class LogDirectory {
   readonly path: string;
@@ -96,6 +101,7 @@ export class LogDirectory {
   readonly writer: DirectoryWriter;
   /** Undefined if there are no file threads. */
   readonly files: DirectoryFiles | undefined;
+  #hasAborts = false;
   #lock: DirectoryLock | undefined;
   #volume: Volume | undefined;
 
@@ -107,6 +113,8 @@ export class LogDirectory {
       /** The broker has no other log directory. */
       readonly isAlone: boolean;
       readonly onFailure: (directory: LogDirectory, error: Error) => void;
+      /** The copy that a move is making of a partition in this directory. */
+      readonly copyOf: (directory: LogDirectory, name: string) => Log | undefined;
     },
     dependencies: DirectoryWriterDependencies & {
       readonly fileSystem: FileSystem;
@@ -133,6 +141,10 @@ export class LogDirectory {
             if (isFullDisk(error)) this.reserve.noteFull();
           },
           onFailure: (error) => this.#giveUp(error),
+          partitions: {
+            survives: (error, name) => name !== METADATA_LOG && this.survives(error),
+            onFailure: (error, name) => this.#giveUpPartition(error, name, options.copyOf(this, name)),
+          },
         },
         { ...dependencies, fileThreads },
       );
@@ -229,6 +241,7 @@ export class LogDirectory {
       startOffsets: this.#readOffsets(START_OFFSET_FILE),
       highWatermarks: this.#readOffsets(HIGH_WATERMARK_FILE),
       cleanedTo: this.#readOffsets(CLEANER_FILE),
+      segmentsWithAborts: this.#readAborts(),
       live,
       deleted,
       futures,
@@ -239,17 +252,34 @@ export class LogDirectory {
    * Treats a corrupt checkpoint as empty. Without recovery points, startup only takes longer, because recovery reads
    * the logs from their start.
    */
-  #readOffsets(file: string): ReadonlyMap<string, Offset> {
+  #readEntries(file: string): [string, Offset][] {
     try {
       const entries = readOffsets(`${this.path}/${file}`, this.#fileSystem);
-      const offsets = new Map(entries.map(({ topic, partition, offset }) => [partitionName(topic, partition), offset]));
-      this.#offsetsAtStart.set(file, offsets);
-      return offsets;
+      return entries.map(({ topic, partition, offset }) => [partitionName(topic, partition), offset]);
     } catch (error) {
       if (!(error instanceof SluiceError)) throw error;
       this.#logger.warn('Ignoring a corrupt checkpoint', { error: error.message });
-      return NO_OFFSETS;
+      return [];
     }
+  }
+
+  #readOffsets(file: string): ReadonlyMap<string, Offset> {
+    const offsets = new Map(this.#readEntries(file));
+    this.#offsetsAtStart.set(file, offsets);
+    return offsets;
+  }
+
+  #readAborts(): ReadonlyMap<string, readonly Offset[]> {
+    const segments = new Map<string, Offset[]>();
+    for (const [name, offset] of this.#readEntries(ABORTS_FILE)) getOrCreate(segments, name, () => []).push(offset);
+    this.#hasAborts = segments.size > 0;
+    return segments;
+  }
+
+  /** Writes nothing in a directory that has never had an aborted transaction. */
+  async checkpointAborts(): Promise<void> {
+    this.#hasAborts ||= [...this.logs.values()].some((log) => segmentsWithAborts(log).length > 0);
+    if (this.#hasAborts) await this.#checkpoint(ABORTS_FILE, segmentsWithAborts);
   }
 
   checkpointRecoveryPoints(): Promise<boolean> {
@@ -323,7 +353,7 @@ export class LogDirectory {
    * Writes a checkpoint file with the offsets that the logs have when the write begins. Resolves with whether it is
    * durable. All requests during one write share the next one.
    */
-  #checkpoint(file: string, offsetOf: (log: Log) => Offset | undefined): Promise<boolean> {
+  #checkpoint(file: string, offsetOf: OffsetsOf): Promise<boolean> {
     const known = this.#waiting.get(file);
     if (known !== undefined) return known;
     const begin = (): Promise<boolean> => {
@@ -336,7 +366,7 @@ export class LogDirectory {
     return waiting;
   }
 
-  async #write(file: string, offsetOf: (log: Log) => Offset | undefined): Promise<boolean> {
+  async #write(file: string, offsetOf: OffsetsOf): Promise<boolean> {
     if (!this.online) return false;
     const content = this.#encode(file, offsetOf);
     if (this.#written.get(file)?.content?.equals(content)) {
@@ -355,11 +385,12 @@ export class LogDirectory {
     }
   }
 
-  #encode(file: string, offsetOf: (log: Log) => Offset | undefined): Buffer {
+  #encode(file: string, offsetOf: OffsetsOf): Buffer {
     const entries: PartitionOffset[] = [];
     for (const log of [...this.logs.values(), ...this.copies]) {
-      const offset = offsetOf(log);
-      if (offset !== undefined) entries.push({ topic: log.topic, partition: log.partition, offset });
+      const found = offsetOf(log) ?? [];
+      for (const offset of typeof found === 'number' ? [found] : found)
+        entries.push({ topic: log.topic, partition: log.partition, offset });
     }
     for (const [name, partition] of this.unloaded) {
       const offset = this.#offsetsAtStart.get(file)?.get(name);
@@ -433,6 +464,17 @@ export class LogDirectory {
     this.fail(error, 'write to the disk');
   }
 
+  #giveUpPartition(error: Error, name: string, copy: Log | undefined): void {
+    this.isSuspect = true;
+    this.#logger.error('A change to the files of a partition has failed', {
+      name,
+      error: error.message,
+      remedy: 'Correct the cause and restart the broker. Until then, this directory cannot hold the partition.',
+    });
+    for (const log of [this.logs.get(name), copy]) if (log) Log.partsOf(log).health.fail(error, 'change its files');
+    void this.checkpointStartOffsets();
+  }
+
   /** Records a clean shutdown for the next start. Call after all logs are closed and the checkpoints are written. */
   markClean(brokerEpoch: number): void {
     try {
@@ -480,8 +522,14 @@ function startOffsetToWrite(log: Log): Offset | undefined {
   const { startOffset } = log;
   if (log.config.tier !== undefined) return startOffset;
   const { segments, partitionDirectory } = Log.partsOf(log);
-  const isKnownByName = startOffset === segments.firstOffset && !partitionDirectory.hasUnsyncedNames;
+  const areNamesDurable = log.failure === undefined && !partitionDirectory.hasUnsyncedNames;
+  const isKnownByName = startOffset === segments.firstOffset && areNamesDurable;
   return startOffset === 0 || isKnownByName ? undefined : startOffset;
+}
+
+function segmentsWithAborts(log: Log): Offset[] {
+  const { all } = Log.partsOf(log).segments;
+  return all.filter(({ transactionIndex }) => transactionIndex.count > 0).map(({ baseOffset }) => baseOffset);
 }
 
 /** The usable directory with the fewest logs. */

@@ -116,6 +116,8 @@ export class LogManager {
               this.#moves.failIn(directory, error);
               options.onDirectoryFailure?.(directory.path, error);
             },
+            copyOf: (directory, name) =>
+              this.#moves.destinationOf(name) === directory ? this.#moves.futureOf(name) : undefined,
           },
           dependencies,
         ),
@@ -392,6 +394,7 @@ export class LogManager {
         recoveryPoint: recoveryPoints.get(name) ?? 0,
         startOffset: startOffsets.get(name),
         cleanedTo: cleanedTo.get(name),
+        segmentsWithAborts: content.segmentsWithAborts.get(name),
         cleanShutdown,
       });
       this.#options.onProgress?.({ directory: directory.path, loaded: ++loaded, total });
@@ -406,7 +409,10 @@ export class LogManager {
     directory: LogDirectory,
     name: string,
     { topic, partition }: TopicPartition,
-    checkpoints: Pick<OpenLogOptions, 'recoveryPoint' | 'startOffset' | 'cleanedTo' | 'cleanShutdown'>,
+    checkpoints: Pick<
+      OpenLogOptions,
+      'recoveryPoint' | 'startOffset' | 'cleanedTo' | 'segmentsWithAborts' | 'cleanShutdown'
+    >,
   ): Promise<void> {
     const path = `${directory.path}/${name}`;
     try {
@@ -796,6 +802,7 @@ export class LogManager {
         this.#logger.warn('Closing a log failed', { log: log.directory, error: messageOf(error) });
       }
     });
+    await directory.checkpointAborts();
     await directory.checkpointRecoveryPoints();
     await directory.checkpointStartOffsets();
     // A broker that stops before it registers has changed nothing since its last clean shutdown.

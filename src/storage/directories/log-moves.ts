@@ -7,6 +7,7 @@
  *   t-0.<id>-delete and t-0          The move is complete.
  *   t-0 in the new directory         The old files are removed, too.
  */
+import { resolve } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Logger } from '../../base/logging/logger.ts';
@@ -174,7 +175,7 @@ export class LogMoves {
     try {
       if (health.isOnline) this.#renameCopy(future, destination);
     } catch (error) {
-      destination.fail(error as Error, `complete the move of ${name}`);
+      health.fail(error as Error, `complete the move of ${name}`);
     }
   }
 
@@ -186,7 +187,8 @@ export class LogMoves {
       destination.noteError(error, `make the move of ${old.directory} durable`);
     }
     void Promise.resolve(destination.files?.changes.after(destination.files.path)).then(() => {
-      if (destination.online && destination.files?.changes.failure === undefined && !this.#isStopped)
+      const failure = destination.files?.changes.failureOf(resolve(destination.path, Log.partsOf(old).name));
+      if (destination.online && failure === undefined && !this.#isStopped)
         this.#host.removeLater(old.directory, old.config.fileDeleteDelayMs);
     });
   }

@@ -71,7 +71,8 @@ export function startLogTasks(
     retentionCheckMs: (directory) =>
       eachLog(directory.logs.values(), (log) => log.applyRetention(retentionClock.now())),
     flushCheckMs: (directory) => eachLog(directory.logs.values(), (log) => flushIfDue(log, clock.monotonicMs())),
-    recoveryPointCheckpointMs: (directory) => directory.checkpointRecoveryPoints(),
+    recoveryPointCheckpointMs: (directory) =>
+      Promise.all([directory.checkpointAborts(), directory.checkpointRecoveryPoints()]),
     startOffsetCheckpointMs: (directory) => directory.checkpointStartOffsets(),
     highWatermarkCheckpointMs: (directory) => directory.checkpointHighWatermarks(highWatermarkOf),
     diskSpaceCheckMs: (directory) => directory.reserve.check(),

@@ -8,6 +8,7 @@ import { silentLogger } from '../../base/logging/logger.ts';
 import { seededRandom } from '../../base/random.ts';
 import { atDepth } from '../../base/random-tests.test-support.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
 import { appendEach, buildRecords } from '../log/log.test-support.ts';
 import { Log } from '../log/log.ts';
 import { defaultLogConfig } from '../log/log-config.ts';
@@ -15,17 +16,27 @@ import { HANG_MS } from './directory-writer.ts';
 import { LogManager } from './log-manager.ts';
 
 const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
+const OTHER_ID = 'dkhF3xLEQsqTd6aJf9KTaQ';
 const T0 = { topic: 't', partition: 0 };
+const U0 = { topic: 'u', partition: 0 };
 const CONFIG = { ...defaultLogConfig, retentionMs: -1, fileDeleteDelayMs: 1000 };
 
 async function start(disk = new SimulatedDisk({ random: seededRandom(1) }), metadataDirectory = '/m') {
   const clock = new SimulatedClock();
   const fileSystem = disk.boot();
-  const calls = { durationMs: (_call: FileCall): number => 0, longestWaitMs: 0 };
+  const calls = {
+    durationMs: (_call: FileCall): number => 0,
+    errorOf: (_call: FileCall): Error | undefined => undefined,
+    longestWaitMs: 0,
+  };
   const threadsFor = (call: FileCall) => simulatedFileThreads({ clock, fileSystem }, () => calls.durationMs(call));
   const fileThreads: FileThreads = {
     start: (call, onDone) => {
-      const running = threadsFor(call).start(call, onDone);
+      const error = calls.errorOf(call);
+      const running =
+        error === undefined
+          ? threadsFor(call).start(call, onDone)
+          : threadsFor(call).start({ kind: 'syncDirectory', path: '/' }, () => onDone({ error }));
       const wait = (timeoutMs: number): void => {
         calls.longestWaitMs = Math.max(calls.longestWaitMs, timeoutMs);
         running.wait(timeoutMs);
@@ -291,3 +302,134 @@ test('the metadata log and retention pass a change that waits for space', async 
   const { startOffset, endOffset } = (await start(disk)).manager.get(T0)!;
   assert.deepEqual([startOffset, endOffset], [6, 8]);
 });
+
+for (const [code, online] of [
+  ['EACCES', ['/a', '/b']],
+  ['EIO', ['/b']],
+  ['EROFS', ['/b']],
+] as const) {
+  test(`a pending change of a log that fails with ${code} leaves ${online.join(' and ')} online`, async () => {
+    const { manager, log, disk, calls, pass } = await startWithLog();
+    manager.move(U0, '/a');
+    const other = manager.getOrCreate(U0, TOPIC_ID, CONFIG);
+    calls.durationMs = () => 50;
+    disk.failBelow('/a/t-0/00000000000000000003.log', code);
+    log.roll();
+    other.roll();
+    const flushed = assert.rejects(log.flush());
+    await Promise.all([flushed, pass(5000)]);
+    assert.deepEqual([manager.onlineDirectories, log.offline, other.offline], [online, true, code !== 'EACCES']);
+    assert.equal(disk.find('/a/t-0/00000000000000000003.index'), undefined, 'later changes of the log are dropped');
+  });
+}
+
+test('the other logs continue after a pending change has failed, and the next start recovers its log', async () => {
+  const { manager, log, disk, calls, pass } = await startWithLog();
+  manager.move(U0, '/a');
+  const other = manager.getOrCreate(U0, TOPIC_ID, CONFIG);
+  failLater(calls, (call) => call.kind === 'create' && call.path.startsWith('/a/t-0/'));
+  log.roll();
+  const staged = [log, other].map((each) => stage(each, 'd'));
+  await pass(5000);
+  assert.deepEqual(await Promise.all(staged), [false, true]);
+  assert.deepEqual([...manager.offlineLogs.keys()], ['t-0']);
+  await Promise.all([manager.close(), pass(5000)]);
+  assert.equal(disk.find('/a/.kafka_cleanshutdown'), undefined);
+  const next = (await start(disk)).manager;
+  assert.deepEqual([next.get(T0)?.endOffset, next.get(U0)?.endOffset], [3, 1]);
+});
+
+test('a pending checkpoint that fails takes the directory offline', async () => {
+  const { manager, calls, pass } = await startWithLog();
+  failLater(calls, ({ kind }) => kind === 'replace');
+  manager.fileSystem.replaceFile('/a/recovery-point-offset-checkpoint', Buffer.from('0\n0\n'));
+  await pass(1000);
+  assert.deepEqual(manager.onlineDirectories, ['/b']);
+});
+
+test('a truncation removes no committed record if its pending copy fails', async () => {
+  const { manager, log, disk, calls, pass } = await startWithLog();
+  failLater(calls, ({ kind }) => kind === 'makeDirectory');
+  log.truncateTo(1);
+  await pass(5000);
+  assert.deepEqual([manager.onlineDirectories, manager.hasFailed(T0)], [['/a', '/b'], true]);
+  disk.kill();
+  assert.equal((await start(disk)).manager.get(T0)?.endOffset, 3);
+});
+
+for (const isCreatedAtOnce of [false, true]) {
+  test(`a deleted log whose pending rename fails keeps its name until the next start (new log at once: ${isCreatedAtOnce})`, async () => {
+    const { manager, disk, calls, pass } = await startWithLog();
+    const create = (): Log => {
+      manager.move(T0, '/a');
+      return manager.getOrCreate(T0, OTHER_ID, CONFIG);
+    };
+    failLater(calls, (call) => call.kind === 'rename' && call.path === '/a/t-0');
+    manager.delete(T0);
+    const written = isCreatedAtOnce && stage(create(), 'lost');
+    await pass(5000);
+    assert.deepEqual([manager.onlineDirectories, await written], [['/a', '/b'], false]);
+    assert.equal(manager.hasFailed(T0), isCreatedAtOnce);
+    calls.durationMs = () => 0;
+    calls.errorOf = () => undefined;
+    manager.delete(T0);
+    assert.throws(create, { code: 'STORAGE_FAILED' });
+    await pass(5000);
+    assert.deepEqual(namesOfT0(manager), ['t-0']);
+    disk.kill();
+    assert.equal((await start(disk)).manager.getOrCreate(T0, OTHER_ID, CONFIG).endOffset, 0);
+  });
+}
+
+test('a move fails alone if a pending change of its copy fails, and the next start can repeat it', async () => {
+  const { manager, log, disk, calls, pass } = await startWithLog();
+  failLater(calls, ({ kind }) => kind === 'makeDirectory');
+  manager.move(T0, '/b');
+  await pass(5000);
+  assert.deepEqual([manager.onlineDirectories, manager.directoryOf(T0), log.offline], [['/a', '/b'], '/a', false]);
+  assert.equal(manager.move(T0, '/b'), ErrorCode.KAFKA_STORAGE_ERROR);
+  disk.kill();
+  const next = await start(disk);
+  next.manager.move(T0, '/b');
+  await next.pass(10_000);
+  assert.deepEqual([next.manager.directoryOf(T0), next.manager.get(T0)?.endOffset], ['/b', 3]);
+});
+
+test('a moved log survives if the pending rename of its copy fails', async () => {
+  const { manager, disk, calls, pass } = await startWithLog();
+  failLater(calls, (call) => call.kind === 'rename' && call.to === '/b/t-0');
+  manager.move(T0, '/b');
+  await pass(10_000);
+  assert.deepEqual([manager.onlineDirectories, manager.hasFailed(T0)], [['/a', '/b'], true]);
+  disk.kill();
+  assert.equal((await start(disk)).manager.get(T0)?.endOffset, 3);
+});
+
+test('a log does not move back onto its old files, whose pending rename has failed', async () => {
+  const { manager, calls, pass } = await startWithLog();
+  failLater(calls, (call) => call.kind === 'rename' && call.path === '/a/t-0');
+  manager.move(T0, '/b');
+  await pass(10_000);
+  assert.deepEqual([manager.onlineDirectories, manager.get(T0)!.directory], [['/a', '/b'], '/b/t-0']);
+  assert.equal(manager.move(T0, '/a'), ErrorCode.KAFKA_STORAGE_ERROR);
+});
+
+/** The matching calls become pending, and then fail with EACCES. */
+function failLater(calls: Awaited<ReturnType<typeof start>>['calls'], matches: (call: FileCall) => boolean): void {
+  calls.durationMs = (call) => (matches(call) ? 500 : 0);
+  calls.errorOf = (call) => (matches(call) ? Object.assign(new Error('denied'), { code: 'EACCES' }) : undefined);
+}
+
+/** Resolves with whether the record was written. */
+async function stage(log: Log, value: string): Promise<boolean> {
+  const { endOffset } = log;
+  log.appendAsLeader(buildRecords({ values: [value] }), { leaderEpoch: 0, origin: 'client' }, 'wake-up');
+  await Log.partsOf(log)
+    .writes.written()
+    .catch(() => undefined);
+  return log.endOffset > endOffset;
+}
+
+function namesOfT0({ fileSystem }: LogManager): string[] {
+  return fileSystem.list('/a').flatMap(({ name }) => (name.startsWith('t-0') ? [name] : []));
+}

@@ -38,7 +38,8 @@ export class BackgroundCalls {
   after<Value>(path: string | undefined, work: () => Promise<Value>): Promise<Value> {
     const begin = async (): Promise<Value> => {
       if (path !== undefined) await this.#changes.after(path);
-      if (this.#changes.failure !== undefined) throw this.#changes.failure;
+      const failure = this.#changes.failureOf(path);
+      if (failure !== undefined) throw failure;
       return work();
     };
     return new Promise((resolve, reject) => {

@@ -10,6 +10,7 @@ import type { FileHandle } from '../../base/files/file-system.ts';
 import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import { isTransient } from '../log/log-health.ts';
 import { isFullDisk } from './disk-space.ts';
+import { FailedPartitions, type PartitionListener } from './failed-partitions.ts';
 import { changesToTree } from './pending-names.ts';
 
 export interface Change {
@@ -39,6 +40,8 @@ export interface ChangeListener {
   onTransientError(error: Error): void;
   /** A pending change has failed for good, so files and memory disagree. */
   onFailure(error: Error): void;
+  /** Without it, no partition fails alone. */
+  readonly partitions?: PartitionListener;
 }
 
 const MAX_PENDING_CHANGES = 50_000;
@@ -58,6 +61,7 @@ export class ChangeQueue {
   /** Whether the oldest change waits for space. */
   lacksSpace = false;
   failure: Error | undefined;
+  readonly failedPartitions: FailedPartitions;
   readonly #root: string;
   readonly #listener: ChangeListener;
   readonly #clock: Clock;
@@ -83,6 +87,12 @@ export class ChangeQueue {
     this.#listener = listener;
     this.#clock = dependencies.clock;
     this.#threads = dependencies.fileThreads;
+    this.failedPartitions = new FailedPartitions(root, listener.partitions, dependencies.clock);
+  }
+
+  /** Why `path` may not change any more. */
+  failureOf(path: string | undefined): Error | undefined {
+    return this.failure ?? this.failedPartitions.errorOf(path);
   }
 
   /** The oldest comes first. The disk may or may not show that one already. */
@@ -100,7 +110,7 @@ export class ChangeQueue {
     this.#limit();
     entry.settle = undefined;
     if (this.#entries.length > 0) this.#listener.onActivity();
-    if (change.call.kind !== 'close') failure ??= this.failure;
+    if (change.call.kind !== 'close') failure ??= this.failureOf(pathOf(change));
     if (failure !== undefined) throw failure;
   }
 
@@ -156,9 +166,8 @@ export class ChangeQueue {
     while (this.#running === undefined && this.#entries.length > 0) {
       const { call, file: fileOf } = this.#entries[0]!;
       const file = fileOf?.();
-      const isSkipped =
-        (this.failure !== undefined && call.kind !== 'close') || (fileOf !== undefined && file === undefined);
-      if (isSkipped) this.#end(call.kind === 'close' ? undefined : this.failure);
+      const failure = call.kind === 'close' ? undefined : this.failureOf(pathOf(this.#entries[0]!));
+      if (failure !== undefined || (fileOf !== undefined && file === undefined)) this.#end(failure);
       else {
         this.#waitedMs = 0;
         const whole = (file === undefined ? call : { ...call, file }) as FileCall;
@@ -175,7 +184,7 @@ export class ChangeQueue {
         this.#retryLater(error);
         return;
       }
-      this.#fail(error);
+      if (!this.failedPartitions.add(pathOf(entry), error)) this.#fail(error);
     }
     const wasPending = entry.settle === undefined;
     this.#running = undefined;
@@ -290,6 +299,10 @@ export class ChangeQueue {
     for (const { settle } of this.#entries) settle?.(failure);
     for (const { resolve } of this.#waits.splice(0)) resolve();
   }
+}
+
+function pathOf({ call, paths }: Change): string | undefined {
+  return 'path' in call ? call.path : paths[0];
 }
 
 function bytesOf({ call }: Change): number {

@@ -73,7 +73,8 @@ export class DirectoryFiles implements FileSystem, FileOwner {
     return (
       (this.#options.wantsThreads() && this.#threads.isEnabled?.() !== false) ||
       this.isBehind ||
-      this.changes.failure !== undefined
+      this.changes.failure !== undefined ||
+      this.changes.failedPartitions.untoldCount > 0
     );
   }
 
@@ -86,8 +87,13 @@ export class DirectoryFiles implements FileSystem, FileOwner {
   }
 
   pendingChanges(path: string): Promise<void> | undefined {
-    if (this.changes.failure !== undefined) throw this.changes.failure;
+    this.#assertUsable(path);
     return this.changes.after(path);
+  }
+
+  #assertUsable(path: string): void {
+    const failure = this.changes.failureOf(path);
+    if (failure !== undefined) throw failure;
   }
 
   /** Drops the pending changes. Later ones, and all asynchronous calls, fail with `failure`. */
@@ -96,12 +102,13 @@ export class DirectoryFiles implements FileSystem, FileOwner {
     this.background.stop(failure);
   }
 
-  /** The caller must hear of a missing file now, because a pending change that fails takes the directory offline. */
+  /** The caller must hear of a missing file now, because a pending change that fails takes its log offline. */
   #require(path: string): void {
     if (!this.exists(path) || this.#doomed.has(path) || this.#doomed.has(dirname(path))) throw missing(path);
   }
 
   #changePath(call: PathCall): void {
+    this.#assertUsable(call.path);
     if (!this.usesThreads) performCall(call, this.#disk);
     else this.change({ call, paths: call.kind === 'rename' ? [call.path, call.to] : [call.path] });
   }
@@ -216,6 +223,7 @@ export class DirectoryFiles implements FileSystem, FileOwner {
   }
 
   replaceFile(path: string, content: Uint8Array, mode?: number): void {
+    this.#assertUsable(path);
     const running = this.#replacements.get(path);
     if (running !== undefined) running.version++;
     if (this.usesThreads && running?.isDirect !== true) {
@@ -273,6 +281,7 @@ export class DirectoryFiles implements FileSystem, FileOwner {
   }
 
   makeDirectory(path: string): void {
+    this.#assertUsable(path);
     if (this.usesThreads) {
       if (this.exists(path)) return;
       if (isWithin(dirname(path), this.path)) this.makeDirectory(dirname(path));
@@ -308,6 +317,7 @@ export class DirectoryFiles implements FileSystem, FileOwner {
     if (this.changes.holdsBack(path)) {
       await this.changes.beforeRemoval(path, (stored) => stored === path || this.#isOldestSegment(stored));
     }
+    this.#assertUsable(path);
     if (this.usesThreads) await this.background.run('removal', undefined, () => ({ kind: 'remove', path }));
     else await this.#disk.removeAsync(path);
   }

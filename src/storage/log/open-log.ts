@@ -13,6 +13,7 @@ export interface OpenLogOptions extends Omit<LogOptions, 'topicId'> {
   /** From the checkpoints of the log directory; default 0. */
   readonly recoveryPoint?: Offset;
   readonly startOffset?: Offset | undefined;
+  readonly segmentsWithAborts?: readonly Offset[] | undefined;
   /** Whether the last process shut down cleanly; default false. */
   readonly cleanShutdown?: boolean;
   /** See RecoveryOptions; default 64 KiB. */
@@ -37,6 +38,7 @@ export async function openLog(options: OpenLogOptions, dependencies: LogDependen
     recoveryPoint: options.recoveryPoint ?? 0,
     startOffset: options.startOffset,
     cleanShutdown: options.cleanShutdown ?? false,
+    segmentsWithAborts: new Set(options.segmentsWithAborts),
     minSnapshotBytes: options.minSnapshotBytes,
     onProgress: options.onProgress,
     fileNames,

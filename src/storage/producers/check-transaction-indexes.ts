@@ -11,15 +11,19 @@ import type { ProducerStates } from './producer-state.ts';
 import type { AbortedTransaction } from './transaction-index.ts';
 
 /** Checks the first segments of a log, whose batches recovery trusts. */
-export async function checkTransactionIndexes(log: LogState, segments: readonly Segment[]): Promise<void> {
+export async function checkTransactionIndexes(
+  log: LogState,
+  segments: readonly Segment[],
+  withAborts: ReadonlySet<Offset>,
+): Promise<void> {
   // Without snapshots, each segment would otherwise replay all those before it.
   let replayed: { readonly end: Offset; readonly producers: ProducerStates } | undefined;
   for (const [position, segment] of segments.entries()) {
     const index = segment.transactionIndex;
     const end = log.segments.all[position + 1]?.baseOffset ?? Number.MAX_SAFE_INTEGER;
     if (index.isBlank) {
-      // No file means that nothing was aborted, unless it was lost together with the other indexes.
-      if (segment.hasIndexes) continue;
+      // No file means that nothing was aborted, unless a checkpoint says otherwise or the other indexes are lost too.
+      if (segment.hasIndexes && !withAborts.has(segment.baseOffset)) continue;
     } else {
       await index.file.loadAsync();
       if (index.isPlausible(end)) continue;

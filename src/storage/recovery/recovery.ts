@@ -41,6 +41,8 @@ export interface RecoveryOptions {
   readonly minSnapshotBytes?: number | undefined;
   /** Called after each segment that had to be checked. */
   readonly onProgress?: ((segmentsLeft: number) => void) | undefined;
+  /** The base offsets of the segments that had a transaction index. They may be outdated. */
+  readonly segmentsWithAborts: ReadonlySet<Offset>;
   /** Result of `listLogFiles`. */
   readonly fileNames: readonly string[];
 }
@@ -188,8 +190,8 @@ async function firstUnchecked(log: LogState, options: RecoveryOptions): Promise<
   const segments = log.segments.all;
   if (segments.length === 0) return 0;
   const first = options.cleanShutdown ? segments.length : Math.max(0, log.segments.indexOf(options.recoveryPoint));
-  // This comes first, because only the lack of the other indexes shows that a transaction index may be lost.
-  await checkTransactionIndexes(log, segments.slice(0, first));
+  // This comes first, because the lack of the other indexes shows that a transaction index may be lost.
+  await checkTransactionIndexes(log, segments.slice(0, first), options.segmentsWithAborts);
   for (const segment of segments.slice(0, first)) {
     if (segment.hasIndexes) continue;
     log.logger.warn('Rebuilding the indexes of a segment', { segment: segment.baseOffset });
@@ -261,7 +263,9 @@ interface ResumePoint {
  * Where in the first segment the check can begin: at the newest producer snapshot up to the recovery point, which the
  * last clean shutdown or recovery wrote. Everything below it is durable. Undefined if there is none in the segment.
  */
-function findResumePoint(log: LogState, segment: Segment, { recoveryPoint }: RecoveryOptions): ResumePoint | undefined {
+function findResumePoint(log: LogState, segment: Segment, options: RecoveryOptions): ResumePoint | undefined {
+  const { recoveryPoint, segmentsWithAborts } = options;
+  if (segment.transactionIndex.isBlank && segmentsWithAborts.has(segment.baseOffset)) return undefined;
   const offset = log.snapshots.offsets.findLast((candidate) => candidate <= recoveryPoint);
   if (offset === undefined || offset <= segment.baseOffset || offset <= log.offsets.localStart) return undefined;
   const position = segment.positionToResume(offset);

@@ -14,6 +14,8 @@ import { decodeFacts } from '../../../records/fact-batch.ts';
 import { type RecordView, readRecords } from '../../../records/reader.ts';
 import { readEpochs, readOffsets } from '../../../storage/directories/checkpoint-file.ts';
 import {
+  ABORTS_FILE,
+  CLEANER_FILE,
   HIGH_WATERMARK_FILE,
   RECOVERY_POINT_FILE,
   START_OFFSET_FILE,
@@ -40,8 +42,13 @@ interface DumpOptions {
 type DumpEntry = Readonly<Record<string, unknown>> & { readonly type: string };
 
 const METADATA_DIRECTORY = '__cluster_metadata-0';
-const CLEANER_FILE = 'cleaner-offset-checkpoint';
-const OFFSET_CHECKPOINTS = new Set([RECOVERY_POINT_FILE, START_OFFSET_FILE, HIGH_WATERMARK_FILE, CLEANER_FILE]);
+const OFFSET_CHECKPOINTS = new Set([
+  RECOVERY_POINT_FILE,
+  START_OFFSET_FILE,
+  HIGH_WATERMARK_FILE,
+  CLEANER_FILE,
+  ABORTS_FILE,
+]);
 const METADATA_SNAPSHOT_SUFFIX = '.checkpoint';
 
 export async function dumpFiles(files: readonly string[], options: DumpOptions): Promise<void> {
