@@ -19,6 +19,7 @@ import {
   text,
   wholeNumber,
 } from '../client/arguments.ts';
+import { QUEUE_CONFIG } from '../config/queues.ts';
 import { objectName } from '../storage/remote/object-names.ts';
 import type { BackupStore } from './store.ts';
 
@@ -153,6 +154,10 @@ export function timeOfBackup(id: string): Timestamp {
 /** The time of the state that the manifest describes. */
 export function timeOfCut({ id, cutAt }: Manifest): Timestamp {
   return cutAt ?? timeOfBackup(id);
+}
+
+export function isJobQueue({ configs }: Pick<SavedTopic, 'configs'>): boolean {
+  return configs[QUEUE_CONFIG]?.toLowerCase() === 'true';
 }
 
 export function manifestName(id: string): string {

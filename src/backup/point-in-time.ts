@@ -19,6 +19,7 @@ import {
   timeOfCut,
   withinSavedRecords,
 } from './manifest.ts';
+import { withoutJobProgress } from './parts/queues.ts';
 import { readBatches, withoutExpired } from './verify.ts';
 
 export interface TimeOptions {
@@ -76,6 +77,7 @@ export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeO
     cutAt: timeMs,
     topics: cut,
     groups: withinSavedRecords(base.groups, cut),
+    parts: before === undefined ? withoutJobProgress(after) : before.parts,
     missing,
   };
 }

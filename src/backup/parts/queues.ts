@@ -8,7 +8,7 @@ import { isOutage } from '../../client/silent-brokers.ts';
 import type { ShareProgress } from '../../protocol/apis/sluice-export-progress.ts';
 import { JobAction, sluiceJobs } from '../../protocol/apis/sluice-jobs.ts';
 import { type ClusterJob, MAX_PARALLEL, someOf } from '../job.ts';
-import type { Configs, Manifest, SavedConfigs } from '../manifest.ts';
+import { type Configs, isJobQueue, type Manifest, type SavedConfigs } from '../manifest.ts';
 import type { BackupPart, SavedScope, SavingJob } from '../parts.ts';
 import type { PartPlan, PlanningJob, RestoreScope } from '../restore/scope.ts';
 import { acceptedConfigs, alterAll } from '../restore/settings.ts';
@@ -42,6 +42,22 @@ export const queuesPart: BackupPart<readonly SavedQueue[]> = {
 
 function queuesIn(manifest: Manifest | undefined): readonly SavedQueue[] {
   return checked('parts.queues', manifest?.parts?.[queuesPart.name] ?? [], queuesPart.format) as SavedQueue[];
+}
+
+/**
+ * The parts of `manifest` for a time before it. A group without a job table begins at its share state, so it would skip the
+ * jobs that it has finished after that time.
+ */
+export function withoutJobProgress(manifest: Manifest): Manifest['parts'] {
+  const jobQueues = new Map(manifest.topics.filter(isJobQueue).map(({ name, partitions }) => [name, partitions]));
+  if (jobQueues.size === 0) return manifest.parts;
+  const atStart = (progress: ShareProgress): ShareProgress => {
+    const saved = jobQueues.get(progress.topic)?.[progress.partition];
+    if (saved === undefined) return progress;
+    return { ...progress, startOffset: Math.min(progress.startOffset, saved.startOffset), stateBatches: [] };
+  };
+  const queues = queuesIn(manifest).map((queue) => ({ ...queue, positions: queue.positions.map(atStart) }));
+  return { ...manifest.parts, [queuesPart.name]: queues };
 }
 
 /** Also asks for the queues of the last backup, because a list silently lacks those that the user may no longer see. */

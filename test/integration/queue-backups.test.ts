@@ -1,0 +1,75 @@
+/** A restore loses no job of a queue. */
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { type TestContext, test } from 'node:test';
+import { Client } from 'sluice';
+import { createBackup } from '../../src/backup/create.ts';
+import type { Manifest } from '../../src/backup/manifest.ts';
+import { openBackupStore } from '../../src/backup/open-backup-store.ts';
+import { manifestAt } from '../../src/backup/point-in-time.ts';
+import { backupSource } from '../../src/backup/restore/backup-source.ts';
+import { restoreFrom } from '../../src/backup/restore/restore.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { eventually, until } from '../../src/base/until.test-support.ts';
+import { Cluster } from '../../src/client/cluster.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
+
+const SMALL = { 'offsets.topic.num.partitions': '1', 'share.coordinator.state.topic.num.partitions': '1' };
+const RESTORE = {
+  replicationFactor: undefined,
+  configs: {},
+  resetConfigs: [],
+  groups: true,
+  skipExisting: false,
+  allowExpired: false,
+  dryRun: false,
+};
+
+async function start(context: TestContext) {
+  const directory = makeTemporaryDirectory('sluice-queue-backups');
+  const broker = await startTestBroker({ config: SMALL });
+  const brokers = `127.0.0.1:${broker.port}`;
+  const [client, cluster] = [new Client({ brokers }), new Cluster({ bootstrapServers: brokers })];
+  context.after(async () => {
+    await Promise.all([client.close(), cluster.close()]);
+    await broker.close();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  const ignore = () => undefined;
+  const store = await openBackupStore(directory);
+  const job = { cluster, store, signal: new AbortController().signal, note: ignore, onProgress: ignore };
+  return {
+    client,
+    job,
+    backUp: async () => (await createBackup(job, { topics: [], full: false, verify: false })).manifest,
+    async restore(manifest: Manifest, topic: string, name: string) {
+      await restoreFrom(job, backupSource(job, manifest), { ...RESTORE, topics: [topic], name });
+      return client.queue<number>(name);
+    },
+  };
+}
+
+/** No record has a timestamp of this millisecond. */
+async function unusedTime(): Promise<number> {
+  const timeMs = Date.now() + 1;
+  await until(() => Date.now() > timeMs);
+  return timeMs;
+}
+
+test('a time before the first backup and the first worker has all jobs waiting', async (context) => {
+  const { client, job, backUp, restore } = await start(context);
+  const queue = client.queue<number>('mails');
+  for (const value of [1, 2]) await queue.add(value, { id: `mail-${value}` });
+  const timeMs = await unusedTime();
+  void queue.process(() => undefined);
+  await queue.result('mail-2');
+  await queue.close();
+  // The leader copies the progress to the share state every few seconds.
+  await eventually(async () => assert.doesNotMatch(JSON.stringify((await backUp()).parts), /"startOffset":(0|-1)\b/));
+  const newest = await backUp();
+
+  const restored = await restore(await manifestAt(job, timeMs, { backup: newest.id }), 'mails', 'mails-before');
+  const ran: number[] = [];
+  void restored.process(({ value }) => void ran.push(value));
+  await eventually(async () => assert.deepEqual(ran, [1, 2]));
+});
