@@ -13,7 +13,7 @@ import { RESTORE_ID_CONFIG } from '../config/topic-policy.ts';
 import type { Commit } from './cut/commits.ts';
 import { nameOf, offsetsAt } from './cut/marker-wait.ts';
 import { type Job, MAX_PARALLEL, someOf } from './job.ts';
-import { EFFECTIVE_CONFIGS, type Manifest, type SavedPartition, type SavedTopic } from './manifest.ts';
+import { EFFECTIVE_CONFIGS, isJobQueue, type Manifest, type SavedPartition, type SavedTopic } from './manifest.ts';
 import { type CopyPlan, PartitionCopy } from './partition-copy.ts';
 import type { SavingJob } from './parts.ts';
 import { describeAll, ownConfigs } from './save-settings.ts';
@@ -90,6 +90,19 @@ export class ClusterCopy {
       for (const some of [all, letters, schemas]) ends.push(await offsetsAt(job, some, 'latest'));
       return { readAt, offsets: new Map(ends.flat().map((end) => [nameOf(end), end])) };
     });
+  }
+
+  /**
+   * Fixes the progress of job queues. Leaders report their ends at different moments, so the same ends could have a job as
+   * done, but not the records and jobs that its handler has written.
+   */
+  async fixJobProgress(): Promise<void> {
+    if (![...this.#topics.values()].some(isJobQueue)) return;
+    const { offsets } = await this.readEnds();
+    for (const { name, partitions } of [...this.#topics.values()].filter(isJobQueue)) {
+      for (const [partition, copy] of partitions.entries())
+        if (copy instanceof PartitionCopy) copy.factsEndOffset = offsets.get(partitionName(name, partition))?.offset;
+    }
   }
 
   /** Resolves with the partitions that compaction or a truncation has changed, so that they are not as they were at `ends`. */

@@ -65,6 +65,8 @@ export interface SavedPartition {
   readonly files: readonly RecordFile[];
   /** The size of a compacted partition when it was last copied whole. */
   readonly wholeBytes?: number;
+  /** Of a job queue. A restore leaves out the facts from here on, because what their jobs have written may lie after the cut. */
+  readonly factsEndOffset?: Offset;
 }
 
 export interface RecordFile {
@@ -301,7 +303,7 @@ const PARTITION = fields<SavedPartition>(
       ),
     ),
   },
-  { wholeBytes: count },
+  { wholeBytes: count, factsEndOffset: count },
 );
 
 const TOPIC = fields<SavedTopic>(

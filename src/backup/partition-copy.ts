@@ -45,6 +45,8 @@ interface CopyRun {
 
 export class PartitionCopy {
   copiedBytes = 0;
+  /** As in `SavedPartition`. */
+  factsEndOffset: Offset | undefined;
   readonly #job: Job;
   readonly #plan: CopyPlan;
   readonly #name: string;
@@ -77,9 +79,12 @@ export class PartitionCopy {
   /** What is in files so far. */
   get saved(): SavedPartition {
     const { earlier, plannedAt } = this.#plan;
+    const endOffset = this.#files.at(-1)?.endOffset ?? this.#startOffset;
+    const { factsEndOffset = endOffset } = this;
     return {
       startOffset: this.#startOffset,
-      endOffset: this.#files.at(-1)?.endOffset ?? this.#startOffset,
+      endOffset,
+      ...(factsEndOffset < endOffset && { factsEndOffset }),
       completeAt: this.#completeAt ?? (this.#usesEarlier ? earlier?.completeAt : undefined) ?? plannedAt,
       ...(this.#plan.isCompacted && {
         wholeBytes: (this.#usesEarlier ? earlier?.wholeBytes : undefined) ?? bytesOf(this.#files),
@@ -262,6 +267,8 @@ export class PartitionCopy {
     const [start, end] = await listOffsets(this.#job.cluster, requests, { signal });
     this.#dropPending();
     this.#startOffset = start!.offset;
+    // The earlier facts may need a snapshot that is deleted now.
+    this.factsEndOffset = undefined;
     if (start!.offset > position) {
       this.#dropDeleted(position);
       return;

@@ -186,7 +186,8 @@ function joined(
       endOffset: Math.min(file.endOffset, endOffset),
     }))
     .filter((file) => file.skipTo < file.endOffset);
-  return { ...(known ?? later), endOffset, files: [...(known?.files ?? []), ...added] };
+  // Timestamps end all logs at one time, so no fact is left out.
+  return { ...(known ?? later), endOffset, factsEndOffset: undefined, files: [...(known?.files ?? []), ...added] };
 }
 
 function haveGroupsMoved(before: Manifest | undefined, after: Manifest, topics: readonly SavedTopic[]): boolean {

@@ -5,8 +5,10 @@ import type { Uuid } from '../base/uuid.ts';
 import { brokerError } from '../client/errors.ts';
 import { sluiceRestoreRecords } from '../protocol/apis/sluice-restore-records.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
+import * as batch from '../records/batch.ts';
 import { batchesFrom, emptyBatches, joinBatches } from '../records/batch-runs.ts';
 import { wholeBatches } from '../records/bounds.ts';
+import { factsIn } from '../records/fact-batch.ts';
 import type { ClusterJob } from './job.ts';
 import type { RecordFile, SavedPartition } from './manifest.ts';
 import { releaseRecordBuffer } from './record-buffers.ts';
@@ -28,7 +30,7 @@ export async function restorePartition(
   read: ReadFile,
   onFile: (bytes: number, sentBytes: number) => void,
 ): Promise<boolean> {
-  const { startOffset, endOffset, files } = plan.saved;
+  const { startOffset, endOffset, factsEndOffset = Infinity, files } = plan.saved;
   let restoredTo = await send(job, plan, { previousEndOffset: 0 });
   const sendAll = async (batches: Iterable<Buffer>): Promise<void> => {
     for (const records of joinBatches(batches))
@@ -42,7 +44,8 @@ export async function restorePartition(
         restoredTo = await send(job, plan, { previousEndOffset: restoredTo, isLast: true, startOffset: 0 });
       for await (const content of read(plan, file, job.signal)) {
         requireWhole(content, plan);
-        await sendAll(batchesFrom(content, restoredTo, plan.isCompacted));
+        const batches = batchesFrom(content, restoredTo, plan.isCompacted);
+        await sendAll(file.endOffset > factsEndOffset ? withoutFactsFrom(factsEndOffset, batches) : batches);
         releaseRecordBuffer(content);
       }
     }
@@ -50,6 +53,14 @@ export async function restorePartition(
   }
   await sendAll(emptyBatches(restoredTo, endOffset));
   return (await send(job, plan, { previousEndOffset: restoredTo, isLast: true, startOffset })) > endOffset;
+}
+
+function* withoutFactsFrom(from: Offset, batches: Iterable<Buffer>): Generator<Buffer> {
+  for (const bytes of batches) {
+    const offset = batch.baseOffset(bytes, 0);
+    if (offset >= from && factsIn(bytes, 0) !== undefined) yield* emptyBatches(offset, batch.lastOffset(bytes, 0) + 1);
+    else yield bytes;
+  }
 }
 
 function requireWhole(content: Buffer, { topic, partition }: RestorePlan): void {

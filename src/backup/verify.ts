@@ -157,7 +157,9 @@ export async function withoutExpired(
           if (!segment || endOffset > start || (await tier.head(objectName({ ...name, ...segment }, 'log'), signal)))
             continue;
           shortened.push(`${partitionName(topic.name, partition)} before offset ${endOffset}`);
-          return { ...saved, startOffset: endOffset, files: saved.files.filter((file) => file.endOffset > endOffset) };
+          const files = saved.files.filter((file) => file.endOffset > endOffset);
+          // The last facts may have the only snapshot that is left.
+          return { ...saved, startOffset: endOffset, factsEndOffset: undefined, files };
         }
         return saved;
       },

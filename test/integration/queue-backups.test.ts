@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { Client } from 'sluice';
+import { Client, type Queue } from 'sluice';
 import { createBackup } from '../../src/backup/create.ts';
 import type { Manifest } from '../../src/backup/manifest.ts';
 import { openBackupStore } from '../../src/backup/open-backup-store.ts';
@@ -11,7 +11,9 @@ import { backupSource } from '../../src/backup/restore/backup-source.ts';
 import { restoreFrom } from '../../src/backup/restore/restore.ts';
 import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { eventually, until } from '../../src/base/until.test-support.ts';
+import { BrokerConnection } from '../../src/client/broker-connection.ts';
 import { Cluster } from '../../src/client/cluster.ts';
+import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 const SMALL = { 'offsets.topic.num.partitions': '1', 'share.coordinator.state.topic.num.partitions': '1' };
@@ -72,4 +74,52 @@ test('a time before the first backup and the first worker has all jobs waiting',
   const ran: number[] = [];
   void restored.process(({ value }) => void ran.push(value));
   await eventually(async () => assert.deepEqual(ran, [1, 2]));
+});
+
+test('a job is not restored as done without the job that its handler has added', async (context) => {
+  const { client, job, backUp, restore } = await start(context);
+  const [first, second] = [client.queue<number>('first'), client.queue<number>('second')];
+  await client.admin().createQueue('second');
+  void first.process(async ({ value }) => void (await second.add(value)));
+  let count = 0;
+  const runOneJob = async () => first.result((await first.add(count++)).id);
+  await runOneJob();
+
+  // The leader of the first queue reports each end later than that of the second, and a job runs in between.
+  const { request } = BrokerConnection.prototype;
+  const slowLeader = context.mock.method(
+    BrokerConnection.prototype,
+    'request',
+    async function (this: BrokerConnection, ...given: Parameters<typeof request>) {
+      const early = await request.apply(this, given);
+      if (given[0].key !== listOffsets.key) return early;
+      await runOneJob();
+      const of = (response: unknown, topic: string) =>
+        (response as { topics: { name: string }[] }).topics.filter(
+          ({ name }) => (name === 'first') === (topic === 'first'),
+        );
+      return { ...early, topics: [...of(early, 'others'), ...of(await request.apply(this, given), 'first')] };
+    },
+  );
+  const manifest = await backUp();
+  slowLeader.mock.restore();
+  await runOneJob();
+
+  const valuesOf = async (queue: Queue<number>, state: 'done' | 'waiting') =>
+    (await queue.list({ state })).jobs.map(({ value }) => value);
+  const done = await valuesOf(await restore(manifest, 'first', 'first-saved'), 'done');
+  const added = await valuesOf(await restore(manifest, 'second', 'second-saved'), 'waiting');
+  assert.deepEqual(done, added.slice(0, done.length));
+  assert.ok(done.length > 0);
+
+  const ran: number[] = [];
+  void client.queue<number>('first-saved').process(({ value }) => void ran.push(value));
+  const unfinished = [...Array(added.length + 1).keys()].slice(done.length);
+  await eventually(async () => assert.deepEqual(ran, unfinished));
+
+  // A later time needs the facts that this backup leaves out.
+  const timeMs = await unusedTime();
+  await backUp();
+  const later = await restore(await manifestAt(job, timeMs), 'first', 'first-later');
+  assert.equal((await valuesOf(later, 'done')).length, count);
 });

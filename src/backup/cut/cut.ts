@@ -62,6 +62,7 @@ export class Cutter {
 
   async cut(): Promise<Cut> {
     for (let cuts = 1, failedHolds = 0; ; cuts++) {
+      await this.#copy.fixJobProgress();
       const held = failedHolds < MAX_FAILED_HOLDS ? await this.#cutWithHold() : undefined;
       if (held === undefined) failedHolds++;
       const { faults, doubts = [], ...cut } = held ?? (await this.#cutByMarkers());
