@@ -77,6 +77,10 @@ export class TransactionVerifier {
     protocol: ClientProtocol,
   ): readonly Verification[] | Promise<readonly Verification[]> {
     const { addsPartitions } = protocol;
+    if (!haveOneProducer(writes)) {
+      const message = 'the transactional records of a request must have one producer id and epoch';
+      return writes.map(() => refuseAppend(ErrorCode.INVALID_PRODUCER_ID_MAPPING, message));
+    }
     if (!this.#isNeeded(protocol)) return writes.map(() => undefined);
     const verifications: Verification[] = writes.map(
       ({ target, producerId, producerEpoch, baseSequence, records }) =>
@@ -100,6 +104,7 @@ export class TransactionVerifier {
 
   /** The result of `verify` if the transaction is open in all partitions already. Otherwise undefined, and `verify` must follow. */
   verifyOpen(writes: readonly TransactionalWrite[], protocol: ClientProtocol): readonly Verification[] | undefined {
+    if (!haveOneProducer(writes)) return undefined;
     if (!this.#isNeeded(protocol)) return writes.map(() => undefined);
     const supportsEpochBump = protocol.addsPartitions;
     const verifications: Verification[] = [];
@@ -176,6 +181,14 @@ export class TransactionVerifier {
       return (result?.partitionErrorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR) as Code;
     };
   }
+}
+
+/** The coordinator is asked about one producer. The records of another would begin a transaction that never ends. */
+function haveOneProducer(writes: readonly TransactionalWrite[]): boolean {
+  const [first] = writes;
+  return writes.every(
+    ({ producerId, producerEpoch }) => producerId === first!.producerId && producerEpoch === first!.producerEpoch,
+  );
 }
 
 /** The error that the client understands. */
