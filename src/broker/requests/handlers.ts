@@ -112,6 +112,7 @@ import { handleUnregisterController } from './handlers/unregister-controller.ts'
 import { handleUpdateFeatures } from './handlers/update-features.ts';
 import { handleWriteTxnMarkers } from './handlers/write-txn-markers.ts';
 import { serves } from './listener-apis.ts';
+import { MemberQueue } from './member-queue.ts';
 
 const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleProduce,
@@ -227,7 +228,8 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
 ];
 
 export function createHandlers(services: BrokerServices): Handler[] {
-  const handlers = HANDLER_FACTORIES.map((create) => withAdmission(services, create(services)));
+  const members = new MemberQueue(services.clock);
+  const handlers = HANDLER_FACTORIES.map((create) => members.wrap(withAdmission(services, create(services))));
   const supportedApis = (listener: string, peer: PeerKind): ApiVersionsResponse['apiKeys'] => {
     const hasRaft = services.quorum.peers !== undefined;
     const roles = services.rolesOf(listener);
