@@ -98,7 +98,9 @@ export async function startNodes(product: Product, topology: Topology): Promise<
   if (isSecure) new TestAuthority(home).certify('broker');
   const files = layout.ports.map((_, index) => writeProperties(layout, index));
   if (product.kind === 'kafka') await format(product.classPath, files);
-  const env = { ...process.env, ...s3?.environment, ...(topology === 'two disks' && (await slowDiskVariables(home))) };
+  // Node would read these certificates before it runs a broker, and Java would not.
+  const { NODE_EXTRA_CA_CERTS: _, ...inherited } = process.env;
+  const env = { ...inherited, ...s3?.environment, ...(topology === 'two disks' && (await slowDiskVariables(home))) };
   const startedAt = performance.now();
   const children = files.map((file) => startNode(product, file, env));
   const port = layout.ports[0]!;
@@ -202,6 +204,8 @@ function writeProperties(layout: Layout, index: number): string {
     'share.coordinator.state.topic.replication.factor': ports.length,
     'share.coordinator.state.topic.min.isr': Math.min(2, ports.length),
     'group.initial.rebalance.delay.ms': 0,
+    // With the default, most of 1,000 connections wait for the kernel to repeat their first packet.
+    'socket.listen.backlog.size': 1024,
     // The data of one window must be gone before the next one, or the kernel would write it meanwhile.
     'log.segment.delete.delay.ms': 10,
     ...(product.kind === 'kafka' && { 'log.initial.task.delay.ms': 10 }),
