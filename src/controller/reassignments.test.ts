@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '../base/random-tests.test-support.ts';
-import { type MetadataImage, type PartitionImage, RESOURCE_TYPE } from '../metadata/image.ts';
-import { newRecord } from '../metadata/records.ts';
+import type { MetadataImage, PartitionImage } from '../metadata/image.ts';
 import { ErrorCode, errorName } from '../protocol/error-codes.ts';
 import { alterPartition } from './alter-partition.ts';
 import { after, config, type ImageSpec, imageOf, partitionOf, TOPIC, TOPIC_ID } from './image.test-support.ts';
@@ -224,13 +223,4 @@ test('the error for a duplicate replica names the broker', () => {
   const request = { timeoutMs: 1, allowReplicationFactorChange: true, topics };
   const { responses } = alterPartitionReassignments(imageOf(FIVE), request, config).result;
   assert.equal(responses[0]?.partitions[0]?.errorMessage, 'The assignment names broker 1 twice.');
-});
-
-test('a broker that is down does not get a compacted partition back', () => {
-  const down = imageOf({ brokers: [1, 2, 3], fenced: [3], partitions: [{ replicas: [1, 2, 3], isr: [1, 2] }] });
-  const { image: lost } = reassign(down, [1, 2]);
-  assert.equal(reassign(lost, [1, 2, 3]).code, 'NONE');
-  const policy = { resourceType: RESOURCE_TYPE.TOPIC, resourceName: TOPIC, name: 'cleanup.policy', value: 'compact' };
-  assert.equal(reassign(after(lost, [newRecord('config', policy)]), [1, 2, 3]).code, 'INVALID_REPLICA_ASSIGNMENT');
-  assert.equal(reassign(after(down, [newRecord('config', policy)]), [2, 1, 3]).code, 'NONE');
 });

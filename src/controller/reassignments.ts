@@ -11,8 +11,7 @@
 import { clipText } from '../base/text/clip-text.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { resolveTopicConfig } from '../config/topic-config.ts';
-import { type MetadataImage, type PartitionImage, type TopicImage, topicConfigsOf } from '../metadata/image.ts';
+import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import type {
   AlterPartitionReassignmentsRequest,
@@ -116,9 +115,7 @@ function reassign(
   const target =
     replicas === null
       ? cancellation(partition, rules)
-      : (checkTarget(image, partition, replicas, policies) ??
-        checkCompacted(image, topic, partition, replicas, policies) ??
-        reassignment(partition, replicas));
+      : (checkTarget(image, partition, replicas, policies) ?? reassignment(partition, replicas));
   if (isApiError(target)) return target;
   return { topic, change: changePartition(topic, partitionIndex, target, rules) };
 }
@@ -196,25 +193,6 @@ function checkTarget(
   const shared = sharedHostIn(image, requested, config, added);
   if (shared !== undefined) return invalid(`The assignment names ${shared}.`);
   return checkReplicaLimit(image, [added], granted, config.get('sluice.partitions.per.broker.max'));
-}
-
-/**
- * A broker that is down has not removed the replicas that it has lost meanwhile. If it got a compacted one back, it would keep
- * the old values of keys whose tombstones are gone.
- */
-function checkCompacted(
-  image: MetadataImage,
-  topic: TopicImage,
-  { replicas, partitionEpoch }: PartitionImage,
-  requested: readonly BrokerId[],
-  { config }: Policies,
-): ApiError | undefined {
-  const down = requested.find((id) => !replicas.includes(id) && image.brokers.get(id)!.fenced);
-  if (down === undefined || partitionEpoch === 0) return undefined;
-  if (!resolveTopicConfig(config, topicConfigsOf(image, topic.name)).get('cleanup.policy').includes('compact'))
-    return undefined;
-  const why = `Broker ${down} is down, and may have an outdated copy of this compacted partition. Start it first.`;
-  return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, why);
 }
 
 export function listPartitionReassignments(
