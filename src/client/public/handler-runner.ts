@@ -14,7 +14,7 @@ import type { Consumer } from '../consumer/consumer.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
 import type { HandledRecord } from '../consumer/record-delivery.ts';
 import { Producer } from '../producer/producer.ts';
-import { ReceivedRecord } from './received-record.ts';
+import { deserializersOf, ReceivedRecord } from './received-record.ts';
 
 export type RecordHandler<K, V> = (record: ReceivedRecord<K, V>) => unknown;
 
@@ -146,7 +146,7 @@ export class HandlerRunner<K, V> {
     }
     if (batch === undefined) return undefined;
     for (const cursor = batch.cursor(); cursor.next(); ) {
-      if (cursor.offset === handled.offset) return ReceivedRecord.like(record, batch, cursor);
+      if (cursor.offset === handled.offset) return new ReceivedRecord(batch, cursor, deserializersOf(record));
     }
     return undefined;
   }

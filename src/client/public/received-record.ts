@@ -14,6 +14,9 @@ export interface Deserializers<K, V> {
   readonly value: Deserializer<V>;
 }
 
+/** Outside of the class, because programs see its members. */
+export let deserializersOf: <K, V>(record: ReceivedRecord<K, V>) => Deserializers<K, V>;
+
 /** Defining a getter takes about 250 ns. Shorter strings and JSON are converted at once, because it would slow them noticeably. */
 const MAX_EAGER_BYTES = 512;
 
@@ -82,9 +85,8 @@ export class ReceivedRecord<K, V> {
     else this.value = value as V;
   }
 
-  /** The record at the cursor, with the deserializers of `record`. Static, so that programs do not see it on a record. */
-  static like<K, V>(record: ReceivedRecord<K, V>, batch: FetchedBatch, cursor: RecordCursor): ReceivedRecord<K, V> {
-    return new ReceivedRecord(batch, cursor, record.#deserializers);
+  static {
+    deserializersOf = (record) => record.#deserializers;
   }
 
   /** After a failure, copies and comparisons see the bytes instead, so that a `catch` block can pass the record on. */
