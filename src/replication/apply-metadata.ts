@@ -51,7 +51,7 @@ export function applyDelta(target: MetadataTarget, delta: MetadataDelta, image: 
         if (!isNew) target.replicas.removePartition({ topic: change.topic.name, partition });
         continue;
       }
-      host(partition, isNew);
+      host(partition, isNew, before);
     }
     configureFlushes(target, image, change.topic.name);
   }
@@ -77,17 +77,30 @@ function hostOf(
   target: MetadataTarget,
   image: MetadataImage,
   topic: TopicImage,
-): (partition: number, isNew: boolean) => void {
+): (partition: number, isNew: boolean, before?: PartitionImage) => void {
   let config: ReplicaConfig | undefined;
-  return (partition, isNew) => {
+  return (partition, isNew, before) => {
     const state = topic.partitions[partition]!;
     if (!state.replicas.includes(target.brokerId)) return;
     config ??= configOf(target, image, topic.name);
-    target.replicas.host({ topic: topic.name, partition, topicId: topic.id }, partitionStateOf(state), config, {
+    const id = { topic: topic.name, partition, topicId: topic.id };
+    if (config.log.compactPolicy && mayBeGivenBack(state, before, target.brokerId)) target.replicas.discardLog(id);
+    target.replicas.host(id, partitionStateOf(state), config, {
       isNew,
       isInMissingDirectory: !isNew && isInMissingDirectory(image, state, target.brokerId),
     });
   };
+}
+
+/**
+ * Whether this broker may have missed the removal of its replica. The others have not kept tombstones for it since, so its log
+ * would bring deleted keys back. No committed record depends on that log, because the replica cannot be elected.
+ */
+function mayBeGivenBack(now: PartitionImage, before: PartitionImage | undefined, brokerId: BrokerId): boolean {
+  if (!now.addingReplicas.includes(brokerId) || before?.addingReplicas.includes(brokerId) === true) return false;
+  return (
+    now.leader !== NO_LEADER && ![...now.isr, ...now.eligibleLeaderReplicas, ...now.lastKnownElr].includes(brokerId)
+  );
 }
 
 /**

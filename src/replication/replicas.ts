@@ -384,6 +384,18 @@ export class Replicas implements ServedPartitions {
     this.#backlog.add(() => this.#deleteObsolete(name));
   }
 
+  /** Makes the next `host` begin with an empty log. */
+  discardLog(id: PartitionId): void {
+    if (this.#logs.get(id)?.topicId !== id.topicId) return;
+    const { topic, partition } = id;
+    this.#logger.info('Copying a compacted partition from its start, because the log here may be outdated', {
+      topic,
+      partition,
+    });
+    this.removePartition(id);
+    this.#obsolete.set(partitionName(topic, partition), id);
+  }
+
   #deleteObsolete(name: string): void {
     const id = this.#obsolete.get(name);
     if (id === undefined) return;

@@ -126,3 +126,24 @@ test('tombstones wait for an in-sync replica that does not compact, until it is 
   await keepWriting();
   assert.deepEqual(contentOf(world.host(1)), []);
 });
+
+for (const quorum of ['raft', 'zookeeper'] as const) {
+  test(`a replica that is given back to a broker that is down brings back no deleted key (${quorum})`, async (context) => {
+    const { world, admin, run, send, commit, keepWriting, restart } = await startCluster(context, quorum);
+    await commit('filler');
+    await send('deleted', 'x');
+    await send('kept', 'x');
+    await keepWriting();
+    await restart(world.host(3));
+    world.host(3).kill();
+    await run(admin.reassignPartitions([{ topic, partition: 0, replicas: [1, 2] }]));
+    await send('deleted', null);
+    await keepWriting();
+    await keepWriting();
+    assert.deepEqual(contentOf(world.host(1)), ['kept']);
+    const [outcome] = await run(admin.reassignPartitions([{ topic, partition: 0, replicas: [1, 2, 3] }]));
+    assert.ok(outcome!.ok);
+    await restart(world.host(3));
+    assert.deepEqual(contentOf(world.host(3)), ['kept']);
+  });
+}
