@@ -74,7 +74,7 @@ export class DirectoryFiles implements FileSystem, FileOwner {
       (this.#options.wantsThreads() && this.#threads.isEnabled?.() !== false) ||
       this.isBehind ||
       this.changes.failure !== undefined ||
-      this.changes.failedPartitions.untoldCount > 0
+      this.changes.failedPartitions.stillOnlineCount > 0
     );
   }
 
@@ -102,7 +102,7 @@ export class DirectoryFiles implements FileSystem, FileOwner {
     this.background.stop(failure);
   }
 
-  /** The caller must hear of a missing file now, because a pending change that fails takes its log offline. */
+  /** Throws now if the file is missing, because a pending change that fails later takes its log offline. */
   #require(path: string): void {
     if (!this.exists(path) || this.#doomed.has(path) || this.#doomed.has(dirname(path))) throw missing(path);
   }

@@ -13,8 +13,8 @@ export interface PartitionListener {
 }
 
 export class FailedPartitions {
-  /** The number of logs that have yet to hear of their failure. */
-  untoldCount = 0;
+  /** The number of failed partitions whose logs are not offline yet. */
+  stillOnlineCount = 0;
   readonly #root: string;
   readonly #listener: PartitionListener | undefined;
   readonly #clock: Clock;
@@ -36,11 +36,11 @@ export class FailedPartitions {
     const partition = this.#partitionOf(path);
     if (partition === undefined || this.#listener?.survives(error, partition) !== true) return false;
     this.#errors.set(partition, error);
-    this.untoldCount++;
+    this.stillOnlineCount++;
     // Later, because the log may be in the middle of another change.
     this.#clock.afterTurn(() => {
       this.#listener!.onFailure(error, partition);
-      this.untoldCount--;
+      this.stillOnlineCount--;
     });
     return true;
   }
