@@ -19,8 +19,24 @@ export async function until(
   what: string | (() => string) = String(condition),
   options: WaitOptions = {},
 ): Promise<void> {
-  if (await poll(condition, (holds) => holds, options)) return;
-  throw new Error(`gave up waiting: ${typeof what === 'string' ? what : what()}`);
+  let cause: unknown;
+  const attempt = async (): Promise<boolean> => {
+    try {
+      return await condition();
+    } catch (error) {
+      if (!isRemovedWhileListed(error)) throw error;
+      cause = error;
+      return false;
+    }
+  };
+  if (await poll(attempt, (holds) => holds, options)) return;
+  throw new Error(`gave up waiting: ${typeof what === 'string' ? what : what()}`, { cause });
+}
+
+/** Brokers remove directories in other threads, so a recursive listing can find one that is gone when it enters it. */
+function isRemovedWhileListed(error: unknown): boolean {
+  const { code, syscall } = error as NodeJS.ErrnoException;
+  return code === 'ENOENT' && syscall === 'scandir';
 }
 
 /** Repeats `attempt` until it does not throw, and rejects with its last error if it never succeeds. */
