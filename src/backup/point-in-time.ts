@@ -19,7 +19,7 @@ import {
   timeOfCut,
   withinSavedRecords,
 } from './manifest.ts';
-import { withoutJobProgress } from './parts/queues.ts';
+import { hasShareProgress, withoutJobProgress } from './parts/queues.ts';
 import { readBatches, withoutExpired } from './verify.ts';
 
 export interface TimeOptions {
@@ -50,11 +50,17 @@ export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeO
   const topics = [...new Map([...later!, ...earlier!]).values()].filter(
     ({ name, id }) => name !== SCHEMAS_TOPIC && (options.topics?.(name, id) ?? true),
   );
+  const hasOffsets = options.groups !== false && haveGroupsMoved(before, after, topics);
+  // The progress of the next backup would skip the records that the groups have read since the time.
+  if (before === undefined && (hasOffsets || (options.groups !== false && hasShareProgress(after, topics)))) {
+    throw new SluiceError('BACKUP_NOT_FOUND', 'no backup has the group offsets of the given time', {
+      remedy: 'Give a time after the oldest backup, or restore only the records with --no-groups.',
+    });
+  }
   const cutting = { timeMs, commits: MAX_COMMITS, missing: [] };
   const logs: CutLog[][] = [];
   for (const topic of topics) logs.push(await cutTopic(job, earlier!.get(topic.name), later!.get(topic.name), cutting));
 
-  const hasOffsets = options.groups !== false && haveGroupsMoved(before, after, topics);
   const undone = chooseUndone(job, logs.flat(), before, hasOffsets);
   const cut = topics.map(
     (topic, at): SavedTopic => ({
@@ -207,15 +213,6 @@ function chooseUndone(
 ): Set<Commit> {
   const all = logs.flatMap(({ commits = [] }) => commits);
   const beyond = logs.flatMap(({ saved, commits = [] }) => commits.filter(({ offset }) => offset >= saved.endOffset));
-  if (before === undefined && hasOffsets && beyond.length > 0) {
-    throw new SluiceError(
-      'BACKUP_NOT_FOUND',
-      'no backup has the group offsets that fit the transactions at the given time',
-      {
-        remedy: 'Give a time after the oldest backup, or restore only the records with --no-groups.',
-      },
-    );
-  }
   const hasUnknownParts =
     logs.some(({ commits }) => commits === undefined) ||
     before?.topics.some(({ partitions }) => partitions.some(({ files }) => files.some((file) => file.undoneCommits)));

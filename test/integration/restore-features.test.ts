@@ -113,6 +113,61 @@ describe('a restore', { concurrency: 2 }, () => {
     assert.equal(await used.decode('failed-visits'), '{"pages":1}');
   });
 
+  it('prints how to skip the schema ids that the lost cluster has given out since', async (context) => {
+    const [source, target] = await Promise.all([start(context), start(context)]);
+    await source.writeAvro('payments', 'cents');
+    await source.backUp();
+    const restore = ['backup', 'restore', source.backups];
+    const { stderr } = await new SluiceCommand({ brokers: target.address }).run(restore);
+    await target.sluice(/ids from 2 on.*: sluice (config .*)/.exec(stderr)![1]!);
+    await target.writeAvro('logins', 'userId');
+    assert.match(await target.sluice('schemas get logins-value --json'), /"id": ?1003\b/);
+    assert.equal(await target.decode('payments'), '{"cents":1990}');
+  });
+
+  it('gives another cluster the newer jobs of a bucket, but only the progress of the backup', async (context) => {
+    const [source, target, bare] = await Promise.all([start(context), start(context), start(context)]);
+    const queue = source.client.queue<string>('mails');
+    await source.admin.createQueue('mails', { partitions: 1 });
+    await source.configure('mails', TIERED);
+    void queue.process(({ value }) => source.write('sent', value));
+    const run = (id: string) => queue.add(id, { id }).then(() => queue.result(id));
+    await run('saved');
+    await source.backUp();
+    await run('newer');
+    await queue.close();
+    await source.untilTiered('mails');
+
+    const restore = `backup restore ${source.backups} --tier ${source.site.url}`;
+    const statesIn = ({ client }: typeof source, name: string) =>
+      Promise.all(['saved', 'newer'].map(async (id) => (await client.queue(name).get(id))?.state));
+    await target.sluice(restore);
+    assert.deepEqual(await target.read('sent'), ['saved']);
+    assert.deepEqual(await statesIn(target, 'mails'), ['done', 'waiting']);
+    await source.sluice(`${restore} --topic mails --as letters --no-groups`);
+    const letters = await source.client.queue('letters').list({ state: 'waiting' });
+    assert.deepEqual(letters.jobs, []);
+    await bare.refuses(`tier restore ${source.site.url}`, /queue mails has only the newest progress/);
+    await bare.sluice(`tier restore ${source.site.url} --allow-incomplete`);
+    assert.deepEqual(await statesIn(bare, 'mails'), ['done', 'done']);
+  });
+
+  it('to a time before the first backup sets no group beyond what it had read', async (context) => {
+    const [source, target] = await Promise.all([start(context), start(context)]);
+    await Promise.all(['orders', 'tasks'].map((topic) => source.write(topic, 'unread')));
+    const timeMs = Date.now();
+    await until(() => Date.now() > timeMs);
+    await source.commit('billing', 'orders', 1n);
+    await source.admin.resetShareGroupOffsets('workers', [{ topic: 'tasks', partition: 0, offset: 1n }]);
+    await source.backUp();
+    for (const topic of ['orders', 'tasks']) {
+      const restore = `backup restore ${source.backups} --until ${timeMs} --topic ${topic}`;
+      await target.refuses(restore, /no backup has the group offsets of the given time.*--no-groups/s);
+      await target.sluice(`${restore} --no-groups`);
+      assert.deepEqual(await target.read(topic), ['unread']);
+    }
+  });
+
   it('refuses tiered records whose schemas are saved nowhere', async (context) => {
     const [source, target] = await Promise.all([start(context), start(context)]);
     await source.create('payments');

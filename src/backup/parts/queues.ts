@@ -8,7 +8,7 @@ import { isOutage } from '../../client/silent-brokers.ts';
 import type { ShareProgress } from '../../protocol/apis/sluice-export-progress.ts';
 import { JobAction, sluiceJobs } from '../../protocol/apis/sluice-jobs.ts';
 import { type ClusterJob, MAX_PARALLEL, someOf } from '../job.ts';
-import { type Configs, isJobQueue, type Manifest, type SavedConfigs } from '../manifest.ts';
+import { type Configs, isJobQueue, type Manifest, type SavedConfigs, type SavedTopic } from '../manifest.ts';
 import type { BackupPart, SavedScope, SavingJob } from '../parts.ts';
 import type { PartPlan, PlanningJob, RestoreScope } from '../restore/scope.ts';
 import { acceptedConfigs, alterAll } from '../restore/settings.ts';
@@ -58,6 +58,12 @@ export function withoutJobProgress(manifest: Manifest): Manifest['parts'] {
   };
   const queues = queuesIn(manifest).map((queue) => ({ ...queue, positions: queue.positions.map(atStart) }));
   return { ...manifest.parts, [queuesPart.name]: queues };
+}
+
+/** Whether a share group has a place in one of the topics. Job queues do not count, because their logs have the progress. */
+export function hasShareProgress(manifest: Manifest, topics: readonly SavedTopic[]): boolean {
+  const names = new Set(topics.filter((topic) => !isJobQueue(topic)).map(({ name }) => name));
+  return queuesIn(manifest).some(({ positions }) => positions.some(({ topic }) => names.has(topic)));
 }
 
 /** Also asks for the queues of the last backup, because a list silently lacks those that the user may no longer see. */

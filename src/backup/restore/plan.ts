@@ -14,6 +14,7 @@ import { BACKUP_PARTS } from '../parts/all.ts';
 import { consumerGroupsPart } from '../parts/consumer-groups.ts';
 import { unsavedQueuesPart } from '../parts/unsaved-queues.ts';
 import type { Settings } from '../save-settings.ts';
+import { withSavedJobProgress } from './job-progress.ts';
 import { savedBatches } from './saved-batches.ts';
 import {
   cannotRestore,
@@ -58,7 +59,7 @@ export async function planRestore(given: ClusterJob, source: Source, options: Re
   const added = parts.flatMap(({ topics = [] }) => topics);
   const topics = [
     ...added.map((topic) => withChanges(job, topic, { ...options, configs: {}, resetConfigs: [] })),
-    ...selected.map((topic) => withChanges(job, topic, options)),
+    ...selected.map((topic) => withChanges(job, withSavedJobProgress(job, scope, topic), options)),
   ];
   if (!options.allowExpired) checkRetention(topics, job.cluster.dependencies.clock.wallMs());
   const settings = await planSettings(job, scope);

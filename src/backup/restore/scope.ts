@@ -60,6 +60,8 @@ export interface SourceTopic extends SavedTopic {
   readonly notes?: readonly string[];
   /** By partition. The records from there on come from the bucket, and the schemas and the cut of the backup do not cover them. */
   readonly backupEnds?: readonly Offset[] | undefined;
+  /** By partition. The job progress of the backup ends there. Undefined if retention may have removed its beginning. */
+  readonly backupFactsEnds?: readonly Offset[] | undefined;
   /** Its configs tell the brokers where the records are, and none is copied. */
   readonly isAttached?: boolean;
   /** The backup lacks the topic, or has other records under its name. */

@@ -246,12 +246,16 @@ function joinTopic(stored: StoredTopic, saved: SavedTopic | undefined, leading: 
   const lost = partitions.flatMap(({ gaps = [] }, at) =>
     gaps.map((gap) => `${name}-${at} lacks the offsets ${gap.baseOffset} to ${gap.endOffset - 1}`),
   );
+  const olds = partitions.map((_, at) => saved?.partitions[at]);
+  const hasSavedStart = partitions.every(({ startOffset }, at) => startOffset <= (olds[at]?.startOffset ?? 0));
   const records = {
     partitions,
     gaps: [...new Set([...stored.problems, ...lost])],
     backupEnds: saved?.partitions.map(({ endOffset, files }) =>
       files.flatMap((file) => file.undoneCommits ?? []).reduce((least, each) => Math.min(least, each), endOffset),
     ),
+    backupFactsEnds:
+      saved !== undefined && hasSavedStart ? olds.map((old) => old?.factsEndOffset ?? old?.endOffset ?? 0) : undefined,
   };
   if (saved !== undefined && (leading === 'backup' || description === undefined)) return { ...saved, ...records };
   const configs = Object.fromEntries(

@@ -24,7 +24,7 @@ import type { RegistryState, SchemaVersion } from '../store/registry-state.ts';
 import { StoredSchemas } from '../store/stored-schemas.ts';
 import { contextOf, DEFAULT_CONTEXT } from '../store/subjects.ts';
 import { allVersions, contentsOf, hasSchemaOf, neededContents, subjectsOf, versionsNamed } from './needed-schemas.ts';
-import { placeholders } from './reserved-ids.ts';
+import { noteLaterIds, placeholders } from './reserved-ids.ts';
 import { namedSchemas, type SchemaName, savedRecords } from './saved-records.ts';
 
 /** A registry counts upwards. An id that is further ahead is other binary data, or comes from another registry. */
@@ -37,14 +37,17 @@ async function plan(job: PlanningJob, scope: RestoreScope): Promise<PartPlan> {
   const { source, options, existing } = scope;
   const topics = scope.topics.filter(({ savedName }) => savedName !== SCHEMAS_TOPIC);
   const mergesAll = !options.skipExisting && scope.skipped.some(({ name }) => name === SCHEMAS_TOPIC);
-  if (options.offsetsOnly || (topics.length === 0 && !mergesAll)) return {};
+  const isSelected = scope.topics.some(({ name }) => name === SCHEMAS_TOPIC);
+  if (options.offsetsOnly || (topics.length === 0 && !mergesAll && !isSelected)) return {};
   const found = source.manifest.topics.find(({ name }) => name === SCHEMAS_TOPIC);
   const savedTopic = found && toRestore(source, found);
   const saved = new StoredSchemas(silentLogger);
   for await (const { key, value, offset } of savedTopic ? savedRecords(job, source, savedTopic, 'all') : [])
     saved.replay(key, value, offset);
   await checkUnknownIds(job, scope, topics, savedTopic && saved);
-  if (savedTopic === undefined || scope.topics.some(({ name }) => name === SCHEMAS_TOPIC)) return {};
+  if (savedTopic === undefined) return {};
+  if (!existing.has(SCHEMAS_TOPIC)) await noteLaterIds(job, saved);
+  if (isSelected) return {};
   const renamesSubjects = topics.some((topic) => topic.name !== topic.savedName && subjectsOf(saved, topic).size > 0);
   if (existing.has(SCHEMAS_TOPIC) || (renamesSubjects && (await hasRegistry(job))))
     return planMerge(job, scope, saved, topics, mergesAll);
