@@ -97,7 +97,9 @@ function hostOf(
  * would bring deleted keys back. No committed record depends on that log, because the replica cannot be elected.
  */
 function mayBeGivenBack(now: PartitionImage, before: PartitionImage | undefined, brokerId: BrokerId): boolean {
-  if (!now.addingReplicas.includes(brokerId) || before?.addingReplicas.includes(brokerId) === true) return false;
+  // Without a leader, an unclean election may need this log, so the decision waits for one.
+  const isDecided = before?.addingReplicas.includes(brokerId) === true && before.leader !== NO_LEADER;
+  if (!now.addingReplicas.includes(brokerId) || isDecided) return false;
   return (
     now.leader !== NO_LEADER && ![...now.isr, ...now.eligibleLeaderReplicas, ...now.lastKnownElr].includes(brokerId)
   );

@@ -147,3 +147,29 @@ for (const quorum of ['raft', 'zookeeper'] as const) {
     assert.deepEqual(contentOf(world.host(3)), ['kept']);
   });
 }
+
+test('a replica that is given back while its partition has no leader brings back no deleted key', async (context) => {
+  const { world, admin, run, send, commit, keepWriting, restart } = await startCluster(context, 'raft');
+  const [absent, other, last] = [world.host(3), world.host(2), world.host(1)];
+  await commit('filler');
+  await send('deleted', 'x');
+  await send('kept', 'x');
+  await keepWriting();
+  await restart(absent);
+  absent.kill();
+  await run(admin.reassignPartitions([{ topic, partition: 0, replicas: [1] }]));
+  await send('deleted', null);
+  await keepWriting();
+  await keepWriting();
+  assert.deepEqual(contentOf(last), ['kept']);
+  await run(admin.reassignPartitions([{ topic, partition: 0, replicas: [1, 3] }]));
+  last.kill();
+  await world.runFor(1000);
+  absent.start();
+  const leader = () => other.services!.quorum.image().topics.byName.get(topic)!.partitions[0]!.leader;
+  assert.ok(await world.runUntil(() => absent.hasStarted && leader() < 0, 60_000));
+  assert.ok(contentOf(absent).includes('deleted'), 'an unclean election could still use the log');
+  last.start();
+  assert.ok(await world.runUntil(() => absent.replica(topic, 0)?.state.inSyncReplicas.length === 2, 60_000));
+  assert.deepEqual(contentOf(absent), ['kept']);
+});
