@@ -22,6 +22,7 @@ import type { VerificationRequest } from '../storage/producers/transaction-verif
 import type { CostlyBatch } from '../storage/record-work/record-cost.ts';
 import type { RemoteLog } from '../storage/remote/remote-log.ts';
 import { type CommitWait, CommitWaits } from './commit-waits.ts';
+import type { EndChecks } from './end-checks.ts';
 import type { FollowerProgress } from './follower-progress.ts';
 import { type LeaderEnvironment, Leadership } from './leadership.ts';
 import { missedCut } from './missed-cut.ts';
@@ -62,6 +63,8 @@ export interface PartitionOptions {
   readonly throttle?: PartitionThrottle;
   /** Shared by all partitions of the topic. */
   readonly statistics?: TopicStatistics;
+  /** Set if the log may have lost its end, because the broker has stopped uncleanly. */
+  readonly endChecks?: EndChecks | undefined;
 }
 
 const UNKNOWN_BYTES = Number.POSITIVE_INFINITY;
@@ -85,6 +88,10 @@ export class Partition implements ServedPartition {
   #dropListeners: Set<() => void> | undefined;
   #state: PartitionState;
   #leadership: Leadership | undefined;
+  /** Set until this replica has led, or was in sync with another one. */
+  #endChecks: EndChecks | undefined;
+  /** The controller has elected this replica, but it does not lead before its `EndChecks` agree. */
+  #isCheckingEnd = false;
   #writeWaits: CommitWaits | undefined;
   #commitWaits: CommitWaits | undefined;
   /** DeleteRecords requests that wait until all replicas have deleted the records. */
@@ -127,7 +134,8 @@ export class Partition implements ServedPartition {
     this.log.updateHighWatermark(Math.min(Math.max(committed, startOffset), endOffset));
     this.log.onTrim(this.#noteTrim);
     this.#state = options.state;
-    if (this.#canLead(options.state)) this.#lead(options.state, { isNewEpoch: true });
+    this.#endChecks = options.endChecks;
+    if (this.#canLead(options.state)) this.#takeLead(options.state, { isNewEpoch: true });
   }
 
   /** Read this again after every `await`: a move to another log directory replaces the log. */
@@ -217,12 +225,47 @@ export class Partition implements ServedPartition {
     if (this.#isRemoved) return;
     if (state.partitionEpoch < known.partitionEpoch || state.leaderEpoch < known.leaderEpoch) return;
     const isNewEpoch = state.leaderEpoch !== known.leaderEpoch;
-    if (this.#canLead(state)) this.#lead(state, { isNewEpoch });
+    if (this.#canLead(state)) this.#takeLead(state, { isNewEpoch });
     else this.#stopLeading(state, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    if (state.inSyncReplicas.length > 1 && state.inSyncReplicas.includes(this.#brokerId)) this.#forgetEndChecks();
     if (isNewEpoch) this.#leadershipChanged();
   }
 
+  #takeLead(state: PartitionState, { isNewEpoch }: { readonly isNewEpoch: boolean }): void {
+    const isLastInSync = state.inSyncReplicas.length === 1 && state.replicas.length > 1;
+    // The way back of a mirror cuts committed records, so a longer log can be an outdated one.
+    const mayBeCut = this.policy.savedEpochs !== undefined || this.policy.copyId !== undefined;
+    if (this.#isCheckingEnd && !isNewEpoch) this.#state = state;
+    else if (this.#endChecks !== undefined && isLastInSync && !mayBeCut && !this.log.isRemoteOnly) {
+      this.#state = state;
+      this.#isCheckingEnd = true;
+      this.#endChecks.begin(this);
+    } else this.#lead(state, { isNewEpoch });
+  }
+
+  get isCheckingEnd(): boolean {
+    return this.#isCheckingEnd;
+  }
+
+  /** For `EndChecks`: no other replica has more, or none of those can lead. */
+  leadAfterCheck(): void {
+    if (this.#canLead(this.#state)) this.#lead(this.#state, { isNewEpoch: true });
+    else this.#forgetEndChecks();
+    this.#leadershipChanged();
+  }
+
+  #endCheck(): void {
+    this.#endChecks?.end(this);
+    this.#isCheckingEnd = false;
+  }
+
+  #forgetEndChecks(): void {
+    this.#endCheck();
+    this.#endChecks = undefined;
+  }
+
   #lead(state: PartitionState, { isNewEpoch }: { readonly isNewEpoch: boolean }): void {
+    this.#forgetEndChecks();
     // If this broker missed an epoch, another broker led in it and followers may have truncated their logs.
     const isNewLeader = this.#leadership === undefined || state.leaderEpoch > this.#state.leaderEpoch + 1;
     this.#state = state;
@@ -246,6 +289,7 @@ export class Partition implements ServedPartition {
   /** Responds to waiting requests with `errorCode`. */
   #stopLeading(state: PartitionState, errorCode: ErrorCode): void {
     this.#state = state;
+    this.#endCheck();
     this.#leadership?.end();
     this.#leadership = undefined;
     this.#committedTo = 0;
@@ -558,6 +602,10 @@ export class Partition implements ServedPartition {
 
   #read(fetch: PartitionFetch, params: FetchParams, limits: ReadLimits): ReadResult {
     const { follower } = params;
+    if (this.#isCheckingEnd) {
+      if (follower !== undefined) this.#endChecks?.recordFetch(this, follower, fetch);
+      return failedRead(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    }
     const allowsFollowers = follower === undefined && params.allowsFollowers === true;
     const epochError = this.checkLeaderEpoch(fetch.currentLeaderEpoch, { allowsFollowers });
     if (epochError !== ErrorCode.NONE) return failedRead(epochError);

@@ -10,6 +10,7 @@ import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { Log } from '../storage/log/log.ts';
 import type { LogConfig } from '../storage/log/log-config.ts';
 import type { BusyFollowers } from './busy-followers.ts';
+import type { EndChecks } from './end-checks.ts';
 import type { LeaderEnvironment } from './leadership.ts';
 import { LogBacklog } from './log-backlog.ts';
 import { Partition } from './partition.ts';
@@ -63,6 +64,7 @@ export interface ReplicasDependencies {
   /** Finds a throttle that replaces the one in a follower's configs. */
   readonly copyThrottle?: ((partition: TopicPartition) => ReplicationThrottle | undefined) | undefined;
   readonly statistics: ReplicaStatistics;
+  readonly endChecks: EndChecks;
 }
 
 /** An assigned partition whose log is not created yet. */
@@ -104,6 +106,7 @@ export class Replicas implements ServedPartitions {
   readonly #throttle: PartitionThrottle;
   readonly #copyThrottle: ReplicasDependencies['copyThrottle'];
   readonly #backlog: LogBacklog;
+  readonly #endChecks: EndChecks;
   /** Removed partitions whose logs wait for their deletion, by name. None of them is hosted. */
   readonly #obsolete = new Map<string, TopicPartition>();
   #count = 0;
@@ -122,6 +125,7 @@ export class Replicas implements ServedPartitions {
     this.#environment = dependencies.environment;
     this.busyFollowers = this.#environment.busyFollowers;
     this.#fetchers = dependencies.fetchers;
+    this.#endChecks = dependencies.endChecks;
     this.#copyThrottle = dependencies.copyThrottle;
     this.#throttle = dependencies.throttle;
     this.statistics = dependencies.statistics;
@@ -207,12 +211,13 @@ export class Replicas implements ServedPartitions {
   }
 
   #updateFetching(partition: Partition): void {
-    this.#notifyChanged(partition);
-    if (partition.isLeader || partition.log.failure !== undefined) this.#fetchers.unfollow(partition);
+    this.notifyChanged(partition);
+    const { isLeader, isCheckingEnd, log } = partition;
+    if (isLeader || isCheckingEnd || log.failure !== undefined) this.#fetchers.unfollow(partition);
     else this.#fetchers.follow(partition);
   }
 
-  #notifyChanged(partition: Partition): void {
+  notifyChanged(partition: Partition): void {
     for (const listener of this.#listeners) listener.onPartitionChanged?.(partition);
   }
 
@@ -256,6 +261,7 @@ export class Replicas implements ServedPartitions {
         highWatermark: this.#logs.checkpointedHighWatermark(id) ?? 0,
         throttle: this.#throttleOf(id, config),
         statistics: this.statistics.topic(id.topic),
+        endChecks: hasLog && this.#logs.previousBrokerEpoch < 0 ? this.#endChecks : undefined,
       },
       this.#environment,
     );
@@ -347,7 +353,7 @@ export class Replicas implements ServedPartitions {
     const hosted = this.#topics.get(log.topic)?.get(log.partition);
     if (!(hosted instanceof Partition)) return;
     hosted.replaceLog(log);
-    this.#notifyChanged(hosted);
+    this.notifyChanged(hosted);
   }
 
   /** Applies a new configuration to all partitions of a topic. */
@@ -360,7 +366,7 @@ export class Replicas implements ServedPartitions {
       partition.log.setConfig(config.log);
       partition.throttle = this.#throttleOf(partition, config);
       partition.setMinInSyncReplicas(config.minInSyncReplicas);
-      this.#notifyChanged(partition);
+      this.notifyChanged(partition);
     }
   }
 

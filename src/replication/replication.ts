@@ -8,10 +8,12 @@ import type { NodeConnection } from '../network/nodes/node-connection.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import { applyDelta, applyImage } from './apply-metadata.ts';
 import { BusyFollowers } from './busy-followers.ts';
+import { EndChecks } from './end-checks.ts';
 import type { FetcherSettings } from './fetcher/fetcher-dependencies.ts';
 import { FetcherPool } from './fetcher/fetcher-pool.ts';
 import { type AlterPartition, IsrProposalQueue } from './isr-proposals.ts';
 import type { LeaderEnvironment } from './leadership.ts';
+import type { Partition } from './partition.ts';
 import { combinePartitionMessages, type PartitionLogMessages } from './partition-log-messages.ts';
 import { askOtherReplicas } from './replica-compaction.ts';
 import { Replicas, type ReplicasDependencies, type TopicLookup } from './replicas.ts';
@@ -51,6 +53,7 @@ export class Replication {
   readonly #statistics = new ReplicaStatistics();
   readonly #busyFollowers = new BusyFollowers();
   readonly #fetchers: FetcherPool;
+  readonly #endChecks: EndChecks;
   #fetchersPerLeader: number;
   #checkTimer: Timer | undefined;
   #lastRetryMs = 0;
@@ -73,6 +76,12 @@ export class Replication {
       settings: () => fetcherSettings(config()),
       fetchersPerLeader: () => config().get('num.replica.fetchers'),
     });
+    const environment = this.#leaderEnvironment();
+    const onLead = (partitions: readonly Partition[]): void => {
+      for (const partition of partitions) this.replicas.notifyChanged(partition);
+      this.#onLogsCreated?.();
+    };
+    this.#endChecks = new EndChecks({ brokerId }, { ...environment, openChannel, onLead });
     this.replicas = new Replicas(
       { brokerId },
       {
@@ -81,7 +90,8 @@ export class Replication {
         logger,
         clock,
         fetchers: this.#fetchers,
-        environment: this.#leaderEnvironment(),
+        environment,
+        endChecks: this.#endChecks,
         statistics: this.#statistics,
         copyThrottle: dependencies.copyThrottle?.((limit) => this.#throttle(limit)),
         throttle: {
@@ -130,7 +140,7 @@ export class Replication {
 
   /**
    * Starts the periodic checks for lagging followers and for logs that could not be created. `onLogsCreated` is called when such logs,
-   * or those of a large change, exist at last, which no change of the metadata announces.
+   * or those of a large change, exist at last, or when a partition leads after the check of its end. No change of the metadata announces that.
    */
   start(onLogsCreated?: () => void): void {
     this.#onLogsCreated = onLogsCreated;
@@ -168,6 +178,7 @@ export class Replication {
   stop(): void {
     this.#checkTimer?.cancel();
     this.#fetchers.stop();
+    this.#endChecks.stop();
     this.#proposals.stop();
     this.replicas.stop();
     this.#messages.flush();

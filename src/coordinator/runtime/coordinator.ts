@@ -58,7 +58,7 @@ export abstract class Coordinator<State extends ShardState<Rec>, Rec> {
     for (const index of this.#shards.keys()) if (index >= partitions.length) this.#unload(index);
     partitions.forEach(({ leader }, index) => {
       const found = leader === brokerId ? findPartition(index) : undefined;
-      if (typeof found === 'object') this.#load(found);
+      if (typeof found === 'object' && found.isLeader) this.#load(found);
       else this.#unload(index);
     });
   }

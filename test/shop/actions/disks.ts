@@ -111,6 +111,32 @@ export const DISK_ACTIONS: readonly Action[] = [
     },
   },
   {
+    name: 'the last in-sync broker comes back from a snapshot that was made while it ran',
+    needs: { nodes: ['dedicated', 'zookeeper'] },
+    async run(site, shop) {
+      await site.leadWith(1);
+      site.whileSuspended(1, () => copyDirectory(site.path(1), shop.path('snapshot')));
+      await shop.trade();
+      await site.kill([2, 3]);
+      await until(async () => (await site.partitions()).every(({ inSync }) => inSync.length <= 1));
+      await site.kill([1]);
+      copyDirectory(shop.path('snapshot'), site.path(1));
+      await site.start(site.brokers);
+      await site.leadWith(1);
+      assert.ok(site.log(1).includes('The log has lost its end'));
+    },
+  },
+  {
+    name: 'the indexes of aborted transactions are removed on all nodes',
+    beginsStopped: true,
+    async run(site) {
+      const indexes = filesOf(site, site.brokers, /\.txnindex$/);
+      assert.ok(indexes.length > 0);
+      for (const file of indexes) rmSync(file);
+      await site.start();
+    },
+  },
+  {
     name: 'a snapshot of the disks is rolled back on all nodes',
     beginsStopped: true,
     async run(site, shop) {
@@ -230,16 +256,19 @@ export async function rollBack(site: Site, shop: Shop, work: () => Promise<unkno
   await site.start();
 }
 
+function filesOf(site: Site, ids: readonly number[], names: RegExp): string[] {
+  return ids
+    .flatMap((id) => site.logDirectories(id))
+    .flatMap((path) =>
+      readdirSync(path, { recursive: true, encoding: 'utf8' })
+        .filter((name) => names.test(name))
+        .map((name) => join(path, name)),
+    );
+}
+
 /** The returned function cuts off what was written since, and leaves a torn batch. The metadata is always synced. */
 function noteSegments(site: Site, ids: readonly number[], names = /^(?!__cluster_metadata).*\d{20}\.log$/): () => void {
-  const files = () =>
-    ids
-      .flatMap((id) => site.logDirectories(id))
-      .flatMap((path) =>
-        readdirSync(path, { recursive: true, encoding: 'utf8' })
-          .filter((name) => names.test(name))
-          .map((name) => join(path, name)),
-      );
+  const files = () => filesOf(site, ids, names);
   const sizeOf = (file: string) => statSync(file, { throwIfNoEntry: false })?.size ?? 0;
   const sizes = new Map(files().map((file) => [file, sizeOf(file)]));
   const tornBytes = 30;

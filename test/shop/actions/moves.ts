@@ -1,7 +1,8 @@
 /** Replicas move between brokers and between disks. The broker is then killed, so that it has to recover the copies. */
 import assert from 'node:assert/strict';
 import { REPLICATED } from '../layout.ts';
-import { type Site, SPARE_NODE } from '../site.ts';
+import { type Site, SPARE_NODE, succeeded } from '../site.ts';
+import { compactedTopic, deleteKey } from '../state/topics.ts';
 import type { Action } from './action.ts';
 import { SEVERAL } from './disks.ts';
 
@@ -19,6 +20,21 @@ export const MOVE_ACTIONS: readonly Action[] = [
       await site.sluice('cluster drain 3 --execute --watch');
       await killAndLead(site, SPARE_NODE);
       assert.ok((await site.partitions()).every(({ replicas }) => !replicas.includes(3)));
+    },
+  },
+  {
+    name: 'a compacted replica is taken from a stopped broker, and given back after a key was deleted',
+    needs: REPLICATED,
+    async run(site, shop) {
+      const move = async (replicas: number[]) =>
+        succeeded(await site.admin.reassignPartitions([{ topic: 'prices', partition: 0, replicas }]));
+      const notes = shop.notes(compactedTopic);
+      await site.stop([3]);
+      await move([1, 2]);
+      await shop.visit((visit) => deleteKey(visit, 'prices', 'lamp', notes));
+      await move([1, 2, 3]);
+      await site.start([3]);
+      await site.leadWith(3);
     },
   },
   {

@@ -6,6 +6,7 @@ import { assertRecords, createTopic, type Noted, read, write } from './records.t
 import { DAY_MS, type State, topicRights, type Visit } from './state.ts';
 
 const PARTITIONS = [0, 1, 2].map((partition) => ({ partition }));
+const EAGER_COMPACTION = { 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0', 'delete.retention.ms': '0' };
 
 export const plainTopic: State<Noted[]> = {
   name: 'plain topic',
@@ -94,11 +95,26 @@ async function writeToTier(visit: Visit): Promise<Noted[]> {
 
 /** The log gets gaps at its start and in its middle, and a deleted key whose tombstone is gone. */
 async function stockCompacted(visit: Visit, name: string, laterPolicy: string): Promise<Noted[]> {
-  const eager = { 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0', 'delete.retention.ms': '0' };
-  await createTopic(visit, name, { 'cleanup.policy': 'compact', ...eager });
+  await createTopic(visit, name, { 'cleanup.policy': 'compact', ...EAGER_COMPACTION });
   const keys = ['tea', 'deleted', 'lamp', 'tea', 'tea'].map((key) => ({ key }));
   const written = await write(visit, name, [...keys, { key: 'deleted', value: null }]);
   const notes = [written[2]!, written[4]!];
+  await untilCompacted(visit, name, notes, laterPolicy);
+  return notes;
+}
+
+/** Resolves when the running replicas have neither the key nor its tombstone. */
+export async function deleteKey(visit: Visit, name: string, key: string, notes: Noted[]): Promise<void> {
+  succeeded(await visit.admin.alterConfigs([{ type: 'topic', name, set: EAGER_COMPACTION }]));
+  await write(visit, name, [{ key, value: null }]);
+  notes.splice(
+    notes.findIndex((each) => each.key === key),
+    1,
+  );
+  await untilCompacted(visit, name, notes, 'compact');
+}
+
+async function untilCompacted(visit: Visit, name: string, notes: Noted[], laterPolicy: string): Promise<void> {
   // Each replica compacts by itself, and any of them may lead later.
   const isCompacted = async () => {
     const directories = await visit.admin.describeLogDirectories();
@@ -113,7 +129,6 @@ async function stockCompacted(visit: Visit, name: string, laterPolicy: string): 
   await until(isCompacted, `${name} is compacted`, { pauseMs: 200 });
   const set = { 'cleanup.policy': laterPolicy, 'segment.ms': String(DAY_MS) };
   succeeded(await visit.admin.alterConfigs([{ type: 'topic', name, set, remove: ['delete.retention.ms'] }]));
-  return notes;
 }
 
 async function checkLog(visit: Visit, topic: string, notes: Noted[], startOffset = 0n): Promise<void> {

@@ -25,7 +25,9 @@ export const handleOffsetForLeaderEpoch = (services: BrokerServices) =>
       ): EpochEndOffset => {
         const found = services.replicas.find(topic, partition);
         if (typeof found === 'number') return { partition, errorCode: found };
-        const errorCode = found.checkLeaderEpoch(currentLeaderEpoch);
+        // Unlike in Kafka, a follower responds to a broker in its epoch: a leader compares their logs after an unclean stop.
+        const allowsFollowers = request.replicaId >= 0 && currentLeaderEpoch >= 0;
+        const errorCode = found.checkLeaderEpoch(currentLeaderEpoch, { allowsFollowers });
         if (errorCode !== ErrorCode.NONE) return { partition, errorCode };
         const { epoch, endOffset } = found.endOffsetForEpoch(leaderEpoch);
         return { partition, errorCode: ErrorCode.NONE, leaderEpoch: epoch, endOffset };
