@@ -106,6 +106,8 @@ export interface SavedGroup {
 
 export interface SavedOffset extends TopicPartition {
   readonly offset: Offset;
+  /** The digits of an offset beyond 2^53. A restore commits it instead of `offset`. */
+  readonly exactOffset?: string;
   readonly metadata: string;
 }
 
@@ -319,7 +321,10 @@ const TOPIC = fields<SavedTopic>(
   {},
 );
 
-const OFFSET = fields<SavedOffset>({ topic: text, partition: count, offset: count, metadata: text }, {});
+const OFFSET = fields<SavedOffset>(
+  { topic: text, partition: count, offset: count, metadata: text },
+  { exactOffset: matching('an offset', /^\d{16,19}$/) },
+);
 
 const MANIFEST = fields<Manifest>(
   {

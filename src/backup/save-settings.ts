@@ -1,5 +1,7 @@
 /** Reads all that a backup contains besides records. What the cluster does not offer becomes a note. */
+
 import { SluiceError } from '../base/errors.ts';
+import { offsetFields } from '../base/exact-values.ts';
 import { inParallel } from '../base/scheduling/semaphore.ts';
 import { describeAcls } from '../client/admin/acls.ts';
 import { fromBrokers } from '../client/admin/availability.ts';
@@ -203,7 +205,7 @@ export async function saveGroups(job: SavingJob, earlier: readonly SavedGroup[])
     const offsets = found.map(({ topic, partition, offset, metadata }) => ({
       topic,
       partition,
-      offset: Number(offset),
+      ...offsetFields(offset),
       metadata,
     }));
     groups.push({ id, offsets });

@@ -1,4 +1,5 @@
 /** Finds the ends of logs, and the first record at or after a time, by asking the partitions' leaders. */
+import { timestampFields } from '../base/exact-values.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../base/units.ts';
 import { listOffsets as api } from '../protocol/apis/list-offsets.ts';
 import { ErrorCode, isRetriable } from '../protocol/error-codes.ts';
@@ -6,7 +7,7 @@ import type { Cluster } from './cluster.ts';
 import { brokerError } from './errors.ts';
 import { groupByTopic } from './group-by-topic.ts';
 import { searchHighestTimestamps } from './highest-timestamp.ts';
-import type { FoundOffset, OffsetRequest, OffsetSpec } from './offset-request.ts';
+import type { FoundOffset, OffsetQuery, OffsetSpec } from './offset-request.ts';
 
 /** Values of the protocol. `read_committed` hides the records of open and aborted transactions. */
 export const ISOLATION_LEVELS = { read_uncommitted: 0, read_committed: 1 } as const;
@@ -28,10 +29,10 @@ interface TimedSettings extends ListOffsetsSettings {
 /** Returns the results in the order of the requests. Rejects with the first error that a retry cannot solve. */
 export async function listOffsets(
   cluster: Cluster,
-  requests: readonly OffsetRequest[],
+  requests: readonly OffsetQuery[],
   settings: TimedSettings = {},
 ): Promise<FoundOffset[]> {
-  const results = new Map<OffsetRequest, FoundOffset>();
+  const results = new Map<OffsetQuery, FoundOffset>();
   await cluster.retrying({ signal: settings.signal, timeoutMs: settings.timeoutMs }, async () => {
     const remaining = requests.filter((request) => !results.has(request));
     const pending = (await groupByLeader(cluster, remaining, settings.signal)).map(({ leader, requests: group }) =>
@@ -58,12 +59,12 @@ export function listOffsetsAt(
 
 interface LeaderRequests {
   readonly leader: BrokerId;
-  readonly requests: OffsetRequest[];
+  readonly requests: OffsetQuery[];
 }
 
 async function groupByLeader(
   cluster: Cluster,
-  requests: readonly OffsetRequest[],
+  requests: readonly OffsetQuery[],
   signal: AbortSignal | undefined,
 ): Promise<LeaderRequests[]> {
   const groups = new Map<string, LeaderRequests>();
@@ -85,17 +86,17 @@ async function groupByLeader(
 async function requestFromLeader(
   cluster: Cluster,
   leader: BrokerId,
-  requests: readonly OffsetRequest[],
+  requests: readonly OffsetQuery[],
   settings: TimedSettings,
-  results: Map<OffsetRequest, FoundOffset>,
+  results: Map<OffsetQuery, FoundOffset>,
 ): Promise<void> {
   const connection = await cluster.connection(leader);
   const canFindHighest = connection.versions.choose(api) >= api.since.maxTimestamp;
   const searched = canFindHighest ? [] : requests.filter(({ at }) => at === 'max-timestamp');
   const sent = requests.filter((request) => !searched.includes(request));
   if (searched.length > 0) {
-    const findAt = async (times: readonly OffsetRequest[]): Promise<FoundOffset[]> => {
-      const found = new Map<OffsetRequest, FoundOffset>();
+    const findAt = async (times: readonly OffsetQuery[]): Promise<FoundOffset[]> => {
+      const found = new Map<OffsetQuery, FoundOffset>();
       await requestFromLeader(cluster, leader, times, settings, found);
       return times.map((request) => found.get(request)!);
     };
@@ -112,7 +113,7 @@ async function requestFromLeader(
     isolationLevel: ISOLATION_LEVELS[settings.isolation ?? 'read_uncommitted'],
     topics: groupByTopic(sent, ({ partition, at }) => ({
       partitionIndex: partition,
-      timestamp: typeof at === 'number' ? at : SPECIAL_TIMESTAMPS[at],
+      timestamp: typeof at === 'string' ? SPECIAL_TIMESTAMPS[at] : at,
     })),
     // The broker must give up on its object store before the client gives up on the broker.
     timeoutMs: Math.ceil(Math.min(settings.timeoutMs ?? operationTimeoutMs, requestTimeoutMs) / 2),
@@ -125,7 +126,7 @@ async function requestFromLeader(
     const code = found?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
     if (found !== undefined && code === ErrorCode.NONE) {
       const { offset, timestamp, leaderEpoch } = found;
-      results.set(request, { topic, partition, offset, timestamp: Number(timestamp), leaderEpoch });
+      results.set(request, { topic, partition, offset, ...timestampFields(timestamp), leaderEpoch });
     } else if (failure === undefined || !isRetriable(code)) {
       failure = brokerError(
         code,

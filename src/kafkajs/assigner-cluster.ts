@@ -1,4 +1,5 @@
 /** The cluster that kafkajs passes to partition assigners, with the methods that read metadata and offsets. */
+import { parseInt64 } from '../base/bytes/int64.ts';
 import { allGroupOffsets } from '../client/admin/groups.ts';
 import { listTopics } from '../client/admin/topics.ts';
 import type { Cluster } from '../client/cluster.ts';
@@ -58,7 +59,8 @@ export function assignerCluster(lazyCluster: LazyCluster, isolation: Isolation):
     defaultOffset: ({ fromBeginning }) => (fromBeginning ? EARLIEST : LATEST),
     async fetchTopicsOffset(topics) {
       const requests = topics.flatMap(({ topic, partitions, fromBeginning, fromTimestamp }) => {
-        const time = Number(fromTimestamp ?? (fromBeginning ? EARLIEST : LATEST));
+        const given = fromTimestamp ?? (fromBeginning ? EARLIEST : LATEST);
+        const time = parseInt64(String(given)) ?? Number(given);
         const at = time === EARLIEST ? ('earliest' as const) : time === LATEST ? ('latest' as const) : time;
         return partitions.map(({ partition }) => ({ topic, partition: Number(partition), at }));
       });

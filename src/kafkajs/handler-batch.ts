@@ -73,11 +73,11 @@ function handlerBatch(fetched: FetchedBatch, messages: KafkaMessage[], hiddenOff
   };
 }
 
-function kafkaMessage({ key, value, timestamp, offset, headers }: ConsumedRecord): KafkaMessage {
+function kafkaMessage({ key, value, timestamp, exactTimestamp, offset, headers }: ConsumedRecord): KafkaMessage {
   return {
     key,
     value,
-    timestamp: String(timestamp),
+    timestamp: String(exactTimestamp ?? timestamp),
     attributes: 0,
     offset: String(offset),
     headers: headers.length === 0 ? {} : headersByName(headers),

@@ -1,5 +1,6 @@
 /** The admin of kafkajs. It does not use `Admin`, because kafkajs accepts other arguments and has its own errors for them. */
 
+import { parseInt64 } from '../base/bytes/int64.ts';
 import { systemClock } from '../base/clock.ts';
 import type { TopicPartition } from '../base/units.ts';
 import { describeCluster } from '../client/admin/brokers.ts';
@@ -245,7 +246,7 @@ export class KafkaJSAdmin implements AdminInterface {
     const time = valid(timestamp, optionalTimestamp);
     const partitions = await this.#retried(() => this.#partitionsOf(topic));
     const ends = await this.#offsets(partitions, 'latest');
-    const at = String(time) === EARLIEST ? 'earliest' : Number(time);
+    const at = String(time) === EARLIEST ? 'earliest' : (parseInt64(String(time)) ?? Number(time));
     const found = String(time ?? LATEST) === LATEST ? ends : await this.#offsets(partitions, at);
     return partitions.map(({ partition }, index) => {
       const offset = found[index]! < 0 ? ends[index]! : found[index]!;
@@ -259,7 +260,7 @@ export class KafkaJSAdmin implements AdminInterface {
     return partitions.map(({ partition }) => ({ topic, partition }));
   }
 
-  async #offsets(partitions: readonly TopicPartition[], at: OffsetSpec): Promise<number[]> {
+  async #offsets(partitions: readonly TopicPartition[], at: OffsetSpec | bigint): Promise<number[]> {
     const found = await this.#settled(
       listOffsets(
         this.#cluster,
@@ -329,7 +330,7 @@ export class KafkaJSAdmin implements AdminInterface {
     const offsets = partitions.map((each) => {
       // Null would become partition 0.
       const position = validTopicPartition({ topic, partition: each?.partition ?? undefined! });
-      return { ...position, offset: validOffset(each.offset, Number(EARLIEST)) };
+      return { ...position, ...validOffset(each.offset, Number(EARLIEST)) };
     });
     const { groups } = await this.describeGroups([groupId]);
     const state = groups[0]!.state;

@@ -1,5 +1,7 @@
 /** The checks of arguments of kafkajs's admin and its other classes. */
+import { nearestInt64, parseInt64 } from '../base/bytes/int64.ts';
 import { messageOf } from '../base/errors.ts';
+import { type Committed, exactOffsetOf, offsetFields } from '../base/exact-values.ts';
 import type { Offset, TopicPartition } from '../base/units.ts';
 import {
   anything,
@@ -58,13 +60,21 @@ export function validTopicPartition({ topic, partition }: TopicPartition): Topic
   return { topic: String(topic), partition: Number(partition) };
 }
 
-/** Returns the offset as a number. Throws the errors of kafkajs if it is not an integer or is lower than `lowest`. */
-export function validOffset(value: unknown, lowest = 0): Offset {
-  if (!/^-?\d+$/.test(String(value))) {
+/** Throws the errors of kafkajs if the offset is not a 64-bit integer or is lower than `lowest`. */
+export function validOffset(value: unknown, lowest = 0): Committed {
+  const offset = parseInt64(String(value));
+  if (offset === undefined) {
     throw new KafkaJSNonRetriableError(`Invalid offset, expected a long received ${value}`);
   }
-  if (Number(value) < lowest) throw new KafkaJSNonRetriableError('Offset must not be a negative number');
-  return Number(value);
+  if (offset < lowest) throw new KafkaJSNonRetriableError('Offset must not be a negative number');
+  return offsetFields(offset);
+}
+
+/** The consumer keeps its position in a number, and commits that after a seek. */
+export function validSeekOffset(value: unknown, lowest: number): Offset {
+  const given = validOffset(value, lowest);
+  if (nearestInt64(given.offset) === exactOffsetOf(given)) return given.offset;
+  throw new KafkaJSNonRetriableError(`Cannot seek to offset ${value}, because no log has offsets beyond 2^53`);
 }
 
 /** Throws the error of kafkajs for a topic to subscribe to that is neither a name nor a pattern. */
@@ -79,7 +89,12 @@ export function checkSubscribedTopic(topic: unknown): void {
 export function toOffsetList({ topics }: Offsets): OffsetToCommit[] {
   return valid(topics, listOf(topicOffsetsOptions)).flatMap(({ topic, partitions }) =>
     partitions.map(({ partition, offset, metadata }: PartitionOffset & { metadata?: string | null }) => {
-      return { topic, partition: Number(partition), offset: Number(offset), metadata: metadata ?? undefined };
+      return {
+        topic,
+        partition: Number(partition),
+        ...validOffset(offset, -Infinity),
+        metadata: metadata ?? undefined,
+      };
     }),
   );
 }

@@ -25,6 +25,7 @@ import {
   type PausedTopic,
   valid,
   validOffset,
+  validSeekOffset,
   validTopicPartition,
 } from './kafkajs-arguments.ts';
 import { createAssignors, PartitionAssigners } from './kafkajs-assigners.ts';
@@ -472,14 +473,14 @@ export class KafkaJSConsumer {
   /** As in kafkajs, does nothing before the consumer has joined its group. */
   async commitOffsets(list: readonly TopicPartitionOffsetAndMetadata[] = []): Promise<void> {
     const offsets = valid(list, listOf(anObject)).map(({ offset, metadata = null, ...topicPartition }) => {
-      const position = { ...validTopicPartition(topicPartition), offset: validOffset(offset) };
+      const position = { ...validTopicPartition(topicPartition), ...validOffset(offset) };
       if (metadata === null || typeof metadata === 'string') return { ...position, metadata: metadata ?? undefined };
       throw new KafkaJSNonRetriableError(`Invalid offset metadata, expected string or null, received ${metadata}`);
     });
     this.#checkStarted();
     if (this.#joined === undefined) return;
-    const topics = groupByTopic(offsets, ({ partition, offset, metadata = null }) => {
-      return { partition, offset: String(offset), metadata };
+    const topics = groupByTopic(offsets, ({ partition, offset, exactOffset, metadata = null }) => {
+      return { partition, offset: exactOffset ?? String(offset), metadata };
     }).map(({ name: topic, partitions }) => ({ topic, partitions }));
     await this.#runner!.commitOffsets(offsets, topics).catch((cause: unknown) => {
       const error = toKafkaJSError(cause);
@@ -492,7 +493,7 @@ export class KafkaJSConsumer {
   /** -1 is the end of the log, -2 its start. In partitions that are not assigned yet, the seek takes effect when they are. */
   seek(target: TopicPartitionOffset): void {
     const { offset, ...topicPartition } = valid(target, anObject);
-    const position = { ...validTopicPartition(topicPartition), offset: validOffset(offset, EARLIEST) };
+    const position = { ...validTopicPartition(topicPartition), offset: validSeekOffset(offset, EARLIEST) };
     this.#checkStarted();
     // As in kafkajs, null is not partition 0.
     if (target.partition === null) return;

@@ -1,5 +1,6 @@
 /** The producer of kafkajs. Each call sends its records without lingering, with its own codec and acks. */
 
+import { type Int64, parseInt64 } from '../base/bytes/int64.ts';
 import { systemClock } from '../base/clock.ts';
 import { SluiceError } from '../base/errors.ts';
 import { shown } from '../client/arguments.ts';
@@ -377,9 +378,12 @@ function checkedContent(content: unknown, name: string): Uint8Array | string | n
   throw new KafkaJSNonRetriableError(`The ${name} of a message must be a string or a Buffer, not ${shown(content)}`);
 }
 
-function checkedTimestamp(timestamp: unknown): number {
+function checkedTimestamp(timestamp: unknown): Int64 {
   const timeMs = Number(timestamp);
   if (Number.isSafeInteger(timeMs) && timeMs >= -1) return timeMs;
+  // A number beyond 2^53 has lost digits.
+  const exact = typeof timestamp === 'number' ? undefined : parseInt64(String(timestamp));
+  if (exact !== undefined && exact > 0) return exact;
   throw new KafkaJSNonRetriableError(`The timestamp of a message must be in milliseconds, not ${shown(timestamp)}`);
 }
 

@@ -2,9 +2,11 @@
  * Builds record batches. `BatchWriter` appends records to a growing buffer that has space for the header at its start,
  * so that an uncompressed batch is never copied. `buildBatch` builds a batch from a list of records.
  */
+
 import { assert } from '../base/assert.ts';
 import { writeInt64 } from '../base/bytes/big-endian.ts';
 import { type Int64, nearestInt64, subtractInt64 } from '../base/bytes/int64.ts';
+import { exactTimestampOf } from '../base/exact-values.ts';
 import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../base/units.ts';
 import { sizeOfVarint, sizeOfVarlong, writeVarint, writeVarlong } from '../protocol/varint.ts';
 import * as batch from './batch.ts';
@@ -22,6 +24,7 @@ export interface NewRecord {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly timestamp: Timestamp;
+  readonly exactTimestamp?: bigint;
   readonly headers?: readonly NewHeader[];
   /** Offset relative to the base offset; by default one more than that of the previous record. */
   readonly offsetDelta?: number;
@@ -62,7 +65,7 @@ export function buildBatch(spec: BatchSpec): Buffer {
   for (const record of spec.records) capacity += maxRecordBytesOf(record);
   const writer = new BatchWriter({ capacityBytes: capacity, baseTimestamp: spec.deleteHorizon });
   for (const record of spec.records) {
-    writer.append(record.timestamp, record.key, record.value, record.headers ?? NO_HEADERS, record.offsetDelta);
+    writer.append(exactTimestampOf(record), record.key, record.value, record.headers ?? NO_HEADERS, record.offsetDelta);
   }
   return writer.finish(spec);
 }

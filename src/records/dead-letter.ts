@@ -1,5 +1,6 @@
 /** The headers of a dead letter: those of KIP-1191, and three that Sluice adds. */
-import type { Offset, Timestamp } from '../base/units.ts';
+import { type Int64, parseInt64 } from '../base/bytes/int64.ts';
+import type { Offset } from '../base/units.ts';
 import type { NewHeader } from './builder.ts';
 import { DELIVER_AT_HEADER } from './delivery-time.ts';
 
@@ -23,7 +24,7 @@ export interface DeadLetter {
   readonly reason: string | undefined;
   readonly content: DeadLetterContent | undefined;
   /** Of the record that failed. A topic that was created again has other records at the same offsets. */
-  readonly timestamp: Timestamp | undefined;
+  readonly timestamp: Int64 | undefined;
 }
 
 const KAFKA_PREFIX = '__dlq.errors.';
@@ -59,6 +60,7 @@ export function parseDeadLetter(
 ): DeadLetter | undefined {
   const text = (field: keyof DeadLetter) => headers.findLast(({ key }) => key === HEADERS[field])?.value?.toString();
   const number = (field: keyof DeadLetter) => (/^\d{1,15}$/.test(text(field) ?? '') ? Number(text(field)) : undefined);
+  const timestamp = parseInt64(text('timestamp') ?? '');
   const [topic, partition, offset, group] = [text('topic'), number('partition'), number('offset'), text('group')];
   if (topic === undefined || partition === undefined || offset === undefined || group === undefined) return undefined;
   return {
@@ -70,6 +72,6 @@ export function parseDeadLetter(
     message: text('message'),
     reason: text('reason'),
     content: CONTENTS.find((content) => content === text('content')),
-    timestamp: number('timestamp'),
+    timestamp: timestamp !== undefined && timestamp >= 0 ? timestamp : undefined,
   };
 }

@@ -18,6 +18,8 @@ export interface RecordHeader {
 export interface RecordView {
   readonly offset: Offset;
   readonly timestamp: Timestamp;
+  /** Only beyond 2^53, where `timestamp` is rounded. */
+  readonly exactTimestamp?: bigint;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: readonly RecordHeader[];
@@ -72,13 +74,15 @@ export function* readRecords(bytes: Buffer, at: number, options: ReadOptions = {
 
 /** The cursor's current record as an object, which stays valid when the cursor moves. */
 export function viewRecord(cursor: RecordCursor): RecordView {
-  return {
+  const record = {
     offset: cursor.offset,
     timestamp: cursor.timestamp,
     key: view(cursor.bytes, cursor.keyAt, cursor.keyLength),
     value: view(cursor.bytes, cursor.valueAt, cursor.valueLength),
     headers: viewHeaders(cursor),
   };
+  const { exactTimestamp } = cursor;
+  return typeof exactTimestamp === 'bigint' ? { ...record, exactTimestamp } : record;
 }
 
 /** The headers of the cursor's current record. */

@@ -1,6 +1,8 @@
 /** Reads from `__consumer_offsets` which offsets transactions commit during a cut. No request tells that. */
+
 import { getOrCreate } from '../../base/collections/maps.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { offsetFields } from '../../base/exact-values.ts';
 import type { Offset, ProducerId } from '../../base/units.ts';
 import { listTopics } from '../../client/admin/topics.ts';
 import { OFFSETS_TOPIC } from '../../config/system-topics.ts';
@@ -88,7 +90,7 @@ function* offsetsIn(records: Buffer, at: number): Generator<GroupOffset> {
     if (key?.readInt16BE(0) !== OFFSET_COMMIT_TYPE || value === null) continue;
     const { group, topic, partition } = decodeWhole(offsetCommitKey, 0, key.subarray(2));
     const { offset, metadata } = decodeWhole(offsetCommitValue, value.readInt16BE(0), value.subarray(2));
-    yield { group, topic, partition, offset: Number(offset), metadata };
+    yield { group, topic, partition, ...offsetFields(offset), metadata };
   }
 }
 

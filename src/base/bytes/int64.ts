@@ -26,3 +26,12 @@ export function subtractInt64(left: Int64, right: Int64): Int64 {
   if (typeof left === 'number' && typeof right === 'number' && Number.isSafeInteger(left - right)) return left - right;
   return wrapInt64(BigInt(left) - BigInt(right));
 }
+
+/** Undefined unless the text is a whole number in digits that fits into 64 bits. */
+export function parseInt64(text: string): Int64 | undefined {
+  if (!/^-?\d+$/.test(text)) return undefined;
+  const number = Number(text);
+  if (Number.isSafeInteger(number)) return number;
+  const value = Number.isFinite(number) ? BigInt(text) : undefined;
+  return value !== undefined && value >= MIN_INT64 && value <= MAX_INT64 ? value : undefined;
+}

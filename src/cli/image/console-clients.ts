@@ -1,4 +1,5 @@
 /** `kafka-console-producer` and `kafka-console-consumer`, as `sluice produce` and `sluice consume`. */
+import { exactTimestampOf } from '../../base/exact-values.ts';
 import { systemRandom } from '../../base/random.ts';
 import { newUuid } from '../../base/uuid.ts';
 import { Admin } from '../../client/admin/admin.ts';
@@ -110,7 +111,7 @@ function consumeOptionsOf(flags: Flags): ConsumeOptions {
 
 function kafkaFormatter(flags: Flags, timestampTypes: ReadonlyMap<string, string>): RecordFormatter {
   const fields: Record<string, (record: Parameters<RecordFormatter>[0]) => Buffer | string> = {
-    'print.timestamp': (record) => `${timestampTypes.get(record.topic) ?? 'CreateTime'}:${record.timestamp}`,
+    'print.timestamp': (record) => `${timestampTypes.get(record.topic) ?? 'CreateTime'}:${exactTimestampOf(record)}`,
     'print.partition': ({ partition }) => `Partition:${partition}`,
     'print.offset': ({ offset }) => `Offset:${offset}`,
     'print.headers': ({ headers }) =>

@@ -1,4 +1,5 @@
 /** Parses the input of `produce`: a delimiter separates the records, and each is a value, a key and a value, JSON, or a template. */
+import { type Int64, parseInt64 } from '../../base/bytes/int64.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { parseDate } from '../../base/text/parse-date.ts';
 import { decoderOf, shownText } from '../../base/text/text-source.ts';
@@ -156,15 +157,15 @@ function splitFields(
 }
 
 function recordOf(fields: ReadonlyMap<string, Buffer>): InputRecord {
-  const number = (name: 'p' | 'T'): number => {
+  const number = (name: 'p' | 'T'): Int64 => {
     const text = fields.get(name)!.toString();
-    const value = /^\d+$/.test(text) ? Number(text) : name === 'T' ? parseDate(text) : undefined;
-    if (value !== undefined && Number.isSafeInteger(value) && value >= 0) return value;
+    const value = /^\d+$/.test(text) ? parseInt64(text) : name === 'T' ? parseDate(text) : undefined;
+    if (value !== undefined && value >= 0 && (name === 'T' || typeof value === 'number')) return value;
     throw badInput(`%${name}: "${text}" is not a ${INPUT_TOKENS[name]}`);
   };
   return {
     ...(fields.has('t') && { topic: fields.get('t')!.toString() }),
-    ...(fields.has('p') && { partition: number('p') }),
+    ...(fields.has('p') && { partition: Number(number('p')) }),
     ...(fields.has('T') && { timestamp: number('T') }),
     key: fields.get('k') ?? null,
     value: fields.get('v')!,

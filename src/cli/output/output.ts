@@ -2,7 +2,9 @@
  * Functions with which commands print. Data goes to standard output, as a table or as JSON. Everything else (progress,
  * messages, errors) goes to standard error, so that a pipe gets only data.
  */
+
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { stringifyWithBigints } from '../../base/text/json-number.ts';
 import { visibleLines, visibleText } from '../../base/text/visible-text.ts';
 import { ExitCode, exitCodeOf } from '../exit-codes.ts';
 import { colours } from './colours.ts';
@@ -23,17 +25,12 @@ export function printRows(rows: readonly Row[], options: TableOptions): void {
 }
 
 export function printJson(value: unknown): void {
-  write(process.stdout, `${JSON.stringify(value, offsetsAsNumbers, 2)}\n`);
+  write(process.stdout, `${stringifyWithBigints(value, 2)}\n`);
 }
 
 /** Prints one object of a stream on a line of its own. */
 export function printJsonLine(value: unknown): void {
-  write(process.stdout, `${JSON.stringify(value, offsetsAsNumbers)}\n`);
-}
-
-/** The admin returns offsets as `bigint`, which JSON does not have. */
-function offsetsAsNumbers(_name: string, value: unknown): unknown {
-  return typeof value === 'bigint' ? Number(value) : value;
+  write(process.stdout, `${stringifyWithBigints(value)}\n`);
 }
 
 export function printLine(text: string): void {

@@ -1,5 +1,8 @@
 /** The formats of `consume`: value, key-value, json, and templates in the notation of kcat and rpk. */
+
+import type { Int64 } from '../../base/bytes/int64.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { exactTimestampOf } from '../../base/exact-values.ts';
 import type { ConsumedRecord } from '../../client/consumer/fetched-batch.ts';
 import { decodedJsonLine, jsonHeaders, jsonLine, jsonText } from '../../inspect/record-text/json-line.ts';
 import type { UnpackedRecord } from './record-unpack.ts';
@@ -18,7 +21,7 @@ interface Token {
   readonly formatters: Readonly<Record<string, RecordFormatter>>;
 }
 
-const text = (of: (record: UnpackedRecord, index: number) => string | number): RecordFormatter => {
+const text = (of: (record: UnpackedRecord, index: number) => string | Int64): RecordFormatter => {
   return (record, index) => Buffer.from(String(of(record, index)));
 };
 
@@ -68,9 +71,11 @@ export const TOKENS: Readonly<Record<string, Token>> = {
   T: {
     meaning: 'timestamp in milliseconds',
     formatters: {
-      '': text(({ timestamp }) => timestamp),
-      s: text(({ timestamp }) => Math.floor(timestamp / 1000)),
-      iso: text(({ timestamp }) => (timestamp < 0 ? '-' : isoTime(timestamp))),
+      '': text(exactTimestampOf),
+      s: text(({ timestamp, exactTimestamp }) =>
+        exactTimestamp ? exactTimestamp / 1000n : Math.floor(timestamp / 1000),
+      ),
+      iso: text((record) => (record.timestamp < 0 ? '-' : isoTime(exactTimestampOf(record)))),
     },
   },
   h: {
@@ -149,7 +154,7 @@ export function unescaped(option: string, written: string): Buffer {
 }
 
 /** A timestamp that is too large for a date, such as one in nanoseconds, stays a number. */
-function isoTime(timestamp: number): string {
-  const date = new Date(timestamp);
+function isoTime(timestamp: Int64): string {
+  const date = new Date(Number(timestamp));
   return Number.isNaN(date.getTime()) ? String(timestamp) : date.toISOString();
 }

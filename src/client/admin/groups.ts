@@ -1,5 +1,6 @@
 /** Lists and deletes groups, and reads, commits and deletes their offsets. */
 
+import { exactOffsetOf } from '../../base/exact-values.ts';
 import type { BrokerId, LeaderEpoch, Offset, TopicPartition } from '../../base/units.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { deleteGroups as deleteGroupsApi } from '../../protocol/apis/delete-groups.ts';
@@ -190,14 +191,15 @@ export async function commitGroupOffsets(
   groupId: string,
   offsets: readonly (TopicPartition & {
     readonly offset: Offset;
+    readonly exactOffset?: string;
     readonly metadata?: string;
     readonly committedLeaderEpoch?: LeaderEpoch;
   })[],
   settings: CallSettings = {},
 ): Promise<Outcome<TopicPartition>[]> {
-  const topics = groupByTopic(offsets, ({ partition, offset, metadata, committedLeaderEpoch = -1 }) => ({
+  const topics = groupByTopic(offsets, ({ partition, offset, exactOffset, metadata, committedLeaderEpoch = -1 }) => ({
     partitionIndex: partition,
-    committedOffset: offset,
+    committedOffset: exactOffsetOf({ offset, exactOffset }),
     committedLeaderEpoch,
     committedMetadata: metadata ?? '',
   })).map((topic) => ({ ...topic, topicId: ZERO_UUID }));

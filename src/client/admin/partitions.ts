@@ -59,6 +59,8 @@ export interface OffsetResult extends TopicPartition {
   readonly offset: bigint;
   /** Timestamp of the record; -1 if the request was for an end of the log, or if no record matches. */
   readonly timestamp: Timestamp;
+  /** Only if the timestamp is beyond 2^53. `timestamp` is then rounded. */
+  readonly exactTimestamp?: bigint;
   readonly leaderEpoch: LeaderEpoch;
 }
 

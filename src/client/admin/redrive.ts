@@ -3,6 +3,7 @@
 import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { getOrCreate } from '../../base/collections/maps.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { exactTimestampOf } from '../../base/exact-values.ts';
 import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
 import { type DeadLetter, isKeptHeader, parseDeadLetter } from '../../records/dead-letter.ts';
 import type { RecordView } from '../../records/reader.ts';
@@ -339,9 +340,9 @@ function hasContent({ record, letter }: FoundLetter): boolean {
 }
 
 /** A topic that was created again has other records at the same offsets. */
-function isOriginalOf({ timestamp }: RecordView, { record, letter }: FoundLetter): boolean {
-  if (letter.timestamp !== undefined) return timestamp === letter.timestamp;
-  return timestamp <= record.timestamp + MAX_CLOCK_SKEW_MS;
+function isOriginalOf(original: RecordView, { record, letter }: FoundLetter): boolean {
+  if (letter.timestamp !== undefined) return exactTimestampOf(original) === letter.timestamp;
+  return original.timestamp <= record.timestamp + MAX_CLOCK_SKEW_MS;
 }
 
 async function* pagesOf(records: AsyncIterable<RecordView>): AsyncGenerator<RecordView[]> {

@@ -1,4 +1,5 @@
 /** Plans new offsets for a group, and commits them. */
+import { type Int64, wrapInt64 } from '../../base/bytes/int64.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
 import type { Cluster } from '../cluster.ts';
@@ -17,7 +18,7 @@ export type OffsetTarget =
 
 export interface PlannedOffset extends TopicPartition {
   /** The committed offset; undefined if there is none. */
-  readonly current: Offset | undefined;
+  readonly current: Int64 | undefined;
   /** The target, which can be outside the log. */
   readonly wanted: Offset;
   /** `wanted`, or the nearest end of the log, because a consumer would reset an offset out of range. */
@@ -90,7 +91,7 @@ export async function planOffsetReset(
   { target, committed }: { readonly target: OffsetTarget; readonly committed: ResettableOffsets['committed'] },
 ): Promise<PlannedOffset[]> {
   const currentOffsets = new Map(
-    committed.map((each) => [partitionName(each.topic, each.partition), Number(each.offset)]),
+    committed.map((each) => [partitionName(each.topic, each.partition), wrapInt64(each.offset)]),
   );
   const offsetsAt = (at: 'earliest' | 'latest' | number) => listOffsetsAt(cluster, partitions, at);
   const [starts, ends, atTimestamp] = await Promise.all([
@@ -102,7 +103,14 @@ export async function planOffsetReset(
     const name = partitionName(topic, partition);
     const current = currentOffsets.get(name);
     const [start, end] = [starts[index]!.offset, ends[index]!.offset];
-    const wanted = targetOffset(target, { name, current, start, end, atTimestamp: atTimestamp?.[index]?.offset });
+    const rounded = current === undefined ? undefined : Number(current);
+    const wanted = targetOffset(target, {
+      name,
+      current: rounded,
+      start,
+      end,
+      atTimestamp: atTimestamp?.[index]?.offset,
+    });
     return { topic, partition, current, wanted, next: Math.min(end, Math.max(start, wanted)), start, end };
   });
 }

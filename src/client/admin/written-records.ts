@@ -47,8 +47,10 @@ export class WrittenRecords {
       signal: this.#signal,
     });
     const counts = new Map<string, number>();
+    const latestMs = this.#cluster.dependencies.clock.wallMs() + MAX_SEARCH_MS;
     for await (const record of reader) {
-      if (record.timestamp > this.#timestamp + MAX_SEARCH_MS) break;
+      // A timestamp in the future, such as one in nanoseconds, does not tell when its record was written.
+      if (record.timestamp > this.#timestamp + MAX_SEARCH_MS && record.timestamp <= latestMs) break;
       if (record.timestamp !== this.#timestamp) continue;
       const digest = digestOf(record);
       counts.set(digest, (counts.get(digest) ?? 0) + 1);

@@ -57,7 +57,11 @@ export function publish<Name extends keyof ConsumerEvents>(name: Name, event: Co
 
 export function publishCommitted(groupId: string, offsets: readonly OffsetToCommit[]): void {
   if (!CHANNELS.committed.hasSubscribers) return;
-  publish('committed', { groupId, offsets, points: offsets.map((each) => ({ ...each, offset: BigInt(each.offset) })) });
+  publish('committed', {
+    groupId,
+    offsets,
+    points: offsets.map(({ exactOffset, ...each }) => ({ ...each, offset: BigInt(exactOffset ?? each.offset) })),
+  });
 }
 
 /** `endOffset` is -1 if the log has nothing in common with what was read. */

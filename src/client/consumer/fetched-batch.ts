@@ -123,9 +123,10 @@ export class AbortedBatch extends FetchedBatch {}
 
 /** The record at the cursor, with its partition. */
 export function consumedRecord(batch: FetchedBatch, cursor: RecordCursor): ConsumedRecord {
-  const { offset, timestamp, key, value, headers } = viewRecord(cursor);
+  const { offset, timestamp, exactTimestamp, key, value, headers } = viewRecord(cursor);
   const { topic, partition, leaderEpoch } = batch;
-  return { topic, partition, leaderEpoch, offset, timestamp, key, value, headers };
+  const record = { topic, partition, leaderEpoch, offset, timestamp, key, value, headers };
+  return exactTimestamp === undefined ? record : { ...record, exactTimestamp };
 }
 
 /** Requested offsets: from the first, up to but not including the second. */

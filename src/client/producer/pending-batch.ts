@@ -1,6 +1,7 @@
 /** A batch of records for one partition. It is open for records at first, then closed and sent, then settled. */
 
 import { assert } from '../../base/assert.ts';
+import type { Int64 } from '../../base/bytes/int64.ts';
 import type { SluiceError } from '../../base/errors.ts';
 import type { Offset, ProducerId, Timestamp } from '../../base/units.ts';
 import { BatchWriter, type NewHeader } from '../../records/builder.ts';
@@ -105,7 +106,7 @@ export class PendingBatch {
 
   /** Adds a record and returns its index. */
   append(
-    timestamp: Timestamp,
+    timestamp: Int64,
     key: Uint8Array | null,
     value: Uint8Array | null,
     headers: readonly NewHeader[] | undefined,
@@ -150,9 +151,9 @@ export class PendingBatch {
     const cursor = openRecords(this.#writer!.finish({}), 0);
     for (let index = 0; cursor.next(); index++) {
       if (withdrawn.has(index)) continue;
-      const { timestamp, key, value, headers } = viewRecord(cursor);
+      const { key, value, headers } = viewRecord(cursor);
       listeners.push(this.#listeners?.[index]);
-      kept.append(timestamp, key, value, headers);
+      kept.append(cursor.exactTimestamp, key, value, headers);
     }
     this.#writer = kept;
     this.#listeners = listeners;
@@ -275,8 +276,8 @@ export class PendingBatch {
     const cursor = openRecords(this.#bytes!, 0);
     for (let index = 0; cursor.next(); index++) {
       const part = choose(index, cursor.recordEnd - cursor.recordAt);
-      const { timestamp, key, value, headers } = viewRecord(cursor);
-      const partIndex = part.append(timestamp, key, value, headers);
+      const { key, value, headers } = viewRecord(cursor);
+      const partIndex = part.append(cursor.exactTimestamp, key, value, headers);
       if (units[index] !== part.lastUnit) part.beginUnit(units[index], partIndex);
       const listener = this.#listeners?.[index];
       if (listener === undefined) part.unreported++;

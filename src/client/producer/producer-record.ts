@@ -1,4 +1,5 @@
 /** Records to send. A record is checked and measured before the buffer accepts it. */
+import type { Int64 } from '../../base/bytes/int64.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
@@ -15,7 +16,7 @@ export interface ProducerRecord {
   readonly value: Uint8Array | string | null;
   readonly headers?: readonly { readonly key: string; readonly value: Uint8Array | string | null }[];
   /** Milliseconds since the epoch. Default: the current time. */
-  readonly timestamp?: Timestamp;
+  readonly timestamp?: Int64;
   /** Default: the broker accepts or refuses this record independently of others. */
   readonly unit?: RecordUnit;
 }
@@ -41,7 +42,7 @@ export function recordBytes({ topic, partition, key, value, headers, timestamp }
   if (partition !== undefined && partition !== null && !Number.isInteger(partition)) {
     throw unsendable(`its partition is ${shown(partition)}, not a whole number`);
   }
-  if (timestamp !== undefined && !(Number.isInteger(timestamp) && timestamp >= NO_TIMESTAMP && timestamp < 2 ** 63)) {
+  if (timestamp !== undefined && !isTimestamp(timestamp)) {
     throw unsendable(`its timestamp is ${shown(timestamp)}, not a number of milliseconds`);
   }
   if (value === undefined)
@@ -56,6 +57,10 @@ export function recordBytes({ topic, partition, key, value, headers, timestamp }
       contentBytes(header.value ?? null, 'value of a header');
   }
   return bytes;
+}
+
+function isTimestamp(value: Int64): boolean {
+  return (Number.isInteger(value) || typeof value === 'bigint') && value >= NO_TIMESTAMP && value < 2 ** 63;
 }
 
 /** Throws a SluiceError RECORD_TOO_LARGE. */

@@ -3,6 +3,7 @@
  * is full, `drained` waits for space, and `flush` waits for all records and reports failures.
  */
 
+import type { Int64 } from '../../base/bytes/int64.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { onAbort } from '../../base/scheduling/waiting.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
@@ -530,7 +531,7 @@ function callSafely(
 
 interface SentRecord extends TopicPartition {
   readonly index: number;
-  readonly timestamp: Timestamp;
+  readonly timestamp: Int64;
 }
 
 function settle(callback: DeliveryCallback, outcome: BatchOutcome, record: SentRecord): void {
@@ -540,7 +541,7 @@ function settle(callback: DeliveryCallback, outcome: BatchOutcome, record: SentR
   }
   const { topic, partition, index, timestamp } = record;
   const offset = outcome.baseOffset < 0 ? -1 : outcome.baseOffset + index;
-  const actualTimestamp = outcome.appendTimestamp < 0 ? timestamp : outcome.appendTimestamp;
+  const actualTimestamp = outcome.appendTimestamp < 0 ? Number(timestamp) : outcome.appendTimestamp;
   callSafely(callback, undefined, { topic, partition, offset, timestamp: actualTimestamp }, outcome);
 }
 

@@ -5,7 +5,9 @@
  * With version 2 of the transaction protocol (KIP-890), brokers add partitions when the producer writes to them, and each
  * transaction has its own epoch. Clusters below Kafka 4.0 have neither.
  */
+
 import { SluiceError } from '../../base/errors.ts';
+import { exactOffsetOf } from '../../base/exact-values.ts';
 import { partitionName } from '../../base/units.ts';
 import { addOffsetsToTxn } from '../../protocol/apis/add-offsets-to-txn.ts';
 import { addPartitionsToTxn } from '../../protocol/apis/add-partitions-to-txn.ts';
@@ -148,9 +150,9 @@ export class TransactionSession {
       generationIdOrMemberEpoch: member.epoch,
       memberId: member.memberId,
       groupInstanceId: member.instanceId,
-      topics: groupByTopic(offsets, ({ partition, offset, leaderEpoch, metadata }) => ({
+      topics: groupByTopic(offsets, ({ partition, offset, exactOffset, leaderEpoch, metadata }) => ({
         partitionIndex: partition,
-        committedOffset: offset,
+        committedOffset: exactOffsetOf({ offset, exactOffset }),
         committedLeaderEpoch: leaderEpoch ?? -1,
         committedMetadata: metadata ?? '',
       })),

@@ -240,7 +240,7 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
   /** The committed offsets of the group, -1n for partitions without one. Default: of all assigned partitions. */
   async committed(partitions?: readonly TopicPartition[]): Promise<Required<CommitPoint>[]> {
     const found = await this.#consumer.committed(checkedPartitions(partitions));
-    return found.map((each) => ({ ...each, offset: BigInt(each.offset) }));
+    return found.map(({ exactOffset, ...each }) => ({ ...each, offset: BigInt(exactOffset ?? each.offset) }));
   }
 
   /**

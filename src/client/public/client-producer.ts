@@ -1,5 +1,7 @@
 /** The producer as programs use it, with typed keys and values and `bigint` offsets. `producer/producer.ts` does the work. */
+
 import { SluiceError } from '../../base/errors.ts';
+import { exactTimestampOf } from '../../base/exact-values.ts';
 import type { Timestamp } from '../../base/units.ts';
 import {
   abortSignal,
@@ -14,6 +16,7 @@ import {
   optional,
 } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
+import { warn } from '../consumer/consumer-events.ts';
 import type { ProducerOptions } from '../producer/options.ts';
 import {
   AbortableSend,
@@ -51,6 +54,8 @@ export interface OutgoingRecord<K, V> {
     | readonly { readonly key: string; readonly value: Uint8Array | string | null }[];
   /** Milliseconds since the epoch. Default: the current time. */
   readonly timestamp?: Timestamp | Date;
+  /** That of a received record. It is written instead of `timestamp` if that is its rounded value. */
+  readonly exactTimestamp?: bigint;
 }
 
 /** Where an acknowledged record is. */
@@ -96,6 +101,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   readonly #onClosed: () => void;
   readonly #pusher: MetricsPusher<ProducerMetrics> | undefined;
   #chosenSink: RecordSink | undefined;
+  #hasWarnedOfRounding = false;
 
   constructor(
     cluster: Cluster,
@@ -328,8 +334,23 @@ export class ClientProducer<K, V> implements AsyncDisposable {
       // The producer refuses a record without a value: it is a mistake more often than a tombstone.
       value: record.value === undefined ? (undefined as never) : serialized(this.#value, record.value, topic, 'value'),
       headers,
-      timestamp: timestamp instanceof Date ? timestamp.getTime() : timestamp,
+      timestamp: timestamp instanceof Date ? timestamp.getTime() : this.#exactTimestamp(record),
     };
+  }
+
+  /** A number beyond 2^53 is sent as it is, because it may be the time that the program means. */
+  #exactTimestamp(record: OutgoingRecord<K, V>): InnerRecord['timestamp'] {
+    const timestamp = record.timestamp as Timestamp | undefined;
+    if (typeof timestamp !== 'number' || !(timestamp > Number.MAX_SAFE_INTEGER)) return timestamp;
+    const exact = exactTimestampOf({ timestamp, exactTimestamp: record.exactTimestamp });
+    if (typeof exact === 'number' && !this.#hasWarnedOfRounding) {
+      this.#hasWarnedOfRounding = true;
+      warn(
+        `A record for topic ${record.topic} has the timestamp ${timestamp}, which may be rounded, because it is beyond 2^53. ` +
+          'To copy the timestamp of a received record, pass both its timestamp and its exactTimestamp.',
+      );
+    }
+    return exact;
   }
 }
 

@@ -6,7 +6,9 @@
  * `kafkajs/batch-runner.ts` is the loop for programs of kafkajs. Here the consumer tracks and commits the processed records;
  * there the handler gets whole batches and decides itself which offsets are processed.
  */
+
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { exactTimestampOf } from '../../base/exact-values.ts';
 import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import { callback as aFunction, fields, text, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
@@ -159,7 +161,7 @@ export class HandlerRunner<K, V> {
       topic,
       key: record.rawKey,
       value: record.rawValue,
-      timestamp: record.timestamp < 0 ? undefined : record.timestamp,
+      timestamp: record.timestamp < 0 ? undefined : exactTimestampOf(record),
       headers: [
         ...record.headers,
         ...Object.entries(details).map(([name, value]) => ({ key: `dead-letter-${name}`, value: Buffer.from(value) })),

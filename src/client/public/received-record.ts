@@ -2,6 +2,7 @@
  * Records as programs see them. Key, value and offset are own properties, because comparisons, spreading and cloning see no
  * others. A program's deserializer runs at the first access, and only then.
  */
+import { exactTimestampOf, timestampFields } from '../../base/exact-values.ts';
 import type { LeaderEpoch, Timestamp } from '../../base/units.ts';
 import { type RecordHeader, viewHeaders } from '../../records/reader.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
@@ -29,6 +30,8 @@ export class ReceivedRecord<K, V> {
   readonly partition: number;
   /** Milliseconds since the epoch; -1 if the record has no timestamp. */
   readonly timestamp: Timestamp;
+  /** Only if the timestamp is beyond 2^53, as one in nanoseconds is. `timestamp` is then rounded. */
+  declare readonly exactTimestamp?: bigint;
   readonly leaderEpoch: LeaderEpoch;
   readonly headers: readonly RecordHeader[];
   readonly offset: bigint;
@@ -68,6 +71,8 @@ export class ReceivedRecord<K, V> {
     this.topic = batch.topic;
     this.partition = batch.partition;
     this.timestamp = cursor.timestamp;
+    const { exactTimestamp } = cursor;
+    if (typeof exactTimestamp === 'bigint') this.exactTimestamp = exactTimestamp;
     this.leaderEpoch = batch.leaderEpoch;
     this.headers = viewHeaders(cursor);
     this.offset = BigInt(cursor.offset);
@@ -116,16 +121,18 @@ export class ReceivedRecord<K, V> {
 
   /** For `JSON.stringify`: the offset as a string, bytes as base64. */
   toJSON(): Record<string, unknown> {
-    const { topic, partition, timestamp, headers } = this;
+    const { topic, partition, timestamp, exactTimestamp, headers } = this;
+    const exact = exactTimestamp === undefined ? {} : { exactTimestamp: String(exactTimestamp) };
     const shown = headers.map(({ key, value }) => ({ key, value: forJson(value) }));
     const contents = { key: forJson(this.key), value: forJson(this.value) };
-    return { topic, partition, offset: String(this.offset), timestamp, ...contents, headers: shown };
+    return { topic, partition, offset: String(this.offset), timestamp, ...exact, ...contents, headers: shown };
   }
 
   /** For `console.log`. */
   [Symbol.for('nodejs.util.inspect.custom')](): object {
-    const { topic, partition, offset, timestamp, headers } = this;
-    return { topic, partition, offset, timestamp, key: this.#shown('key'), value: this.#shown('value'), headers };
+    const { topic, partition, offset, headers } = this;
+    const time = timestampFields(exactTimestampOf(this));
+    return { topic, partition, offset, ...time, key: this.#shown('key'), value: this.#shown('value'), headers };
   }
 
   /** The raw bytes if they cannot be deserialized, because logging a record must not fail. */

@@ -23,6 +23,7 @@ interface Contents {
   readonly partition?: unknown;
   readonly headers?: unknown;
   readonly timestamp?: unknown;
+  readonly exactTimestamp?: unknown;
 }
 
 type Part = ContentPlace['part'];
@@ -98,9 +99,9 @@ export class SchemaSends {
     this.waiting = turn;
   }
 
-  #snapshot({ topic, partition, key, value, headers, timestamp }: Contents): Contents {
+  #snapshot({ topic, partition, key, value, headers, timestamp, exactTimestamp }: Contents): Contents {
     return {
-      ...copyValue({ topic, partition, headers, timestamp }),
+      ...copyValue({ topic, partition, headers, timestamp, exactTimestamp }),
       key: snapshotOf(this.#serializers.key, key, { topic, part: 'key' }),
       value: snapshotOf(this.#serializers.value, value, { topic, part: 'value' }),
     };

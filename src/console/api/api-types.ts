@@ -323,6 +323,8 @@ export interface BrowsedRecord {
   readonly offset: string;
   /** -1 if the record has none. */
   readonly timestamp: number;
+  /** Only beyond 2^53, where `timestamp` is rounded. */
+  readonly exactTimestamp?: string;
   readonly key: RecordData | null;
   readonly value: RecordData | null;
   readonly headers: readonly { readonly key: string; readonly value: RecordData | null }[];

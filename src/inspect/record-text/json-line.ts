@@ -1,10 +1,14 @@
 /** Writes records as JSON. */
+import type { Int64 } from '../../base/bytes/int64.ts';
+import { exactTimestampOf } from '../../base/exact-values.ts';
+import { stringifyWithBigints } from '../../base/text/json-number.ts';
 import type { ConsumedRecord } from '../../client/consumer/fetched-batch.ts';
 import type { DecodedPart, DecodedRecord } from '../../client/schemas/record-decoder.ts';
 
 /** A record as a line of `consume --json`, which `parseJsonRecord` reads. */
 export function jsonLine(record: ConsumedRecord): Uint8Array {
-  const { topic, partition, offset, timestamp, headers } = record;
+  const { topic, partition, offset, headers } = record;
+  const timestamp = exactTimestampOf(record);
   const line = {
     topic,
     partition,
@@ -14,18 +18,23 @@ export function jsonLine(record: ConsumedRecord): Uint8Array {
     value: jsonValue(record.value),
     headers: jsonHeaders(headers),
   };
-  return Buffer.from(`${JSON.stringify(line)}\n`);
+  return Buffer.from(`${stringify(line)}\n`);
 }
 
 /** Like `jsonLine`, with decoded parts as JSON values, and the field `decoded` for their schemas and errors. */
 export function decodedJsonLine(record: ConsumedRecord, { key, value }: DecodedRecord): Uint8Array {
-  const { topic, partition, offset, timestamp, headers } = record;
-  const before = JSON.stringify({ topic, partition, offset, timestamp }).slice(0, -1);
+  const { topic, partition, offset, headers } = record;
+  const timestamp = exactTimestampOf(record);
+  const before = stringify({ topic, partition, offset, timestamp }).slice(0, -1);
   const decoded = { key: key && schemaOf(key), value: value && schemaOf(value) };
   const after = JSON.stringify({ headers: jsonHeaders(headers), decoded }).slice(1);
   return Buffer.from(
     `${before},"key":${jsonText(record.key, key)},"value":${jsonText(record.value, value)},${after}\n`,
   );
+}
+
+function stringify<Line extends { readonly timestamp: Int64 }>(line: Line): string {
+  return typeof line.timestamp === 'bigint' ? stringifyWithBigints(line) : JSON.stringify(line);
 }
 
 function schemaOf(part: DecodedPart): object {

@@ -2,12 +2,13 @@
  * Parses a line of `produce --format json`. It accepts the output of `consume --json` and simpler objects that people and
  * programs write. An unknown field is an error, because the record would lose it.
  */
+
 import { isUtf8 } from 'node:buffer';
+import { type Int64, parseInt64 } from '../../base/bytes/int64.ts';
 import { messageOf } from '../../base/errors.ts';
 import { wholeNumberFromJson } from '../../base/text/json-number.ts';
 import { parseDate } from '../../base/text/parse-date.ts';
 import { badEncoding, shownText } from '../../base/text/text-source.ts';
-import type { Timestamp } from '../../base/units.ts';
 import { badInput, type InputRecord } from './input-record.ts';
 import { elementsOf, memberOf, membersOf } from './json-source.ts';
 
@@ -50,7 +51,7 @@ export function parseJsonRecord(line: Buffer, encodingRemedy: string = ENCODING_
   }
   if (isGiven(topic)) record.topic = topicOf(topic);
   if (isGiven(partition)) record.partition = partitionOf(partition);
-  if (isGiven(timestamp) && timestamp !== NO_TIMESTAMP) record.timestamp = timestampOf(timestamp);
+  if (isGiven(timestamp) && timestamp !== NO_TIMESTAMP) record.timestamp = timestampOf(timestamp, text);
   if (isGiven(headers)) record.headers = headersOf(headers, text);
   return record;
 }
@@ -105,8 +106,13 @@ function partitionOf(partition: unknown): number {
   throw badInput(`partition: ${JSON.stringify(partition)} is not a partition number`);
 }
 
-function timestampOf(timestamp: unknown): Timestamp {
-  const time = wholeNumberFromJson(timestamp) ?? (typeof timestamp === 'string' ? parseDate(timestamp) : undefined);
+function timestampOf(timestamp: unknown, text: string): Int64 {
+  // `JSON.parse` has rounded a number beyond 2^53, so its digits come from the line.
+  const time =
+    wholeNumberFromJson(timestamp) ??
+    (typeof timestamp === 'string'
+      ? (parseInt64(timestamp) ?? parseDate(timestamp))
+      : parseInt64(memberOf(text, 'timestamp')));
   if (time !== undefined && time >= 0) return time;
   throw badInput(
     `timestamp: ${JSON.stringify(timestamp)} is not a time`,

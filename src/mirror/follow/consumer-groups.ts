@@ -1,6 +1,8 @@
 /** Copies the committed offsets of one group. */
+
 import { SluiceError } from '../../base/errors.ts';
-import type { Offset, TopicPartition } from '../../base/units.ts';
+import { type Committed, exactOffsetOf, offsetFields } from '../../base/exact-values.ts';
+import type { TopicPartition } from '../../base/units.ts';
 import {
   allGroupOffsets,
   commitGroupOffsets,
@@ -13,8 +15,7 @@ import { type CopyResult, type GroupScope, keyOf, mayHaveMembers } from './group
 import { hasCode } from './problems.ts';
 import type { WrittenPositions } from './written-positions.ts';
 
-export interface Commit extends TopicPartition {
-  readonly offset: Offset;
+export interface Commit extends TopicPartition, Committed {
   readonly leaderEpoch: number;
   readonly metadata: string;
 }
@@ -28,7 +29,7 @@ export async function readCommits(
     const all = await allGroupOffsets(cluster, id, { signal: job.signal, requireStable: isLast });
     return all
       .filter(({ topic, offset }) => offset >= 0 && topics.has(topic))
-      .map((each) => ({ ...each, offset: Number(each.offset) }));
+      .map((each) => ({ ...each, ...offsetFields(each.offset) }));
   } catch (error) {
     if (hasCode(error, 'GROUP_ID_NOT_FOUND')) return [];
     throw error;
@@ -39,7 +40,11 @@ export async function readCommits(
 export function capped(commits: readonly Commit[], ends: GroupScope['ends']): Commit[] {
   return commits.flatMap((each) => {
     const end = ends.get(keyOf(each));
-    return end === undefined ? [] : [{ ...each, offset: Math.min(each.offset, end), leaderEpoch: -1 }];
+    if (end === undefined) return [];
+    // An offset beyond 2^53 is outside of the log in both clusters.
+    return [
+      { ...each, offset: each.exactOffset === undefined ? Math.min(each.offset, end) : each.offset, leaderEpoch: -1 },
+    ];
   });
 }
 
@@ -99,6 +104,11 @@ function lacking(wanted: readonly Commit[], present: readonly Commit[]): Commit[
   const byKey = new Map(present.map((each) => [keyOf(each), each]));
   return wanted.filter((each) => {
     const own = byKey.get(keyOf(each));
-    return own?.offset !== each.offset || own.metadata !== each.metadata || isOfClient(own);
+    return (
+      own === undefined ||
+      exactOffsetOf(own) !== exactOffsetOf(each) ||
+      own.metadata !== each.metadata ||
+      isOfClient(own)
+    );
   });
 }

@@ -1,11 +1,13 @@
 /** The groups of this cluster that have read the topics of a way back. */
+
 import { MAX_PARALLEL } from '../../backup/job.ts';
 import { endOfProgress, exportProgress, importProgress, progressBelow } from '../../backup/parts/share-progress.ts';
 import { recoverWith, SluiceError } from '../../base/errors.ts';
+import { offsetFields } from '../../base/exact-values.ts';
 import { inParallel } from '../../base/scheduling/semaphore.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
 import { describeGroup } from '../../client/admin/describe-groups.ts';
-import { commitGroupOffsets, groupOffsets, listAvailableGroups } from '../../client/admin/groups.ts';
+import { commitGroupOffsets, type GroupOffset, groupOffsets, listAvailableGroups } from '../../client/admin/groups.ts';
 import { allOrThrow } from '../../client/admin/outcome.ts';
 import { sharePartitionsOf } from '../../client/admin/queue-counts.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -54,13 +56,15 @@ export async function rewindGroups(job: MirrorJob, cuts: ReadonlyMap<string, rea
     cuts.get(topic)?.[partition] ?? Number.POSITIVE_INFINITY;
   const rewindOffsets = async (id: string): Promise<void> => {
     const all = (await groupOffsets(cluster, id, { signal })).filter(({ topic }) => cuts.has(topic));
-    const ahead = all.filter((each) => each.offset > cutOf(each));
+    // No record gets an offset beyond 2^53.
+    const isAhead = (each: GroupOffset) => each.offset > cutOf(each) && each.offset <= Number.MAX_SAFE_INTEGER;
+    const ahead = all.filter(isAhead);
     const offsets = ahead.map((each) => ({ ...each, offset: cutOf(each) }));
     if (offsets.length > 0) allOrThrow(await commitGroupOffsets(cluster, id, offsets, { signal }));
     // From now on, the commit of a client shows that a group is used here. One with members is so already.
     const others = all
-      .filter((each) => each.offset <= cutOf(each) && isOfClient(each))
-      .map((each) => ({ ...each, offset: Number(each.offset) }));
+      .filter((each) => !isAhead(each) && isOfClient(each))
+      .map((each) => ({ ...each, ...offsetFields(each.offset) }));
     if (others.length > 0)
       await commitGroupOffsets(cluster, id, others, { signal })
         .then(allOrThrow)

@@ -1,5 +1,7 @@
 /** Builds one batch of dead letters from the records that failed. */
+
 import { SluiceError } from '../../base/errors.ts';
+import { exactTimestampOf } from '../../base/exact-values.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
@@ -98,7 +100,7 @@ function letterOf({ range, offset, record, content }: Failed, { groupId, source,
     message: MESSAGES[range.cause],
     reason: range.reason || undefined,
     content,
-    timestamp: record?.timestamp,
+    timestamp: record && exactTimestampOf(record),
   });
   if (record === undefined || content !== 'copied') return { key: null, value: null, timestamp: nowMs, headers };
   const { key, value } = record;

@@ -1,9 +1,12 @@
 /** `sluice log dump`: reads single files, without opening the log that they belong to, so it is safe while a broker runs. */
+
 import { basename, dirname, join, resolve } from 'node:path';
-import { readInt64 } from '../../../base/bytes/big-endian.ts';
+import { readExactInt64 } from '../../../base/bytes/big-endian.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { exactTimestampOf } from '../../../base/exact-values.ts';
 import { disk } from '../../../base/files/disk.ts';
 import { realPath } from '../../../base/files/real-path.ts';
+import { stringifyWithBigints } from '../../../base/text/json-number.ts';
 import { HIDDEN, shownValue } from '../../../config/hidden-values.ts';
 import { decodeRecord, type MetadataRecord, opaqueRecordName } from '../../../metadata/records.ts';
 import * as batch from '../../../records/batch.ts';
@@ -58,7 +61,7 @@ export async function dumpFiles(files: readonly string[], options: DumpOptions):
     for await (const entry of dumpFile(file, options)) {
       if (++count > max) break;
       if (entry.type === 'invalid' || entry['valid'] === false) process.exitCode = ExitCode.FAILED;
-      printLine(options.json ? JSON.stringify({ file, ...entry }) : formatEntry(entry));
+      printLine(options.json ? stringifyWithBigints({ file, ...entry }) : formatEntry(entry));
     }
   }
 }
@@ -149,8 +152,8 @@ function batchEntry(bytes: Buffer, at: number, position: number): DumpEntry {
     leaderEpoch: batch.leaderEpoch(bytes, at),
     codec: codecName(batch.codecOf(bits)),
     timestampType: batch.usesAppendTime(bits) ? 'LogAppendTime' : 'CreateTime',
-    baseTimestamp: batch.baseTimestamp(bytes, at),
-    maxTimestamp: batch.maxTimestamp(bytes, at),
+    baseTimestamp: batch.exactBaseTimestamp(bytes, at),
+    maxTimestamp: batch.exactMaxTimestamp(bytes, at),
     producerId: batch.producerId(bytes, at),
     producerEpoch: batch.producerEpoch(bytes, at),
     baseSequence: batch.baseSequence(bytes, at),
@@ -162,7 +165,7 @@ function batchEntry(bytes: Buffer, at: number, position: number): DumpEntry {
 }
 
 function recordEntry(record: RecordView, bytes: Buffer, at: number, metadata: boolean): DumpEntry {
-  const position = { offset: record.offset, timestamp: record.timestamp };
+  const position = { offset: record.offset, timestamp: exactTimestampOf(record) };
   if (batch.isControl(batch.attributes(bytes, at))) return { type: 'control', ...position, ...controlFields(record) };
   if (metadata && record.value !== null) {
     const decoded = decodeRecord(record.value);
@@ -219,7 +222,7 @@ function* dumpOffsetIndex(path: string, base: number): Generator<DumpEntry> {
 function* dumpTimeIndex(path: string, base: number): Generator<DumpEntry> {
   const bytes = disk.readFile(path);
   for (let at = 0; at + TIME_ENTRY_BYTES <= bytes.length; at += TIME_ENTRY_BYTES) {
-    yield { type: 'timestamp', timestamp: readInt64(bytes, at), offset: base + bytes.readInt32BE(at + 8) };
+    yield { type: 'timestamp', timestamp: readExactInt64(bytes, at), offset: base + bytes.readInt32BE(at + 8) };
   }
 }
 

@@ -1,7 +1,9 @@
 /** Sends the lines of files as records, and reports how many were sent if it fails. */
+
 import { knownLength, readWhole, STANDARD_STREAM } from '../../../base/bytes/byte-source.ts';
 import { systemClock } from '../../../base/clock.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
+import { stringifyWithBigints } from '../../../base/text/json-number.ts';
 import { type LineOptions, readTextLines } from '../../../base/text/text-source.ts';
 import type { Timestamp } from '../../../base/units.ts';
 import { Producer, type ProducerTotals, type Receipt } from '../../../client/producer/producer.ts';
@@ -363,7 +365,7 @@ function recordReader(
       if (isBlank(piece)) return undefined;
       throw error;
     }
-    if (record.timestamp !== undefined) warnAboutSeconds(record.timestamp);
+    if (typeof record.timestamp === 'number') warnAboutSeconds(record.timestamp);
     return finish(record);
   };
 }
@@ -391,16 +393,22 @@ class Reporter {
     // The record can fail before it is its turn to be reported.
     sent.catch(() => undefined);
     this.#pending++;
-    this.#reported = this.#reported.then(() => this.#report(sent));
+    this.#reported = this.#reported.then(() => this.#report(sent, record.timestamp));
     if (this.#pending >= MAX_PENDING_REPORTS) await this.#reported;
   }
 
   /** Also reports the records after one that failed. */
-  async #report(sent: Promise<Receipt>): Promise<void> {
+  async #report(sent: Promise<Receipt>, given: ProducerRecord['timestamp']): Promise<void> {
     try {
-      const { topic, partition, offset, timestamp } = await sent;
+      const { topic, partition, offset, timestamp: rounded } = await sent;
+      const timestamp = Number(given) === rounded ? given : rounded;
       const line = this.#json
-        ? JSON.stringify({ topic, partition, offset, timestamp })
+        ? (typeof timestamp === 'bigint' ? stringifyWithBigints : JSON.stringify)({
+            topic,
+            partition,
+            offset,
+            timestamp,
+          })
         : `${topic}\t${partition}\t${offset}\t${timestamp}`;
       await this.#writer.write(Buffer.from(`${line}\n`));
     } catch (error) {

@@ -49,12 +49,12 @@ async function offsetRows(
     return resolved.map(({ topic, partition, from }) => ({ topic, partition, offset: from, timestamp: null }));
   }
   const offsets = await admin.listOffsets(partitions.map(({ topic, partition }) => ({ topic, partition, at })));
-  return offsets.map(({ topic, partition, offset, timestamp }) => ({
+  return offsets.map(({ topic, partition, offset, timestamp, exactTimestamp }) => ({
     topic,
     partition,
     // -1 if the partition is empty or has no record with such a timestamp.
     offset: offset < 0 ? null : offset,
-    timestamp: timestamp < 0 ? null : timestamp,
+    timestamp: timestamp < 0 ? null : (exactTimestamp ?? timestamp),
   }));
 }
 

@@ -1,4 +1,5 @@
 /** Commits and fetches the offsets of a group, with or without a member id. Does not retry. */
+import { exactOffsetOf, offsetFields } from '../../../base/exact-values.ts';
 import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../../base/units.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import { offsetCommit } from '../../../protocol/apis/offset-commit.ts';
@@ -21,11 +22,15 @@ export interface CommitPoint extends TopicPartition {
 /** A `CommitPoint` inside the client, which calculates with numbers. */
 export interface OffsetToCommit extends Omit<CommitPoint, 'offset'> {
   readonly offset: Offset;
+  /** Only beyond 2^53. */
+  readonly exactOffset?: string;
 }
 
 export interface CommittedOffset extends TopicPartition {
   /** -1 if no offset is committed. */
   readonly offset: Offset;
+  /** Only beyond 2^53. */
+  readonly exactOffset?: string;
   /** Epoch of the leader that wrote the record before the offset; -1 if it is unknown. */
   readonly leaderEpoch: LeaderEpoch;
   readonly metadata: string;
@@ -37,9 +42,9 @@ export async function commitOffsets(
   { memberId, epoch, instanceId }: MemberIdentity,
   offsets: readonly OffsetToCommit[],
 ): Promise<number> {
-  const topics = groupByTopic(offsets, ({ partition, offset, leaderEpoch, metadata }) => ({
+  const topics = groupByTopic(offsets, ({ partition, offset, exactOffset, leaderEpoch, metadata }) => ({
     partitionIndex: partition,
-    committedOffset: offset,
+    committedOffset: exactOffsetOf({ offset, exactOffset }),
     committedLeaderEpoch: leaderEpoch ?? -1,
     committedMetadata: metadata ?? '',
   })).map((topic) => ({ ...topic, topicId: ZERO_UUID }));
@@ -97,6 +102,6 @@ export async function fetchCommitted(
       throw brokerError(ErrorCode.UNKNOWN_SERVER_ERROR, about, 'the response does not contain it');
     }
     const { committedOffset: offset, committedLeaderEpoch: leaderEpoch, metadata } = each;
-    return { topic, partition, offset: Number(offset), leaderEpoch, metadata: metadata ?? '' };
+    return { topic, partition, ...offsetFields(offset), leaderEpoch, metadata: metadata ?? '' };
   });
 }

@@ -5,11 +5,12 @@
  * that the rest of the cell is text as it stands. So it also marks text that would have another meaning here: `base64:...` for bytes
  * that are not text, and `null` for a record without a value.
  */
+
 import { isUtf8 } from 'node:buffer';
+import { type Int64, parseInt64 } from '../../../base/bytes/int64.ts';
 import { CsvRows } from '../../../base/text/csv-rows.ts';
 import { wholeNumberFromJson } from '../../../base/text/json-number.ts';
 import { parseDate } from '../../../base/text/parse-date.ts';
-import type { Timestamp } from '../../../base/units.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
 import { badInput, type InputRecord } from '../../../inspect/record-text/input-record.ts';
 import { jsonHeaders } from '../../../inspect/record-text/json-line.ts';
@@ -29,11 +30,11 @@ const NULL = 'null';
 /** `Date` cannot write later times with four digits for the year. */
 const MAX_DATE_MS = 253_402_300_799_999;
 
-export function csvLine({ partition, offset, timestamp, key, value, headers }: ConsumedRecord): string {
+export function csvLine({ partition, offset, timestamp, exactTimestamp, key, value, headers }: ConsumedRecord): string {
   const cells = [
     String(partition),
     String(offset),
-    timeCell(timestamp),
+    timeCell(exactTimestamp ?? timestamp),
     key === null ? '' : key.length === 0 ? "'" : bytesCell(key),
     value === null ? NULL : bytesCell(value),
     headers.length === 0 ? '' : JSON.stringify(jsonHeaders(headers)),
@@ -41,9 +42,9 @@ export function csvLine({ partition, offset, timestamp, key, value, headers }: C
   return `${cells.map(quoted).join(',')}\r\n`;
 }
 
-function timeCell(timestamp: Timestamp): string {
+function timeCell(timestamp: Int64): string {
   if (timestamp < 0) return '';
-  return timestamp > MAX_DATE_MS ? String(timestamp) : new Date(timestamp).toISOString();
+  return timestamp > MAX_DATE_MS ? String(timestamp) : new Date(Number(timestamp)).toISOString();
 }
 
 function bytesCell(bytes: Buffer): string {
@@ -124,8 +125,8 @@ function partitionOf(cell: string): number {
   throw badInput(`"${cell}" is not a partition number`);
 }
 
-function timestampOf(cell: string): Timestamp {
-  const time = wholeNumberFromJson(cell) ?? parseDate(cell);
+function timestampOf(cell: string): Int64 {
+  const time = /^\d+$/.test(cell) ? parseInt64(cell) : parseDate(cell);
   if (time !== undefined) return time;
   throw badInput(`"${cell}" is not a time`, 'Give milliseconds since 1970, or a time such as 2026-05-01T12:00:00Z.');
 }

@@ -23,13 +23,14 @@ export function browsedRecord(
   maxBytes: number,
   decoded: Decoded = {},
 ): BrowsedRecord {
-  const { partition, offset, timestamp, key, value, headers } = record;
+  const { partition, offset, timestamp, exactTimestamp, key, value, headers } = record;
   let bytes = (key?.length ?? 0) + (value?.length ?? 0);
   for (const header of headers) bytes += Buffer.byteLength(header.key) + (header.value?.length ?? 0);
   return {
     partition,
     offset: String(offset),
     timestamp,
+    ...(exactTimestamp !== undefined && { exactTimestamp: String(exactTimestamp) }),
     key: withDecoded(recordData(key, maxBytes), decoded.key),
     value: withDecoded(recordData(value, maxBytes), decoded.value),
     headers: headers.map((header) => ({ key: header.key, value: recordData(header.value, maxBytes) })),

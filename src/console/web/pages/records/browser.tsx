@@ -193,7 +193,7 @@ const COLUMNS: readonly Column<BrowsedRecord>[] = [
     title: 'Time',
     width: '13rem',
     from: 'tablet',
-    render: ({ timestamp }) => formatTimestamp(timestamp),
+    render: ({ timestamp, exactTimestamp }) => exactTimestamp ?? formatTimestamp(timestamp),
   },
   { id: 'key', title: 'Key', width: '13%', from: 'desktop', render: ({ key }) => <Preview data={key} /> },
   {

@@ -172,7 +172,7 @@ function Parts({ topic, record }: { topic: string; record: BrowsedRecord }) {
         facts={[
           ['Partition', partition],
           ['Offset', offset],
-          ['Time', formatTimestamp(timestamp)],
+          ['Time', record.exactTimestamp ?? formatTimestamp(timestamp)],
           ['Size', formatBytes(bytes)],
           ['Transaction', transaction ?? 'none'],
         ]}
