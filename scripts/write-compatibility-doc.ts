@@ -62,8 +62,11 @@ const BEHAVIOUR = `- **Defaults** are Kafka's, with a few exceptions. Without \`
   cost of decompressing each batch. Offsets with gaps inside a batch are then refused; Kafka stores or renumbers them.
 - **Configs:** Sluice has no plug-ins, so it refuses broker configs with unknown names, which Kafka stores. A change of \`listeners\`
   or \`listener.security.protocol.map\` needs a restart.
-- **64-bit values:** the broker keeps timestamps and committed offsets exactly. Sluice's own clients and command line show
-  those beyond 2^53 rounded. A batch with a producer id beyond 2^53, which no broker assigns, is refused.
+- **64-bit values:** timestamps and committed offsets beyond 2^53, such as times in nanoseconds, stay exact in the broker, dead letters,
+  backups, mirrors, exports, imports and \`sluice/kafkajs\`. In Sluice's own client, a \`timestamp\` is a rounded number, and the record
+  also has [\`exactTimestamp\`](clients.md#consumer). That client reads such offsets exactly, and refuses to commit them.
+  Lags, ages, the times of jobs and the console's pages for groups use rounded values.
+  A batch with a producer id beyond 2^53, which no broker assigns, is refused.
 - **Internal topics** get fewer replicas than configured if the cluster has fewer brokers, and the missing ones when more
   brokers join. They are [protected](operations.md#system-topics) from deletion, retention and some configs.
 - **A leader whose disk is full** may leave the in-sync replicas if enough others are in sync. Another replica then leads.
