@@ -1,7 +1,7 @@
 /** A program that changes a record and then fails gets the stored record again. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
+import { eventually, until } from '../../src/base/until.test-support.ts';
 import { buffer, Client, type EmbeddedBroker, json, startBroker } from '../../src/index.ts';
 import { type ConsumerRunConfig, Kafka, type KafkaMessage, logLevel } from '../../src/kafkajs/index.ts';
 
@@ -14,7 +14,9 @@ let broker: EmbeddedBroker;
 let client: Client;
 
 before(async () => {
-  broker = await startBroker({ config: { 'group.initial.rebalance.delay.ms': 0, 'offsets.topic.num.partitions': 1 } });
+  broker = await startBroker({
+    config: { 'group.initial.rebalance.delay.ms': 0, 'offsets.topic.num.partitions': 1, 'log.cleaner.backoff.ms': 20 },
+  });
   client = new Client({ brokers: broker.bootstrapServers });
 });
 after(async () => {
@@ -59,6 +61,59 @@ for (const compression of ['none', 'gzip'] as const) {
     );
   });
 }
+
+test('run retries a changed record that the log no longer has, and the dead letter has its bytes', async () => {
+  const topic = 'compacted';
+  const configs = { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' };
+  await client.admin().createTopic({ name: topic, partitions: 1, configs });
+  await using producer = client.producer();
+  await producer.send({ topic, key: 'k', value: 'old' });
+  const compactAway = () =>
+    eventually(async () => {
+      await producer.send({ topic, key: 'k', value: 'new' });
+      await using reader = client.consumer({ until: 'end' });
+      reader.assign([{ topic, partition: 0 }]);
+      for await (const { offset } of reader) assert.notEqual(offset, 0n);
+    });
+  await using consumer = client.consumer(readerOf(topic));
+  const seen: string[] = [];
+  let compacted: Promise<void> | undefined;
+  await consumer.run(
+    async ({ key, value }) => {
+      seen.push(overwrite(key, value));
+      compacted ??= compactAway();
+      await compacted;
+      throw new Error('never');
+    },
+    { ...TWO_RETRIES, deadLetterTopic: `${topic}-dead` },
+  );
+  await compacted;
+  assert.deepEqual(seen, ['k old', 'k old', 'k old']);
+  await using letters = client.consumer(readerOf(`${topic}-dead`));
+  for await (const letter of letters) seen.push(overwrite(letter.key, letter.value));
+  assert.deepEqual(seen.slice(3), ['k old']);
+});
+
+test('run retries each record with its own bytes, across batches and partitions', async () => {
+  const topic = 'many';
+  await client.admin().createTopic({ name: topic, partitions: 3 });
+  await using producer = client.producer({ compression: 'none', batchBytes: 200 });
+  const values = Array.from({ length: 90 }, (_, at) => `${at}`.repeat(1 + (at % 7)));
+  const receipts = await producer.sendAll(values.map((value, at) => ({ topic, partition: at % 3, value })));
+  await using consumer = client.consumer(readerOf(topic));
+  const seen = new Map<string, string[]>(receipts.map(({ partition, offset }) => [`${partition}:${offset}`, []]));
+  await consumer.run(
+    ({ partition, offset, value }) => assert.equal(seen.get(`${partition}:${offset}`)!.push(overwrite(value)), 2),
+    {
+      ...TWO_RETRIES,
+      concurrency: 3,
+    },
+  );
+  assert.deepEqual(
+    [...seen.values()],
+    values.map((value) => [value, value]),
+  );
+});
 
 test('run retries with a value that is deserialized again', async () => {
   await client.producer().send({ topic: 'lists', value: '[1,2]' });

@@ -9,7 +9,7 @@
 import type { Timer } from '../../base/clock.ts';
 import type { SluiceErrorCode } from '../../base/error-codes.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { onAbort, withTimeout } from '../../base/scheduling/waiting.ts';
+import { onAbort } from '../../base/scheduling/waiting.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -31,7 +31,6 @@ import { type GroupMembership, NO_MEMBER, type Subscription } from './group/memb
 import { re2PatternOf } from './group/re2-pattern.ts';
 import { InitialPartitions } from './initial-partitions.ts';
 import { OffsetManager } from './offset-manager.ts';
-import { resolveFetchOptions } from './options.ts';
 import { readPosition } from './read-position.ts';
 import { type HandledRecord, type MakeRecord, RecordDelivery } from './record-delivery.ts';
 
@@ -489,29 +488,6 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   /** The committed offsets of the group, -1 for partitions without one. */
   committed(partitions: readonly TopicPartition[] = this.assignment): Promise<CommittedOffset[]> {
     return this.#offsetManager.committed(partitions, this.#stop.signal);
-  }
-
-  /**
-   * Fetches the batch of one record again, without moving the position. Undefined if compaction has removed the record.
-   * Rejects with a SluiceError.
-   */
-  async fetchAgain(topicPartition: TopicPartition, offset: Offset): Promise<FetchedBatch | undefined> {
-    const { checkCrcs, maxUncompressedBytes } = this.#options.fetch;
-    const { dependencies, options } = this.#cluster;
-    const { topic, partition } = topicPartition;
-    const settings = resolveFetchOptions({ checkCrcs, maxUncompressedBytes, partitionMaxBytes: 1 });
-    const fetcher = new Fetcher(this.#cluster, settings, [readPosition(topicPartition, offset, offset + 1)]);
-    const detach = onAbort(this.closing, () => fetcher.stop(aborted(this.closing)));
-    try {
-      return await withTimeout(dependencies.clock, options.operationTimeoutMs, fetcher.next(), () => {
-        const message = `offset ${offset} of ${partitionName(topic, partition)} could not be fetched again`;
-        throw new SluiceError('REQUEST_TIMED_OUT', message, { retriable: true });
-      });
-    } finally {
-      detach();
-      fetcher.stop();
-      await fetcher.closeSessions();
-    }
   }
 
   /** Resets the time that counts against `maxPollIntervalMs`, while the program processes a long batch. */

@@ -71,6 +71,28 @@ export class FetchedBatch {
   }
 
   /**
+   * A batch whose records share no bytes with those of this one. Each cursor of a compressed batch has its own already.
+   * `spare` is an earlier copy that nobody reads any more, so that its memory can be used again.
+   */
+  copy(spare?: FetchedBatch): FetchedBatch {
+    if (this.codec !== 0) return this;
+    const { topic, partition, highWatermark, byteLength } = this;
+    const fits = spare?.codec === 0 && spare.#bytes.length >= byteLength;
+    const bytes = fits ? spare.#bytes : Buffer.allocUnsafe(byteLength);
+    this.#bytes.copy(bytes, 0, this.#at, this.#at + byteLength);
+    const source = {
+      topic,
+      partition,
+      highWatermark,
+      bytes,
+      aborted: [],
+      checkCrcs: false,
+      maxUncompressedBytes: undefined,
+    };
+    return new FetchedBatch(source, 0, byteLength, this.#window);
+  }
+
+  /**
    * Iterates over the records without creating an object for each. It also returns records outside of the requested
    * offsets, see `includes`. Throws CorruptRecords, here or from the cursor's `next`.
    */

@@ -7,9 +7,11 @@
  * there the handler gets whole batches and decides itself which offsets are processed.
  */
 
+import { assert } from '../../base/assert.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { exactTimestampOf } from '../../base/exact-values.ts';
 import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
+import type { Offset } from '../../base/units.ts';
 import { callback as aFunction, fields, text, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Consumer } from '../consumer/consumer.ts';
@@ -58,6 +60,13 @@ export class HandlerRunner<K, V> {
   readonly #handler: RecordHandler<K, V>;
   readonly #options: RunOptions<K, V> & typeof DEFAULTS;
   readonly #running = new Set<Promise<void>>();
+  /**
+   * Each batch as it was before its first handler ran. A handler may overwrite the bytes of its record, and a second fetch would
+   * not find a record that compaction or retention has removed meanwhile.
+   */
+  readonly #copies = new WeakMap<FetchedBatch, FetchedBatch>();
+  /** The copy of a batch that is finished. New memory for each batch would cost more than the copying. */
+  #spare: FetchedBatch | undefined;
   /** The first error that ends the loop. */
   #failure: { readonly error: unknown } | undefined;
   #deadLetters: Producer | undefined;
@@ -106,11 +115,13 @@ export class HandlerRunner<K, V> {
   async #process(first: ReceivedRecord<K, V>, handled: HandledRecord): Promise<boolean> {
     const { retries, retryBackoffMs: firstMs, retryBackoffMaxMs: maxMs, deadLetterTopic, onError } = this.#options;
     const { clock, random } = this.#cluster.dependencies;
+    const stored = this.#copyOf(handled.batch);
     let record = first;
     for (let failures = 1; ; failures++) {
       let deadLetter: { readonly topic: string; readonly error: unknown } | undefined;
       try {
         await this.#handler(record);
+        if (handled.offset === stored.lastOffset) this.#releaseCopy(handled.batch);
         return true;
       } catch (error) {
         onError?.(error, record, failures);
@@ -121,9 +132,7 @@ export class HandlerRunner<K, V> {
           deadLetter = { topic: deadLetterTopic, error };
         }
       }
-      const stored = await this.#readAgain(first, handled);
-      if (stored === undefined) return !this.#consumer.closing.aborted;
-      record = stored;
+      record = readAgain(first, stored, handled.offset);
       if (deadLetter !== undefined) {
         await this.#sendDeadLetter(deadLetter.topic, record, deadLetter.error);
         return true;
@@ -134,23 +143,20 @@ export class HandlerRunner<K, V> {
     }
   }
 
-  /**
-   * The record as it is stored, because the handler may have changed its bytes or its deserialized value. Undefined if the
-   * consumer closes first, or if compaction has removed the record.
-   */
-  async #readAgain(record: ReceivedRecord<K, V>, handled: HandledRecord): Promise<ReceivedRecord<K, V> | undefined> {
-    let batch: FetchedBatch | undefined = handled.batch;
-    try {
-      if (!batch.isIntact()) batch = await this.#consumer.fetchAgain(batch, handled.offset);
-    } catch (error) {
-      if (this.#consumer.closing.aborted) return undefined;
-      throw error;
+  #copyOf({ whole }: FetchedBatch): FetchedBatch {
+    let copy = this.#copies.get(whole);
+    if (copy === undefined) {
+      copy = whole.copy(this.#spare);
+      this.#spare = undefined;
+      this.#copies.set(whole, copy);
     }
-    if (batch === undefined) return undefined;
-    for (const cursor = batch.cursor(); cursor.next(); ) {
-      if (cursor.offset === handled.offset) return new ReceivedRecord(batch, cursor, deserializersOf(record));
-    }
-    return undefined;
+    return copy;
+  }
+
+  /** The handlers of a batch run one after the other, so none needs the copy after that of the last record. */
+  #releaseCopy({ whole }: FetchedBatch): void {
+    this.#spare = this.#copies.get(whole);
+    this.#copies.delete(whole);
   }
 
   async #sendDeadLetter(topic: string, record: ReceivedRecord<K, V>, error: unknown): Promise<void> {
@@ -168,4 +174,13 @@ export class HandlerRunner<K, V> {
       ],
     });
   }
+}
+
+/** The record with new bytes and a new deserialized value, because the handler may have changed them. */
+function readAgain<K, V>(record: ReceivedRecord<K, V>, stored: FetchedBatch, offset: Offset): ReceivedRecord<K, V> {
+  const batch = stored.copy();
+  const cursor = batch.cursor();
+  do assert(cursor.next(), 'a record is in its batch');
+  while (cursor.offset !== offset);
+  return new ReceivedRecord(batch, cursor, deserializersOf(record));
 }
