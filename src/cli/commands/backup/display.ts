@@ -43,14 +43,15 @@ export class BackupDisplay {
 
 export const SUMMARY_COLUMNS = ['id', 'topics', 'partitions', 'size', 'groups', 'users', 'acls'];
 
-export function summaryOf({ id, clusterId, topics, groups, credentials, acls }: Manifest) {
+export function summaryOf({ id, clusterId, topics, groups, parts, credentials, acls }: Manifest) {
+  const shareGroups = parts?.['queues'];
   return {
     id,
     clusterId,
     topics: topics.length,
     partitions: topics.reduce((sum, { partitions }) => sum + partitions.length, 0),
     bytes: recordFilesOf(topics).reduce((sum, [, { bytes }]) => sum + bytes, 0),
-    groups: groups.length,
+    groups: groups.length + (Array.isArray(shareGroups) ? shareGroups.length : 0),
     users: new Set(credentials.map(({ name }) => name)).size,
     acls: acls.length,
   };
