@@ -182,5 +182,5 @@ const deadLetterPosition = fields<DeadLetterPosition>(
 );
 export const redriveRequest = fields<RedriveRequest>(
   { group: text },
-  { topic: text, records: listOf(deadLetterPosition), signal: abortSignal, onProgress: callback },
+  { topic: text, from: text, records: listOf(deadLetterPosition), signal: abortSignal, onProgress: callback },
 );

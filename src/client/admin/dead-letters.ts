@@ -1,4 +1,5 @@
 /** Counts and reads the dead letters of a share group. redrive.ts sends them again. */
+import { recoverWith } from '../../base/errors.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { type DeadLetterContent, parseDeadLetter } from '../../records/dead-letter.ts';
@@ -11,7 +12,7 @@ import { listOffsetsAt } from '../list-offsets.ts';
 import { fromLeaders, incompleteResult, type UnavailablePartition } from './availability.ts';
 import { fromCoordinator } from './coordinators.ts';
 import { groupOffsets } from './groups.ts';
-import { deadLetterTopicOf } from './redrive.ts';
+import { deadLetterTopicOf, isOfQueue, MAX_OTHER_QUEUES } from './redrive.ts';
 import { type RedriveProgress, redriveGroupOf, validProgress } from './redrive-progress.ts';
 import type { CallSettings } from './topics.ts';
 
@@ -108,6 +109,42 @@ export function listDeadLetters(
     };
   };
   return unlessAborted(list(), [signal]);
+}
+
+/**
+ * The other queues that have dead letters to send again in `topic`. It checks `known`, and those of the oldest records, which is
+ * where a queue that was restored under a new name has its earlier ones.
+ */
+export async function otherQueuesIn(
+  cluster: Cluster,
+  { group, topic }: { readonly group: string; readonly topic: string },
+  known: readonly string[] = [],
+): Promise<string[]> {
+  const names = new Set(known);
+  for (const { partition, start, end } of (await extentsOf(cluster, group, topic)).results) {
+    if (start >= end) continue;
+    await using reader = await PartitionReader.open(cluster, {
+      partitions: [{ topic, partition }],
+      from: { offset: start },
+      until: () => Math.min(end, start + DEFAULT_LIMIT),
+      isolation: 'read_uncommitted',
+      whenOutOfRange: 'earliest',
+      maxWaitMs: 0,
+    });
+    for await (const { headers } of reader) {
+      const letter = parseDeadLetter(headers);
+      if (letter !== undefined && isOfQueue(letter) && letter.group !== group) names.add(letter.group);
+    }
+  }
+  const found: string[] = [];
+  for (const name of [...names].slice(0, MAX_OTHER_QUEUES)) {
+    // A user who may not see the progress of a queue cannot send its dead letters either.
+    const list = await listDeadLetters(cluster, name, { topic, limit: 1 }).catch(
+      recoverWith(undefined, 'GROUP_AUTHORIZATION_FAILED'),
+    );
+    if (list !== undefined && (list.letters.length > 0 || list.hasMore)) found.push(name);
+  }
+  return found;
 }
 
 async function extentsOf(cluster: Cluster, group: string, topic: string) {

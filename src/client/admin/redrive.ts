@@ -31,6 +31,11 @@ export interface RedriveRequest {
   readonly group: string;
   /** The topic of the dead letters. Default: the one that the group names. */
   readonly topic?: string;
+  /**
+   * Sends the dead letters of this queue instead, such as the one that `group` was restored from under a new name. The progress is
+   * that of this queue, so none is sent to both.
+   */
+  readonly from?: string;
   /** Only these, even if they were sent before. Default: all that exist now and were not sent before. */
   readonly records?: readonly DeadLetterPosition[];
   readonly signal?: AbortSignal;
@@ -43,6 +48,8 @@ export interface RedriveResult {
   readonly skippedCount: number;
   /** The first 1000 that could not be sent. They stay in their topic, and can be chosen later. */
   readonly skipped: readonly { readonly partition: number; readonly offset: Offset; readonly reason: string }[];
+  /** Only if the call has passed dead letters of other queues: their names, at most 10. `from` sends them. */
+  readonly otherQueues?: readonly string[];
 }
 
 interface FoundLetter {
@@ -53,6 +60,7 @@ interface FoundLetter {
 const MAX_PAGE_RECORDS = 200;
 const MAX_PAGE_BYTES = 4 * 2 ** 20;
 const MAX_SKIPPED_DETAILS = 1000;
+export const MAX_OTHER_QUEUES = 10;
 /** A broker can write a dead letter twice. The second follows within the window of its share partition. */
 const MAX_REMEMBERED = 100_000;
 /** Offsets that are further apart get a read of their own. */
@@ -69,7 +77,7 @@ const REFUSED_RECORD: ReadonlySet<string> = new Set([
 ]);
 
 export async function redriveDeadLetters(cluster: Cluster, request: RedriveRequest): Promise<RedriveResult> {
-  const { group, records, signal } = request;
+  const { group, from: owner = group, records, signal } = request;
   const topic = request.topic ?? (await deadLetterTopicOf(cluster, group, signal));
   const sources = await cluster.retrying(signal, () => sharePartitionsOf(cluster, group));
   if (sources.length === 0) {
@@ -83,13 +91,13 @@ export async function redriveDeadLetters(cluster: Cluster, request: RedriveReque
     partitions.map(({ partition }) => ({ topic, partition })),
     signal,
   );
-  const committed = await groupOffsets(cluster, redriveGroupOf(group), { signal });
+  const committed = await groupOffsets(cluster, redriveGroupOf(owner), { signal });
   await using producer = new Producer(cluster, PRODUCER_OPTIONS);
   const redrive = new Redrive(cluster, producer, request, sources);
   for (const bounds of allBounds) {
     const stored = committed.find((each) => each.topic === topic && each.partition === bounds.partition);
     const progress = await validProgress(cluster, stored, bounds, signal);
-    if (stored !== undefined && stored.offset > bounds.end) await progress.save(cluster, group, bounds);
+    if (stored !== undefined && stored.offset > bounds.end) await progress.save(cluster, owner, bounds);
     await redrive.recover(bounds, progress);
     const chosen = records
       ?.filter(({ partition }) => partition === bounds.partition)
@@ -144,6 +152,9 @@ class Redrive {
   readonly #cluster: Cluster;
   readonly #producer: Producer;
   readonly #request: RedriveRequest;
+  /** The group that the dead letters name, and that has the progress. */
+  readonly #owner: string;
+  readonly #otherQueues = new Set<string>();
   /** Whoever may write dead letters could name any topic in them. Only the partitions of the group count. */
   readonly #sources: ReadonlySet<string>;
   readonly #sentRecords = new BoundedMap<string, true>(MAX_REMEMBERED);
@@ -157,11 +168,13 @@ class Redrive {
     this.#cluster = cluster;
     this.#producer = producer;
     this.#request = request;
+    this.#owner = request.from ?? request.group;
     this.#sources = new Set(sources.map(({ topic, partition }) => partitionName(topic, partition)));
   }
 
   get result(): RedriveResult {
-    return { sent: this.#sent, skippedCount: this.#skippedCount, skipped: [...this.#skipped] };
+    const result = { sent: this.#sent, skippedCount: this.#skippedCount, skipped: [...this.#skipped] };
+    return this.#otherQueues.size === 0 ? result : { ...result, otherQueues: [...this.#otherQueues] };
   }
 
   skip(partition: number, offset: Offset, reason: string): void {
@@ -192,7 +205,7 @@ class Redrive {
     // Without room, only this call remembers them.
     if (progress.hasRoomFor(sent)) progress.addSentAlone(sent);
     progress.openPage = undefined;
-    await progress.save(this.#cluster, group, bounds);
+    await progress.save(this.#cluster, this.#owner, bounds);
     warn(
       `A redrive of group ${group} was interrupted at the dead letters ${bounds.partition}:${openPage.first} to ${bounds.partition}:${openPage.last}. ` +
         `${sent.length} of them were found in the queue, and count as sent. The others can run twice if this user may not read ` +
@@ -215,7 +228,7 @@ class Redrive {
     if (offsets.length === 0) return;
     progress.nextOffset = Math.max(progress.nextOffset, bounds.start);
     progress.checkRoomFor(offsets);
-    await progress.save(this.#cluster, this.#request.group, bounds);
+    await progress.save(this.#cluster, this.#owner, bounds);
     const missing = new Set(offsets);
     for await (const page of pagesOf(this.#readAt(bounds, offsets))) {
       const letters = page.flatMap((record) => this.#ownLetter(record));
@@ -228,13 +241,20 @@ class Redrive {
 
   #ownLetter(record: RecordView): FoundLetter[] {
     const letter = parseDeadLetter(record.headers);
-    return letter?.group === this.#request.group ? [{ record, letter }] : [];
+    if (letter === undefined) return [];
+    if (letter.group === this.#owner) {
+      // A restore under a new name renames both the topic and the group, and keeps the partitions and offsets.
+      return [{ record, letter: isOfQueue(letter) ? { ...letter, topic: this.#request.group } : letter }];
+    }
+    const isOther = isOfQueue(letter) && letter.group !== this.#request.group;
+    if (isOther && this.#otherQueues.size < MAX_OTHER_QUEUES) this.#otherQueues.add(letter.group);
+    return [];
   }
 
   async #save(at: Bounds, progress: RedriveProgress): Promise<void> {
-    const { group, signal, onProgress } = this.#request;
+    const { signal, onProgress } = this.#request;
     progress.openPage = undefined;
-    await progress.save(this.#cluster, group, at);
+    await progress.save(this.#cluster, this.#owner, at);
     onProgress?.(this.result);
     if (signal?.aborted) throw aborted(signal);
   }
@@ -247,7 +267,7 @@ class Redrive {
     this.#timestamp = timestamp;
     progress.openPage = { first: offsets[0]!, last: offsets.at(-1)!, timestamp };
     // If the user may not store the progress, nothing is sent.
-    await progress.save(this.#cluster, this.#request.group, bounds);
+    await progress.save(this.#cluster, this.#owner, bounds);
     const problems = new Map<Offset, string>();
     const sendOne = async ({ key, value, headers }: RecordView, { record, letter }: FoundLetter): Promise<void> => {
       const { topic, partition } = letter;
@@ -332,6 +352,11 @@ class Redrive {
     });
     yield* reader;
   }
+}
+
+/** The group of a queue has the name of its topic. */
+export function isOfQueue({ group, topic }: DeadLetter): boolean {
+  return group === topic;
 }
 
 /** Apache Kafka does not say whether it has copied the record. */

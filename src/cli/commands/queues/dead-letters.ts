@@ -1,10 +1,12 @@
 /** `sluice queues dead-letters` and `sluice queues redrive` */
+
 import { systemClock } from '../../../base/clock.ts';
-import { SluiceError } from '../../../base/errors.ts';
+import { recoverWith, SluiceError } from '../../../base/errors.ts';
 import { formatCounted } from '../../../base/text/quantities.ts';
 import { visibleText } from '../../../base/text/visible-text.ts';
-import { listDeadLetters, MAX_LISTED_DEAD_LETTERS } from '../../../client/admin/dead-letters.ts';
-import { type DeadLetterPosition, redriveDeadLetters } from '../../../client/admin/redrive.ts';
+import { listDeadLetters, MAX_LISTED_DEAD_LETTERS, otherQueuesIn } from '../../../client/admin/dead-letters.ts';
+import { type DeadLetterPosition, deadLetterTopicOf, redriveDeadLetters } from '../../../client/admin/redrive.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
@@ -20,6 +22,7 @@ interface DeadLettersOptions extends ClientOptions {
 
 interface RedriveOptions extends ClientOptions {
   readonly id: readonly string[];
+  readonly from?: string;
   readonly topic?: string;
 }
 
@@ -50,13 +53,15 @@ export async function printDeadLetters(group: string, options: DeadLettersOption
   }
   if (list.hasMore && !options.json)
     printMessage(visibleText(`${list.topic} has older records. Raise --limit, or use sluice consume.`));
+  if (list.unavailable.length === 0) await printOtherQueues(cluster, group, { topic: list.topic, options });
   reportUnavailable(list.unavailable);
 }
 
 export async function redrive(group: string, options: RedriveOptions): Promise<void> {
   const records = options.id.length === 0 ? undefined : options.id.map(parseId);
   await using cluster = await openCluster(options, 'sluice-queues');
-  const result = await redriveDeadLetters(cluster, { group, topic: options.topic, records });
+  const topic = options.topic ?? (await deadLetterTopicOf(cluster, group, undefined));
+  const result = await redriveDeadLetters(cluster, { group, topic, from: options.from, records });
   const { sent, skippedCount } = result;
   const skipped = result.skipped.map((each) => ({ id: idOf(each), ...each }));
   if (options.json) printJson({ queue: group, sent, skippedCount, skipped });
@@ -64,10 +69,31 @@ export async function redrive(group: string, options: RedriveOptions): Promise<v
     printLine(`Sent ${formatCounted(sent, 'dead letter')} again.`);
     if (skipped.length > 0) printRows(skipped, { json: false, columns: ['id', 'reason'] });
   }
+  await printOtherQueues(cluster, group, { topic, options, known: result.otherQueues });
   if (skippedCount === 0) return;
   throw new SluiceError('INVALID_RECORD', `${formatCounted(skippedCount, 'dead letter')} could not be sent`, {
     remedy: 'Remove the cause, and name each with --id. sluice queues dead-letters --all shows them.',
   });
+}
+
+/** A queue that was restored under a new name would otherwise seem to have lost its dead letters. */
+async function printOtherQueues(
+  cluster: Cluster,
+  group: string,
+  { topic, options, known }: { topic: string; options: { readonly topic?: string }; known?: readonly string[] },
+): Promise<void> {
+  const topicFlag = options.topic === undefined ? '' : ` --topic ${topic}`;
+  // The command has done its work, and does not fail for this hint.
+  for (const other of await otherQueuesIn(cluster, { group, topic }, known).catch(recoverWith(known ?? []))) {
+    // Anybody who may write dead letters chooses the name, and the user may paste this command into a shell.
+    if (!/^\w[\w.-]*$/.test(other)) continue;
+    printMessage(
+      visibleText(
+        `${topic} has dead letters of another queue, ${other}. If ${group} is that queue under a new name, send them with:`,
+      ),
+    );
+    printMessage(visibleText(`  sluice queues redrive ${group} --from ${other}${topicFlag}`));
+  }
 }
 
 function idOf({ partition, offset }: DeadLetterPosition): string {

@@ -37,6 +37,7 @@ export function addQueuesCommand(program: Command): void {
   command('redrive <group>', 'send dead letters to their queue again; every group that reads the topic gets them')
     .option('--id <partition:offset>', 'only this dead letter, even if it was sent before (repeatable)', collect, [])
     .option('--topic <topic>', TOPIC_HELP)
+    .option('--from <queue>', 'send those of this queue instead, such as the old name of a restored queue')
     .action(lazy(async () => (await import('./dead-letters.ts')).redrive));
 }
 
