@@ -71,6 +71,28 @@ export class FetchedBatch {
   }
 
   /**
+   * A batch whose records share no bytes with those of this one. Each cursor of a compressed batch has its own already.
+   * `spare` is an earlier copy that nobody reads any more, so that its memory can be used again.
+   */
+  copy(spare?: FetchedBatch): FetchedBatch {
+    if (this.codec !== 0) return this;
+    const { topic, partition, highWatermark, byteLength } = this;
+    const fits = spare?.codec === 0 && spare.#bytes.length >= byteLength;
+    const bytes = fits ? spare.#bytes : Buffer.allocUnsafe(byteLength);
+    this.#bytes.copy(bytes, 0, this.#at, this.#at + byteLength);
+    const source = {
+      topic,
+      partition,
+      highWatermark,
+      bytes,
+      aborted: [],
+      checkCrcs: false,
+      maxUncompressedBytes: undefined,
+    };
+    return new FetchedBatch(source, 0, byteLength, this.#window);
+  }
+
+  /**
    * Iterates over the records without creating an object for each. It also returns records outside of the requested
    * offsets, see `includes`. Throws CorruptRecords, here or from the cursor's `next`.
    */
@@ -123,9 +145,10 @@ export class AbortedBatch extends FetchedBatch {}
 
 /** The record at the cursor, with its partition. */
 export function consumedRecord(batch: FetchedBatch, cursor: RecordCursor): ConsumedRecord {
-  const { offset, timestamp, key, value, headers } = viewRecord(cursor);
+  const { offset, timestamp, exactTimestamp, key, value, headers } = viewRecord(cursor);
   const { topic, partition, leaderEpoch } = batch;
-  return { topic, partition, leaderEpoch, offset, timestamp, key, value, headers };
+  const record = { topic, partition, leaderEpoch, offset, timestamp, key, value, headers };
+  return exactTimestamp === undefined ? record : { ...record, exactTimestamp };
 }
 
 /** Requested offsets: from the first, up to but not including the second. */
