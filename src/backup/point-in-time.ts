@@ -40,6 +40,8 @@ interface CutLog {
 
 /** Between the clocks of brokers and producers. */
 const MAX_CLOCK_SKEW_MS = 1000;
+/** A timestamp that is further beyond the cut of its backup says nothing about when the record was written. */
+const MAX_AHEAD_MS = 60_000;
 /** Each takes about 100 bytes. */
 const MAX_COMMITS = 5_000_000;
 
@@ -57,7 +59,7 @@ export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeO
       remedy: 'Give a time after the oldest backup, or restore only the records with --no-groups.',
     });
   }
-  const cutting = { timeMs, commits: MAX_COMMITS, missing: [] };
+  const cutting = { timeMs, latestMs: timeOfCut(after) + MAX_AHEAD_MS, commits: MAX_COMMITS, missing: [] };
   const logs: CutLog[][] = [];
   for (const topic of topics) logs.push(await cutTopic(job, earlier!.get(topic.name), later!.get(topic.name), cutting));
 
@@ -108,6 +110,8 @@ async function backupsAround(job: Reading, timeMs: Timestamp, wanted: string | u
 
 interface Cutting {
   readonly timeMs: Timestamp;
+  /** The highest timestamp that is plausible. */
+  readonly latestMs: Timestamp;
   /** How many more fit into memory. */
   commits: number;
   /** Collects what the backups lack of that time. */
@@ -169,6 +173,10 @@ async function cutLog(
         hasGaps ||= batch.showsCompaction(bytes, at, endOffset);
         isOver = headerTimestamp(bytes, at) > cutting.timeMs;
         if (!isOver) endOffset = next;
+        else if (headerTimestamp(bytes, at) > cutting.latestMs)
+          cutting.missing.push(
+            `${partitionName(topic.name, partition)} ends at offset ${endOffset}, whose timestamp is in the future. Later offsets may be from before the time.`,
+          );
       }
     }
   }

@@ -168,6 +168,21 @@ describe('a restore', { concurrency: 2 }, () => {
     }
   });
 
+  it('to a time does not take a timestamp in the future for the end of the log', async (context) => {
+    const source = await start(context);
+    await source.admin.createTopic({
+      name: 'metrics',
+      configs: { 'message.timestamp.after.max.ms': String(2n ** 63n - 1n) },
+    });
+    await source.client.producer().send({ topic: 'metrics', value: 'microseconds', timestamp: Date.now() * 1000 });
+    const timeMs = Date.now();
+    await source.backUp();
+    await source.refuses(
+      `backup restore ${source.backups} --until ${timeMs} --topic metrics --as earlier`,
+      /metrics-0 ends at offset 0, whose timestamp is in the future/,
+    );
+  });
+
   it('refuses tiered records whose schemas are saved nowhere', async (context) => {
     const [source, target] = await Promise.all([start(context), start(context)]);
     await source.create('payments');

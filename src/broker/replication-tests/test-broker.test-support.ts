@@ -28,6 +28,7 @@ import { FetchSessions } from '../requests/fetch-sessions.ts';
 import { CLOSE, type Handler, NO_REPLY } from '../requests/handler.ts';
 import { handleFetch } from '../requests/handlers/fetch.ts';
 import { handleListOffsets } from '../requests/handlers/list-offsets.ts';
+import { handleOffsetForLeaderEpoch } from '../requests/handlers/offset-for-leader-epoch.ts';
 import { handleProduce } from '../requests/handlers/produce.ts';
 import type { BrokerServices } from '../services.ts';
 
@@ -154,7 +155,7 @@ export class TestBroker {
       servingGate: { isOpen: true },
       rolesOf: () => ({ broker: true, controller: false }),
     } as unknown as BrokerServices;
-    for (const create of [handleProduce, handleFetch, handleListOffsets]) {
+    for (const create of [handleProduce, handleFetch, handleListOffsets, handleOffsetForLeaderEpoch]) {
       const handler = create(services);
       this.#handlers.set(handler.api.key, handler);
     }
