@@ -21,6 +21,8 @@ export interface Acknowledgement extends AcknowledgedRange {
   /** Undefined for offsets without a readable record. */
   readonly lock: RecordLock | undefined;
   readonly done: OnAcknowledged | undefined;
+  /** Set when a release with a pause is first sent. */
+  readonly pauseEndMs?: number;
 }
 
 /** Tells a leader which jobs the member holds. The leader renews these locks, and ends the member's others. */
@@ -173,10 +175,12 @@ export class LockedPartition implements SharedPartition, LockOwner {
   }
 
   /** The acknowledgements for the next request. Renewals go alone, because a group may refuse them all. */
-  take(): Acknowledgement[] {
+  take(nowMs: number): Acknowledgement[] {
     if (this.isQueue && this.#repeated.length > 0) this.#dropOutdated();
     const waiting = this.#renewals.length > 0 ? this.#renewals : this.#finished;
     const taken = this.#repeated.shift() ?? waiting.splice(0, countForRequest(waiting));
+    for (let at = 0; at < taken.length; at++)
+      if ((taken[at]!.failure?.pauseMs ?? 0) > 0) taken[at] = withPauseFrom(nowMs, taken[at]!);
     this.#inFlight.add(taken);
     return taken;
   }
@@ -290,4 +294,11 @@ function fail(acknowledgements: readonly Acknowledgement[], why: string, cause: 
     const error: SluiceError | undefined = lock?.lose(why, cause);
     done?.(error);
   }
+}
+
+/** A repetition has the rest of the pause, so that the job is due at the same time whichever request the broker applies. */
+function withPauseFrom(nowMs: number, acknowledgement: Acknowledgement): Acknowledgement {
+  const { failure, pauseEndMs } = acknowledgement;
+  if (pauseEndMs === undefined) return { ...acknowledgement, pauseEndMs: nowMs + failure!.pauseMs };
+  return { ...acknowledgement, failure: { ...failure!, pauseMs: Math.max(0, Math.ceil(pauseEndMs - nowMs)) } };
 }

@@ -276,7 +276,7 @@ export class ShareSession {
   #begin(withAcknowledgements: boolean): Request {
     const sent: Sent = new Map();
     for (const partition of withAcknowledgements ? this.partitions.values() : []) {
-      if (partition.canAcknowledge) sent.set(partition, partition.take());
+      if (partition.canAcknowledge) sent.set(partition, partition.take(this.#cluster.dependencies.clock.monotonicMs()));
     }
     const epoch = this.#isOpen ? this.#nextEpoch : OPEN;
     this.#nextEpoch = after(epoch);

@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LockedPartition } from './locked-partition.ts';
+import { RecordLock } from './record-lock.ts';
+
+test('a repeated release has the rest of its pause', () => {
+  const partition = new LockedPartition({ topic: 'mails', topicId: 'id', partition: 0 }, () => undefined);
+  new RecordLock(partition, 7, 1, 30_000).release(1000, 'busy');
+  const pauses = [100, 400, 5000].map((nowMs) => {
+    const sent = partition.take(nowMs);
+    partition.repeat(sent);
+    return sent[0]!.failure!.pauseMs;
+  });
+  assert.deepEqual(pauses, [1000, 700, 0]);
+});
