@@ -316,9 +316,20 @@ export class LogDirectory {
   updateCheckpointsOf(log: Log): void {
     void this.checkpointRecoveryPoints();
     // Few logs are in this file, and encoding it visits all. That would be most of the work of deleting thousands.
-    const isListed = this.#written.get(START_OFFSET_FILE)?.content?.includes(`\n${log.topic} ${log.partition} `);
-    if (isListed !== false || startOffsetToWrite(log) !== undefined) void this.checkpointStartOffsets();
+    if (this.#isListed(START_OFFSET_FILE, log) !== false || startOffsetToWrite(log) !== undefined)
+      void this.checkpointStartOffsets();
     if (Log.partsOf(log).compaction.cleanedTo !== undefined) void this.checkpointCleaned();
+  }
+
+  /** Undefined before the first write, and during a write. */
+  #isListed(file: string, { topic, partition }: Log): boolean | undefined {
+    return this.#written.get(file)?.content?.includes(`\n${topic} ${partition} `);
+  }
+
+  /** Whether the checkpoint on disk may have a high watermark for the name of `log`. */
+  mayHaveHighWatermarkOf(log: Log): boolean {
+    if (this.#written.has(HIGH_WATERMARK_FILE)) return this.#isListed(HIGH_WATERMARK_FILE, log) !== false;
+    return this.#offsetsAtStart.get(HIGH_WATERMARK_FILE)?.has(partitionName(log.topic, log.partition)) === true;
   }
 
   /** Writes the checkpoint synchronously. Throws the system's error. */

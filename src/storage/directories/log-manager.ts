@@ -585,12 +585,19 @@ export class LogManager {
       this.#preferred.delete(name);
       this.#offlineLogs.delete(name);
       this.#register(directory, log);
+      // After a crash, the entry of an earlier log with this name would make uncommitted records count as committed.
+      for (const each of this.#directories)
+        if (each.loaded && each.mayHaveHighWatermarkOf(log)) void this.#checkpointHighWatermarks(each);
       return log;
     } catch (error) {
       if (directory.survives(error)) this.#noteOffline(name, error);
       else directory.noteError(error, `create the log ${name}`);
       throw storageFailed(`the log ${name} cannot be created`, error);
     }
+  }
+
+  #checkpointHighWatermarks(directory: LogDirectory): Promise<boolean> {
+    return directory.checkpointHighWatermarks(this.#options.highWatermarkOf ?? ((log) => log.highWatermark));
   }
 
   #emptiest(isNew: boolean): LogDirectory {
@@ -790,8 +797,7 @@ export class LogManager {
       directory.abandon();
       return;
     }
-    const { highWatermarkOf } = this.#options;
-    await directory.checkpointHighWatermarks(highWatermarkOf ?? ((log) => log.highWatermark));
+    await this.#checkpointHighWatermarks(directory);
     await directory.syncInBulk({ closing: true });
     let clean = directory.loaded && directory.online && !directory.isSuspect;
     await inParallel(logs, { limit: CLOSES_PER_DIRECTORY }, async (log) => {
