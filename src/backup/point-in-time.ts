@@ -42,6 +42,8 @@ interface CutLog {
 const MAX_CLOCK_SKEW_MS = 1000;
 /** A timestamp that is further beyond the cut of its backup says nothing about when the record was written. */
 const MAX_AHEAD_MS = 60_000;
+/** Batches of several producers, and retries, are out of order by this much although all clocks are right. */
+const MAX_DISORDER_MS = 5000;
 /** Each takes about 100 bytes. */
 const MAX_COMMITS = 5_000_000;
 
@@ -155,6 +157,7 @@ async function cutLog(
   const finder = new CommitFinder();
   const commits: Commit[] = [];
   let [endOffset, isOver, hasGaps] = [from, false, false];
+  let [firstLaterMs, earlierBatches] = [0, 0];
   for (const file of later.files.filter((each) => each.endOffset >= from)) {
     for await (const bytes of readBatches(
       job.store,
@@ -169,17 +172,23 @@ async function cutLog(
         if (next <= from) continue;
         if (commit !== undefined && --cutting.commits < 0) throw tooManyCommits();
         if (commit !== undefined) commits.push(commit);
-        if (isOver) continue;
+        const timestamp = headerTimestamp(bytes, at);
+        if (isOver) {
+          if (timestamp <= cutting.timeMs && timestamp < firstLaterMs - MAX_DISORDER_MS) earlierBatches++;
+          continue;
+        }
         hasGaps ||= batch.showsCompaction(bytes, at, endOffset);
-        isOver = headerTimestamp(bytes, at) > cutting.timeMs;
-        if (!isOver) endOffset = next;
-        else if (headerTimestamp(bytes, at) > cutting.latestMs)
-          cutting.missing.push(
-            `${partitionName(topic.name, partition)} ends at offset ${endOffset}, whose timestamp is in the future. Later offsets may be from before the time.`,
-          );
+        isOver = timestamp > cutting.timeMs;
+        if (isOver) firstLaterMs = timestamp;
+        else endOffset = next;
       }
     }
   }
+  const ends = `${partitionName(topic.name, partition)} ends at offset ${endOffset}`;
+  if (firstLaterMs > cutting.latestMs)
+    cutting.missing.push(`${ends}, whose timestamp is in the future. Later offsets may be from before the time.`);
+  else if (earlierBatches > 0)
+    cutting.missing.push(`${ends}, but ${earlierBatches} later batches have timestamps from before the time.`);
   if (isCompacted && hasGaps && isOver)
     cutting.missing.push(
       `${partitionName(topic.name, partition)} was compacted before it was saved. Keys that changed after the time may be older or missing.`,

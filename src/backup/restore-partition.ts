@@ -5,19 +5,19 @@ import type { Uuid } from '../base/uuid.ts';
 import { brokerError } from '../client/errors.ts';
 import { sluiceRestoreRecords } from '../protocol/apis/sluice-restore-records.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import * as batch from '../records/batch.ts';
 import { batchesFrom, emptyBatches, joinBatches } from '../records/batch-runs.ts';
 import { wholeBatches } from '../records/bounds.ts';
-import { factsIn } from '../records/fact-batch.ts';
 import type { ClusterJob } from './job.ts';
-import type { RecordFile, SavedPartition } from './manifest.ts';
+import { withoutLaterProgress } from './later-facts.ts';
+import type { RecordFile } from './manifest.ts';
 import { releaseRecordBuffer } from './record-buffers.ts';
+import type { SourcePartition } from './restore/scope.ts';
 
 export interface RestorePlan extends TopicPartition {
   readonly topicId: Uuid;
   readonly restoreId: string;
   readonly isCompacted: boolean;
-  readonly saved: SavedPartition;
+  readonly saved: SourcePartition;
 }
 
 /** The batches of a file, in buffers that end with a whole batch and share no memory. Throws if they are damaged. */
@@ -45,7 +45,7 @@ export async function restorePartition(
       for await (const content of read(plan, file, job.signal)) {
         requireWhole(content, plan);
         const batches = batchesFrom(content, restoredTo, plan.isCompacted);
-        await sendAll(file.endOffset > factsEndOffset ? withoutFactsFrom(factsEndOffset, batches) : batches);
+        await sendAll(file.endOffset > factsEndOffset ? withoutLaterProgress(plan.saved, batches) : batches);
         releaseRecordBuffer(content);
       }
     }
@@ -53,14 +53,6 @@ export async function restorePartition(
   }
   await sendAll(emptyBatches(restoredTo, endOffset));
   return (await send(job, plan, { previousEndOffset: restoredTo, isLast: true, startOffset })) > endOffset;
-}
-
-function* withoutFactsFrom(from: Offset, batches: Iterable<Buffer>): Generator<Buffer> {
-  for (const bytes of batches) {
-    const offset = batch.baseOffset(bytes, 0);
-    if (offset >= from && factsIn(bytes, 0) !== undefined) yield* emptyBatches(offset, batch.lastOffset(bytes, 0) + 1);
-    else yield bytes;
-  }
 }
 
 function requireWhole(content: Buffer, { topic, partition }: RestorePlan): void {

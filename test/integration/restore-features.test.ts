@@ -119,7 +119,7 @@ describe('a restore', { concurrency: 2 }, () => {
     await source.backUp();
     const restore = ['backup', 'restore', source.backups];
     const { stderr } = await new SluiceCommand({ brokers: target.address }).run(restore);
-    await target.sluice(/ids from 2 on.*: sluice (config .*)/.exec(stderr)![1]!);
+    await target.sluice(/To skip those ids.*: sluice (config .*)/.exec(stderr)![1]!);
     await target.writeAvro('logins', 'userId');
     assert.match(await target.sluice('schemas get logins-value --json'), /"id": ?1003\b/);
     assert.equal(await target.decode('payments'), '{"cents":1990}');
@@ -132,24 +132,37 @@ describe('a restore', { concurrency: 2 }, () => {
     await source.configure('mails', TIERED);
     void queue.process(({ value }) => source.write('sent', value));
     const run = (id: string) => queue.add(id, { id }).then(() => queue.result(id));
+    await queue.schedule('older', { everyMs: 10 ** 11 }, 'never');
+    // From here on, only a snapshot has that schedule.
+    await source.admin.deleteRecords([{ topic: 'mails', partition: 0, before: 'latest' }]);
     await run('saved');
     await source.backUp();
     await run('newer');
+    await queue.schedule('newer', { everyMs: 10 ** 11 }, 'never');
+    await queue.pause();
+    await queue.add('refund', { id: 'refund' });
+    assert.ok(await queue.cancel('refund'));
     await queue.close();
     await source.untilTiered('mails');
 
     const restore = `backup restore ${source.backups} --tier ${source.site.url}`;
     const statesIn = ({ client }: typeof source, name: string) =>
-      Promise.all(['saved', 'newer'].map(async (id) => (await client.queue(name).get(id))?.state));
+      Promise.all(['saved', 'newer', 'refund'].map(async (id) => (await client.queue(name).get(id))?.state));
     await target.sluice(restore);
     assert.deepEqual(await target.read('sent'), ['saved']);
-    assert.deepEqual(await statesIn(target, 'mails'), ['done', 'waiting']);
+    assert.deepEqual(await statesIn(target, 'mails'), ['done', 'waiting', 'cancelled']);
+    const schedules = await target.client.queue('mails').schedules();
+    assert.deepEqual(schedules.map(({ name }) => name).sort(), ['newer', 'older']);
     await source.sluice(`${restore} --topic mails --as letters --no-groups`);
     const letters = await source.client.queue('letters').list({ state: 'waiting' });
     assert.deepEqual(letters.jobs, []);
     await bare.refuses(`tier restore ${source.site.url}`, /queue mails has only the newest progress/);
     await bare.sluice(`tier restore ${source.site.url} --allow-incomplete`);
-    assert.deepEqual(await statesIn(bare, 'mails'), ['done', 'done']);
+    assert.deepEqual(await statesIn(bare, 'mails'), ['done', 'done', 'cancelled']);
+    // Its own cluster no longer has what the newer job wrote.
+    await source.sluice('topics delete sent --yes');
+    await source.sluice(`${restore} --topic mails --as notes --no-groups`);
+    assert.deepEqual(await statesIn(source, 'notes'), ['done', 'waiting', 'cancelled']);
   });
 
   it('to a time before the first backup sets no group beyond what it had read', async (context) => {
@@ -168,18 +181,23 @@ describe('a restore', { concurrency: 2 }, () => {
     }
   });
 
-  it('to a time does not take a timestamp in the future for the end of the log', async (context) => {
+  it('to a time does not end a log unnoticed at a wrong timestamp', async (context) => {
     const source = await start(context);
     await source.admin.createTopic({
       name: 'metrics',
       configs: { 'message.timestamp.after.max.ms': String(2n ** 63n - 1n) },
     });
-    await source.client.producer().send({ topic: 'metrics', value: 'microseconds', timestamp: Date.now() * 1000 });
+    const producer = source.client.producer();
+    await producer.send({ topic: 'metrics', value: 'microseconds', timestamp: Date.now() * 1000 });
+    for (const aheadMs of [0, 50_000, 0])
+      await producer.send({ topic: 'orders', value: '', timestamp: Date.now() + aheadMs });
     const timeMs = Date.now();
     await source.backUp();
+    const restore = `backup restore ${source.backups} --until ${timeMs} --as earlier --topic`;
+    await source.refuses(`${restore} metrics`, /metrics-0 ends at offset 0, whose timestamp is in the future/);
     await source.refuses(
-      `backup restore ${source.backups} --until ${timeMs} --topic metrics --as earlier`,
-      /metrics-0 ends at offset 0, whose timestamp is in the future/,
+      `${restore} orders`,
+      /orders-0 ends at offset 1, but 1 later batches have timestamps from before/,
     );
   });
 

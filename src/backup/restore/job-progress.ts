@@ -2,14 +2,27 @@
  * A job queue has its progress in its log, so the newer records of a bucket come with newer progress. Other topics end at the
  * backup or at their own last upload, and can lack what the handlers of those jobs wrote.
  */
+import type { Offset } from '../../base/units.ts';
+import * as batch from '../../records/batch.ts';
+import { factsIn } from '../../records/fact-batch.ts';
 import { isJobQueue } from '../manifest.ts';
-import { isOriginalCluster, type PlanningJob, type RestoredTopic, type RestoreScope } from './scope.ts';
+import { batchesIn } from './saved-batches.ts';
+import {
+  isOriginalCluster,
+  type PlanningJob,
+  type RestoredTopic,
+  type RestoreScope,
+  type SourcePartition,
+} from './scope.ts';
 
-/** The queue with all its jobs, and the progress that the backup has. */
-export function withSavedJobProgress(job: PlanningJob, scope: RestoreScope, topic: RestoredTopic): RestoredTopic {
+/** The queue with all its jobs, cancellations and schedules, and the progress that the backup has. */
+export async function withSavedJobProgress(
+  job: PlanningJob,
+  scope: RestoreScope,
+  topic: RestoredTopic,
+): Promise<RestoredTopic> {
   const hasNewerRecords = topic.backupEnds !== undefined || topic.isOutsideBackup;
-  // The original cluster still has what the handlers wrote.
-  if (!isJobQueue(topic) || !hasNewerRecords || isOriginalCluster(job, scope)) return topic;
+  if (!isJobQueue(topic) || !hasNewerRecords || hasAllOtherTopics(job, scope, topic)) return topic;
   const ends = topic.backupFactsEnds;
   if (ends === undefined) {
     job.missing(
@@ -18,5 +31,35 @@ export function withSavedJobProgress(job: PlanningJob, scope: RestoreScope, topi
     );
     return topic;
   }
-  return { ...topic, partitions: topic.partitions.map((each, at) => ({ ...each, factsEndOffset: ends[at] })) };
+  const partitions: SourcePartition[] = [];
+  for (const [at, each] of topic.partitions.entries()) {
+    const jobSnapshotOffset = await lastSnapshotOffset(job, scope, topic, at, ends[at]!);
+    partitions.push({ ...each, factsEndOffset: ends[at], jobSnapshotOffset });
+  }
+  return { ...topic, partitions };
+}
+
+/** Then the cluster still has what the handlers wrote. */
+function hasAllOtherTopics(job: PlanningJob, scope: RestoreScope, queue: RestoredTopic): boolean {
+  const { topics } = scope.source.manifest;
+  return isOriginalCluster(job, scope) && topics.every(({ id }) => id === queue.id || scope.existingIds.has(id));
+}
+
+/** What the last fact below `endOffset` says, or -1. */
+async function lastSnapshotOffset(
+  job: PlanningJob,
+  { source }: RestoreScope,
+  topic: RestoredTopic,
+  partition: number,
+  endOffset: Offset,
+): Promise<Offset> {
+  for (const file of topic.partitions[partition]!.files.filter((each) => each.baseOffset < endOffset).reverse()) {
+    let found: Offset | undefined;
+    for await (const bytes of batchesIn(job, source, topic, { partition, file, endsAtDamage: false })) {
+      if (batch.baseOffset(bytes, 0) >= endOffset) break;
+      found = factsIn(bytes, 0)?.snapshotOffset ?? found;
+    }
+    if (found !== undefined) return found;
+  }
+  return -1;
 }

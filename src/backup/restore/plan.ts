@@ -57,10 +57,8 @@ export async function planRestore(given: ClusterJob, source: Source, options: Re
     parts.push(await part.plan(job, scope));
   checkNamedGroups(parts, options);
   const added = parts.flatMap(({ topics = [] }) => topics);
-  const topics = [
-    ...added.map((topic) => withChanges(job, topic, { ...options, configs: {}, resetConfigs: [] })),
-    ...selected.map((topic) => withChanges(job, withSavedJobProgress(job, scope, topic), options)),
-  ];
+  const topics = [...added.map((topic) => withChanges(job, topic, { ...options, configs: {}, resetConfigs: [] }))];
+  for (const topic of selected) topics.push(withChanges(job, await withSavedJobProgress(job, scope, topic), options));
   if (!options.allowExpired) checkRetention(topics, job.cluster.dependencies.clock.wallMs());
   const settings = await planSettings(job, scope);
   const newTopics = topics.filter(({ name }) => !continued.has(name)).map(newTopicOf);

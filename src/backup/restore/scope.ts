@@ -49,6 +49,8 @@ export interface Source {
 
 export interface SourcePartition extends SavedPartition {
   readonly gaps?: readonly OffsetRange[];
+  /** The last snapshot of jobs before `factsEndOffset`, or -1. If it is known, later cancellations and schedules stay. */
+  readonly jobSnapshotOffset?: Offset;
 }
 
 export interface SourceTopic extends SavedTopic {

@@ -7,11 +7,13 @@ import { describeAll } from '../../backup/save-settings.ts';
 import type { StoredVersion } from '../../client/schemas/registry-contents.ts';
 import { SCHEMA_IDS_OPTION } from '../../config/system-topics.ts';
 import { MAX_SCHEMA_ID, type RegistryState } from '../store/registry-state.ts';
-import { contextOf, DEFAULT_CONTEXT, qualify } from '../store/subjects.ts';
+import { contextOf, qualify } from '../store/subjects.ts';
 
 const SUBJECT = 'sluice-reserved-ids';
 /** More schemas than a registry is likely to get between two backups. */
 const SKIPPED_IDS = 1000;
+/** As many as the metadata keeps. */
+const MAX_NOTED_CONTEXTS = 200;
 
 /** Includes those that an interrupted merge has left. */
 export function placeholders(
@@ -32,13 +34,20 @@ export function placeholders(
   });
 }
 
-/** Only the metadata of the old cluster knows the ids after the backup. Programs rely on the next id, so a person decides to skip some. */
-export async function noteLaterIds(job: ClusterJob, saved: RegistryState): Promise<void> {
-  const nextId = saved.nextId(DEFAULT_CONTEXT);
+export async function hasRecordedIds(job: ClusterJob): Promise<boolean> {
   const [brokers] = await describeAll(job, 'broker', [{ name: '' }]);
-  if (nextId === 1 || brokers!.entries.some(({ name, value }) => name === SCHEMA_IDS_OPTION && value)) return;
-  const skip = `${SCHEMA_IDS_OPTION}=${DEFAULT_CONTEXT}:${Math.min(nextId + SKIPPED_IDS, MAX_SCHEMA_ID)}`;
+  return brokers!.entries.some(({ name, value }) => name === SCHEMA_IDS_OPTION && value);
+}
+
+/** Only the metadata of the old cluster knows the ids after the backup. Programs rely on the next id, so a person decides to skip some. */
+export function noteLaterIds(job: ClusterJob, saved: RegistryState): void {
+  const contexts = saved.contexts().filter((context) => saved.nextId(context) > 1);
+  if (contexts.length === 0) return;
+  const ids = contexts.slice(0, MAX_NOTED_CONTEXTS).map((context) => {
+    const name = encodeURIComponent(context).replace(/[!'()*]/g, (each) => `%${each.charCodeAt(0).toString(16)}`);
+    return `${name}:${Math.min(saved.nextId(context) + SKIPPED_IDS, MAX_SCHEMA_ID)}`;
+  });
   job.note(
-    `New schemas get the ids from ${nextId} on. If the old cluster gave those out after the backup, records elsewhere would get another meaning. To skip them, run this before you start producers: sluice config alter broker --set ${skip}`,
+    `The registry can give out the ids again that the old cluster gave out after the backup, so that records elsewhere get another meaning. To skip those ids, run this before you start producers: sluice config alter broker --set ${SCHEMA_IDS_OPTION}=${ids.join(',')}`,
   );
 }

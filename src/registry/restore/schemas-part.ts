@@ -24,7 +24,7 @@ import type { RegistryState, SchemaVersion } from '../store/registry-state.ts';
 import { StoredSchemas } from '../store/stored-schemas.ts';
 import { contextOf, DEFAULT_CONTEXT } from '../store/subjects.ts';
 import { allVersions, contentsOf, hasSchemaOf, neededContents, subjectsOf, versionsNamed } from './needed-schemas.ts';
-import { noteLaterIds, placeholders } from './reserved-ids.ts';
+import { hasRecordedIds, noteLaterIds, placeholders } from './reserved-ids.ts';
 import { namedSchemas, type SchemaName, savedRecords } from './saved-records.ts';
 
 /** A registry counts upwards. An id that is further ahead is other binary data, or comes from another registry. */
@@ -46,7 +46,10 @@ async function plan(job: PlanningJob, scope: RestoreScope): Promise<PartPlan> {
     saved.replay(key, value, offset);
   await checkUnknownIds(job, scope, topics, savedTopic && saved);
   if (savedTopic === undefined) return {};
-  if (!existing.has(SCHEMAS_TOPIC)) await noteLaterIds(job, saved);
+  const knowsLaterIds = existing.has(SCHEMAS_TOPIC)
+    ? !mergesAll || isOriginalCluster(job, scope)
+    : await hasRecordedIds(job);
+  if (!knowsLaterIds) noteLaterIds(job, saved);
   if (isSelected) return {};
   const renamesSubjects = topics.some((topic) => topic.name !== topic.savedName && subjectsOf(saved, topic).size > 0);
   if (existing.has(SCHEMAS_TOPIC) || (renamesSubjects && (await hasRegistry(job))))
