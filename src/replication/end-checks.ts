@@ -16,11 +16,13 @@ import type { LeaderEnvironment } from './leadership.ts';
 import { askWhichContinue, lastRecordEpoch } from './log-prefixes.ts';
 import type { Partition } from './partition.ts';
 import type { FetchingFollower, PartitionFetch } from './partition-fetch.ts';
+import type { PartitionState } from './partition-state.ts';
 
 /** Enough for brokers that start together. One that is down for good costs this time once. */
 export const MAX_FETCH_WAIT_MS = 5000;
-/** For a longer replica whose broker is not active yet, or does not respond. */
-const MAX_HANDOVER_WAIT_MS = 30_000;
+/** For a longer replica whose broker is not active yet. Then an active one is asked. */
+const MAX_ACTIVATION_WAIT_MS = 20_000;
+const MAX_CHECK_MS = 40_000;
 const POLL_MS = 100;
 
 interface LongerReplica extends FetchingFollower {
@@ -40,6 +42,7 @@ interface Check {
 
 interface Dependencies extends Pick<LeaderEnvironment, 'clock' | 'logger' | 'brokers' | 'proposals'> {
   readonly openChannel: (brokerId: BrokerId) => Promise<NodeConnection>;
+  readonly wasUncleanStop: () => boolean;
   /** Gets the partitions that have begun to lead, which no change of the metadata announces. */
   readonly onLead: (partitions: readonly Partition[]) => void;
 }
@@ -53,6 +56,16 @@ export class EndChecks {
   constructor({ brokerId }: { readonly brokerId: BrokerId }, dependencies: Dependencies) {
     this.#brokerId = brokerId;
     this.#dependencies = dependencies;
+  }
+
+  /** For a replica that is elected, and was not in sync with another one since the start. */
+  isNeeded({ inSyncReplicas, replicas, isRecovering }: PartitionState, log: Partition['log']): boolean {
+    const { savedEpochs, copyId } = log.config.policy;
+    // The way back of a mirror cuts committed records, so a longer log can be an outdated one.
+    if (savedEpochs !== undefined || copyId !== undefined || log.isRemoteOnly) return false;
+    // The election remembers an unclean stop that a clean one has followed.
+    const mayLackEnd = isRecovering === true || this.#dependencies.wasUncleanStop();
+    return mayLackEnd && inSyncReplicas.length === 1 && replicas.length > 1;
   }
 
   begin(partition: Partition): void {
@@ -102,8 +115,9 @@ export class EndChecks {
       if (check.isHandingOver || (!haveAllFetched && waitedMs < MAX_FETCH_WAIT_MS)) continue;
       const [longest] = [...followers.values()]
         .filter((each) => each !== undefined)
+        .filter(({ brokerId }) => waitedMs < MAX_ACTIVATION_WAIT_MS || brokers.isActive(brokerId))
         .sort((left, right) => right.epoch - left.epoch || right.endOffset - left.endOffset);
-      if (longest === undefined || waitedMs >= MAX_HANDOVER_WAIT_MS) leading.push(partition);
+      if (longest === undefined || waitedMs >= MAX_CHECK_MS) leading.push(partition);
       else if (brokers.isActive(longest.brokerId)) getOrCreate(handovers, longest.brokerId, () => []).push(check);
     }
     for (const [brokerId, checks] of handovers) void this.#compareWith(brokerId, checks);
@@ -133,7 +147,7 @@ export class EndChecks {
     // A leader may leave the in-sync replicas only after it has reported its recovery from an unclean election.
     const recovered = await this.#propose(check, self, partition.state.partitionEpoch);
     if (recovered.errorCode === ErrorCode.NONE) {
-      logger.warn('The log has lost its end at an unclean stop; asking a replica that has it to lead', {
+      logger.warn('Another replica has a longer log after an unclean stop; asking it to lead', {
         topic: partition.topic,
         partition: partition.partition,
         leader: longest.brokerId,

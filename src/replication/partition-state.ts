@@ -1,6 +1,6 @@
 import type { BrokerId, LeaderEpoch } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
-import type { PartitionImage } from '../metadata/image.ts';
+import { LEADER_RECOVERY, type PartitionImage } from '../metadata/image.ts';
 
 /** The decisions of the controller about one partition. */
 export interface PartitionState {
@@ -14,9 +14,12 @@ export interface PartitionState {
   readonly inSyncReplicas: readonly BrokerId[];
   /** The log directory of each replica, if known. */
   readonly directories?: readonly Uuid[];
+  /** The leader was elected although it may lack committed records (KIP-704). */
+  readonly isRecovering?: boolean;
 }
 
 export function partitionStateOf(image: PartitionImage): PartitionState {
   const { leader, leaderEpoch, partitionEpoch, replicas, isr, directories } = image;
-  return { leader, leaderEpoch, partitionEpoch, replicas, inSyncReplicas: isr, directories };
+  const isRecovering = image.leaderRecoveryState === LEADER_RECOVERY.RECOVERING;
+  return { leader, leaderEpoch, partitionEpoch, replicas, inSyncReplicas: isr, directories, isRecovering };
 }

@@ -8,7 +8,7 @@
  */
 import { assert } from '../base/assert.ts';
 import type { Int64 } from '../base/bytes/int64.ts';
-import type { BrokerId, LeaderEpoch, Offset } from '../base/units.ts';
+import { type BrokerId, type LeaderEpoch, type Offset, partitionName } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { TopicPolicy } from '../config/topic-policy.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
@@ -63,7 +63,7 @@ export interface PartitionOptions {
   readonly throttle?: PartitionThrottle;
   /** Shared by all partitions of the topic. */
   readonly statistics?: TopicStatistics;
-  /** Set if the log may have lost its end, because the broker has stopped uncleanly. */
+  /** Set unless the replica is new. Its log may have lost its end while the broker was down. */
   readonly endChecks?: EndChecks | undefined;
 }
 
@@ -92,6 +92,8 @@ export class Partition implements ServedPartition {
   #endChecks: EndChecks | undefined;
   /** The controller has elected this replica, but it does not lead before its `EndChecks` agree. */
   #isCheckingEnd = false;
+  /** Where the log ended when it began to lead after that check, or -1. */
+  #checkedEnd: Offset = -1;
   #writeWaits: CommitWaits | undefined;
   #commitWaits: CommitWaits | undefined;
   /** DeleteRecords requests that wait until all replicas have deleted the records. */
@@ -232,11 +234,8 @@ export class Partition implements ServedPartition {
   }
 
   #takeLead(state: PartitionState, { isNewEpoch }: { readonly isNewEpoch: boolean }): void {
-    const isLastInSync = state.inSyncReplicas.length === 1 && state.replicas.length > 1;
-    // The way back of a mirror cuts committed records, so a longer log can be an outdated one.
-    const mayBeCut = this.policy.savedEpochs !== undefined || this.policy.copyId !== undefined;
     if (this.#isCheckingEnd && !isNewEpoch) this.#state = state;
-    else if (this.#endChecks !== undefined && isLastInSync && !mayBeCut && !this.log.isRemoteOnly) {
+    else if (this.#endChecks?.isNeeded(state, this.log)) {
       this.#state = state;
       this.#isCheckingEnd = true;
       this.#endChecks.begin(this);
@@ -249,6 +248,7 @@ export class Partition implements ServedPartition {
 
   /** For `EndChecks`: no other replica has more, or none of those can lead. */
   leadAfterCheck(): void {
+    this.#checkedEnd = this.log.endOffset;
     if (this.#canLead(this.#state)) this.#lead(this.#state, { isNewEpoch: true });
     else this.#forgetEndChecks();
     this.#leadershipChanged();
@@ -556,6 +556,8 @@ export class Partition implements ServedPartition {
     this.#startWhenWritten = leaderStartOffset;
     if (highWatermark > before) log.updateHighWatermark(highWatermark);
     if (leaderStartOffset > startOffset) log.advanceStartOffset(Math.min(leaderStartOffset, highWatermark));
+    // Kafka waits for the next checkpoint, so deleted records can return if all replicas crash.
+    if (log.startOffset > startOffset) void log.persistStartOffset();
     if (highWatermark > before) notify(this.#consumerFetches, UNKNOWN_BYTES);
   }
 
@@ -627,12 +629,28 @@ export class Partition implements ServedPartition {
       const epochEnd = this.log.endOffsetForEpoch(fetch.lastFetchedEpoch);
       if (epochEnd.epoch < 0 || fetch.offset < this.log.startOffset) return failedRead(ErrorCode.OFFSET_OUT_OF_RANGE);
       if (epochEnd.epoch < fetch.lastFetchedEpoch || epochEnd.endOffset < fetch.offset) {
+        if (follower !== undefined && epochEnd.endOffset === this.#checkedEnd) this.#reportLateReplica(follower, fetch);
         return { ...this.#emptyRead(), divergingEpoch: epochEnd };
       }
     }
     return follower === undefined
       ? this.#readForConsumer(fetch, params.isolation, limits)
       : this.#readForFollower(fetch, follower, limits);
+  }
+
+  /** The follower copies only what it knows to be committed, and after a crash its high watermark is some seconds old. */
+  #reportLateReplica({ brokerId }: FetchingFollower, { offset }: PartitionFetch): void {
+    if (offset <= this.#checkedEnd) return;
+    this.#environment.logger.warn(
+      'A replica that came too late to lead removes records, which may have been acknowledged',
+      {
+        // With `topic` and `partition`, the messages of several partitions would be combined, without their offsets.
+        log: partitionName(this.topic, this.partition),
+        replica: brokerId,
+        from: this.#checkedEnd,
+        to: offset,
+      },
+    );
   }
 
   #readForConsumer(fetch: PartitionFetch, isolation: Isolation, limits: ReadLimits): ReadResult {

@@ -261,7 +261,7 @@ export class Replicas implements ServedPartitions {
         highWatermark: this.#logs.checkpointedHighWatermark(id) ?? 0,
         throttle: this.#throttleOf(id, config),
         statistics: this.statistics.topic(id.topic),
-        endChecks: hasLog && this.#logs.previousBrokerEpoch < 0 ? this.#endChecks : undefined,
+        endChecks: isNew ? undefined : this.#endChecks,
       },
       this.#environment,
     );

@@ -81,7 +81,10 @@ export class Replication {
       for (const partition of partitions) this.replicas.notifyChanged(partition);
       this.#onLogsCreated?.();
     };
-    this.#endChecks = new EndChecks({ brokerId }, { ...environment, openChannel, onLead });
+    this.#endChecks = new EndChecks(
+      { brokerId },
+      { ...environment, openChannel, onLead, wasUncleanStop: () => logs.previousBrokerEpoch < 0 },
+    );
     this.replicas = new Replicas(
       { brokerId },
       {

@@ -36,8 +36,8 @@ async function start(context: TestContext, nodes: 'dedicated' | 'zookeeper', min
   return { world, lines, admin, run, until, untilInSync, killFollowers, send, ids, leader };
 }
 
-function keysOf(host: SimulatedHost): (string | null)[] {
-  return readBatches(host.replica(topic, 0)!.log).flatMap(({ records }) => records.map(({ key }) => key));
+function keysOf(host: SimulatedHost, name = topic): (string | null)[] {
+  return readBatches(host.replica(name, 0)!.log).flatMap(({ records }) => records.map(({ key }) => key));
 }
 
 for (const nodes of ['dedicated', 'zookeeper'] as const) {
@@ -91,5 +91,63 @@ test('a leader that was killed waits only a while for replicas that stay down', 
   await send('new');
   assert.deepEqual(keysOf(leader), ['saved', 'new']);
   assert.equal((await run(admin.groupOffsets('billing'))).length, 1);
-  assert.ok(!lines.some((line) => line.includes('has lost its end')));
+  assert.ok(!lines.some((line) => line.includes('has a longer log')));
+});
+
+test('the check covers a topic that the copy lacks, and a log that was trimmed just before', async (context) => {
+  const { world, admin, run, until, untilInSync, killFollowers, send, ids, leader } = await start(
+    context,
+    'dedicated',
+    1,
+  );
+  for (const key of ['deleted', 'saved']) await send(key);
+  await run(admin.deleteRecords([{ topic, partition: 0, before: 1n }]));
+  const snapshot = copyDirectory(leader.disk, '/data');
+  await run(admin.createTopic({ name: 'newer', assignments: [ids] }));
+  await run(new Producer(world.client('other')).send({ topic: 'newer', key: 'first', value: 'x' }));
+  await send('later');
+  await killFollowers();
+  await until(() => leader.replica('newer', 0)!.state.inSyncReplicas.length === 1);
+  leader.kill();
+  replaceDirectory(leader.disk, '/data', snapshot);
+  for (const host of world.brokers) host.start();
+  await untilInSync(3);
+  await until(() => leader.replica('newer', 0)?.state.inSyncReplicas.length === 3);
+  for (const host of world.brokers) {
+    const { startOffset, endOffset } = host.replica(topic, 0)!.log;
+    assert.deepEqual([startOffset, endOffset, keysOf(host, 'newer')], [1, 3, ['first']]);
+  }
+});
+
+test('a clean restart does not end the need for the check', async (context) => {
+  const { world, until, untilInSync, killFollowers, send, leader } = await start(context, 'dedicated', 2);
+  const snapshot = copyDirectory(leader.disk, '/data');
+  await send('later');
+  await killFollowers();
+  leader.kill();
+  replaceDirectory(leader.disk, '/data', snapshot);
+  for (const step of [() => leader.start(), () => leader.stop(), () => leader.start()]) {
+    const wasUp = leader.isUp;
+    step();
+    await until(() => (wasUp ? !leader.isUp : leader.hasStarted));
+  }
+  for (const host of world.brokers.slice(1)) host.start();
+  await untilInSync(3);
+  for (const host of world.brokers) assert.deepEqual(keysOf(host), ['later']);
+});
+
+test('the leader names the offsets of a replica that comes too late', async (context) => {
+  const { world, lines, until, untilInSync, killFollowers, send, leader } = await start(context, 'dedicated', 1);
+  await send('saved');
+  const snapshot = copyDirectory(leader.disk, '/data');
+  await send('later');
+  await killFollowers();
+  leader.kill();
+  replaceDirectory(leader.disk, '/data', snapshot);
+  leader.start();
+  await until(() => leader.replica(topic, 0)?.isLeader === true);
+  for (const host of world.brokers.slice(1)) host.start();
+  await untilInSync(3);
+  await world.runFor(1000);
+  assert.match(lines.find((line) => line.includes('came too late')) ?? '', /"from":1,"to":2/);
 });

@@ -123,7 +123,7 @@ export const DISK_ACTIONS: readonly Action[] = [
       copyDirectory(shop.path('snapshot'), site.path(1));
       await site.start(site.brokers);
       await site.leadWith(1);
-      assert.ok(site.log(1).includes('The log has lost its end'));
+      assert.ok(site.log(1).includes('has a longer log'));
     },
   },
   {
