@@ -326,6 +326,7 @@ export class KafkaJSConsumer {
         await this.#runner?.revoke(partitions);
       },
       onLost: (partitions) => this.#runner?.lose(partitions),
+      onReset: (message) => this.#groupLogger.warn(message, { groupId: config.groupId, memberId: this.#memberId }),
     };
     return new Consumer(this.#lazyCluster.current, options);
   }

@@ -19,6 +19,7 @@ import type { ClassicAssignor } from './assignors/assignor.ts';
 import { rangeAssignor } from './assignors/range.ts';
 import { roundRobinAssignor } from './assignors/round-robin.ts';
 import { cooperativeStickyAssignor, stickyAssignor } from './assignors/sticky.ts';
+import { warn } from './consumer-events.ts';
 import type { GroupObserver, GroupSettings } from './group/group-settings.ts';
 import { type FetchOptions, type FetchSettings, fetchSettingChecks, resolveFetchOptions } from './options.ts';
 
@@ -92,6 +93,8 @@ export interface ObservedConsumerOptions extends ConsumerOptions {
   readonly groupObserver?: GroupObserver;
   /** For `batches` only. */
   readonly joinsBatches?: boolean;
+  /** Replaces the process warning about a position that has moved because it is not in the log. */
+  readonly onReset?: (message: string) => void;
 }
 
 export interface ResolvedConsumerOptions {
@@ -107,6 +110,7 @@ export interface ResolvedConsumerOptions {
   readonly onAssigned: RebalanceCallback | undefined;
   readonly onRevoked: RebalanceCallback | undefined;
   readonly onLost: RebalanceCallback | undefined;
+  readonly onReset: (message: string) => void;
 }
 
 const offsetReset = either(
@@ -148,6 +152,7 @@ export function resolveConsumerOptions(
       signal: abortSignal,
       groupObserver: anObject,
       joinsBatches: flag,
+      onReset: callback,
     },
     ['topics', 'key', 'value'],
   );
@@ -176,6 +181,7 @@ export function resolveConsumerOptions(
     onAssigned: options.onAssigned,
     onRevoked: options.onRevoked,
     onLost: options.onLost ?? options.onRevoked,
+    onReset: options.onReset ?? ((message) => warn(groupId === undefined ? message : `group ${groupId}, ${message}`)),
   };
 }
 

@@ -88,6 +88,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     this.#assigned = new AssignedPartitions({ until });
     this.#link = group === undefined ? undefined : new CoordinatorLink(cluster, group.groupId, this.#connectionName);
     this.#fetcher = new Fetcher(cluster, fetch, []);
+    this.#fetcher.onReset = this.#options.onReset;
     // Without `makeRecord`, `R` is its default, ConsumedRecord.
     const make = makeRecord ?? (consumedRecord as MakeRecord<unknown> as MakeRecord<R>);
     this.#delivery = new RecordDelivery(cluster.dependencies.clock, this.#fetcher, this.#assigned, make);

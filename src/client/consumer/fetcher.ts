@@ -76,6 +76,8 @@ const FAILURES_BEFORE_CORRUPT = 5;
 export class Fetcher {
   /** Called when a topic was deleted and created again: its number of partitions may have changed. */
   onTopicRecreated: (() => void) | undefined;
+  /** Called when a position moves because it is not in the log. The message names the partition and both offsets. */
+  onReset: ((message: string) => void) | undefined;
   readonly counters: FetchCounters = { fetches: 0, fetchMs: 0, throttleMs: 0, records: 0, bytes: 0 };
   readonly #cluster: Cluster;
   readonly #options: FetchOptions;
@@ -441,8 +443,12 @@ export class Fetcher {
    * Continues at another offset. The consumer takes the reset from the buffer, because its own position may be higher
    * than the new one.
    */
-  #reset(position: ReadPosition, to: Reset): void {
+  #reset(position: ReadPosition, to: Reset, why: string): void {
     if (position.isDropped) return;
+    if (to.offset !== position.next) {
+      const name = partitionName(position.topic, position.partition);
+      this.onReset?.(`${name}: offset ${position.next} ${why}; reading continues at offset ${to.offset}`);
+    }
     position.next = to.offset;
     position.epoch = to.epoch;
     this.#deliver(position, [{ kind: 'reset', position, to }]);
@@ -524,7 +530,7 @@ export class Fetcher {
       position.epoch = -1;
       this.#onOffsetOutOfRange(position);
     } else {
-      this.#reset(position, { offset: endOffset, epoch, isNewTopic: false });
+      this.#reset(position, { offset: endOffset, epoch, isNewTopic: false }, 'follows records that were truncated');
     }
   }
 
@@ -560,8 +566,10 @@ export class Fetcher {
           const { topic, partition, next } = position;
           publish('out-of-range', { topic, partition, position: BigInt(next), newPosition: BigInt(offset!) });
         }
-        this.#reset(position, { offset: offset!, epoch: -1, isNewTopic: newTopicId !== undefined });
-        if (newTopicId !== undefined) this.onTopicRecreated?.();
+        const isNewTopic = newTopicId !== undefined;
+        const why = isNewTopic ? 'belongs to a deleted topic with this name' : 'is not in the log any more';
+        this.#reset(position, { offset: offset!, epoch: -1, isNewTopic }, why);
+        if (isNewTopic) this.onTopicRecreated?.();
       },
       (error: unknown) => {
         position.isFetching = false;

@@ -9,7 +9,7 @@ import { availablePartitions, incompleteResult } from '../../../client/admin/ava
 import type { Cluster } from '../../../client/cluster.ts';
 import { Consumer } from '../../../client/consumer/consumer.ts';
 import type { ConsumerEvents } from '../../../client/consumer/consumer-events.ts';
-import type { OffsetReset } from '../../../client/consumer/consumer-options.ts';
+import type { ObservedConsumerOptions, OffsetReset } from '../../../client/consumer/consumer-options.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
 import { PartitionReader } from '../../../client/consumer/reader.ts';
 import type { Isolation } from '../../../client/list-offsets.ts';
@@ -212,7 +212,7 @@ async function consumeAsMember(
   { options, range, idleMs }: ReadSettings,
   printer: RecordPrinter,
 ): Promise<void> {
-  const consumer = new Consumer(cluster, {
+  const consumerOptions: ObservedConsumerOptions = {
     groupId: options.group,
     groupProtocol: options.groupProtocol,
     groupInstanceId: options.instanceId,
@@ -221,9 +221,10 @@ async function consumeAsMember(
     autoCommit: options.commit,
     offsetReset: offsetResetOf(range),
     until: options.exit ? 'end' : 'forever',
-  });
+    onReset: printMessage,
+  };
+  const consumer = new Consumer(cluster, consumerOptions);
   consumer.subscribe(topics);
-  subscribe('sluice:consumer:out-of-range', reportOutOfRange);
   using idle = new IdleTimer(idleMs, () => void consumer.close());
   using _ = onInterrupted(() => void consumer.close());
   try {
@@ -241,14 +242,6 @@ async function consumeAsMember(
     await printer.flush();
     await consumer.close();
   }
-}
-
-/** Reports records that were deleted before the group read them. The consumer itself continues without an error. */
-function reportOutOfRange(message: unknown): void {
-  const { topic, partition, position, newPosition } = message as ConsumerEvents['out-of-range'];
-  printMessage(
-    `${topic}-${partition}: offset ${position} is not in the log any more; reading continues at offset ${newPosition}`,
-  );
 }
 
 function reportTierWaits(): Disposable {
