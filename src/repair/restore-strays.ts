@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { SluiceError } from '../base/errors.ts';
 import type { FileSystem } from '../base/files/file-system.ts';
 import { formatBytes } from '../base/text/quantities.ts';
-import { partitionName } from '../base/units.ts';
+import { type Offset, partitionName } from '../base/units.ts';
 import { eligibleLeaderRecords } from '../controller/eligible-leaders.ts';
 import { defaultBootstrapRecords } from '../metadata/bootstrap-records.ts';
 import { emptyImage, type MetadataImage } from '../metadata/image.ts';
@@ -53,6 +53,8 @@ export interface StrayPlan {
   readonly newMetadata: NewMetadata | undefined;
   readonly rebuiltTopics: readonly RebuiltTopic[];
   readonly steps: readonly StrayStep[];
+  /** The steps that can bring back records which DeleteRecords has removed. */
+  readonly undeleting: readonly StrayStep[];
 }
 
 const CHECKPOINT_FILES = [RECOVERY_POINT_FILE, START_OFFSET_FILE, HIGH_WATERMARK_FILE, CLEANER_FILE];
@@ -87,7 +89,28 @@ export function planStrays(node: StoppedNode, options: RestoreOptions, dependenc
       ? undefined
       : { clusterId, image, position: positionAfter(candidates), hasVoterRecords: metadata?.hasVoterRecords ?? false };
   const steps = planRestorations(logs, { image, nodeId: node.nodeId }, options);
-  return { metadata, otherMetadata, newMetadata, rebuiltTopics, steps };
+  const undeleting = steps.filter((step) => step.action !== 'leave' && mayUndelete(step, fileSystem));
+  return { metadata, otherMetadata, newMetadata, rebuiltTopics, steps, undeleting };
+}
+
+/** Apache Kafka and earlier releases store no start offset with a stray log. A stored one misses later deletions. */
+function mayUndelete({ stray, displaced }: Restoration, fileSystem: FileSystem): boolean {
+  if (stray.bytes === 0) return false;
+  const start = storedStartOffset(stray, fileSystem);
+  if (start === undefined) return true;
+  return displaced.some((log) => log.topicId === stray.topicId && liveStartOffset(log, fileSystem) > start);
+}
+
+function storedStartOffset({ directory, name }: StoredLog, fileSystem: FileSystem): Offset | undefined {
+  return readCheckpoint(`${directory}/${name}/${START_OFFSET_FILE}`, fileSystem)[0]?.offset;
+}
+
+/** An interrupted run may have moved the entry from the checkpoint of the log directory into the log. */
+function liveStartOffset(log: StoredLog, fileSystem: FileSystem): Offset {
+  const entry = readCheckpoint(`${log.directory}/${START_OFFSET_FILE}`, fileSystem).find(
+    ({ topic, partition }) => topic === log.topic && partition === log.partition,
+  );
+  return entry?.offset ?? storedStartOffset(log, fileSystem) ?? log.firstOffset;
 }
 
 /** The logs do not tell which of them were mirrored. */
@@ -147,6 +170,10 @@ export async function restoreStrays(
   const touched = new Set(
     restorations.flatMap(({ stray, displaced }) => [stray, ...displaced].map((log) => log.directory)),
   );
+  for (const log of restorations.flatMap(({ displaced }) => displaced).filter(({ isBlank }) => !isBlank)) {
+    const entry = { ...log, offset: liveStartOffset(log, fileSystem) };
+    fileSystem.replaceFile(`${log.directory}/${log.name}/${START_OFFSET_FILE}`, encodeOffsets([entry]));
+  }
   for (const directory of touched) forgetPartitions(directory, names, fileSystem);
   for (const restoration of restorations) await restore(restoration, dependencies);
 }

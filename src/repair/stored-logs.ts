@@ -3,7 +3,7 @@
 import { addToList } from '../base/collections/maps.ts';
 import { SluiceError } from '../base/errors.ts';
 import type { FileSystem } from '../base/files/file-system.ts';
-import type { TopicPartition } from '../base/units.ts';
+import type { Offset, TopicPartition } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { METADATA_TOPIC } from '../metadata/quorums/metadata-log.ts';
 import { LOG_SUFFIX, offsetOfFileName, parsePartitionDirectory } from '../storage/log/log-files.ts';
@@ -20,6 +20,8 @@ export interface StoredLog extends TopicPartition {
   readonly bytes: number;
   /** Whether it never had a record. A log whose records have all expired still has its offsets. */
   readonly isBlank: boolean;
+  /** The base offset of its first segment. */
+  readonly firstOffset: Offset;
 }
 
 /** Leaves out the metadata log. The order is that of topics and partitions. */
@@ -48,16 +50,26 @@ function compare(left: string, right: string): number {
   return Number(left > right) - Number(left < right);
 }
 
-function contentOf(path: string, fileSystem: FileSystem): Pick<StoredLog, 'topicId' | 'bytes' | 'isBlank'> {
+function contentOf(
+  path: string,
+  fileSystem: FileSystem,
+): Pick<StoredLog, 'topicId' | 'bytes' | 'isBlank' | 'firstOffset'> {
   let bytes = 0;
   let hasOffsets = false;
+  let firstOffset: Offset | undefined;
   for (const { name } of fileSystem.list(path)) {
     const baseOffset = offsetOfFileName(name, LOG_SUFFIX);
     if (baseOffset === undefined) continue;
     bytes += fileSystem.sizeOf(`${path}/${name}`) ?? 0;
     hasOffsets ||= baseOffset > 0;
+    firstOffset = Math.min(firstOffset ?? baseOffset, baseOffset);
   }
-  return { topicId: topicIdIn(path, fileSystem), bytes, isBlank: bytes === 0 && !hasOffsets };
+  return {
+    topicId: topicIdIn(path, fileSystem),
+    bytes,
+    isBlank: bytes === 0 && !hasOffsets,
+    firstOffset: firstOffset ?? 0,
+  };
 }
 
 function topicIdIn(path: string, fileSystem: FileSystem): Uuid | undefined {

@@ -825,6 +825,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     otherMetadataLogs: ['string'],
     rebuiltTopics: [{ name: 'string', partitions: 'number' }],
     logs: [{ action: 'string', ...PARTITION, bytes: 'number', reason: 'string?', path: 'string' }],
+    mayHaveDeletedRecords: ['string'],
     executed: 'boolean',
   }),
   'log verify': lines(new Alternatives(VERIFIED)),

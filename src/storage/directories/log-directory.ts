@@ -295,10 +295,13 @@ export class LogDirectory {
     return this.#checkpoint(START_OFFSET_FILE, startOffsetToWrite);
   }
 
-  /** A log that is set aside leaves the checkpoints, so it gets one of its own. Throws the system's error. */
+  /**
+   * A log that is set aside leaves the checkpoints, so it gets one of its own. Without that, nobody can tell whether
+   * records of its first segment were deleted. Throws the system's error.
+   */
   storeStartOffsetIn(log: Log): void {
     const { topic, partition, startOffset: offset } = log;
-    if (offset === Log.partsOf(log).segments.firstOffset) return;
+    if (log.endOffset === 0) return;
     this.#fileSystem.replaceFile(
       `${log.directory}/${START_OFFSET_FILE}`,
       encodeOffsets([{ topic, partition, offset }]),

@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { systemClock } from '../../../base/clock.ts';
 import { disk } from '../../../base/files/disk.ts';
 import { systemRandom } from '../../../base/random.ts';
+import { partitionName } from '../../../base/units.ts';
 import { planStrays, type RestoreOptions, restoreStrays, type StrayPlan } from '../../../repair/restore-strays.ts';
 import { type StoppedNode, withStoppedNode } from '../../../repair/stopped-node.ts';
 import { REASONS, type StrayStep } from '../../../repair/stray-plan.ts';
@@ -29,6 +30,7 @@ export function restoreStrayLogs(options: RestoreStraysOptions): Promise<void> {
         otherMetadataLogs: plan.otherMetadata.map(({ path }) => path),
         rebuiltTopics: plan.rebuiltTopics.map(({ name, partitions }) => ({ name, partitions })),
         logs,
+        mayHaveDeletedRecords: plan.undeleting.map((step) => rowOf(step).path),
         executed: options.execute,
       });
       return;
@@ -71,7 +73,7 @@ function explainMetadata(
   return lines;
 }
 
-function explainLogs({ steps }: StrayPlan): string[] {
+function explainLogs({ steps, undeleting }: StrayPlan): string[] {
   const reasons = new Set(steps.flatMap((step) => (step.action === 'leave' ? [step.reason] : [])));
   const lines = [...reasons].map((reason) => `${reason}: ${REASONS[reason]}`);
   if (steps.some(({ action }) => action === 'copy')) {
@@ -82,6 +84,12 @@ function explainLogs({ steps }: StrayPlan): string[] {
     .filter(({ isBlank }) => !isBlank);
   if (displaced.length > 0)
     lines.push(`Logs with records that become strays: ${displaced.map(({ name }) => name).join(', ')}.`);
+  if (undeleting.length > 0) {
+    const names = undeleting.map(rowOf).map(({ topic, partition }) => partitionName(topic, partition));
+    lines.push(
+      `If delete-records has removed records of these logs, they can return. Delete them again: ${names.join(', ')}.`,
+    );
+  }
   return lines;
 }
 
