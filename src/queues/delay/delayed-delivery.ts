@@ -22,6 +22,7 @@ const LATE: ProblemKind = {
 export class DelayedDelivery {
   readonly #dependencies: ScheduleDependencies;
   readonly #schedules = new Map<ServedPartition, PartitionSchedule>();
+  readonly #withoutConfig = new WeakSet<Partition>();
   #isClosed = false;
 
   constructor(dependencies: ScheduleDependencies) {
@@ -30,8 +31,12 @@ export class DelayedDelivery {
 
   /** Starts the schedule of a partition that needs one and has none. */
   onPartitionChanged(partition: Partition): void {
+    if (!partition.log.config.delaysDelivery) this.#withoutConfig.add(partition);
     if (this.#isClosed || !needsSchedule(partition) || this.#schedules.has(partition)) return;
-    const schedule = new PartitionSchedule(partition, this.#dependencies);
+    // The workers of a queue get no copies, so nothing repeats for them.
+    const isTurnedOn = this.#withoutConfig.delete(partition) && partition.log.config.queue === undefined;
+    const undelayedTo = isTurnedOn && partition.isLeader ? partition.highWatermark : undefined;
+    const schedule = new PartitionSchedule(partition, this.#dependencies, undelayedTo);
     this.#schedules.set(partition, schedule);
     void schedule.run().then(() => {
       this.#schedules.delete(partition);

@@ -8,10 +8,12 @@
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import { TurnBudget } from '../../base/scheduling/turn-budget.ts';
 import { Sleeper, sleep } from '../../base/scheduling/waiting.ts';
-import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
+import { type LeaderEpoch, type Offset, partitionName, type Timestamp } from '../../base/units.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
+import { DELAYED_OFFSET_HEADER } from '../../records/delivery-time.ts';
 import { ALL_REPLICAS } from '../../replication/acknowledgements.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { DeliveryRound } from './delivery-round.ts';
@@ -29,6 +31,7 @@ export interface WaitingRecords {
 
 export interface ScheduleDependencies {
   readonly clock: Clock;
+  readonly logger?: Logger;
 }
 
 /** Records that arrive or become due meanwhile share a read and a batch. */
@@ -53,10 +56,13 @@ export class PartitionSchedule {
   #basis: { readonly endOffset: Offset; readonly epoch: LeaderEpoch } = { endOffset: 0, epoch: -1 };
   /** The end of the copies that this broker has last appended. The next round must know whether they are in the log. */
   #appendedTo: Offset = 0;
+  /** If the config was just turned on, groups may have had the records below this offset. Undefined after the warning. */
+  #undelayedTo: Offset | undefined;
   #problem: string | undefined;
   #isClosed = false;
 
-  constructor(partition: Partition, dependencies: ScheduleDependencies) {
+  constructor(partition: Partition, dependencies: ScheduleDependencies, undelayedTo?: Offset) {
+    this.#undelayedTo = undelayedTo;
     this.#partition = partition;
     this.#dependencies = dependencies;
   }
@@ -103,6 +109,7 @@ export class PartitionSchedule {
     const { clock } = this.#dependencies;
     const { state } = this.#partition;
     try {
+      if (this.#undelayedTo !== undefined) await this.#warnOfRepeats(this.#undelayedTo);
       await this.#followLog();
       const nowMs = clock.wallMs();
       const wastedMs = this.#index.firstDueMs <= nowMs && this.#mayDeliver(nowMs) ? await this.#deliver(nowMs) : 0;
@@ -120,7 +127,23 @@ export class PartitionSchedule {
     }
   }
 
-  async #followLog(): Promise<void> {
+  /** All groups share the copies, so a copy cannot leave out the groups that have had its original. */
+  async #warnOfRepeats(undelayedTo: Offset): Promise<void> {
+    await this.#followLog(undelayedTo);
+    this.#undelayedTo = undefined;
+    const { count: records, firstOffset } = this.#index;
+    if (records === 0) return;
+    this.#dependencies.logger?.warn(
+      'Delayed delivery was turned on for existing records with a delivery time: groups that have had them get them again',
+      {
+        partition: partitionName(this.#partition.topic, this.#partition.partition),
+        records,
+        remedy: `Their copies have a header ${DELAYED_OFFSET_HEADER} from ${firstOffset} to ${undelayedTo - 1}.`,
+      },
+    );
+  }
+
+  async #followLog(limit: Offset = Infinity): Promise<void> {
     const partition = this.#partition;
     const goal = partition.highWatermark;
     for (;;) {
@@ -131,7 +154,7 @@ export class PartitionSchedule {
         this.#basis = { endOffset: 0, epoch: -1 };
       }
       const index = this.#index;
-      const range = { from: index.endOffset, upTo: partition.highWatermark, skipsAborted: false };
+      const range = { from: index.endOffset, upTo: Math.min(limit, partition.highWatermark), skipsAborted: false };
       index.endOffset = visitBatches(partition, range, (bytes, at, budget) => {
         index.addBatch(bytes, at, budget);
         return true;
