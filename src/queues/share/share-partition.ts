@@ -11,6 +11,7 @@ import type { Problem, ProblemKind } from '../../base/problem.ts';
 import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { StateLimit } from '../../base/state-limits.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
+import { QUEUE_CONFIG } from '../../config/queues.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import {
   NO_START_OFFSET,
@@ -35,6 +36,7 @@ import {
 import type { DeadLetters } from './dead-letters.ts';
 import { Deliveries } from './deliveries.ts';
 import { needsWholeMember } from './delivery-rules.ts';
+import { followsFacts } from './former-queue.ts';
 import {
   type AcknowledgeOutcome,
   type GroupPartition,
@@ -43,7 +45,7 @@ import {
   WaitingFetches,
 } from './group-partition.ts';
 import { provenEndOffset } from './inherited-state.ts';
-import { DEAD_LETTERS, NO_RECORDS, NO_STATE, problemOf } from './problems.ts';
+import { DEAD_LETTERS, FORMER_QUEUE, NO_RECORDS, NO_STATE, problemOf } from './problems.ts';
 import type { QueueCounts } from './queue-counts.ts';
 import { firstTimestampAt } from './read-batches.ts';
 import { RecordState, storedEndOffset } from './share-window.ts';
@@ -86,6 +88,7 @@ export class SharePartition implements GroupPartition, SuspectCalls {
   /** Of the last read of the state, and of the log. */
   #stateFailure: ShareStateFailure | undefined;
   #logFailure: string | undefined;
+  #wasQueue = false;
   #isClosed = false;
   #isWarming = false;
   #warmOffset: Offset = -1;
@@ -149,10 +152,12 @@ export class SharePartition implements GroupPartition, SuspectCalls {
       } else if (this.#mustWarm(offset)) outcome = undefined;
       else {
         const lockedUntilMs = deliveries.beginLock(settings);
-        outcome = new Acquisition(
+        const acquisition = new Acquisition(
           { log, partition: this.source, window, memory, settings, keys, lockedUntilMs },
           demand,
-        ).run(offset);
+        );
+        outcome = acquisition.run(offset);
+        this.#wasQueue ||= acquisition.hasFoundFacts;
       }
     }
     this.#logFailure = typeof outcome === 'number' ? errorName(outcome) : undefined;
@@ -279,7 +284,9 @@ export class SharePartition implements GroupPartition, SuspectCalls {
     if (state !== undefined) return of(NO_STATE, state.message ?? errorName(state.errorCode));
     if (this.#logFailure !== undefined) return of(NO_RECORDS, this.#logFailure);
     const unwritten = this.#deliveries?.deadLetters.problem;
-    return unwritten && of(DEAD_LETTERS, unwritten.message);
+    if (unwritten !== undefined) return of(DEAD_LETTERS, unwritten.message);
+    if (!this.#wasQueue || this.source.log.config.queue !== undefined) return undefined;
+    return of(FORMER_QUEUE, `its log has the state of jobs, but the topic lacks ${QUEUE_CONFIG}`);
   }
 
   /** Forgets all locks. The next leader delivers those records again. */
@@ -387,6 +394,9 @@ export class SharePartition implements GroupPartition, SuspectCalls {
       const start = stored.startOffset === NO_START_OFFSET ? await this.#resetOffset() : { offset: stored.startOffset };
       if (typeof start === 'number' || this.#isClosed) return NOT_LEADER;
       this.#deliveries = this.#createDeliveries(stored, start.offset);
+      void followsFacts(this.source, start.offset).then((found) => {
+        this.#wasQueue ||= found;
+      });
     }
     this.#isUnverified = false;
     return undefined;

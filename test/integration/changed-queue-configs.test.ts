@@ -1,0 +1,66 @@
+/** What a broker reports if a config of a topic changes the meaning of its existing records. */
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { test } from 'node:test';
+import { eventually } from '../../src/base/until.test-support.ts';
+import { Client } from '../../src/index.ts';
+import { NodeProcesses } from '../harness/sluice/node-processes.ts';
+
+test('the leader names the existing records that delayed delivery repeats', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  const sluice = nodes.command(1);
+  nodes.configure(1);
+  await nodes.start(1);
+  await using client = new Client({ brokers: nodes.address(1) });
+  const producer = client.producer();
+  const headers = { 'sluice-deliver-at': String(Date.now()) };
+  const warnings = () => nodes.log(1).match(/^.*Delayed delivery was turned on.*$/gm) ?? [];
+  for (const topic of ['without', 'with']) {
+    await sluice.output(['topics', 'create', topic, '--partitions', '1']);
+    await producer.send({ topic, value: 'plain' });
+    if (topic === 'with') for (const value of ['a', 'b']) await producer.send({ topic, value, headers });
+    await sluice.output(['config', 'alter', 'topic', topic, '--set', 'sluice.delayed.delivery.enable=true']);
+    await producer.send({ topic, value: 'later', headers });
+  }
+  await eventually(async () => {
+    const values = await sluice.output(['consume', 'with', '--from-beginning', '--exit']);
+    assert.deepEqual(values.trim().split('\n').sort(), ['a', 'a', 'b', 'b', 'later', 'later', 'plain']);
+  });
+  assert.equal(warnings().length, 1);
+  assert.match(warnings()[0]!, /partition\W+with-0\W+records\W+2\b.* from 1 to 2/);
+  await client.close();
+  await nodes.stop(1);
+  await nodes.start(1);
+  await sluice.output(['consume', 'with', '--from-beginning', '--exit']);
+  assert.deepEqual(warnings(), []);
+});
+
+test('doctor and the log name a queue that has lost its config, until it is a queue again', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  const sluice = nodes.command(1);
+  const runJob = async (value: string) => {
+    await using client = new Client({ brokers: nodes.address(1) });
+    const queue = client.queue<string>('mails', { setup: false });
+    const done: string[] = [];
+    await queue.add(value);
+    const working = queue.process((job) => void done.push(job.value));
+    await eventually(async () => assert.ok(done.includes(value)));
+    await queue.close();
+    await working;
+  };
+  const findings = async () => (await sluice.run(['doctor'])).stdout;
+  nodes.configure(1);
+  await nodes.start(1);
+  await sluice.output(['queues', 'create', 'mails', '--partitions', '1']);
+  await runJob('first');
+  await nodes.stop(1);
+  // Rebuilt metadata lacks the config, as a snapshot of Kafka does.
+  rmSync(nodes.path(1, 'data', '__cluster_metadata-0'), { recursive: true });
+  await sluice.output(['log', 'restore-strays', '--config', 'server.properties', '--rebuild-metadata', '--execute']);
+  await nodes.start(1);
+  await runJob('second');
+  await eventually(async () => assert.match(await findings(), /Queues have become plain topics.*mails-0/is));
+  await eventually(async () => assert.match(nodes.log(1), /Queues have become plain topics/));
+  await sluice.output(['queues', 'create', 'mails']);
+  await eventually(async () => assert.doesNotMatch(await findings(), /plain topics/));
+});
