@@ -70,6 +70,7 @@ const BEHAVIOUR = `- **Defaults** are Kafka's, with a few exceptions. Without \`
 - **Internal topics** get fewer replicas than configured if the cluster has fewer brokers, and the missing ones when more
   brokers join. They are [protected](operations.md#system-topics) from deletion, retention and some configs.
 - **A leader whose disk is full** may leave the in-sync replicas if enough others are in sync. Another replica then leads.
+- **After an unclean stop,** the last in-sync replica [lets a longer one lead](operations.md#what-a-crash-may-lose). Kafka truncates the longer one.
 - **A reassignment that replaces an unfinished one** removes the replicas that the first one was adding, unless no other replica
   is in sync. If it is cancelled, the replicas from before both reassignments remain. Kafka keeps the unfinished ones in both cases.
 - **Consumer groups (KIP-848):** a new subscription pattern raises the group epoch even if it matches no topic. Otherwise the

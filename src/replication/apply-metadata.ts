@@ -4,7 +4,7 @@ import type { BrokerId } from '../base/units.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
-import { topicPolicy } from '../config/topic-policy.ts';
+import { needsCleanElection, topicPolicy } from '../config/topic-policy.ts';
 import { changedPartitions, type MetadataDelta } from '../metadata/delta.ts';
 import {
   type MetadataImage,
@@ -121,7 +121,9 @@ function isInMissingDirectory(
 
 function configOf(target: MetadataTarget, image: MetadataImage, topic: string): ReplicaConfig {
   const own = topicConfigsOf(image, topic);
-  const config = replicaConfigOf(topic, resolveTopicConfig(target.config(), own));
+  const resolved = resolveTopicConfig(target.config(), own);
+  const prefersAvailability = resolved.get('unclean.leader.election.enable') && !needsCleanElection(topic, own);
+  const config = { ...replicaConfigOf(topic, resolved), prefersAvailability };
   if (!config.log.policy.flushesSoleReplica) return config;
   const isSole = image.topics.byName.get(topic)?.partitions.some(({ replicas }) => replicas.length === 1);
   return isSole ? { ...config, log: { ...config.log, flushMessages: 1 } } : config;

@@ -14,7 +14,7 @@ import { ErrorCode } from '../protocol/error-codes.ts';
 import type { IsrOutcome } from './isr-proposals.ts';
 import type { LeaderEnvironment } from './leadership.ts';
 import { askWhichContinue, lastRecordEpoch } from './log-prefixes.ts';
-import type { Partition } from './partition.ts';
+import type { EndChecker, Partition } from './partition.ts';
 import type { FetchingFollower, PartitionFetch } from './partition-fetch.ts';
 import type { PartitionState } from './partition-state.ts';
 
@@ -47,7 +47,7 @@ interface Dependencies extends Pick<LeaderEnvironment, 'clock' | 'logger' | 'bro
   readonly onLead: (partitions: readonly Partition[]) => void;
 }
 
-export class EndChecks {
+export class EndChecks implements EndChecker {
   readonly #brokerId: BrokerId;
   readonly #dependencies: Dependencies;
   readonly #checks = new Map<Partition, Check>();
@@ -58,7 +58,6 @@ export class EndChecks {
     this.#dependencies = dependencies;
   }
 
-  /** For a replica that is elected, and was not in sync with another one since the start. */
   isNeeded({ inSyncReplicas, replicas, isRecovering }: PartitionState, log: Partition['log']): boolean {
     const { savedEpochs, copyId } = log.config.policy;
     // The way back of a mirror cuts committed records, so a longer log can be an outdated one.

@@ -22,7 +22,6 @@ import type { VerificationRequest } from '../storage/producers/transaction-verif
 import type { CostlyBatch } from '../storage/record-work/record-cost.ts';
 import type { RemoteLog } from '../storage/remote/remote-log.ts';
 import { type CommitWait, CommitWaits } from './commit-waits.ts';
-import type { EndChecks } from './end-checks.ts';
 import type { FollowerProgress } from './follower-progress.ts';
 import { type LeaderEnvironment, Leadership } from './leadership.ts';
 import { missedCut } from './missed-cut.ts';
@@ -64,7 +63,17 @@ export interface PartitionOptions {
   /** Shared by all partitions of the topic. */
   readonly statistics?: TopicStatistics;
   /** Set unless the replica is new. Its log may have lost its end while the broker was down. */
-  readonly endChecks?: EndChecks | undefined;
+  readonly endChecks?: EndChecker | undefined;
+}
+
+/** Decides when a replica leads that may lack the end of its log. */
+export interface EndChecker {
+  /** For a replica that is elected, and was not in sync with another one since the start. */
+  isNeeded(state: PartitionState, log: Log): boolean;
+  /** Later calls `leadAfterCheck`, unless `end` comes first. */
+  begin(partition: Partition): void;
+  recordFetch(partition: Partition, follower: FetchingFollower, fetch: PartitionFetch): void;
+  end(partition: Partition): void;
 }
 
 const UNKNOWN_BYTES = Number.POSITIVE_INFINITY;
@@ -89,10 +98,10 @@ export class Partition implements ServedPartition {
   #state: PartitionState;
   #leadership: Leadership | undefined;
   /** Set until this replica has led, or was in sync with another one. */
-  #endChecks: EndChecks | undefined;
-  /** The controller has elected this replica, but it does not lead before its `EndChecks` agree. */
+  #endChecks: EndChecker | undefined;
+  /** The controller has elected this replica, but it does not lead before its `EndChecker` agrees. */
   #isCheckingEnd = false;
-  /** Where the log ended when it began to lead after that check, or -1. */
+  /** Where the log ended when it was elected although it may lack its end, or -1. */
   #checkedEnd: Offset = -1;
   #writeWaits: CommitWaits | undefined;
   #commitWaits: CommitWaits | undefined;
@@ -234,21 +243,29 @@ export class Partition implements ServedPartition {
   }
 
   #takeLead(state: PartitionState, { isNewEpoch }: { readonly isNewEpoch: boolean }): void {
-    if (this.#isCheckingEnd && !isNewEpoch) this.#state = state;
-    else if (this.#endChecks?.isNeeded(state, this.log)) {
+    if (this.#isCheckingEnd && !isNewEpoch) {
       this.#state = state;
-      this.#isCheckingEnd = true;
-      this.#endChecks.begin(this);
-    } else this.#lead(state, { isNewEpoch });
+      return;
+    }
+    if (this.#endChecks?.isNeeded(state, this.log)) {
+      this.#checkedEnd = this.log.endOffset;
+      // After another leader, an operator or that leader's check has chosen this replica.
+      if (this.#state.leader < 0 || this.#state.leader === this.#brokerId) {
+        this.#state = state;
+        this.#isCheckingEnd = true;
+        this.#endChecks.begin(this);
+        return;
+      }
+    }
+    this.#lead(state, { isNewEpoch });
   }
 
   get isCheckingEnd(): boolean {
     return this.#isCheckingEnd;
   }
 
-  /** For `EndChecks`: no other replica has more, or none of those can lead. */
+  /** For `EndChecker`: no other replica has more, or none of those can lead. */
   leadAfterCheck(): void {
-    this.#checkedEnd = this.log.endOffset;
     if (this.#canLead(this.#state)) this.#lead(this.#state, { isNewEpoch: true });
     else this.#forgetEndChecks();
     this.#leadershipChanged();

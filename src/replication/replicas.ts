@@ -23,6 +23,8 @@ import { isThrottled, type PartitionThrottle, type ReplicationThrottle } from '.
 export interface ReplicaConfig {
   readonly log: LogConfig;
   readonly minInSyncReplicas: number;
+  /** Any replica may be elected, so none waits for a longer one. */
+  readonly prefersAvailability?: boolean;
   /** The values of leader.replication.throttled.replicas and follower.replication.throttled.replicas. */
   readonly throttledLeaders: readonly string[];
   readonly throttledFollowers: readonly string[];
@@ -261,7 +263,7 @@ export class Replicas implements ServedPartitions {
         highWatermark: this.#logs.checkpointedHighWatermark(id) ?? 0,
         throttle: this.#throttleOf(id, config),
         statistics: this.statistics.topic(id.topic),
-        endChecks: isNew ? undefined : this.#endChecks,
+        endChecks: isNew || config.prefersAvailability ? undefined : this.#endChecks,
       },
       this.#environment,
     );
