@@ -72,7 +72,7 @@ export class FetchedBatch {
 
   /**
    * A batch whose records share no bytes with those of this one. Each cursor of a compressed batch has its own already.
-   * `spare` is an earlier copy that nobody reads any more, so that its memory can be used again.
+   * The copy reuses the memory of `spare` if it fits. The caller must not read `spare` afterwards.
    */
   copy(spare?: FetchedBatch): FetchedBatch {
     if (this.codec !== 0) return this;

@@ -296,8 +296,8 @@ export class LogDirectory {
   }
 
   /**
-   * A log that is set aside leaves the checkpoints, so it gets one of its own. Without that, nobody can tell whether
-   * records of its first segment were deleted. Throws the system's error.
+   * Writes the start offset into the folder of a stray log, because the checkpoints of the directory drop its entry.
+   * `restore-strays` needs that offset to keep deleted records deleted. Throws the system's error.
    */
   storeStartOffsetIn(log: Log): void {
     const { topic, partition, startOffset: offset } = log;
