@@ -1,6 +1,5 @@
 /** Builds tiered storage. */
 
-import { directoryIdentity } from '../base/files/directory-identity.ts';
 import { availableCores } from '../base/process/cores.ts';
 import { tierLocation } from '../config/tiered-storage.ts';
 import type { MetadataImage } from '../metadata/image.ts';
@@ -13,7 +12,7 @@ import { type BackupNeed, SERIES_FOLDER } from '../storage/remote/store-notes.ts
 import { TransferThreads } from '../storage/remote/transfer-threads.ts';
 import type { Catalog } from '../tier/catalog/catalog.ts';
 import { controllerChecks } from '../tier/removal/controller-checks.ts';
-import { Tier } from '../tier/tier.ts';
+import { type BrokerIdentity, Tier } from '../tier/tier.ts';
 import type { NodeContext } from './node-context.ts';
 
 export interface TierParts {
@@ -22,12 +21,13 @@ export interface TierParts {
   readonly replicas: Replicas;
   readonly alterPartition: AlterPartition;
   readonly createCatalog: () => Catalog;
+  readonly identity: () => BrokerIdentity;
 }
 
 /** Undefined without a store. It does no I/O, so a store in trouble delays no start. */
 export function createTier(
   context: NodeContext,
-  { image, quorum, replicas, alterPartition, createCatalog }: TierParts,
+  { image, quorum, replicas, alterPartition, createCatalog, identity }: TierParts,
 ): Tier | undefined {
   const { nodeId: brokerId, staticConfig, config, clock, random, logger, fileSystem, brokerEpoch } = context;
   const location = tierLocation(staticConfig);
@@ -43,9 +43,6 @@ export function createTier(
   const createThreads = () =>
     usesThreads ? new TransferThreads(location, { cores: availableCores(), hasObjects, clock, logger }) : undefined;
   const knownNeeds = new Map<string, BackupNeed[]>();
-  const { metadataPath } = context.directories;
-  let knownDirectory: string | undefined;
-  const directory = () => (knownDirectory ??= context.hasRealDisk ? directoryIdentity(metadataPath) : '');
   const catalog = createCatalog();
   const tier: Tier = new Tier({
     brokerId,
@@ -56,11 +53,7 @@ export function createTier(
     catalog,
     replicas,
     controller: controllerChecks(brokerId, { brokerEpoch, alterPartition }),
-    identity: () => ({
-      incarnationIds: context.logs.incarnationIds,
-      directoryIds: context.logs.directories().flatMap(({ id }) => id ?? []),
-      place: `${image().brokers.get(brokerId)?.endpoints[0]?.host}:${metadataPath}:${directory()}`,
-    }),
+    identity,
     needsOfBackups: () => needsOfBackups(store, knownNeeds),
     logDirectories: () => context.logs.onlineDirectories,
     config,

@@ -33,6 +33,7 @@ import type { AlterPartition } from '../replication/isr-proposals.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { MissingStore } from '../tier/missing-store.ts';
 import { createAutomaticBackups } from './backups/automatic-backups.ts';
+import { BrokerIdentitySource } from './broker-identity.ts';
 import { createTier } from './create-tier.ts';
 import type { QueueMetrics } from './http/metrics/queue-metrics.ts';
 import { createLogFeature } from './log-feature.ts';
@@ -91,12 +92,17 @@ function featureOf(coordinator: RunningCoordinator): Feature {
 }
 
 function createTiering(node: NodeContext, core: Core) {
-  const tier = createTier(node, { ...core, createCatalog: () => createCatalog(node, core) });
+  const source = new BrokerIdentitySource(node, core.image);
+  const identity = () => source.current();
+  const tier = createTier(node, { ...core, identity, createCatalog: () => createCatalog(node, core) });
   const feature = tier ?? new MissingStore(node.nodeId, node.staticConfig);
   const tierFigures = () => feature.figures();
   const metrics = async () =>
     (await import('./http/metrics/tier-metrics.ts')).tierFamilies(tierFigures(), node.clock.wallMs());
-  const onLogsLoaded = () => node.logs.setTierMark(tier !== undefined);
+  const onLogsLoaded = (): void => {
+    node.logs.setTierMark(tier !== undefined);
+    source.onLogsLoaded();
+  };
   const advertised = tier === undefined ? [] : [TIER_FEATURE];
   return { services: { tier, tierFigures }, features: [feature, { metrics, onLogsLoaded, advertised }] };
 }

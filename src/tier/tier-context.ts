@@ -56,6 +56,9 @@ export interface BrokerIdentity {
   /** This start first, then earlier ones. */
   readonly incarnationIds: readonly string[];
   readonly directoryIds: readonly string[];
-  /** The advertised host, and the path of the data with its identity in the file system. */
+  /** The advertised host, and the path of the data with its identity in the file system and that of its volume. */
   readonly place: string;
+  readonly startedAtMs: number;
+  /** Whether its host or its files show a move since its last start. Kafka and earlier releases leave no claim that would. */
+  readonly hasMoved: boolean;
 }

@@ -21,6 +21,8 @@ import { TierCounters, type TierFigures } from './tier-figures.ts';
 import { TieredPartition } from './tiered-partition.ts';
 import { StoreWatch } from './verify/store-watch.ts';
 
+export type { BrokerIdentity } from './tier-context.ts';
+
 const PRUNE_INTERVAL_MS = 300_000;
 /** An index must outlive the pause between two fetches. */
 const MIN_INDEX_TTL_MS = 1000;

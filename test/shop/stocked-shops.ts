@@ -2,6 +2,7 @@
 import { realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after } from 'node:test';
+import { directoryIdentity } from '../../src/base/files/directory-identity.ts';
 import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
@@ -43,14 +44,21 @@ async function stock(folder: string, layout: Layout, version: Version): Promise<
   await original.site.stop();
   await original.site.close();
   copyDirectory(live, saved);
-  // With the claims of the original, each copy would rightly count as a clone.
-  const objects = new Map([...(await readObjects(store))].filter(([key]) => !key.includes('sluice-owners/')));
+  const objects = await readObjects(store);
   return async () => {
     copyDirectory(saved, live);
-    await replaceObjects(store, objects);
+    await replaceObjects(store, new Map([...objects].map(([key, content]) => [key, forCopy(key, content)])));
     const shop = new Shop(plan);
     shop.ledger = copyLedger(original.ledger);
     await shop.install(version);
     return shop;
   };
+}
+
+/** With the claims of the original, each copy would rightly count as a clone. */
+function forCopy(key: string, content: Buffer): Buffer {
+  if (!key.includes('sluice-owners/')) return content;
+  const claim = JSON.parse(content.toString());
+  const [host, path] = claim.place.split(':');
+  return Buffer.from(JSON.stringify({ ...claim, place: `${host}:${path}:${directoryIdentity(path)}` }));
 }

@@ -20,22 +20,31 @@ export interface Claimant {
   readonly earlierKeys: readonly string[];
   /** The incarnation ids and directory ids of the brokers in its cluster. */
   readonly knownIds: ReadonlySet<string>;
+  readonly hasMoved: boolean;
+  /** Whether it was running when a person took ownership. A clone that starts later was not meant. */
+  readonly isChosen: boolean;
 }
 
 /**
- * True if the broker was an owner at the same place, if an owner has this very start in its cluster, or if the cluster has no
- * owner yet. `claims` are by key, and undefined if they cannot be read.
+ * True if the broker was an owner at the same place, or if an owner has this very start in its cluster. Without an owner, it
+ * becomes one if it was chosen, or if nothing shows that the cluster has been elsewhere. `claims` are by key, and undefined if
+ * they cannot be read.
  */
 export function belongsToOwner(broker: Claimant, claims: ReadonlyMap<string, Claim | undefined>): boolean {
   let hasOwner = false;
+  let hasMoved = broker.hasMoved;
   for (const [key, claim] of claims) {
-    if (claim === undefined) hasOwner = true;
-    if (claim === undefined || claim.movedAtMs !== undefined) continue;
+    if (claim === undefined) {
+      hasOwner = true;
+      continue;
+    }
     const isEarlier = broker.earlierKeys.includes(key);
-    if ((isEarlier && claim.place === broker.place) || claim.members.includes(broker.incarnationId)) return true;
-    hasOwner ||= isEarlier || [...claim.directoryIds, ...claim.members].some((id) => broker.knownIds.has(id));
+    const isOfCluster = isEarlier || [...claim.directoryIds, ...claim.members].some((id) => broker.knownIds.has(id));
+    if (claim.movedAtMs !== undefined) hasMoved ||= isOfCluster;
+    else if ((isEarlier && claim.place === broker.place) || claim.members.includes(broker.incarnationId)) return true;
+    else hasOwner ||= isOfCluster;
   }
-  return !hasOwner;
+  return !hasOwner && (broker.isChosen || !hasMoved);
 }
 
 export function parseClaim(text: string): Claim | undefined {

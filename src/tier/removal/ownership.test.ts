@@ -19,12 +19,13 @@ function createWorld() {
   /** Each letter of `history` is a start, the newest first. */
   const start = (
     history: string,
-    { place = 'here', disk = 'disk', isRegistered = true, brokerId = 1, peers = [] as string[] } = {},
+    { place = 'here', disk = 'disk', isRegistered = true, brokerId = 1, peers = [] as string[], hasMoved = false } = {},
+    startedAtMs = nowMs++,
   ) =>
     new Ownership({
       brokerId,
       store,
-      identity: () => ({ incarnationIds: [...history], directoryIds: [disk], place }),
+      identity: () => ({ incarnationIds: [...history], directoryIds: [disk], place, hasMoved, startedAtMs }),
       controller: { isRegistered: async () => isRegistered },
       clock: { wallMs: () => nowMs, monotonicMs: () => nowMs },
       config: () => ({ get: () => INTERVAL_MS }),
@@ -93,6 +94,43 @@ describe('the owner of a store', () => {
     assert.equal([...moved.problems()][0]?.kind.check, 'tier-moved');
     await takeOwnership();
     assert.deepEqual([await run(moved), [...moved.problems()]], [[true], []]);
+  });
+
+  it('is not a clone that starts after take-ownership, while the original is stopped', async () => {
+    const { start, run, takeOwnership } = createWorld();
+    await run(start('a'));
+    await takeOwnership();
+    assert.deepEqual(await run(start('ba', { place: 'there' })), [false]);
+    assert.deepEqual(await run(start('cba', { place: 'there' })), [false]);
+  });
+
+  it('is the broker that ran at take-ownership, also before its first claim or with a clock that is ahead', async () => {
+    for (const isAhead of [false, true]) {
+      const { start, run, takeOwnership } = createWorld();
+      await run(start('a'));
+      const moved = start('ba', { place: 'there' }, isAhead ? DAY_MS : undefined);
+      if (isAhead) await run(moved);
+      await takeOwnership();
+      assert.deepEqual(await run(moved), [true]);
+    }
+  });
+
+  it('is no broker of a cluster that has moved before its first claim, until take-ownership', async () => {
+    const { start, run, takeOwnership } = createWorld();
+    assert.deepEqual(await run(start('ba', { hasMoved: true })), [false]);
+    const brokers = [start('cba'), start('x', { brokerId: 2, disk: 'added', peers: ['c', 'x'] })];
+    assert.deepEqual(await run(...brokers), [false, false]);
+    await takeOwnership();
+    assert.deepEqual(await run(brokers[0]!), [true]);
+  });
+
+  it('stays the owner if its claim is deleted', async () => {
+    const { start, run, takeOwnership, objects } = createWorld();
+    const broker = start('ba', { hasMoved: true });
+    await takeOwnership();
+    await run(broker);
+    objects.clear();
+    assert.deepEqual(await run(broker), [true]);
   });
 
   it('accepts neither a new broker nor a new disk of a clone', async () => {

@@ -26,9 +26,19 @@ export const OWNERS_FOLDER = 'sluice-owners/';
 /** A clone of a running broker looks like its next start. The original has this many of its intervals to object. */
 const INTERVALS_TO_OBJECT = 4;
 const MAX_INTERVAL_MS = 3_600_000;
+/** The next start of a broker that has moved would no longer see that, so its claim is urgent. */
+const URGENT_INTERVAL_MS = 500;
 const MAX_DIRECTORY_IDS = 256;
 const MAX_MEMBERS = 2000;
 const MAX_CLAIM_BYTES = 65_536;
+
+/** The keys of the claims of this cluster id. */
+interface Listing {
+  readonly all: readonly string[];
+  /** Those since the last `sluice tier take-ownership`, which was at `sinceMs`. */
+  readonly valid: readonly string[];
+  readonly sinceMs: Timestamp;
+}
 
 export class Ownership {
   readonly #context: OwnershipContext;
@@ -42,6 +52,8 @@ export class Ownership {
   #error: unknown;
   #checking: Promise<void> | undefined;
   #isAsked = false;
+  /** Whether this start has been an owner, or was running when a person took ownership. */
+  #isChosen = false;
 
   constructor(context: OwnershipContext) {
     this.#context = context;
@@ -67,8 +79,9 @@ export class Ownership {
     if (this.movedAtMs() === undefined || this.#rivalKey !== undefined) return;
     const { location } = this.#context.store;
     const failure = {
-      message: 'this broker removes no objects, because its host or data directory is not that of their owner',
-      remedy: `Give a clone a copy of the objects at another URL. If no other cluster needs this store, not even a stopped one, run "sluice tier take-ownership ${location}".`,
+      message:
+        'this broker removes no objects, because its host or data directory is not known to be that of their owner',
+      remedy: `Give a clone a copy of the objects at another URL. If no other cluster needs this store, not even a stopped one, run "sluice tier take-ownership ${location}" while this one runs.`,
     };
     yield { kind: MOVED, subject: location, failure };
   }
@@ -85,9 +98,11 @@ export class Ownership {
 
   /** Resolves when the broker stops. A cluster that only reads from the store writes no claim. */
   async run(writesToStore: () => boolean): Promise<void> {
-    const { clock, signal } = this.#context;
+    const { clock, identity, signal } = this.#context;
     for (;;) {
-      await sleep(clock, this.#intervalMs(), { signals: [signal], keepsProcessAlive: false });
+      const isUrgent = this.#claim === undefined && this.#error === undefined && identity().hasMoved;
+      const pauseMs = Math.min(this.#intervalMs(), isUrgent ? URGENT_INTERVAL_MS : Infinity);
+      await sleep(clock, pauseMs, { signals: [signal], keepsProcessAlive: false });
       if (signal.aborted) return;
       if (this.#isAsked || writesToStore() || (await this.#isClaimedByOthers())) await this.check();
     }
@@ -108,12 +123,10 @@ export class Ownership {
     const { store, clock, controller, signal } = this.#context;
     const hasWaited = clock.monotonicMs() >= this.#objectionsEndMs;
     const ownKey = this.#keys()[0]!;
-    let { valid, all } = await this.#list();
-    const isNew = this.#claim === undefined || !valid.includes(ownKey);
-    if (isNew) {
-      await this.#writeClaim(valid, all);
-      ({ valid, all } = await this.#list());
-    } else await this.#updateClaim(this.#claim!, valid);
+    const listing = await this.#list();
+    const isNew = this.#claim === undefined || !listing.valid.includes(ownKey);
+    await (isNew ? this.#writeClaim(listing) : this.#updateClaim(this.#claim!, listing));
+    const { valid, all } = isNew ? await this.#list() : listing;
     const disputeKey = this.#disputeKey();
     const rival = await this.#findRival(valid);
     const isDisputed = valid.includes(disputeKey);
@@ -131,24 +144,27 @@ export class Ownership {
   }
 
   /** `sluice tier take-ownership` ends all earlier claims and disputes. Running brokers then write theirs again. */
-  async #list(): Promise<{ valid: string[]; all: string[] }> {
+  async #list(): Promise<Listing> {
     const { store, signal } = this.#context;
     const objects: ObjectInfo[] = [];
     for await (const object of listObjects(store, this.#prefix(), signal)) objects.push(object);
     const sinceMs = await soleSinceMs(store, signal);
     const valid = objects.filter(({ modifiedMs }) => modifiedMs > sinceMs);
-    return { valid: valid.map(({ key }) => key), all: objects.map(({ key }) => key) };
+    return { valid: valid.map(({ key }) => key), all: objects.map(({ key }) => key), sinceMs };
   }
 
-  async #writeClaim(valid: readonly string[], all: readonly string[]): Promise<void> {
+  async #writeClaim(listing: Listing): Promise<void> {
     const { clock, identity } = this.#context;
+    const { valid, all } = listing;
+    // The clock of the store may differ from this broker's, so an ended claim of this start counts too.
+    this.#isChosen ||= all.includes(this.#keys()[0]!) && !valid.includes(this.#keys()[0]!);
     this.#isSettled = false;
     this.#hasWaited = false;
     this.#claim = undefined;
     const lastKey = this.#keys().find((key) => all.includes(key));
     const last = lastKey === undefined ? undefined : await this.#read(lastKey);
     const { directoryIds, place } = identity();
-    const isOwner = await this.#belongsToOwner(valid);
+    const isOwner = await this.#belongsToOwner(listing);
     const movedAtMs = last?.place === place && valid.includes(lastKey!) ? last.movedAtMs : undefined;
     const claim: Claim = {
       directoryIds: [...new Set([...directoryIds, ...(last?.directoryIds ?? [])])].slice(0, MAX_DIRECTORY_IDS),
@@ -162,10 +178,10 @@ export class Ownership {
     this.#objectionsEndMs = !isOwner || all.some((key) => this.#isOfThisId(key)) ? clock.monotonicMs() + waitMs : 0;
   }
 
-  async #updateClaim(claim: Claim, valid: readonly string[]): Promise<void> {
+  async #updateClaim(claim: Claim, listing: Listing): Promise<void> {
     const members = this.#members();
     const isDue =
-      claim.movedAtMs === undefined ? members.join() !== claim.members.join() : await this.#belongsToOwner(valid);
+      claim.movedAtMs === undefined ? members.join() !== claim.members.join() : await this.#belongsToOwner(listing);
     if (isDue) await this.#put({ ...claim, members, movedAtMs: undefined });
   }
 
@@ -173,17 +189,28 @@ export class Ownership {
     const { store, signal } = this.#context;
     await store.put(this.#keys()[0]!, Buffer.from(JSON.stringify(claim)), { signal });
     this.#claim = claim;
+    this.#isChosen ||= claim.movedAtMs === undefined;
   }
 
-  async #belongsToOwner(valid: readonly string[]): Promise<boolean> {
+  async #belongsToOwner({ all, valid, sinceMs }: Listing): Promise<boolean> {
     const { identity, image } = this.#context;
     const [ownKey, ...earlierKeys] = this.#keys();
     const claims = new Map<string, Claim | undefined>();
-    for (const key of valid) if (key !== ownKey && key !== this.#disputeKey()) claims.set(key, await this.#read(key));
-    const { incarnationIds, directoryIds, place } = identity();
+    for (const key of all) {
+      if (key === ownKey || key === this.#disputeKey()) continue;
+      const claim = await this.#read(key);
+      if (valid.includes(key)) claims.set(key, claim);
+      // An ended claim still shows that the cluster may be elsewhere too.
+      else if (claim !== undefined) claims.set(key, { ...claim, movedAtMs: sinceMs });
+    }
+    const { incarnationIds, directoryIds, place, startedAtMs, hasMoved } = identity();
+    const isChosen = this.#isChosen || startedAtMs < sinceMs;
     const registered = [...image().brokers.values()].flatMap((broker) => [broker.incarnationId, ...broker.logDirs]);
     const knownIds = new Set([...incarnationIds, ...directoryIds, ...registered]);
-    return belongsToOwner({ incarnationId: incarnationIds[0]!, place, earlierKeys, knownIds }, claims);
+    return belongsToOwner(
+      { incarnationId: incarnationIds[0]!, place, earlierKeys, knownIds, hasMoved, isChosen },
+      claims,
+    );
   }
 
   #members(): string[] {

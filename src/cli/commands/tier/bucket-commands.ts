@@ -50,6 +50,6 @@ export function addBucketCommands(tier: Command): void {
   )
     .option('-y, --yes', 'do not ask for confirmation', false)
     .addOption(jsonOption())
-    .addHelpText('after', '\nStop the other cluster first. See docs/tiered-storage.md.')
+    .addHelpText('after', '\nStop the other cluster first, and keep this one running. See docs/tiered-storage.md.')
     .action(lazy(async () => (await import('./removal.ts')).takeOwnership));
 }

@@ -56,7 +56,8 @@ export async function takeOwnership(url: string, options: OwnershipOptions): Pro
     store.close();
   }
   if (options.json) printJson({ url: store.location });
-  else printMessage(`The cluster that uses ${url} from now on owns it. If two still do, both stop removing again.`);
+  else
+    printMessage(`The cluster that is running with ${url} now owns it. If none is, start it and repeat this command.`);
 }
 
 async function findDeletedTopic(
