@@ -1,7 +1,9 @@
 /** Restores of a part of the shop, of an earlier time, and from two sources. */
 import assert from 'node:assert/strict';
 import { avro } from 'sluice';
+import { eventually } from '../../../src/base/until.test-support.ts';
 import { copyLedger } from '../shop.ts';
+import { reports } from '../state/jobs.ts';
 import { emails, invoices } from '../state/queues.ts';
 import { assertRecords, read } from '../state/records.ts';
 import { SCHEMA_RECORDS } from '../state/schemas.ts';
@@ -17,6 +19,25 @@ export const RESTORE_ACTIONS: readonly Action[] = [
       await shop.trade([tieredTopic]);
       const restore = `backup restore ${shop.path('backups')} --tier ${site.plan.store.url('shop')}`;
       await (await replaceCluster(shop)).sluice(restore);
+    },
+  },
+  {
+    name: 'a tiered queue gets the newer jobs of the bucket, and the progress of the backup',
+    async run(site, shop) {
+      await site.sluice('topics alter reports --config remote.storage.enable=true --config local.retention.ms=1');
+      await backUp(shop);
+      const notes = shop.notes(reports);
+      const saved = notes.done;
+      await shop.trade([reports]);
+      await eventually(async () => {
+        const { partitions } = await site.admin.describeTieredStorage({ topics: ['reports'] });
+        assert.ok(partitions.length > 0 && partitions.every(({ localBytes }) => Number(localBytes) === 0));
+      });
+      const restore = `backup restore ${shop.path('backups')} --tier ${site.plan.store.url('shop')}`;
+      await (await replaceCluster(shop)).sluice(restore);
+      // What their handlers wrote is not in the backup, so they run again.
+      notes.waiting = [...notes.done.slice(saved.length), ...notes.waiting];
+      notes.done = saved;
     },
   },
   {
