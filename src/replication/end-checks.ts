@@ -14,6 +14,7 @@ import { ErrorCode } from '../protocol/error-codes.ts';
 import type { IsrOutcome } from './isr-proposals.ts';
 import type { LeaderEnvironment } from './leadership.ts';
 import { askWhichContinue, lastRecordEpoch } from './log-prefixes.ts';
+import { mayHaveCutRecords } from './missed-cut.ts';
 import type { EndChecker, Partition } from './partition.ts';
 import type { FetchingFollower, PartitionFetch } from './partition-fetch.ts';
 import type { PartitionState } from './partition-state.ts';
@@ -59,9 +60,8 @@ export class EndChecks implements EndChecker {
   }
 
   isNeeded({ inSyncReplicas, replicas, isRecovering }: PartitionState, log: Partition['log']): boolean {
-    const { savedEpochs, copyId } = log.config.policy;
-    // The way back of a mirror cuts committed records, so a longer log can be an outdated one.
-    if (savedEpochs !== undefined || copyId !== undefined || log.isRemoteOnly) return false;
+    // A mirror copies a lost end again.
+    if (log.config.policy.copyId !== undefined || log.isRemoteOnly) return false;
     // The election remembers an unclean stop that a clean one has followed.
     const mayLackEnd = isRecovering === true || this.#dependencies.wasUncleanStop();
     return mayLackEnd && inSyncReplicas.length === 1 && replicas.length > 1;
@@ -92,7 +92,10 @@ export class EndChecks implements EndChecker {
     const { lastFetchedEpoch: epoch, offset: endOffset, logStartOffset } = fetch;
     // A follower that has missed a DeleteRecords would bring those records back.
     const isLonger = endOffset > log.endOffset && epoch >= lastRecordEpoch(log) && logStartOffset >= log.startOffset;
-    check.followers.set(brokerId, isLonger ? { ...follower, epoch, endOffset } : undefined);
+    check.followers.set(
+      brokerId,
+      isLonger && !mayHaveCutRecords(log, fetch) ? { ...follower, epoch, endOffset } : undefined,
+    );
   }
 
   #schedule(): void {

@@ -9,8 +9,7 @@ import type { PartitionFetch } from './partition-fetch.ts';
 /** For a follower that is not in sync. Returns a divergence at the start of the leader's log, or undefined. */
 export function missedCut(log: ReadableLog, fetch: PartitionFetch): EpochEnd | undefined {
   const { offset, lastFetchedEpoch, logStartOffset } = fetch;
-  const savedEpoch = log.config.policy.savedEpochs?.[log.partition];
-  if (savedEpoch === undefined || lastFetchedEpoch > savedEpoch || offset <= log.startOffset) return undefined;
+  if (!mayHaveCutRecords(log, fetch) || offset <= log.startOffset) return undefined;
   // The first epoch of a compacted log can begin after a gap, in which the follower still has records.
   const hasStaleRecords = log.config.compactPolicy && lastFetchedEpoch < (log.epochStarts[0]?.epoch ?? -1);
   // An empty log has no epoch that would show the cut.
@@ -18,4 +17,10 @@ export function missedCut(log: ReadableLog, fetch: PartitionFetch): EpochEnd | u
   const startsTooLate = logStartOffset > log.startOffset && mayHaveTail;
   if (!hasStaleRecords && !startsTooLate) return undefined;
   return { epoch: Math.max(0, lastFetchedEpoch), endOffset: log.startOffset };
+}
+
+/** Whether the follower has no record from after the cut. If its log is longer, it is then an outdated one. */
+export function mayHaveCutRecords(log: ReadableLog, { lastFetchedEpoch }: PartitionFetch): boolean {
+  const savedEpoch = log.config.policy.savedEpochs?.[log.partition];
+  return savedEpoch !== undefined && lastFetchedEpoch <= savedEpoch;
 }

@@ -24,7 +24,7 @@ import type { RemoteLog } from '../storage/remote/remote-log.ts';
 import { type CommitWait, CommitWaits } from './commit-waits.ts';
 import type { FollowerProgress } from './follower-progress.ts';
 import { type LeaderEnvironment, Leadership } from './leadership.ts';
-import { missedCut } from './missed-cut.ts';
+import { mayHaveCutRecords, missedCut } from './missed-cut.ts';
 import { ListOffsetsTimestamp, NO_OFFSET, type OffsetLookup } from './offset-lookup.ts';
 import {
   type FetchingFollower,
@@ -656,8 +656,9 @@ export class Partition implements ServedPartition {
   }
 
   /** The follower copies only what it knows to be committed, and after a crash its high watermark is some seconds old. */
-  #reportLateReplica({ brokerId }: FetchingFollower, { offset }: PartitionFetch): void {
-    if (offset <= this.#checkedEnd) return;
+  #reportLateReplica({ brokerId }: FetchingFollower, fetch: PartitionFetch): void {
+    const { offset } = fetch;
+    if (offset <= this.#checkedEnd || mayHaveCutRecords(this.log, fetch)) return;
     this.#environment.logger.warn(
       'A replica that came too late to lead removes records, which may have been acknowledged',
       {
