@@ -25,6 +25,7 @@ import { LostStates } from '../queues/share/lost-states.ts';
 import { SharePartitions } from '../queues/share/share-partitions.ts';
 import { DelayedCopies } from '../queues/upkeep/delayed-copies.ts';
 import { IdleGroups } from '../queues/upkeep/idle-groups.ts';
+import { LostConfigs } from '../queues/upkeep/lost-configs.ts';
 import { QueueFindings } from '../queues/upkeep/queue-findings.ts';
 import { SoleReplicaFlush } from '../queues/upkeep/sole-replica-flush.ts';
 import { RegistryEndpoint } from '../registry/validation/registry-endpoint.ts';
@@ -174,6 +175,7 @@ function createQueues(node: NodeContext, core: Core) {
       delays,
       copies,
       new LostStates(core),
+      new LostConfigs(),
       new IdleGroups({ ...core, beginTable: (partition) => beginTable(core.services(), partition) }),
       new SoleReplicaFlush(node),
       new QueueFindings({ ...core, ledgers }),

@@ -35,7 +35,7 @@ test('the leader names the existing records that delayed delivery repeats', asyn
   assert.deepEqual(warnings(), []);
 });
 
-test('doctor and the log name a queue that has lost its config, until it is a queue again', async (context) => {
+test('doctor and the log name the topics that have lost the config of a queue or of delays', async (context) => {
   const nodes = await NodeProcesses.create(context);
   const sluice = nodes.command(1);
   const runJob = async (value: string) => {
@@ -53,14 +53,17 @@ test('doctor and the log name a queue that has lost its config, until it is a qu
   await nodes.start(1);
   await sluice.output(['queues', 'create', 'mails', '--partitions', '1']);
   await runJob('first');
+  await sluice.output(['topics', 'create', 'later', '--config', 'sluice.delayed.delivery.enable=true']);
   await nodes.stop(1);
   // Rebuilt metadata lacks the config, as a snapshot of Kafka does.
   rmSync(nodes.path(1, 'data', '__cluster_metadata-0'), { recursive: true });
   await sluice.output(['log', 'restore-strays', '--config', 'server.properties', '--rebuild-metadata', '--execute']);
   await nodes.start(1);
-  await runJob('second');
   await eventually(async () => assert.match(await findings(), /Queues have become plain topics.*mails-0/is));
+  assert.match(await findings(), /Topics have lost delayed delivery.*later-0/is);
+  await runJob('second');
   await eventually(async () => assert.match(nodes.log(1), /Queues have become plain topics/));
   await sluice.output(['queues', 'create', 'mails']);
-  await eventually(async () => assert.doesNotMatch(await findings(), /plain topics/));
+  await sluice.output(['topics', 'alter', 'later', '--config', 'sluice.delayed.delivery.enable=true']);
+  await eventually(async () => assert.doesNotMatch(await findings(), /plain topics|delayed delivery/));
 });

@@ -1,11 +1,13 @@
 import type { Problem, ProblemKind } from '../../base/problem.ts';
 import { partitionName } from '../../base/units.ts';
+import { DELAYED_DELIVERY_CONFIG } from '../../config/queues.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
 import {
   needsSchedule,
   PartitionSchedule,
   type ScheduleDependencies,
+  type UndelayedRecords,
   type WaitingRecords,
 } from './partition-schedule.ts';
 
@@ -33,15 +35,24 @@ export class DelayedDelivery {
   onPartitionChanged(partition: Partition): void {
     if (!partition.log.config.delaysDelivery) this.#withoutConfig.add(partition);
     if (this.#isClosed || !needsSchedule(partition) || this.#schedules.has(partition)) return;
-    // The workers of a queue get no copies, so nothing repeats for them.
-    const isTurnedOn = this.#withoutConfig.delete(partition) && partition.log.config.queue === undefined;
-    const undelayedTo = isTurnedOn && partition.isLeader ? partition.highWatermark : undefined;
-    const schedule = new PartitionSchedule(partition, this.#dependencies, undelayedTo);
+    const schedule = new PartitionSchedule(partition, this.#dependencies, this.#findUndelayed(partition));
+    partition.log.marks.add(DELAYED_DELIVERY_CONFIG);
     this.#schedules.set(partition, schedule);
     void schedule.run().then(() => {
       this.#schedules.delete(partition);
       this.onPartitionChanged(partition);
     });
+  }
+
+  #findUndelayed(partition: Partition): UndelayedRecords | undefined {
+    const { config, marks, endOffset } = partition.log;
+    const isChangeSeen = this.#withoutConfig.delete(partition);
+    // The workers of a queue get no copies, so nothing repeats for them.
+    if (config.queue !== undefined) return undefined;
+    if (!isChangeSeen)
+      return marks.names.includes(DELAYED_DELIVERY_CONFIG) ? undefined : { endOffset, mayBeUpgrade: true };
+    // A follower may hear of the change after it has copied later records.
+    return partition.isLeader || partition.state.leader < 0 ? { endOffset, mayBeUpgrade: false } : undefined;
   }
 
   /** Exact at the leader, once it has read its log. */

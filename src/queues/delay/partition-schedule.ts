@@ -29,6 +29,13 @@ export interface WaitingRecords {
   readonly problem: string | undefined;
 }
 
+/** The config is new for a log, so groups may have had its records below `endOffset`. */
+export interface UndelayedRecords {
+  readonly endOffset: Offset;
+  /** Earlier releases leave no mark, so the config may be as old as the log. */
+  readonly mayBeUpgrade: boolean;
+}
+
 export interface ScheduleDependencies {
   readonly clock: Clock;
   readonly logger?: Logger;
@@ -56,13 +63,13 @@ export class PartitionSchedule {
   #basis: { readonly endOffset: Offset; readonly epoch: LeaderEpoch } = { endOffset: 0, epoch: -1 };
   /** The end of the copies that this broker has last appended. The next round must know whether they are in the log. */
   #appendedTo: Offset = 0;
-  /** If the config was just turned on, groups may have had the records below this offset. Undefined after the warning. */
-  #undelayedTo: Offset | undefined;
+  /** Undefined after the warning. */
+  #undelayed: UndelayedRecords | undefined;
   #problem: string | undefined;
   #isClosed = false;
 
-  constructor(partition: Partition, dependencies: ScheduleDependencies, undelayedTo?: Offset) {
-    this.#undelayedTo = undelayedTo;
+  constructor(partition: Partition, dependencies: ScheduleDependencies, undelayed?: UndelayedRecords) {
+    this.#undelayed = undelayed;
     this.#partition = partition;
     this.#dependencies = dependencies;
   }
@@ -109,7 +116,7 @@ export class PartitionSchedule {
     const { clock } = this.#dependencies;
     const { state } = this.#partition;
     try {
-      if (this.#undelayedTo !== undefined) await this.#warnOfRepeats(this.#undelayedTo);
+      if (this.#undelayed !== undefined) await this.#warnOfRepeats(this.#undelayed);
       await this.#followLog();
       const nowMs = clock.wallMs();
       const wastedMs = this.#index.firstDueMs <= nowMs && this.#mayDeliver(nowMs) ? await this.#deliver(nowMs) : 0;
@@ -128,11 +135,13 @@ export class PartitionSchedule {
   }
 
   /** All groups share the copies, so a copy cannot leave out the groups that have had its original. */
-  async #warnOfRepeats(undelayedTo: Offset): Promise<void> {
+  async #warnOfRepeats({ endOffset: undelayedTo, mayBeUpgrade }: UndelayedRecords): Promise<void> {
     await this.#followLog(undelayedTo);
-    this.#undelayedTo = undefined;
-    const { count: records, firstOffset } = this.#index;
-    if (records === 0) return;
+    // After a start, the last records are not known to be committed yet.
+    if (this.#index.endOffset < Math.min(undelayedTo, this.#partition.log.endOffset)) return;
+    this.#undelayed = undefined;
+    const { count: records, firstOffset, progress } = this.#index;
+    if (records === 0 || (mayBeUpgrade && progress.length > 0)) return;
     this.#dependencies.logger?.warn(
       'Delayed delivery was turned on for existing records with a delivery time: groups that have had them get them again',
       {

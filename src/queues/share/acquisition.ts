@@ -16,7 +16,6 @@ import type { AbortedTransaction, Log } from '../../storage/log/log.ts';
 import { mayHoldDelayed, passedOverIn } from '../delay/delayed-records.ts';
 import { InflationBudget } from '../delay/inflation-budget.ts';
 import { needsWholeMember, separateCount } from './delivery-rules.ts';
-import { holdsFacts } from './former-queue.ts';
 import type { KeyOrder } from './key-order.ts';
 import { ReadBatches } from './read-batches.ts';
 import { type OffsetRange, RecordState, type ShareWindow, sizeOf, type WindowRange } from './share-window.ts';
@@ -96,8 +95,6 @@ export function nextReadOffset(
 }
 
 export class Acquisition {
-  /** Whether the read has passed over the facts of a queue. */
-  hasFoundFacts = false;
   readonly #source: AcquisitionSource;
   readonly #window: ShareWindow;
   readonly #demand: Demand;
@@ -183,7 +180,6 @@ export class Acquisition {
     // Compaction leaves offsets without a batch.
     if (baseOffset > this.#offset) this.#passOver(baseOffset - 1);
     if (!hasDeliverableRecords(bytes, at, aborted)) {
-      this.hasFoundFacts ||= holdsFacts(bytes, at);
       this.#passOver(batchEnd);
       return true;
     }

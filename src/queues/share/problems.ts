@@ -33,13 +33,6 @@ export const AT_LIMIT: ProblemKind = {
   summary: 'Workers are idle although jobs wait',
   remedy: 'Raise share.partition.max.record.locks of the group, or lower the concurrency of its workers.',
 };
-export const FORMER_QUEUE: ProblemKind = {
-  check: 'queue-config-lost',
-  severity: 'warning',
-  summary: 'Queues have become plain topics: retention deletes unfinished jobs, and finished jobs can run again',
-  remedy:
-    'Run "sluice queues create" with the options of the queue. Apache Kafka drops sluice.* configs from its metadata.',
-};
 
 export function problemOf(
   kind: ProblemKind,

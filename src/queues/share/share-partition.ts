@@ -11,7 +11,6 @@ import type { Problem, ProblemKind } from '../../base/problem.ts';
 import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { StateLimit } from '../../base/state-limits.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
-import { QUEUE_CONFIG } from '../../config/queues.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import {
   NO_START_OFFSET,
@@ -36,7 +35,6 @@ import {
 import type { DeadLetters } from './dead-letters.ts';
 import { Deliveries } from './deliveries.ts';
 import { needsWholeMember } from './delivery-rules.ts';
-import { followsFacts } from './former-queue.ts';
 import {
   type AcknowledgeOutcome,
   type GroupPartition,
@@ -45,7 +43,7 @@ import {
   WaitingFetches,
 } from './group-partition.ts';
 import { provenEndOffset } from './inherited-state.ts';
-import { DEAD_LETTERS, FORMER_QUEUE, NO_RECORDS, NO_STATE, problemOf } from './problems.ts';
+import { DEAD_LETTERS, NO_RECORDS, NO_STATE, problemOf } from './problems.ts';
 import type { QueueCounts } from './queue-counts.ts';
 import { firstTimestampAt } from './read-batches.ts';
 import { RecordState, storedEndOffset } from './share-window.ts';
@@ -88,7 +86,6 @@ export class SharePartition implements GroupPartition, SuspectCalls {
   /** Of the last read of the state, and of the log. */
   #stateFailure: ShareStateFailure | undefined;
   #logFailure: string | undefined;
-  #wasQueue = false;
   #isClosed = false;
   #isWarming = false;
   #warmOffset: Offset = -1;
@@ -157,7 +154,6 @@ export class SharePartition implements GroupPartition, SuspectCalls {
           demand,
         );
         outcome = acquisition.run(offset);
-        this.#wasQueue ||= acquisition.hasFoundFacts;
       }
     }
     this.#logFailure = typeof outcome === 'number' ? errorName(outcome) : undefined;
@@ -284,9 +280,7 @@ export class SharePartition implements GroupPartition, SuspectCalls {
     if (state !== undefined) return of(NO_STATE, state.message ?? errorName(state.errorCode));
     if (this.#logFailure !== undefined) return of(NO_RECORDS, this.#logFailure);
     const unwritten = this.#deliveries?.deadLetters.problem;
-    if (unwritten !== undefined) return of(DEAD_LETTERS, unwritten.message);
-    if (!this.#wasQueue || this.source.log.config.queue !== undefined) return undefined;
-    return of(FORMER_QUEUE, `its log has the state of jobs, but the topic lacks ${QUEUE_CONFIG}`);
+    return unwritten === undefined ? undefined : of(DEAD_LETTERS, unwritten.message);
   }
 
   /** Forgets all locks. The next leader delivers those records again. */
@@ -394,9 +388,6 @@ export class SharePartition implements GroupPartition, SuspectCalls {
       const start = stored.startOffset === NO_START_OFFSET ? await this.#resetOffset() : { offset: stored.startOffset };
       if (typeof start === 'number' || this.#isClosed) return NOT_LEADER;
       this.#deliveries = this.#createDeliveries(stored, start.offset);
-      void followsFacts(this.source, start.offset).then((found) => {
-        this.#wasQueue ||= found;
-      });
     }
     this.#isUnverified = false;
     return undefined;

@@ -117,6 +117,7 @@ export class LogMove {
     if (this.lag > 0) return false;
     const { startOffset, config } = current;
     future.setConfig(config);
+    for (const name of current.marks.names) future.marks.add(name);
     future.advanceStartOffset(startOffset);
     // Records may have been acknowledged as durable, so the copy must be durable before it replaces the log.
     const [isWritten] = await Promise.all([this.#writeCheckpoints(), this.#flush()]);

@@ -19,6 +19,7 @@ import { IndexMemory } from '../segment/index-memory.ts';
 import { OpenFiles } from '../segment/open-files.ts';
 import { RecentWrites } from '../segment/recent-writes.ts';
 import { TailMemory } from '../segment/tail-memory.ts';
+import { ConfigMarks } from './config-marks.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
 import { LogCheckpoints, type LogListeners } from './log-checkpoints.ts';
 import type { LogConfig } from './log-config.ts';
@@ -80,6 +81,7 @@ export class LogState {
   readonly partitionDirectory: PartitionDirectory;
   readonly segments: LogSegments;
   readonly gaps: SegmentGaps;
+  readonly marks: ConfigMarks;
   readonly recentWrites: RecentWrites;
   readonly offsets = new LogOffsets();
   readonly epochs: LeaderEpochs;
@@ -137,6 +139,7 @@ export class LogState {
       },
     );
     this.gaps = new SegmentGaps(this, fileNames);
+    this.marks = new ConfigMarks(this, fileNames);
     this.recentWrites = new RecentWrites(dependencies.tailMemory ?? new TailMemory(), WakeUp.of(clock));
     this.writes = new LogWrites(this);
     this.durability = new LogDurability(this, { fileSystem, clock, logger: this.logger });

@@ -21,6 +21,7 @@ import type { ActiveProducer } from '../producers/producer-state.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
 import type { VerificationGuard, VerificationRequest } from '../producers/transaction-verification.ts';
 import { type CostlyBatch, recordCostUs } from '../record-work/record-cost.ts';
+import type { ConfigMarks } from './config-marks.ts';
 import { isOutOfDescriptors, requireDescriptors } from './descriptor-shortage.ts';
 import { keepRecords } from './keep-records.ts';
 import { ATTACHED_EPOCH, type EpochEnd } from './leader-epochs.ts';
@@ -90,6 +91,10 @@ export class Log {
 
   get config(): LogConfig {
     return this.#parts.config;
+  }
+
+  get marks(): ConfigMarks {
+    return this.#parts.marks;
   }
 
   /** The next append, roll or retention check uses the new configuration. */

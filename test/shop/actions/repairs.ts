@@ -86,6 +86,8 @@ export const REPAIR_ACTIONS: readonly Action[] = [
       await site.sluice(`${remedy} --config ${site.configFile(1)} --execute`);
       await site.start();
       await waitForRetention(shop);
+      const { stdout } = await site.attempt('doctor');
+      for (const lost of [/plain topics.*invoices-0/s, /lost delayed delivery.*emails-0/s]) assert.match(stdout, lost);
       succeeded(await site.admin.alterConfigs(configs));
       await shop.grant(shop.notes(rights));
       for (const state of [users, quotas]) shop.ledger.delete(state);

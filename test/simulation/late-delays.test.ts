@@ -1,0 +1,35 @@
+/** Delayed delivery is turned on while no replica of the partition runs. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Admin } from '../../src/client/admin/admin.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
+import { PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
+import { ClusterWorld } from './cluster-world.ts';
+
+const topic = 'reminders';
+
+test('the replica names the records that are repeated, and only at its first start', async (context) => {
+  const lines: string[] = [];
+  const layout = { ...PLAIN_LAYOUT, nodes: 'dedicated' } as const;
+  const world = new ClusterWorld({ seed: 1, layout, brokers: 2, config: {}, print: (line) => lines.push(line) });
+  context.after(() => world.close());
+  const run = <Result>(promise: Promise<Result>) => world.runUntilSettled(promise, 60_000);
+  const warnings = () => lines.filter((line) => line.includes('Delayed delivery was turned on'));
+  for (const host of world.hosts) host.start();
+  assert.ok(await world.runUntil(() => world.hosts.every(({ hasStarted }) => hasStarted), 60_000));
+  const [admin, producer] = [new Admin(world.client('admin')), new Producer(world.client('producer'))];
+  const replica = world.brokers[0]!;
+  await run(admin.createTopic({ name: topic, assignments: [[replica.brokerId]] }));
+  const headers = [{ key: 'sluice-deliver-at', value: String(world.clock.wallMs() + 86_400_000) }];
+  for (const value of ['a', 'b']) await run(producer.send({ topic, value, headers }));
+  replica.kill();
+  await world.runFor(20_000);
+  await run(admin.alterConfigs([{ type: 'topic', name: topic, set: { 'sluice.delayed.delivery.enable': 'true' } }]));
+  for (let start = 0; start < 2; start++) {
+    replica.start();
+    await world.runFor(40_000);
+    assert.equal(warnings().length, 1);
+    assert.match(warnings()[0]!, /"records":2\b.* from 0 to 1/);
+    replica.kill();
+  }
+});
