@@ -28,6 +28,11 @@ async function start(context: TestContext, config: Record<string, string> = {}) 
     site,
     sluice,
     backups,
+    async notes(line: string): Promise<string> {
+      const { code, stderr } = await command.run(line.split(' '));
+      assert.equal(code, 0, stderr);
+      return stderr;
+    },
     backUp: () => sluice(`backup create ${backups}`),
     async refuses(line: string, message: RegExp): Promise<string> {
       const { code, stderr } = await command.run(line.split(' '));
@@ -148,7 +153,7 @@ describe('a restore', { concurrency: 2 }, () => {
     const restore = `backup restore ${source.backups} --tier ${source.site.url}`;
     const statesIn = ({ client }: typeof source, name: string) =>
       Promise.all(['saved', 'newer', 'refund'].map(async (id) => (await client.queue(name).get(id))?.state));
-    await target.sluice(restore);
+    assert.match(await target.notes(restore), /mails .* finished since then run again/);
     assert.deepEqual(await target.read('sent'), ['saved']);
     assert.deepEqual(await statesIn(target, 'mails'), ['done', 'waiting', 'cancelled']);
     const schedules = await target.client.queue('mails').schedules();

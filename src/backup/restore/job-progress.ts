@@ -31,6 +31,9 @@ export async function withSavedJobProgress(
     );
     return topic;
   }
+  job.note(
+    `Queue ${topic.savedName} gets the progress of the backup, so jobs that have finished since then run again.`,
+  );
   const partitions: SourcePartition[] = [];
   for (const [at, each] of topic.partitions.entries()) {
     const jobSnapshotOffset = await lastSnapshotOffset(job, scope, topic, at, ends[at]!);
