@@ -102,10 +102,11 @@ function createTiering(node: NodeContext, core: Core) {
     (await import('./http/metrics/tier-metrics.ts')).tierFamilies(tierFigures(), node.clock.wallMs());
   const onLogsLoaded = (): void => {
     node.logs.setTierMark(tier !== undefined);
-    source.onLogsLoaded();
+    if (tier !== undefined) source.onLogsLoaded();
   };
+  const start = () => source.start();
   const advertised = tier === undefined ? [] : [TIER_FEATURE];
-  return { services: { tier, tierFigures }, features: [feature, { metrics, onLogsLoaded, advertised }] };
+  return { services: { tier, tierFigures }, features: [{ metrics, onLogsLoaded, start, advertised }, feature] };
 }
 
 function createQueues(node: NodeContext, core: Core) {

@@ -59,6 +59,9 @@ export interface BrokerIdentity {
   /** The advertised host, and the path of the data with its identity in the file system and that of its volume. */
   readonly place: string;
   readonly startedAtMs: number;
-  /** Whether its host or its files show a move since its last start. Kafka and earlier releases leave no claim that would. */
-  readonly hasMoved: boolean;
+  /**
+   * Kafka and earlier releases leave no claim that would show a clone. `moved`: its host has changed or its files were copied, at
+   * any time. `upgraded`: one of those has just run on the same host and files.
+   */
+  readonly origin: 'moved' | 'upgraded' | 'unknown';
 }

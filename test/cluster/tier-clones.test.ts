@@ -37,7 +37,8 @@ class Site {
       listeners: `PLAINTEXT://${host}:0`,
       'sluice.remote.storage.url': this.url,
       'remote.log.manager.task.interval.ms': '50',
-      'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
+      // Some stay empty.
+      'rlmm.config.remote.log.metadata.topic.num.partitions': '3',
       'log.retention.check.interval.ms': '50',
       ...(main === MAIN && { 'sluice.backup.interval.ms': '0' }),
     };
@@ -89,17 +90,30 @@ class Site {
   }
 }
 
-for (const change of ['in place', 'on copied files', 'on another host']) {
+for (const change of [
+  'in place',
+  'on copied files',
+  'on another host',
+  'on another host, at first without its store',
+]) {
   test(`the upgrade of a release without claims ${change}`, async (context) => {
     const released = requireToolchain(context, await findReleasedSluice('a6113bd7'));
     if (released === undefined) return;
     const site = new Site(context);
+    const move = (from: string, to: string) => renameSync(join(site.root, from), join(site.root, to));
+    const host = change.includes('another host') ? 'localhost' : '127.0.0.1';
     await site.fill(released);
     if (change === 'on copied files') {
-      renameSync(site.data, join(site.root, 'original'));
+      move('volume/data', 'original');
       cpSync(join(site.root, 'original'), site.data, { recursive: true });
     }
-    await site.start(MAIN, change === 'on another host' ? 'localhost' : '127.0.0.1');
+    if (change.includes('without its store')) {
+      move('store', 'away');
+      await site.start(MAIN, host);
+      await site.stop();
+      move('away', 'store');
+    }
+    await site.start(MAIN, host);
     await (change === 'in place' ? site.expectRemoval() : site.expectRefusal());
   });
 }

@@ -5,6 +5,10 @@ import { test } from 'node:test';
 import { eventually } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { MAIN, SluiceProcess } from '../harness/sluice/sluice-process.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 test('the leader names the existing records that delayed delivery repeats', async (context) => {
   const nodes = await NodeProcesses.create(context);
@@ -66,4 +70,32 @@ test('doctor and the log name the topics that have lost the config of a queue or
   await sluice.output(['queues', 'create', 'mails']);
   await sluice.output(['topics', 'alter', 'later', '--config', 'sluice.delayed.delivery.enable=true']);
   await eventually(async () => assert.doesNotMatch(await findings(), /plain topics|delayed delivery/));
+});
+
+test('an upgrade with waiting records gives no warning of repeats', async (context) => {
+  const released = requireToolchain(context, await findReleasedSluice('a6113bd7'));
+  if (released === undefined) return;
+  const nodes = await NodeProcesses.create(context);
+  const configs = { 'sluice.delayed.delivery.enable': 'true' };
+  for (const main of [released, MAIN, MAIN]) {
+    const broker = new SluiceProcess(['--json', '--port', '0'], {
+      main,
+      settings: { 'log.dirs': nodes.path(1, 'data') },
+    });
+    const [address] = JSON.parse(await broker.ready).addresses;
+    await using client = new Client({ brokers: address });
+    const send = (dueMs: number) =>
+      client.producer().send({ topic: 'later', value: 'job', headers: { 'sluice-deliver-at': String(dueMs) } });
+    if (main === released) await client.admin().createTopic({ name: 'later', partitions: 1, configs });
+    const { offset } = await send(Date.now() + (main === released ? 86_400_000 : 0));
+    // The copy shows that the broker has read its log.
+    if (main === MAIN) {
+      const sluice = new SluiceCommand({ brokers: address });
+      const read = () => sluice.output(['consume', 'later', '--offset', `${offset + 1n}:end`]);
+      await eventually(async () => assert.match(await read(), /job/));
+    }
+    await client.close();
+    await broker.end('SIGTERM');
+    assert.doesNotMatch(broker.log(), /Delayed delivery was turned on/);
+  }
 });

@@ -125,7 +125,7 @@ export class TestBroker {
         this.image.topics.byName.get(topic)?.partitions[partition] !== undefined,
       topicName: (id: string) => this.image.topics.byId.get(id)?.name,
     };
-    this.delayedDelivery = new DelayedDelivery({ clock });
+    this.delayedDelivery = new DelayedDelivery({ clock, nodeId: options.brokerId });
     this.replication = new Replication(
       { brokerId: options.brokerId },
       {

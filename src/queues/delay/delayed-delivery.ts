@@ -1,15 +1,17 @@
 import type { Problem, ProblemKind } from '../../base/problem.ts';
-import { partitionName } from '../../base/units.ts';
-import { DELAYED_DELIVERY_CONFIG } from '../../config/queues.ts';
+import { type BrokerId, type Offset, partitionName } from '../../base/units.ts';
+import { DELAYED_DELIVERY_CONFIG, isUpgradeFrom } from '../../config/queues.ts';
+import type { MetadataImage } from '../../metadata/image.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
 import {
   needsSchedule,
   PartitionSchedule,
   type ScheduleDependencies,
-  type UndelayedRecords,
   type WaitingRecords,
 } from './partition-schedule.ts';
+
+type Dependencies = ScheduleDependencies & { readonly nodeId: BrokerId };
 
 const NOTHING_WAITS: WaitingRecords = { count: 0, nextDueMs: undefined, problem: undefined };
 
@@ -22,20 +24,25 @@ const LATE: ProblemKind = {
 
 /** The schedules of this broker's replicas of topics with `sluice.delayed.delivery.enable`. */
 export class DelayedDelivery {
-  readonly #dependencies: ScheduleDependencies;
+  readonly #dependencies: Dependencies;
   readonly #schedules = new Map<ServedPartition, PartitionSchedule>();
   readonly #withoutConfig = new WeakSet<Partition>();
+  #isUpgrade = false;
   #isClosed = false;
 
-  constructor(dependencies: ScheduleDependencies) {
+  constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies;
+  }
+
+  open({ brokers }: MetadataImage): void {
+    this.#isUpgrade = isUpgradeFrom(brokers.get(this.#dependencies.nodeId));
   }
 
   /** Starts the schedule of a partition that needs one and has none. */
   onPartitionChanged(partition: Partition): void {
     if (!partition.log.config.delaysDelivery) this.#withoutConfig.add(partition);
     if (this.#isClosed || !needsSchedule(partition) || this.#schedules.has(partition)) return;
-    const schedule = new PartitionSchedule(partition, this.#dependencies, this.#findUndelayed(partition));
+    const schedule = new PartitionSchedule(partition, this.#dependencies, this.#undelayedTo(partition));
     partition.log.marks.add(DELAYED_DELIVERY_CONFIG);
     this.#schedules.set(partition, schedule);
     void schedule.run().then(() => {
@@ -44,15 +51,15 @@ export class DelayedDelivery {
     });
   }
 
-  #findUndelayed(partition: Partition): UndelayedRecords | undefined {
+  /** If the config is new for this log, groups may have had its records below this offset. */
+  #undelayedTo(partition: Partition): Offset | undefined {
     const { config, marks, endOffset } = partition.log;
     const isChangeSeen = this.#withoutConfig.delete(partition);
     // The workers of a queue get no copies, so nothing repeats for them.
     if (config.queue !== undefined) return undefined;
-    if (!isChangeSeen)
-      return marks.names.includes(DELAYED_DELIVERY_CONFIG) ? undefined : { endOffset, mayBeUpgrade: true };
+    if (!isChangeSeen) return this.#isUpgrade || marks.names.includes(DELAYED_DELIVERY_CONFIG) ? undefined : endOffset;
     // A follower may hear of the change after it has copied later records.
-    return partition.isLeader || partition.state.leader < 0 ? { endOffset, mayBeUpgrade: false } : undefined;
+    return partition.isLeader || partition.state.leader < 0 ? endOffset : undefined;
   }
 
   /** Exact at the leader, once it has read its log. */

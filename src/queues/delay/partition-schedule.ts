@@ -29,13 +29,6 @@ export interface WaitingRecords {
   readonly problem: string | undefined;
 }
 
-/** The config is new for a log, so groups may have had its records below `endOffset`. */
-export interface UndelayedRecords {
-  readonly endOffset: Offset;
-  /** Earlier releases leave no mark, so the config may be as old as the log. */
-  readonly mayBeUpgrade: boolean;
-}
-
 export interface ScheduleDependencies {
   readonly clock: Clock;
   readonly logger?: Logger;
@@ -63,13 +56,13 @@ export class PartitionSchedule {
   #basis: { readonly endOffset: Offset; readonly epoch: LeaderEpoch } = { endOffset: 0, epoch: -1 };
   /** The end of the copies that this broker has last appended. The next round must know whether they are in the log. */
   #appendedTo: Offset = 0;
-  /** Undefined after the warning. */
-  #undelayed: UndelayedRecords | undefined;
+  /** If the config is new for this log, groups may have had the records below this offset. Undefined after the warning. */
+  #undelayedTo: Offset | undefined;
   #problem: string | undefined;
   #isClosed = false;
 
-  constructor(partition: Partition, dependencies: ScheduleDependencies, undelayed?: UndelayedRecords) {
-    this.#undelayed = undelayed;
+  constructor(partition: Partition, dependencies: ScheduleDependencies, undelayedTo?: Offset) {
+    this.#undelayedTo = undelayedTo;
     this.#partition = partition;
     this.#dependencies = dependencies;
   }
@@ -116,7 +109,7 @@ export class PartitionSchedule {
     const { clock } = this.#dependencies;
     const { state } = this.#partition;
     try {
-      if (this.#undelayed !== undefined) await this.#warnOfRepeats(this.#undelayed);
+      if (this.#undelayedTo !== undefined) await this.#warnOfRepeats(this.#undelayedTo);
       await this.#followLog();
       const nowMs = clock.wallMs();
       const wastedMs = this.#index.firstDueMs <= nowMs && this.#mayDeliver(nowMs) ? await this.#deliver(nowMs) : 0;
@@ -135,13 +128,13 @@ export class PartitionSchedule {
   }
 
   /** All groups share the copies, so a copy cannot leave out the groups that have had its original. */
-  async #warnOfRepeats({ endOffset: undelayedTo, mayBeUpgrade }: UndelayedRecords): Promise<void> {
+  async #warnOfRepeats(undelayedTo: Offset): Promise<void> {
     await this.#followLog(undelayedTo);
     // After a start, the last records are not known to be committed yet.
     if (this.#index.endOffset < Math.min(undelayedTo, this.#partition.log.endOffset)) return;
-    this.#undelayed = undefined;
-    const { count: records, firstOffset, progress } = this.#index;
-    if (records === 0 || (mayBeUpgrade && progress.length > 0)) return;
+    this.#undelayedTo = undefined;
+    const { count: records, firstOffset } = this.#index;
+    if (records === 0) return;
     this.#dependencies.logger?.warn(
       'Delayed delivery was turned on for existing records with a delivery time: groups that have had them get them again',
       {

@@ -1,5 +1,6 @@
 /** What a start of a broker says about itself in the store, and whether the claims show that it is no clone. */
 import type { Timestamp } from '../../base/units.ts';
+import type { BrokerIdentity } from '../tier-context.ts';
 
 export interface Claim {
   /** Also those of replaced disks, because a clone may be older than their replacement. */
@@ -20,19 +21,19 @@ export interface Claimant {
   readonly earlierKeys: readonly string[];
   /** The incarnation ids and directory ids of the brokers in its cluster. */
   readonly knownIds: ReadonlySet<string>;
-  readonly hasMoved: boolean;
+  readonly origin: BrokerIdentity['origin'];
   /** Whether it was running when a person took ownership. A clone that starts later was not meant. */
   readonly isChosen: boolean;
 }
 
 /**
  * True if the broker was an owner at the same place, or if an owner has this very start in its cluster. Without an owner, it
- * becomes one if it was chosen, or if nothing shows that the cluster has been elsewhere. `claims` are by key, and undefined if
+ * becomes one if it was chosen or upgraded in place, or if nothing shows that the cluster has been elsewhere. `claims` are by key, and undefined if
  * they cannot be read.
  */
 export function belongsToOwner(broker: Claimant, claims: ReadonlyMap<string, Claim | undefined>): boolean {
   let hasOwner = false;
-  let hasMoved = broker.hasMoved;
+  let hasMoved = broker.origin === 'moved';
   for (const [key, claim] of claims) {
     if (claim === undefined) {
       hasOwner = true;
@@ -44,7 +45,7 @@ export function belongsToOwner(broker: Claimant, claims: ReadonlyMap<string, Cla
     else if ((isEarlier && claim.place === broker.place) || claim.members.includes(broker.incarnationId)) return true;
     else hasOwner ||= isOfCluster;
   }
-  return !hasOwner && (broker.isChosen || !hasMoved);
+  return !hasOwner && (broker.isChosen || broker.origin === 'upgraded' || !hasMoved);
 }
 
 export function parseClaim(text: string): Claim | undefined {

@@ -19,13 +19,20 @@ function createWorld() {
   /** Each letter of `history` is a start, the newest first. */
   const start = (
     history: string,
-    { place = 'here', disk = 'disk', isRegistered = true, brokerId = 1, peers = [] as string[], hasMoved = false } = {},
+    {
+      place = 'here',
+      disk = 'disk',
+      isRegistered = true,
+      brokerId = 1,
+      peers = [] as string[],
+      origin = 'unknown',
+    } = {},
     startedAtMs = nowMs++,
   ) =>
     new Ownership({
       brokerId,
       store,
-      identity: () => ({ incarnationIds: [...history], directoryIds: [disk], place, hasMoved, startedAtMs }),
+      identity: () => ({ incarnationIds: [...history], directoryIds: [disk], place, origin, startedAtMs }),
       controller: { isRegistered: async () => isRegistered },
       clock: { wallMs: () => nowMs, monotonicMs: () => nowMs },
       config: () => ({ get: () => INTERVAL_MS }),
@@ -117,16 +124,27 @@ describe('the owner of a store', () => {
 
   it('is no broker of a cluster that has moved before its first claim, until take-ownership', async () => {
     const { start, run, takeOwnership } = createWorld();
-    assert.deepEqual(await run(start('ba', { hasMoved: true })), [false]);
+    assert.deepEqual(await run(start('ba', { origin: 'moved' })), [false]);
     const brokers = [start('cba'), start('x', { brokerId: 2, disk: 'added', peers: ['c', 'x'] })];
     assert.deepEqual(await run(...brokers), [false, false]);
     await takeOwnership();
     assert.deepEqual(await run(brokers[0]!), [true]);
   });
 
+  it('is a cluster that was upgraded in place, also if the first broker has moved', async () => {
+    const { start, run } = createWorld();
+    const peers = ['b', 'y'];
+    const moved = start('ba', { origin: 'moved', peers });
+    assert.deepEqual(await run(moved), [false]);
+    assert.deepEqual(await run(moved, start('yx', { brokerId: 2, disk: 'other', origin: 'upgraded', peers })), [
+      true,
+      true,
+    ]);
+  });
+
   it('stays the owner if its claim is deleted', async () => {
     const { start, run, takeOwnership, objects } = createWorld();
-    const broker = start('ba', { hasMoved: true });
+    const broker = start('ba', { origin: 'moved' });
     await takeOwnership();
     await run(broker);
     objects.clear();

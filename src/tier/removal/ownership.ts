@@ -26,8 +26,6 @@ export const OWNERS_FOLDER = 'sluice-owners/';
 /** A clone of a running broker looks like its next start. The original has this many of its intervals to object. */
 const INTERVALS_TO_OBJECT = 4;
 const MAX_INTERVAL_MS = 3_600_000;
-/** The next start of a broker that has moved would no longer see that, so its claim is urgent. */
-const URGENT_INTERVAL_MS = 500;
 const MAX_DIRECTORY_IDS = 256;
 const MAX_MEMBERS = 2000;
 const MAX_CLAIM_BYTES = 65_536;
@@ -98,11 +96,9 @@ export class Ownership {
 
   /** Resolves when the broker stops. A cluster that only reads from the store writes no claim. */
   async run(writesToStore: () => boolean): Promise<void> {
-    const { clock, identity, signal } = this.#context;
+    const { clock, signal } = this.#context;
     for (;;) {
-      const isUrgent = this.#claim === undefined && this.#error === undefined && identity().hasMoved;
-      const pauseMs = Math.min(this.#intervalMs(), isUrgent ? URGENT_INTERVAL_MS : Infinity);
-      await sleep(clock, pauseMs, { signals: [signal], keepsProcessAlive: false });
+      await sleep(clock, this.#intervalMs(), { signals: [signal], keepsProcessAlive: false });
       if (signal.aborted) return;
       if (this.#isAsked || writesToStore() || (await this.#isClaimedByOthers())) await this.check();
     }
@@ -203,12 +199,12 @@ export class Ownership {
       // An ended claim still shows that the cluster may be elsewhere too.
       else if (claim !== undefined) claims.set(key, { ...claim, movedAtMs: sinceMs });
     }
-    const { incarnationIds, directoryIds, place, startedAtMs, hasMoved } = identity();
+    const { incarnationIds, directoryIds, place, startedAtMs, origin } = identity();
     const isChosen = this.#isChosen || startedAtMs < sinceMs;
     const registered = [...image().brokers.values()].flatMap((broker) => [broker.incarnationId, ...broker.logDirs]);
     const knownIds = new Set([...incarnationIds, ...directoryIds, ...registered]);
     return belongsToOwner(
-      { incarnationId: incarnationIds[0]!, place, earlierKeys, knownIds, hasMoved, isChosen },
+      { incarnationId: incarnationIds[0]!, place, earlierKeys, knownIds, origin, isChosen },
       claims,
     );
   }
