@@ -123,7 +123,8 @@ export const DISK_ACTIONS: readonly Action[] = [
       copyDirectory(shop.path('snapshot'), site.path(1));
       await site.start(site.brokers);
       await site.leadWith(1);
-      assert.ok(site.log(1).includes('has a longer log'));
+      // Messages about partitions are written a second late.
+      await until(() => site.log(1).includes('has a longer log'), 'the broker reports the longer log');
     },
   },
   {
