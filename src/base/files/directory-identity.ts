@@ -20,14 +20,22 @@ function hasCreationTimes(): boolean {
   return process.platform !== 'linux' || statSync('/proc', { throwIfNoEntry: false })?.birthtimeMs === 0;
 }
 
-/** Empty on other systems, and for file systems without a device of their own, such as NFS and ZFS. */
+/** Empty on other systems, and if Linux has no name for the volume. */
 function volumeName(device: bigint): string {
   if (process.platform !== 'linux') return '';
   // Linux splits the minor number around the 12 bits of the major one.
-  const folder = `/sys/dev/block/${(device >> 8n) & 0xfffn}:${(device & 0xffn) | ((device >> 12n) & 0xfff00n)}`;
+  const number = `${(device >> 8n) & 0xfffn}:${(device & 0xffn) | ((device >> 12n) & 0xfff00n)}`;
+  if (number.startsWith('0:')) return mountSource(readAttribute('/proc/self/mountinfo'), number);
+  const folder = `/sys/dev/block/${number}`;
   // A partition has the name of its disk.
   const disk = readAttribute(`${folder}/partition`) === '' ? folder : `${folder}/..`;
   return VOLUME_NAMES.map((name) => readAttribute(`${disk}/${name}`)).find((name) => name !== '') ?? '';
+}
+
+/** NFS and ZFS have no block device. Their source is the export or the dataset, which a clone does not share. */
+export function mountSource(mountInfo: string, deviceNumber: string): string {
+  const mount = mountInfo.split('\n').find((line) => line.split(' ')[2] === deviceNumber);
+  return / - (?:nfs4?|zfs) (\S+)/.exec(mount ?? '')?.[1] ?? '';
 }
 
 function readAttribute(path: string): string {
