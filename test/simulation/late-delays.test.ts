@@ -1,4 +1,4 @@
-/** Delayed delivery is turned on while no replica of the partition runs. */
+/** Delayed delivery is turned on for existing records, and the leader may not see that. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Admin } from '../../src/client/admin/admin.ts';
@@ -32,4 +32,21 @@ test('the replica names the records that are repeated, and only at its first sta
     assert.match(warnings()[0]!, /"records":2\b.* from 0 to 1/);
     replica.kill();
   }
+});
+
+test('a follower names them too, so that the warning does not depend on the leader', async (context) => {
+  const lines: string[] = [];
+  const layout = { ...PLAIN_LAYOUT, nodes: 'dedicated' } as const;
+  const world = new ClusterWorld({ seed: 1, layout, brokers: 2, config: {}, print: (line) => lines.push(line) });
+  context.after(() => world.close());
+  const run = <Result>(promise: Promise<Result>) => world.runUntilSettled(promise, 60_000);
+  for (const host of world.hosts) host.start();
+  assert.ok(await world.runUntil(() => world.hosts.every(({ hasStarted }) => hasStarted), 60_000));
+  const admin = new Admin(world.client('admin'));
+  await run(admin.createTopic({ name: topic, assignments: [world.brokers.map(({ brokerId }) => brokerId)] }));
+  const headers = [{ key: 'sluice-deliver-at', value: String(world.clock.wallMs() + 86_400_000) }];
+  await run(new Producer(world.client('producer')).send({ topic, value: 'a', headers }));
+  await run(admin.alterConfigs([{ type: 'topic', name: topic, set: { 'sluice.delayed.delivery.enable': 'true' } }]));
+  await world.runFor(5000);
+  assert.equal(lines.filter((line) => line.includes('Delayed delivery was turned on')).length, 2);
 });

@@ -57,9 +57,9 @@ export class DelayedDelivery {
     const isChangeSeen = this.#withoutConfig.delete(partition);
     // The workers of a queue get no copies, so nothing repeats for them.
     if (config.queue !== undefined) return undefined;
-    if (!isChangeSeen) return this.#isUpgrade || marks.names.includes(DELAYED_DELIVERY_CONFIG) ? undefined : endOffset;
-    // A follower may hear of the change after it has copied later records.
-    return partition.isLeader || partition.state.leader < 0 ? endOffset : undefined;
+    // Followers warn too, because the leader may die before it sees the change.
+    if (isChangeSeen) return endOffset;
+    return this.#isUpgrade || marks.names.includes(DELAYED_DELIVERY_CONFIG) ? undefined : endOffset;
   }
 
   /** Exact at the leader, once it has read its log. */

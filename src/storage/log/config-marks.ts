@@ -4,6 +4,7 @@
  */
 import { systemErrorCode } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { PartitionDirectory } from './partition-directory.ts';
 
 const FILE_PREFIX = 'sluice-has-';
@@ -11,6 +12,7 @@ const FILE_PREFIX = 'sluice-has-';
 interface MarkedLog {
   readonly partitionDirectory: PartitionDirectory;
   readonly fileSystem: FileSystem;
+  readonly logger: Logger;
 }
 
 export class ConfigMarks {
@@ -28,16 +30,16 @@ export class ConfigMarks {
     return this.#names;
   }
 
-  /** If the disk refuses, the next start adds it. */
   add(name: string): void {
     if (this.#names.includes(name)) return;
     this.#names = [...this.#names, name];
-    const { fileSystem, partitionDirectory } = this.#log;
+    const { fileSystem, logger, partitionDirectory } = this.#log;
     try {
       fileSystem.open(`${partitionDirectory.path}/${FILE_PREFIX}${name}`).close();
       partitionDirectory.noteChange();
     } catch (error) {
       if (systemErrorCode(error) === undefined) throw error;
+      logger.warn(`Cannot write ${FILE_PREFIX}${name}; the next start tries again`, { reason: systemErrorCode(error) });
     }
   }
 }
