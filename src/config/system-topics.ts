@@ -9,6 +9,8 @@ export const SHARE_GROUP_STATE_TOPIC = '__share_group_state';
 export const SCHEMAS_TOPIC = '_schemas';
 /** Has the highest ids of `_schemas`. */
 export const SCHEMA_IDS_OPTION = 'sluice.schema.registry.highest.ids';
+/** A config of system topics. The controller turns it off when an operator removes replicas. */
+export const GROWTH_CONFIG = 'sluice.system.topic.replica.growth.enable';
 
 export interface SystemTopic {
   /** For messages. */
@@ -85,6 +87,15 @@ export const SYSTEM_TOPICS = new Map<string, SystemTopic>()
 
 export function isInternalTopic(name: string): boolean {
   return SYSTEM_TOPICS.get(name)?.isInternal === true;
+}
+
+export type ReplicationFactors = readonly { readonly topic: string; readonly factor: number }[];
+
+/** The replication factors of system topics that this configuration does not leave to the default. */
+export function ownReplicationFactors(config: BrokerConfig): ReplicationFactors {
+  return [...SYSTEM_TOPICS].flatMap(([topic, { replicationFactor: option }]) =>
+    config.hasOwnValue(option) ? { topic, factor: Number(config.get(option)) } : [],
+  );
 }
 
 export interface InternalTopicSettings {

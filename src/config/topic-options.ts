@@ -192,6 +192,10 @@ export const topicOptions = {
     { default: true, internal: true },
     'If false, a system topic such as __consumer_offsets can be deleted, trimmed and expired like any other.',
   ),
+  'sluice.system.topic.replica.growth.enable': bool(
+    { default: true, internal: true },
+    'Whether a system topic gets missing replicas when brokers join. A reassignment that lowers its replication factor sets this to false.',
+  ),
   'sluice.value.schema.payload.validation': bool(
     { default: false },
     'Whether each value must name a registered schema and match it.',

@@ -44,6 +44,7 @@ function beat(image: MetadataImage, brokerId: number, options: Beat = {}) {
         wantShutDown,
         offlineLogDirs: [...offline],
         cordonedLogDirs: cordoned === null ? null : [...cordoned],
+        replicationFactors: [],
       },
       { ...CONTEXT, ...options.context },
       config,
@@ -125,6 +126,7 @@ test('a stale broker epoch is rejected', () => {
     wantShutDown: false,
     offlineLogDirs: [],
     cordonedLogDirs: null,
+    replicationFactors: [],
   };
   const { records, result } = runAtOnce(brokerHeartbeat(image, request, CONTEXT, config));
   assert.deepEqual(records, []);

@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../base/clock.ts';
 import type { BrokerId, Offset } from '../base/units.ts';
+import type { ReplicationFactors } from '../config/system-topics.ts';
 import type { BrokerReference } from '../metadata/broker-registration.ts';
 import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
 
@@ -18,6 +19,8 @@ interface Session {
   readonly registrationOffset: Offset;
   /** When all brokers have read the metadata up to here, they know the new leaders and the stopping broker may stop. */
   controlledShutdownOffset: Offset | undefined;
+  /** Undefined before the first heartbeat. */
+  replicationFactors?: ReplicationFactors;
 }
 
 export class BrokerSessions {
@@ -79,6 +82,14 @@ export class BrokerSessions {
   recordMetadataOffset(broker: BrokerReference, offset: Offset, image: MetadataImage): void {
     const session = this.#sessionOf(broker, image);
     session.metadataOffset = Math.max(session.metadataOffset, offset);
+  }
+
+  recordReplicationFactors(broker: BrokerReference, factors: ReplicationFactors, image: MetadataImage): void {
+    this.#sessionOf(broker, image).replicationFactors = factors;
+  }
+
+  replicationFactors(broker: BrokerReference, image: MetadataImage): ReplicationFactors | undefined {
+    return this.#sessionOf(broker, image).replicationFactors;
   }
 
   registrationOffset(broker: BrokerReference, image: MetadataImage): Offset {

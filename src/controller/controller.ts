@@ -99,6 +99,7 @@ import {
 import { assignReplicasErrorResponse, assignReplicasToDirectories } from './directory-changes.ts';
 import { electLeaders, electLeadersErrorResponse } from './elect-leaders.ts';
 import { updateFeatures, updateFeaturesErrorResponse } from './features.ts';
+import { withoutRegrowth } from './internal-topics.ts';
 import { configPriority, roomCheck } from './metadata-room.ts';
 import { alterMirror } from './mirrors.ts';
 import type { PartitionQuota } from './partition-quota.ts';
@@ -399,7 +400,10 @@ export class Controller {
   ): Promise<AlterPartitionReassignmentsResponse> {
     const config = this.#config();
     return this.#respond(
-      (image) => alterPartitionReassignments(image, request, config),
+      (image) => {
+        const { records, result } = alterPartitionReassignments(image, request, config);
+        return { records: withoutRegrowth(image, records), result };
+      },
       (error) => alterPartitionReassignmentsErrorResponse(request, error),
     );
   }
@@ -547,6 +551,7 @@ export class Controller {
     if (stale !== undefined) return { records: [], result: stale };
     const sessions = this.#sessions;
     sessions.recordContact(broker, image);
+    sessions.recordReplicationFactors(broker, request.replicationFactors, image);
     sessions.recordMetadataOffset(broker, request.currentMetadataOffset, image);
     // The controller has read all metadata, because it writes it.
     const except = new Set([broker.brokerId, this.#quorum.controllerId()]);
@@ -626,7 +631,9 @@ export class Controller {
       return await this.#pending.run(decide, priority && roomCheck(this.#memory, priority));
     } catch (cause) {
       const error = apiErrorOf(cause);
-      this.#problemLogger.warn('Cannot change the cluster metadata', { reason: error.errorMessage });
+      // The sender then asks the next controller.
+      const level = error.errorCode === ErrorCode.NOT_CONTROLLER ? 'debug' : 'warn';
+      this.#problemLogger[level]('Cannot change the cluster metadata', { reason: error.errorMessage });
       return errorResponse(error);
     }
   }

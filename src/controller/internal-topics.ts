@@ -4,7 +4,8 @@
  * time.
  *
  * If the cluster has fewer brokers (or hosts, see replica-hosts.ts) than the replication factor, a topic has one replica on each, so
- * that a single node can serve consumer groups. `repairInternalTopics` adds the missing replicas when more brokers join.
+ * that a single node can serve consumer groups. `repairInternalTopics` adds the missing replicas when more brokers join,
+ * unless an operator has removed some.
  */
 
 import { pushAll } from '../base/collections/push-all.ts';
@@ -13,23 +14,25 @@ import type { BrokerId } from '../base/units.ts';
 import { ALTER_OPERATION } from '../config/alter.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import {
+  GROWTH_CONFIG,
   type InternalTopicSettings,
   internalTopicSettings,
+  type ReplicationFactors,
   SCHEMAS_TOPIC,
   SYSTEM_TOPICS,
 } from '../config/system-topics.ts';
+import { resolveTopicConfig } from '../config/topic-config.ts';
 import {
-  isActiveBroker,
   type MetadataImage,
   type PartitionImage,
   RESOURCE_TYPE,
   type TopicImage,
   topicConfigsOf,
 } from '../metadata/image.ts';
-import type { MetadataRecord } from '../metadata/records.ts';
+import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import type { CreateTopicsRequest, CreateTopicsResponse } from '../protocol/apis/create-topics.ts';
 import { incrementalAlterConfigs } from './configs.ts';
-import { mayGetReplicas } from './log-directories.ts';
+import { usableBrokers } from './new-partitions.ts';
 import { countHosts, placeReplicas, type UsableBroker } from './placement.ts';
 import { alterPartitionReassignments } from './reassignments.ts';
 import { withHost } from './replica-hosts.ts';
@@ -61,9 +64,7 @@ export function withInternalSettings(topic: NewTopic, image: MetadataImage, conf
   const configs = [...topic.configs, ...missingFrom(given, settings)];
   if (topic.assignments.length > 0) return { ...topic, configs };
   const { numPartitions, replicationFactor } = topic;
-  const brokers = [...image.brokers.values()]
-    .filter(({ id }) => mayGetReplicas(image, id))
-    .map((broker) => withHost(broker, config));
+  const brokers = usableBrokers(image, config);
   return {
     ...topic,
     numPartitions: numPartitions === -1 ? settings.partitions : numPartitions,
@@ -78,8 +79,15 @@ export function withInternalSettings(topic: NewTopic, image: MetadataImage, conf
 /**
  * Adds missing settings to existing internal topics: configs that are not set, and replicas up to the replication
  * factor. The number of partitions stays, because it decides in which partition a group's offsets are.
+ *
+ * The factor is an option of the brokers, and the lowest of them counts. A broker that sets none takes that of the controller.
  */
-export function repairInternalTopics(image: MetadataImage, config: BrokerConfig, random: Random): MetadataRecord[] {
+export function repairInternalTopics(
+  image: MetadataImage,
+  config: BrokerConfig,
+  random: Random,
+  factorsByBroker: readonly ReplicationFactors[] = [[]],
+): MetadataRecord[] {
   const records: MetadataRecord[] = [];
   for (const name of SYSTEM_TOPICS.keys()) {
     const topic = image.topics.byName.get(name);
@@ -87,9 +95,30 @@ export function repairInternalTopics(image: MetadataImage, config: BrokerConfig,
     if (topic === undefined || settings === undefined) continue;
     // Another registry may have created its topic, with the configs that its operator chose.
     if (name !== SCHEMAS_TOPIC) pushAll(records, missingConfigs(image, name, settings, config));
-    pushAll(records, missingReplicas(image, topic, settings.replicationFactor, config, random));
+    if (!resolveTopicConfig(config, topicConfigsOf(image, name)).get(GROWTH_CONFIG)) continue;
+    const factors = factorsByBroker.map(
+      (own) => own.find((each) => each.topic === name)?.factor ?? settings.replicationFactor,
+    );
+    pushAll(records, missingReplicas(image, topic, Math.min(...factors), config, random));
   }
   return records;
+}
+
+/** Adds to the records of an operator's reassignment that the system topics that it shrinks must not grow again. */
+export function withoutRegrowth(image: MetadataImage, records: readonly MetadataRecord[]): MetadataRecord[] {
+  const shrunk = new Set<string>();
+  for (const { kind, value } of records) {
+    if (kind !== 'partitionChange') continue;
+    const { name, partitions } = image.topics.byId.get(value.topicId)!;
+    if (!SYSTEM_TOPICS.has(name)) continue;
+    const before = partitions[value.partitionId]!;
+    const replicas = value.replicas ?? before.replicas;
+    const removingReplicas = value.removingReplicas ?? before.removingReplicas;
+    if (stayingReplicas({ replicas, removingReplicas }).length < stayingReplicas(before).length) shrunk.add(name);
+  }
+  const stopGrowth = (resourceName: string): MetadataRecord =>
+    newRecord('config', { resourceType: RESOURCE_TYPE.TOPIC, resourceName, name: GROWTH_CONFIG, value: 'false' });
+  return [...records, ...Array.from(shrunk, stopGrowth)];
 }
 
 function missingConfigs(
@@ -114,9 +143,7 @@ function missingReplicas(
 ): readonly MetadataRecord[] {
   // A replica on a fenced broker would only hold up the reassignment.
   const all = new Map([...image.brokers.values()].map((broker) => [broker.id, withHost(broker, config)]));
-  const brokers = [...all.values()].filter(({ id }) => {
-    return isActiveBroker(image, id) && mayGetReplicas(image, id);
-  });
+  const brokers = usableBrokers(image, config).filter(({ fenced }) => !fenced);
   const factor = Math.min(countHosts(brokers), replicationFactor);
   const needsReplicas = (partition: PartitionImage): boolean => stayingReplicas(partition).length < factor;
   if (!topic.partitions.some(needsReplicas)) return [];
@@ -132,7 +159,10 @@ function missingReplicas(
 }
 
 /** The replicas that the partition has once a reassignment that is under way has ended. */
-function stayingReplicas({ replicas, removingReplicas }: PartitionImage): BrokerId[] {
+function stayingReplicas({
+  replicas,
+  removingReplicas,
+}: Pick<PartitionImage, 'replicas' | 'removingReplicas'>): BrokerId[] {
   return replicas.filter((id) => !removingReplicas.includes(id));
 }
 

@@ -43,8 +43,3 @@ export function isCordoned(image: MetadataImage, id: BrokerId): boolean {
   if (logDirs.length > 0 && logDirs.every((directory) => cordonedLogDirs.includes(directory))) return true;
   return brokerConfigsOf(image, id).perBroker.get('cordoned.log.dirs')?.trim() === ALL_DIRECTORIES;
 }
-
-/** Fenced brokers may get new replicas, because they are expected back. */
-export function mayGetReplicas(image: MetadataImage, id: BrokerId): boolean {
-  return !image.brokers.get(id)!.inControlledShutdown && !isCordoned(image, id);
-}

@@ -8,8 +8,8 @@ import { partitionRecord } from '../metadata/image-records.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { type ApiError, apiError } from './api-error.ts';
-import { defaultDirectory, isCordoned, mayGetReplicas } from './log-directories.ts';
-import { placeReplicas } from './placement.ts';
+import { defaultDirectory, isCordoned } from './log-directories.ts';
+import { placeReplicas, type UsableBroker } from './placement.ts';
 import { sharedHostIn, withHost } from './replica-hosts.ts';
 
 /** Replicas of each new partition, in order. */
@@ -22,12 +22,17 @@ export function placePartitions(
   config: BrokerConfig,
   random: Random,
 ): Assignments | ApiError {
-  const usable = [...image.brokers.values()].filter(({ id }) => mayGetReplicas(image, id));
-  const brokers = usable.map((broker) => withHost(broker, config));
-  const placed = placeReplicas(brokers, request, random);
+  const placed = placeReplicas(usableBrokers(image, config), request, random);
   if (typeof placed !== 'string') return placed;
   const why = `Unable to replicate the partition ${request.replicationFactor} time(s): ${placed}`;
   return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, why);
+}
+
+/** The brokers that may get new replicas. Those that are down or stop are among them, because they are expected back. */
+export function usableBrokers(image: MetadataImage, config: BrokerConfig): UsableBroker[] {
+  return [...image.brokers.values()].flatMap((broker) =>
+    isCordoned(image, broker.id) ? [] : withHost(broker, config),
+  );
 }
 
 /**

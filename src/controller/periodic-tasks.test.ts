@@ -73,6 +73,7 @@ function worldOf(
       wantShutDown,
       offlineLogDirs: [],
       cordonedLogDirs: null,
+      replicationFactors: [],
     });
   return { clock, quorum, controller, pass, beat };
 }

@@ -8,10 +8,10 @@ import { messageOf, SluiceError } from '../base/errors.ts';
 import { suppressRepeats } from '../base/logging/limited-logger.ts';
 import type { Logger } from '../base/logging/logger.ts';
 import type { Random } from '../base/random.ts';
-import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import type { ReplicationFactors } from '../config/system-topics.ts';
 import type { LiveBroker } from '../metadata/broker-registration.ts';
-import { isActiveBroker } from '../metadata/image.ts';
+import { type BrokerImage, isActiveBroker } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { BrokerSessions } from './broker-sessions.ts';
 import { deleteExpiredTokens } from './delegation-tokens.ts';
@@ -50,8 +50,8 @@ export class PeriodicTasks {
   readonly #problemLogger: Logger;
   #timers: Timer[] = [];
   #lastCheckMs = 0;
-  /** The active brokers when internal topics were last repaired. */
-  readonly #knownBrokers = new Set<BrokerId>();
+  /** The active brokers and their settings when internal topics were last repaired. */
+  #repairedFor: string | undefined;
   /** The live brokers that the image does not reflect yet. */
   #unsyncedBrokers: readonly LiveBroker[] | undefined;
 
@@ -91,7 +91,7 @@ export class PeriodicTasks {
     for (const timer of this.#timers) timer.cancel();
     this.#timers = [];
     this.#unsyncedBrokers = undefined;
-    this.#knownBrokers.clear();
+    this.#repairedFor = undefined;
   }
 
   /** Registers and fences brokers until the image agrees with `live`, or a later call replaces it. */
@@ -158,28 +158,35 @@ export class PeriodicTasks {
     );
   }
 
-  /**
-   * Runs when this broker has become the controller and when a broker has joined. It does not run at other times, because
-   * an operator may have removed replicas on purpose.
-   */
+  /** Runs when this node has become the controller, and when the active brokers have changed. */
   #repairInternalTopics(): void {
     const { quorum, pending, random, logger } = this.#dependencies;
     const image = quorum.image();
-    const joined = [...image.brokers.keys()].filter((id) => !this.#knownBrokers.has(id) && isActiveBroker(image, id));
-    if (joined.length === 0) return;
-    for (const id of joined) this.#knownBrokers.add(id);
+    const active = [...image.brokers.values()].filter(({ id }) => isActiveBroker(image, id));
+    const factors = active.map((broker) => this.#replicationFactorsOf(broker));
+    if (active.length === 0 || !factors.every((each) => each !== undefined)) return;
+    const brokers = JSON.stringify([active.map(({ id }) => id), factors]);
+    if (brokers === this.#repairedFor) return;
+    this.#repairedFor = brokers;
     const work = pending
       .run((current) => {
-        const records = repairInternalTopics(current, this.#options.config(), random);
+        const records = repairInternalTopics(current, this.#options.config(), random, factors);
         return { records, result: records.length };
       })
       .then((changes) => {
         if (changes > 0) logger.info('Added missing configs and replicas of internal topics', { changes });
       });
     work.catch(() => {
-      for (const id of joined) this.#knownBrokers.delete(id);
+      this.#repairedFor = undefined;
     });
     this.#logFailure('Cannot repair internal topics', work);
+  }
+
+  /** Undefined until the next heartbeat of the broker has told them. */
+  #replicationFactorsOf({ id: brokerId, epoch: brokerEpoch }: BrokerImage): ReplicationFactors | undefined {
+    const { quorum, sessions } = this.#dependencies;
+    if (brokerId === quorum.controllerId() || !this.#options.requiresHeartbeats()) return [];
+    return sessions.replicationFactors({ brokerId, brokerEpoch }, quorum.image());
   }
 
   #deleteExpiredTokens(): void {
@@ -208,7 +215,7 @@ export class PeriodicTasks {
   #logFailure(message: string, work: Promise<unknown>): void {
     work.catch((error: unknown) => {
       if (!(error instanceof SluiceError)) throw error;
-      this.#problemLogger.warn(message, { reason: messageOf(error) });
+      if (error.code !== 'NOT_CONTROLLER') this.#problemLogger.warn(message, { reason: messageOf(error) });
     });
   }
 }

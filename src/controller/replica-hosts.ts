@@ -20,8 +20,8 @@ export function withHostFeature(features: BrokerImage['features'], config: Broke
 
 /** Describes a broker for placement. `host` is set only with `sluice.one.replica.per.host.enable`. */
 export function withHost(broker: BrokerImage, config: BrokerConfig): UsableBroker {
-  const { id, rack, fenced } = broker;
-  return { id, rack, fenced, host: exclusiveHost(broker, config) };
+  const { id, rack, fenced, inControlledShutdown } = broker;
+  return { id, rack, fenced: fenced || inControlledShutdown, host: exclusiveHost(broker, config) };
 }
 
 function exclusiveHost({ endpoints, features }: BrokerImage, config: BrokerConfig): string | undefined {

@@ -1,4 +1,17 @@
-import { api, array, bool, type Decoded, type Encodable, int16, int32, int64, message, uuid } from '../schema.ts';
+import { OWN_TAG } from '../own-tag.ts';
+import {
+  api,
+  array,
+  bool,
+  type Decoded,
+  type Encodable,
+  int16,
+  int32,
+  int64,
+  message,
+  string,
+  uuid,
+} from '../schema.ts';
 
 const request = message('BrokerHeartbeatRequest', '0-2', '0+', {
   brokerId: int32('0+'),
@@ -8,6 +21,8 @@ const request = message('BrokerHeartbeatRequest', '0-2', '0+', {
   wantShutDown: bool('0+'),
   offlineLogDirs: array('1+', uuid('1+'), { tag: 0 }),
   cordonedLogDirs: array('2+', uuid('2+'), { nullable: '2+', tag: 1, default: null }),
+  /** Those replication factors of system topics that the broker's configuration sets. */
+  replicationFactors: array('0+', { topic: string('0+'), factor: int16('0+') }, { tag: OWN_TAG }),
 });
 
 const response = message('BrokerHeartbeatResponse', '0-2', '0+', {
