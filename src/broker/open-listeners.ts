@@ -8,7 +8,7 @@ import { type Endpoint, usesSasl, usesTls } from '../config/listeners.ts';
 import type { DescriptorLender } from '../network/client-places.ts';
 import type { RequestHandler } from '../network/connection.ts';
 import { type ConnectionQuotaConfig, ConnectionQuotas } from '../network/connection-quotas.ts';
-import { type Listener, type ListenOptions, listen } from '../network/listener.ts';
+import { checkListen, type Listener, type ListenOptions, listen } from '../network/listener.ts';
 import { MemoryBudget } from '../network/memory-budget.ts';
 import type { Transport } from '../network/transport.ts';
 import type { Quota } from '../security/quotas/quota-limits.ts';
@@ -27,6 +27,8 @@ const NODE_BUDGET_BYTES = 16 * 2 ** 20;
 export interface OpenListeners {
   /** The ports by listener name. */
   readonly ports: ReadonlyMap<string, number>;
+  /** Opens the listeners for which `isDeferred` was true. Rejects like `openListeners`, but closes nothing. */
+  openDeferred(): Promise<void>;
   /**
    * Applies changed connection limits and quotas of addresses. Closes the least recently used connections above them.
    * Rejects like `connectionQuotaConfig`.
@@ -34,6 +36,7 @@ export interface OpenListeners {
   configure(config: BrokerConfig): Promise<void>;
   /** The number of open connections by listener name. */
   connections(): ReadonlyMap<string, number>;
+  hasClients(): boolean;
   /** See `ListenerCertificates.expiries`. */
   certificateExpiries(): ReadonlyMap<string, number>;
   /** Closes all connections without finishing their requests. Clients can connect again. */
@@ -46,6 +49,8 @@ export interface ListenersOptions {
   readonly config: BrokerConfig;
   readonly endpoints: readonly Endpoint[];
   readonly handler: RequestHandler;
+  /** Such a listener is only checked at first, unless the system must choose its port. Default: all open at once. */
+  readonly isDeferred?: (listener: string) => boolean;
   /** The current quotas in the metadata. Default: none. */
   readonly clientQuotas?: () => Iterable<Quota>;
   /** Clients may borrow the descriptors that the logs do not use. */
@@ -85,18 +90,26 @@ export async function openListeners(
     ),
     onConnection,
   };
+  const tlsOf = (endpoint: Endpoint) => (usesTls(endpoint.protocol) ? certificates.optionsFor(endpoint) : undefined);
+  const open = (endpoint: Endpoint): Promise<number> =>
+    onAddresses(endpoint, async (host, port) => {
+      const settings = listenerSettings(config, endpoint, dependencies.auditLog);
+      const tls = tlsOf(endpoint);
+      const listener = await listen({ ...settings, host, port, tls, handler: options.handler }, shared);
+      opened.push(listener);
+      if (tls !== undefined) certificates.renewFor(listener);
+      return listener.port;
+    });
+  const check = (endpoint: Endpoint): Promise<number> =>
+    onAddresses(endpoint, async (host, port) => {
+      await checkListen({ host, port, tls: tlsOf(endpoint) }, dependencies.transport);
+      return port;
+    });
+  const deferred = options.endpoints.filter(({ listener, port }) => port !== 0 && options.isDeferred?.(listener));
   const ports = new Map<string, number>();
-  const open = async (endpoint: Endpoint, host: string, port: number): Promise<Listener> => {
-    const tls = usesTls(endpoint.protocol) ? certificates.optionsFor(endpoint) : undefined;
-    const settings = listenerSettings(config, endpoint, dependencies.auditLog);
-    const listener = await listen({ ...settings, host, port, tls, handler: options.handler }, shared);
-    opened.push(listener);
-    if (usesTls(endpoint.protocol)) certificates.renewFor(listener);
-    return listener;
-  };
   try {
     for (const endpoint of options.endpoints) {
-      ports.set(endpoint.listener, await openAddresses(endpoint, (host, port) => open(endpoint, host, port)));
+      ports.set(endpoint.listener, await (deferred.includes(endpoint) ? check(endpoint) : open(endpoint)));
     }
   } catch (error) {
     certificates.close();
@@ -105,12 +118,16 @@ export async function openListeners(
   }
   return {
     ports,
+    openDeferred: async () => {
+      for (const endpoint of deferred.splice(0)) await open(endpoint);
+    },
     configure: async (changed) => {
       quotas.configure(await allQuotas(changed, options, dependencies));
       closeExcessConnections(opened, quotas.config);
       certificates.configure(changed);
     },
     connections: () => countConnections(opened),
+    hasClients: () => opened.some((listener) => listener.hasClients()),
     certificateExpiries: () => certificates.expiries(),
     dropConnections: () => {
       for (const listener of opened) listener.dropConnections();
@@ -160,13 +177,10 @@ function countConnections(listeners: readonly Listener[]): ReadonlyMap<string, n
   return counts;
 }
 
-/** Opens all addresses of an endpoint, and returns the port. */
-async function openAddresses(
-  endpoint: Endpoint,
-  open: (host: string, port: number) => Promise<Listener>,
-): Promise<number> {
+/** Opens or checks all addresses of an endpoint, and returns the port. */
+async function onAddresses(endpoint: Endpoint, open: (host: string, port: number) => Promise<number>): Promise<number> {
   const { host, also } = addressesOf(endpoint.host);
-  const { port } = await open(host, endpoint.port).catch((error: unknown) => {
+  const port = await open(host, endpoint.port).catch((error: unknown) => {
     if (host !== '::' || !isMissingFamily(error)) throw error;
     return open('0.0.0.0', endpoint.port);
   });

@@ -78,6 +78,16 @@ export interface MetadataQuorum {
    * quorums have this.
    */
   hasDeleted?(topicId: Uuid): boolean;
+  /**
+   * Whether a committed record has taken the partition from this broker during its latest absence, by a deletion or a
+   * reassignment. Only KRaft quorums have this.
+   */
+  wasRemovedWhileAway?(topicId: Uuid, partition: number): boolean;
+  /**
+   * If this node leads other voters, commits its pending records and lets one of them take over. Resolves within a second. Only
+   * KRaft quorums have this.
+   */
+  stepDown?(): Promise<void>;
   /** Answers the other nodes of the quorum. Only KRaft quorums have this. Returns undefined before the start. */
   peers?(): PeerServer | undefined;
   /** Only the active controller knows them, and only with ZooKeeper. */

@@ -65,6 +65,8 @@ export interface Listener {
   readonly statistics: SendStatistics;
   /** Open connections. */
   connections(): number;
+  /** Whether a connection has sent a request that only clients send. */
+  hasClients(): boolean;
   /** Open connections with the time of their last use, to close the least recently used ones. */
   uses(): ConnectionUse[];
   /** Closes all connections without finishing their requests. Clients can connect again. */
@@ -98,6 +100,16 @@ export async function listen(options: ListenOptions, dependencies: ListenDepende
   const listener = new SocketAcceptor(options, dependencies);
   await listener.start();
   return listener;
+}
+
+/** Rejects as `listen` would now, but leaves the port closed. */
+export async function checkListen(
+  { host, port, tls }: Pick<ListenOptions, 'host' | 'port' | 'tls'>,
+  transport: Transport,
+): Promise<void> {
+  await transport.checkAddress?.({ host, port, backlog: DEFAULT_BACKLOG, tls }).catch((error: unknown) => {
+    throw listenError(error, host, port);
+  });
 }
 
 class SocketAcceptor implements Listener {
@@ -161,6 +173,10 @@ class SocketAcceptor implements Listener {
 
   connections(): number {
     return this.#open.size;
+  }
+
+  hasClients(): boolean {
+    return [...this.#open].some(({ peerRole }) => peerRole === 'client');
   }
 
   uses(): ConnectionUse[] {

@@ -8,6 +8,7 @@ import { type ConnectionOptions, connect as secureConnect, TLSSocket, type TlsOp
 import { assert } from '../base/assert.ts';
 import { nextTick } from '../base/clock.ts';
 import { descriptorOf, writeToSocket } from '../base/process/socket-descriptor.ts';
+import { checkBind } from './check-bind.ts';
 import { HostConnector } from './host-connector.ts';
 import { subjectOf, TlsAcceptor } from './tls-acceptor.ts';
 import { applyOnRead, DirectTlsWriter, type ReadOptions } from './tls-internals.ts';
@@ -109,6 +110,8 @@ export interface ConnectAddress {
 export interface Transport {
   /** Rejects with the system's error (`EADDRINUSE`, `EACCES`, ...). */
   listen(address: ListenAddress, listener: ServerListener): Promise<TransportServer>;
+  /** Rejects as `listen` would now, without opening the port. Default: only `listen` finds out. */
+  checkAddress?(address: ListenAddress): Promise<void>;
   /**
    * Starts to connect. Calls `onConnect` when the connection is ready (with TLS after the handshake), or `onClose` with
    * the reason.
@@ -322,6 +325,11 @@ function listen(address: ListenAddress, listener: ServerListener): Promise<Trans
   });
 }
 
+async function checkAddress({ host, port, tls }: ListenAddress): Promise<void> {
+  if (tls !== undefined) new TlsAcceptor(tls, { onSecure: () => undefined, onFailure: () => undefined }).close();
+  await checkBind(host, port);
+}
+
 function portOf(server: Server): number {
   const bound = server.address();
   return bound !== null && typeof bound === 'object' ? bound.port : 0;
@@ -460,5 +468,6 @@ export function useSocket(socket: Socket, listener: SocketListener): TransportSo
 
 export const nodeTransport: Transport = {
   listen,
+  checkAddress,
   connect: (address, listener) => new OutgoingSocket(address, listener),
 };

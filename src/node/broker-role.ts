@@ -17,6 +17,7 @@ import {
   interBrokerListener,
   SECURITY_PROTOCOL_IDS,
 } from '../config/listeners.ts';
+import { ownReplicationFactors } from '../config/system-topics.ts';
 import { supportedFeatures } from '../controller/registration.ts';
 import { withHostFeature } from '../controller/replica-hosts.ts';
 import { type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
@@ -31,7 +32,7 @@ import type { NodeContext } from './node-context.ts';
 import type { NodeQuorum } from './quorum/node-quorum.ts';
 
 export class BrokerRole {
-  /** The endpoints that clients connect to. Empty until the listeners are open. */
+  /** The endpoints that clients connect to. Empty until their ports are known. */
   advertised: readonly Endpoint[] = [];
   readonly membership: ClusterMembership;
   readonly #node: NodeContext;
@@ -60,8 +61,7 @@ export class BrokerRole {
     mounts.checkRegistration(logs.directories(), this.#services.quorum.image().brokers.get(nodeId));
     await this.#refuseTwin();
     lifecycle.check();
-    // Listen before the recovery of logs, which may take minutes. Other brokers may need this node as their controller.
-    await this.#listen();
+    const listeners = await this.#prepareListeners();
     lifecycle.check();
     for (const feature of this.#services.features) await feature.open?.(this.#services.quorum.image());
     lifecycle.check();
@@ -72,6 +72,9 @@ export class BrokerRole {
     const forgottenIds = forgottenProducerIds(logs.all(), this.#services.quorum.image());
     for (const feature of this.#services.features) feature.onLogsLoaded?.();
     await this.#register();
+    lifecycle.check();
+    // As in Kafka, an open port means that the broker serves. Scripts and probes wait for that.
+    await listeners.openDeferred();
     lifecycle.check();
     // Only after the registration: older metadata may contain leader epochs from before the restart. This broker may have lost
     // records since then, and must not lead in those epochs.
@@ -97,6 +100,7 @@ export class BrokerRole {
         sessionTimeoutMs: config.get('broker.session.timeout.ms'),
         maxDuplicateWaitMs: config.get('initial.broker.registration.timeout.ms'),
         maxHandOverMs,
+        replicationFactors: ownReplicationFactors(config),
         offlineLogDirs: () => logs.directories().flatMap(({ id, online }) => (id === undefined || online ? [] : [id])),
         cordonedLogDirs: () => {
           const paths = cordonedDirectories(this.#node.config());
@@ -113,6 +117,7 @@ export class BrokerRole {
         gateway,
         registrar: this.#quorum.registrar({ controller, gateway }),
         onReplaced: this.#node.fail,
+        hasClients: () => this.#listeners?.hasClients() === true,
       },
     );
   }
@@ -134,7 +139,8 @@ export class BrokerRole {
     refuseOlderMetadata(staticConfig, this.#services.quorum.image(), broker);
   }
 
-  async #listen(): Promise<void> {
+  /** Refuses a port that is in use before the recovery of logs, which may take minutes. */
+  async #prepareListeners(): Promise<OpenListeners> {
     const { config, lifecycle } = this.#node;
     const { quorum, saslAuthenticator } = this.#services;
     const endpoints = endpointsOf(brokerListeners(config()));
@@ -143,10 +149,18 @@ export class BrokerRole {
     this.#listenerQuotas = currentQuotas();
     const clientQuotas = () => currentQuotas().values();
     const options = { config: config(), endpoints, handler: this.#created.handleRequest, clientQuotas };
-    const listeners = await openListeners({ ...options, logFiles: this.#node.logs.files }, this.#node);
+    const isDeferred = (listener: string): boolean => !this.#isNeededToRegister(listener);
+    const listeners = await openListeners({ ...options, isDeferred, logFiles: this.#node.logs.files }, this.#node);
     this.#listeners = listeners;
     lifecycle.onStop(() => this.#closeListeners(listeners));
     this.advertised = endpointsOf(advertisedListeners(config(), hostname(), listeners.ports));
+    return listeners;
+  }
+
+  /** With ZooKeeper, the controller is a broker, and may be this one. The others must reach it before it has started. */
+  #isNeededToRegister(listener: string): boolean {
+    if (this.#quorum.isSoleVoter() || !this.#services.rolesOf(listener).controller) return false;
+    return this.#quorum.usesHeartbeats() || listener === interBrokerListener(this.#node.config());
   }
 
   /** The URL for programs on this machine. */
@@ -164,7 +178,6 @@ export class BrokerRole {
     return closed;
   }
 
-  /** Registers the broker with the ports of its open listeners. */
   async #register(): Promise<void> {
     const { nodeId, config, logs, random, lifecycle } = this.#node;
     const { quorum, controllerGateway } = this.#services;
@@ -208,7 +221,7 @@ export class BrokerRole {
     const directoryReporter = this.#createDirectoryReporter();
     // Strays can be identified only now: the image has this broker's registration, so it is not a stale image from a
     // former controller.
-    this.#node.logs.setAsideStrays();
+    this.#node.logs.setAsideStrays((log) => this.#wasRemovedWhileAway(log));
     replication.hostAll(quorum.image());
     replication.start(() => {
       for (const feature of features) feature.onLogsCreated?.();
@@ -231,6 +244,12 @@ export class BrokerRole {
       },
     ];
     for (const listener of listeners) quorum.subscribe(listener);
+  }
+
+  /** Metadata from a backup can have the removal of a replica, and lack that it was assigned again. */
+  #wasRemovedWhileAway({ topicId, partition }: Log): boolean {
+    if (topicId === undefined || this.#node.staticConfig.get('sluice.older.metadata.accept')) return false;
+    return this.#services.quorum.wasRemovedWhileAway?.(topicId, partition) === true;
   }
 
   #configureListeners(): void {

@@ -107,6 +107,8 @@ export class ControllerRole {
     lifecycle.onStop(async () => {
       // The start reports this error.
       await this.#listening?.catch(() => undefined);
+      // Requests that brokers have forwarded get their responses, and the successor gets the vote of this node.
+      await services.quorum.stepDown?.();
       await this.#listeners?.close({ graceMs: 0 });
     });
     return async () => {

@@ -5,6 +5,7 @@ import { retry } from '../../base/scheduling/retry.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import type { ReplicationFactors } from '../../config/system-topics.ts';
 import type { BrokerRegistration } from '../../metadata/broker-registration.ts';
 import { isActiveBroker } from '../../metadata/image.ts';
 import { requirementOf, supports } from '../../metadata/metadata-version.ts';
@@ -38,6 +39,8 @@ export interface ClusterMembershipOptions {
   readonly offlineLogDirs: () => readonly Uuid[];
   /** The online log directories that get no new partitions. Default: none. */
   readonly cordonedLogDirs?: () => readonly Uuid[];
+  /** Default: the controller decides. */
+  readonly replicationFactors?: ReplicationFactors;
 }
 
 export interface ClusterMembershipDependencies {
@@ -48,6 +51,8 @@ export interface ClusterMembershipDependencies {
   readonly registrar: Registrar;
   /** Called if another process has taken over the id of this broker, which must stop. */
   readonly onReplaced: (error: Error) => void;
+  /** Whether clients are connected. Default: none are. */
+  readonly hasClients?: () => boolean;
 }
 
 const NOT_REGISTERED = -1;
@@ -55,6 +60,8 @@ const NOT_REGISTERED = -1;
 const SHORT_HEARTBEAT_INTERVAL_MS = 50;
 const MIN_HEARTBEAT_TIMEOUT_MS = 1000;
 const RETRY_MS = 500;
+/** An election interrupts the metadata, so a controller that stops first lets all brokers read who leads its partitions. */
+const STEP_DOWN_DELAY_MS = 150;
 const REGISTRATION_LOST: ReadonlySet<number> = new Set([
   ErrorCode.STALE_BROKER_EPOCH,
   ErrorCode.BROKER_ID_NOT_REGISTERED,
@@ -264,6 +271,7 @@ export class ClusterMembership {
         cordonedLogDirs: supports(quorum.image(), 'cordonedDirectories')
           ? (this.#options.cordonedLogDirs?.() ?? [])
           : null,
+        replicationFactors: this.#options.replicationFactors ?? [],
       },
       { timeoutMs: Math.max(heartbeatIntervalMs, MIN_HEARTBEAT_TIMEOUT_MS) },
     );
@@ -334,32 +342,56 @@ export class ClusterMembership {
     this.#mayShutDown = true;
   }
 
-  /** Resolves when other brokers have taken over the leaderships, or after `maxHandOverMs`. */
+  /** The controlled shutdown. Resolves when the controller has fenced this broker, or after `maxHandOverMs`. */
   async leave(): Promise<void> {
     if (this.#state === 'joined') {
       this.#state = 'leaving';
-      await this.#handOverLeaderships();
+      await this.#shutDown();
     }
     this.#endMembership();
   }
 
-  async #handOverLeaderships(): Promise<void> {
+  /** The first request for a shutdown moves the leaderships. A later one fences the broker. */
+  async #shutDown(): Promise<void> {
     const { clock, quorum, logger } = this.#dependencies;
-    const { brokerId, maxHandOverMs } = this.#options;
-    const image = quorum.image();
-    const hasOthers = [...image.brokers.keys()].some((id) => id !== brokerId && isActiveBroker(image, id));
-    if (!hasOthers || maxHandOverMs === 0 || this.#brokerEpoch === NOT_REGISTERED) return;
+    const { maxHandOverMs } = this.#options;
+    if (!this.#hasOtherBrokers() || maxHandOverMs === 0 || this.#brokerEpoch === NOT_REGISTERED) return;
     const deadlineMs = clock.monotonicMs() + maxHandOverMs;
     this.#heartbeatTimer?.cancel();
+    let hasHandedOver = false;
     // While `quorum.controllerProblem` is set, the metadata cannot change, so the controller cannot elect other leaders.
     while (!this.#mayShutDown && quorum.controllerProblem === undefined && clock.monotonicMs() < deadlineMs) {
-      await this.#sendHeartbeat(true).catch((error: unknown) => {
+      try {
+        await this.#sendHeartbeat(true);
+        if (!hasHandedOver) await this.#redirectClients(deadlineMs);
+        hasHandedOver = true;
+      } catch (error) {
         logger.debug('Request for a controlled shutdown failed', { reason: messageOf(error) });
-      });
-      if (!this.#mayShutDown) await sleep(this.#dependencies.clock, SHORT_HEARTBEAT_INTERVAL_MS);
+      }
+      if (!this.#mayShutDown) await sleep(clock, SHORT_HEARTBEAT_INTERVAL_MS);
     }
-    if (this.#mayShutDown) return;
+    if (this.#mayShutDown || hasHandedOver) return;
     const reason = quorum.controllerProblem === undefined ? {} : { reason: quorum.controllerProblem };
     logger.warn('Broker stops before all leaderships are handed over', { maxHandOverMs, ...reason });
+  }
+
+  /**
+   * Stays in the cluster for a heartbeat interval, which is the longest that a broker of Kafka stays, and tells clients the new
+   * leaders and coordinators. A fenced broker is missing in Metadata responses. If librdkafka sees that before it has got
+   * NOT_COORDINATOR, it waits for the former coordinator without a timeout (librdkafka issues 5511 and 5456).
+   */
+  async #redirectClients(deadlineMs: number): Promise<void> {
+    const { clock, quorum, hasClients } = this.#dependencies;
+    const startMs = clock.monotonicMs();
+    const endMs = Math.min(deadlineMs, startMs + this.#options.heartbeatIntervalMs);
+    while (!this.#mayShutDown && clock.monotonicMs() < endMs && hasClients?.() === true && this.#hasOtherBrokers()) {
+      if (clock.monotonicMs() - startMs >= STEP_DOWN_DELAY_MS) await quorum.stepDown?.();
+      await sleep(clock, SHORT_HEARTBEAT_INTERVAL_MS);
+    }
+  }
+
+  #hasOtherBrokers(): boolean {
+    const image = this.#dependencies.quorum.image();
+    return [...image.brokers.keys()].some((id) => id !== this.#options.brokerId && isActiveBroker(image, id));
   }
 }

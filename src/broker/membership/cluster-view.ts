@@ -1,6 +1,6 @@
 /** Brokers and partitions of the metadata image, in the form of Metadata and similar responses. */
 import type { BrokerId, LeaderEpoch } from '../../base/units.ts';
-import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
+import { isActiveBroker, type MetadataImage, type TopicImage } from '../../metadata/image.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { BrokerServices } from '../services.ts';
 
@@ -62,8 +62,12 @@ export function partitionsOf(image: MetadataImage, topic: TopicImage): Partition
   }));
 }
 
-/** Clients can reach only brokers, and every broker forwards their requests to the controller. */
+/**
+ * The broker for requests that change the metadata. Every broker forwards them, and waits for an election. So this is the
+ * controller only if clients can reach that and it stays, and -1 only if no controller can be elected.
+ */
 export function controllerForClients({ quorum, brokerId }: Pick<BrokerServices, 'quorum' | 'brokerId'>): BrokerId {
-  const id = quorum.controllerId();
-  return id < 0 || quorum.image().brokers.has(id) ? id : brokerId;
+  if (quorum.controllerProblem !== undefined) return -1;
+  const image = quorum.image();
+  return [quorum.controllerId(), brokerId, ...image.brokers.keys()].find((id) => isActiveBroker(image, id)) ?? brokerId;
 }

@@ -36,7 +36,7 @@ import { type CheckedRequest, CLOSE, type Handler, NO_REPLY, type Outcome, type 
 import type { HandlerFailures } from './handler-failures.ts';
 import { type ListenerRoles, serves } from './listener-apis.ts';
 import { peerRoleOf } from './peer-role.ts';
-import type { RequestErrors } from './request-errors.ts';
+import { hasError, type RequestErrors } from './request-errors.ts';
 import type { ServingGate } from './serving-gate.ts';
 
 /** Forwards requests that only the active controller can handle. */
@@ -105,6 +105,7 @@ export function createDispatch(
 }
 
 const NO_BYTES = Buffer.alloc(0);
+const MAX_CONTROLLER_CHANGES = 2;
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -239,14 +240,25 @@ class Dispatch {
 
   #toController(request: DecodedRequest): Reply | Promise<Reply> {
     const { controllerGateway } = this.#options;
-    if (controllerGateway === undefined || controllerGateway.isActiveController)
-      return this.#handleAsController(request);
+    return controllerGateway === undefined
+      ? this.#handleAsController(request)
+      : this.#askController(request, controllerGateway, MAX_CONTROLLER_CHANGES);
+  }
+
+  /** If the controller resigns during the request, its successor gets it. Some clients do not retry after NOT_CONTROLLER. */
+  async #askController(request: DecodedRequest, gateway: ControllerForwarder, changesLeft: number): Promise<Reply> {
+    const response = gateway.isActiveController ? undefined : await gateway.forward(request.frame, request.connection);
     // If no controller responds, the handler of this broker responds with NOT_CONTROLLER.
-    return controllerGateway
-      .forward(request.frame, request.connection)
-      .then((response) =>
-        response === undefined ? this.#handleAsController(request) : this.#relay(request, response),
-      );
+    const hasController = response !== undefined || gateway.isActiveController;
+    const reply = response === undefined ? await this.#handleAsController(request) : this.#relay(request, response);
+    const mayHaveResigned = hasController && !gateway.isActiveController;
+    if (!mayHaveResigned || changesLeft === 0 || typeof reply === 'string') return reply;
+    const { api } = request.handler;
+    const { apiVersion } = request.header;
+    const { body } = decodeResponseFrame(api, apiVersion, withoutSize(reply));
+    return hasError(api, apiVersion, body, ErrorCode.NOT_CONTROLLER)
+      ? this.#askController(request, gateway, changesLeft - 1)
+      : reply;
   }
 
   /** Passes on the response of the controller, whose throttle time applies to the connection with this broker. */

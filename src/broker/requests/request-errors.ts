@@ -56,6 +56,13 @@ export class RequestErrors {
   }
 }
 
+/** Whether the response or one of its items has this error. */
+export function hasError(api: Api, version: number, response: unknown, errorCode: ErrorCode): boolean {
+  const errors = new RequestErrors();
+  errors.countIn(api, version, response);
+  return errors.counts().some(({ error }) => error === errorName(errorCode));
+}
+
 function errorFieldsOf(fields: Fields, version: number): ErrorFields {
   const present = Object.entries(fields).filter(([, { versions }]) => includesVersion(versions, version));
   return {

@@ -195,6 +195,14 @@ export class MigratingQuorum implements MetadataQuorum {
     return this.#current.lagProblem?.(maxSilentMs);
   }
 
+  wasRemovedWhileAway(topicId: Uuid, partition: number): boolean {
+    return this.#current.wasRemovedWhileAway?.(topicId, partition) ?? false;
+  }
+
+  async stepDown(): Promise<void> {
+    await this.#current.stepDown?.();
+  }
+
   hasDeleted(topicId: Uuid): boolean {
     return this.#current.hasDeleted?.(topicId) ?? false;
   }

@@ -467,11 +467,15 @@ export class LogManager {
 
   /**
    * Renames the directories of logs that belong to no partition of this broker. Call this only when the metadata is at least as
-   * new as that of the previous run, or logs of new topics would be renamed.
+   * new as that of the previous run, or logs of new topics would be renamed. Deletes those that a record has removed.
    */
-  setAsideStrays(): void {
+  setAsideStrays(isRemoved: (log: Log) => boolean = () => false): void {
     for (const { log, directory } of [...this.#logs.values()]) {
       if (this.#options.isStray?.(log) !== true) continue;
+      if (isRemoved(log)) {
+        this.#rename(directory, log, 'deleted');
+        continue;
+      }
       this.#logger.warn('Renaming a log that belongs to no topic on this broker', {
         directory: `${directory.path}/${partitionName(log.topic, log.partition)}*-stray`,
         topicId: log.topicId,

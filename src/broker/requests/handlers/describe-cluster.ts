@@ -60,8 +60,7 @@ function describe(
   return {
     endpointType,
     clusterId: services.quorum.image().clusterId,
-    // A follower remembers a leader that is gone until another one is elected.
-    controllerId: services.quorum.controllerProblem === undefined ? controllerForClients(services) : -1,
+    controllerId: controllerForClients(services),
     brokers: brokersOf(services.quorum.image(), context.connection.listenerName, {
       includeFenced: request.includeFencedBrokers,
     }).map(({ id, host, port, rack, fenced }) => ({ brokerId: id, host, port, rack, isFenced: fenced })),

@@ -2,7 +2,7 @@
 
 import { BoundedMap } from '../../../base/collections/bounded-map.ts';
 import { pushAll } from '../../../base/collections/push-all.ts';
-import type { Offset, Timestamp } from '../../../base/units.ts';
+import type { BrokerId, Offset, Timestamp } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import * as batch from '../../../records/batch.ts';
 import type { MetadataDelta } from '../../delta.ts';
@@ -12,6 +12,7 @@ import { imageDifference } from '../../image-difference.ts';
 import { METADATA_VERSION_FEATURE, type MetadataRecord } from '../../records.ts';
 import { type SecurityImage, withSecurityRecords } from '../../security-image.ts';
 import { TransactionFilter, unpack } from '../metadata-batches.ts';
+import { Absence } from './absence.ts';
 import type { LogBatch } from './log-batch.ts';
 
 export interface ImageChange {
@@ -24,6 +25,8 @@ export interface ImageChange {
 const MAX_REMOVED_TOPICS = 10_000;
 
 export class CommittedImage {
+  /** That of the broker on this node. */
+  readonly absence: Absence | undefined;
   #image: MetadataImage;
   #timestamp: Timestamp;
   /** Batches of the log that are not committed, as far as this node knows. */
@@ -33,7 +36,8 @@ export class CommittedImage {
   #latest: { readonly security: SecurityImage; readonly last: LogBatch } | undefined;
   readonly #removedTopics = new BoundedMap<Uuid, true>(MAX_REMOVED_TOPICS);
 
-  constructor(image: MetadataImage, timestamp: Timestamp) {
+  constructor(image: MetadataImage, timestamp: Timestamp, nodeId?: BrokerId) {
+    this.absence = nodeId === undefined ? undefined : new Absence(nodeId, image);
     this.#image = image;
     this.#timestamp = timestamp;
   }
@@ -97,7 +101,10 @@ export class CommittedImage {
     this.#timestamp = batch.maxTimestamp(last.bytes, 0);
     const { image, delta } = applyRecords(this.#image, records, last.lastOffset, last.epoch);
     this.#image = image;
-    for (const { kind, value } of records) if (kind === 'removeTopic') this.#removedTopics.set(value.topicId, true);
+    for (const record of records) {
+      if (record.kind === 'removeTopic') this.#removedTopics.set(record.value.topicId, true);
+      this.absence?.apply(record);
+    }
     return { image, delta, bytes: size };
   }
 

@@ -54,6 +54,7 @@ export interface RaftLogOptions {
   /** The directory of the log, see `metadataLogDirectory`. */
   readonly directory: string;
   readonly clusterId: string;
+  readonly nodeId?: BrokerId;
   readonly segmentBytes: number;
   readonly segmentMs: number;
   /** The voters as long as the log has none. */
@@ -129,7 +130,7 @@ export class RaftLog implements RaftStorage {
       bootstrap === undefined ? undefined : loadSnapshot({ directory, id: bootstrap, clusterId }, fileSystem);
     const start = next > 0 || first === undefined ? newest : first;
     let history = newHistory(configuredVoters, changesOf(start.quorumRecords, next - 1));
-    const committed = new CommittedImage(newest.image, newest.lastContainedMs);
+    const committed = new CommittedImage(newest.image, newest.lastContainedMs, options.nodeId);
     for (let offset = next; offset < log.endOffset; ) {
       const batches = splitBatches(await readBatches(log, offset, READ_BYTES)).filter(
         (each) => each.lastOffset >= offset,

@@ -7,6 +7,7 @@ import { assert } from '../../../base/assert.ts';
 import { pushAll } from '../../../base/collections/push-all.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../../base/errors.ts';
 import { diskErrorText, diskRemedy } from '../../../base/files/disk-remedy.ts';
+import { withTimeout } from '../../../base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Nodes } from '../../../network/nodes/node-client.ts';
@@ -89,7 +90,7 @@ export interface RaftIdentity {
 
 /** A follower whose writes fail for this time has a full disk, and no short disturbance. */
 const MAX_WRITE_FAILURE_MS = 1000;
-/** How long a leader that stops waits for the other voters to acknowledge its resignation. */
+/** How long a leader that stops waits for the other voters to acknowledge its last records, and then its resignation. */
 const MAX_RESIGNATION_MS = 500;
 
 /** What exists while the quorum runs. */
@@ -525,6 +526,10 @@ export class RaftQuorum implements MetadataQuorum {
     return this.#running?.log.committed.hasRemoved(topicId) ?? false;
   }
 
+  wasRemovedWhileAway(topicId: Uuid, partition: number): boolean {
+    return this.#running?.log.committed.absence?.hasRemoved(topicId, partition) ?? false;
+  }
+
   /** Whether this node is the only voter. */
   get isSoleVoter(): boolean {
     return this.#running?.isSoleVoter() === true;
@@ -580,6 +585,14 @@ export class RaftQuorum implements MetadataQuorum {
     this.#running?.node.handle({ kind: 'resign' });
   }
 
+  /** No request is left with an unknown outcome: it gets its result, or NOT_CONTROLLER before it has written anything. */
+  async stepDown(): Promise<void> {
+    if (!this.#isActive || this.#isClosed || this.isSoleVoter) return;
+    this.#becomeInactive();
+    await withTimeout(this.#dependencies.clock, MAX_RESIGNATION_MS, this.#appends.settled);
+    await this.#resignBeforeStop(this.#running!.node);
+  }
+
   /** A leader first tells the other voters, so that they elect another one at once. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -592,7 +605,7 @@ export class RaftQuorum implements MetadataQuorum {
   async #stop(running: Running): Promise<void> {
     const { node, client, snapshots, log, contact } = running;
     if (running.isSoleVoter()) await this.#appends.settled;
-    if (node.state.role.kind === 'leader' && this.#failure === undefined) await this.#resignBeforeStop(node);
+    await this.#resignBeforeStop(node);
     node.stop();
     contact.close();
     client.close();
@@ -600,15 +613,13 @@ export class RaftQuorum implements MetadataQuorum {
     await log.close();
   }
 
-  #resignBeforeStop(node: RaftNode): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#dependencies.clock.after(MAX_RESIGNATION_MS, resolve);
-      this.#onResigned = () => {
-        timer.cancel();
-        resolve();
-      };
-      node.handle({ kind: 'resign' });
+  async #resignBeforeStop(node: RaftNode): Promise<void> {
+    if (node.state.role.kind !== 'leader' || this.#failure !== undefined) return;
+    const acknowledged = new Promise<void>((resolve) => {
+      this.#onResigned = resolve;
     });
+    node.handle({ kind: 'resign' });
+    await withTimeout(this.#dependencies.clock, MAX_RESIGNATION_MS, acknowledged);
   }
 }
 
