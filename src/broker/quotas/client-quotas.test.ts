@@ -46,6 +46,33 @@ describe('client quotas', () => {
     assert.equal(quotas.isActive, false);
   });
 
+  it('share the rate between Produce and the writes of jobs, and starve neither', () => {
+    setQuota('alice', 'producer_byte_rate', 1000);
+    const quota = quotas.writeQuotaOf({ user: 'alice', clientId: 'app' });
+    let [produced, written, producesAtMs] = [0, 0, 0];
+    for (; clock.monotonicMs() < 200_000; clock.advance(10)) {
+      if (clock.monotonicMs() >= producesAtMs) {
+        producesAtMs = clock.monotonicMs() + usageOf('alice').countProduced(500);
+        produced += 500;
+      }
+      if (quota.pauseMs > 0) continue;
+      quota.charge(500);
+      written += 500;
+    }
+    assert.ok(produced + written < 240_000 && Math.min(produced, written) > 50_000, `${produced} and ${written} bytes`);
+  });
+
+  it('pause a new session of a user above the quota too, until the limit changes', () => {
+    const early = quotas.writeQuotaOf({ user: 'alice', clientId: 'app' });
+    setQuota('alice', 'producer_byte_rate', 1000);
+    early.charge(1_000_000);
+    const late = quotas.writeQuotaOf({ user: 'alice', clientId: 'other' });
+    setQuota('bob', 'producer_byte_rate', 1);
+    assert.deepEqual([early.pauseMs, late.pauseMs], [990_000, 990_000]);
+    setQuota('alice', 'producer_byte_rate', 2_000_000);
+    assert.deepEqual([early.pauseMs, late.pauseMs], [0, 0]);
+  });
+
   it('throttle a producer to its rate, and do not affect other producers', () => {
     setQuota('alice', 'producer_byte_rate', 1000);
     let sent = 0;

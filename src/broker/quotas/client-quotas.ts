@@ -8,6 +8,7 @@ import type { PartitionQuota } from '../../controller/partition-quota.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { Connection } from '../../network/connection.ts';
 import { sessionKey } from '../../network/session-slots.ts';
+import type { WriteQuota } from '../../queues/write-quota.ts';
 import { type ClientLimit, type Quota, type QuotaClient, QuotaLimits } from '../../security/quotas/quota-limits.ts';
 import { QuotaName } from '../../security/quotas/quota-names.ts';
 import { burstSeconds, type QuotaWindows } from '../../security/quotas/quota-windows.ts';
@@ -19,6 +20,8 @@ import { principalOf } from '../requests/connection-principal.ts';
 type QuotaImage = MetadataImage['security']['clientQuotas'];
 
 const LIMITS = sessionKey<ClientLimits>('quotas');
+/** A client id can have 32 KiB. */
+const MAX_KEPT_CLIENT_ID_LENGTH = 500;
 
 export class ClientQuotas {
   readonly clock: Clock;
@@ -67,6 +70,11 @@ export class ClientQuotas {
     return limits.isEmpty ? undefined : new RequestUsage(limits, this);
   }
 
+  /** For one share session, or the schedules of one client in one queue. It follows changes of the quotas. */
+  writeQuotaOf(client: QuotaClient): WriteQuota {
+    return new PausingWriteQuota(client, this);
+  }
+
   #load(quotas: QuotaImage): void {
     this.#quotas = quotas;
     const all = [this.produce, this.fetch, this.requestTime, this.mutations];
@@ -77,6 +85,11 @@ export class ClientQuotas {
 
 export function clientQuotaWindows(config: BrokerConfig): QuotaWindows {
   return { count: config.get('quota.window.num'), sizeMs: config.get('quota.window.size.seconds') * 1000 };
+}
+
+/** The client id as sessions and schedules keep it. */
+export function keptClientId(clientId: string | null): string {
+  return (clientId ?? '').slice(0, MAX_KEPT_CLIENT_ID_LENGTH);
 }
 
 interface Measured<Meter> {
@@ -151,6 +164,41 @@ class ResolvedQuota<Meter> {
   find(nowMs: number): Measured<Meter> | undefined {
     const { limit } = this;
     return limit && { meter: this.#quota.meters.get(limit.key, nowMs), perSecond: limit.perSecond };
+  }
+}
+
+class PausingWriteQuota implements WriteQuota {
+  readonly #quotas: ClientQuotas;
+  readonly #produce: ResolvedQuota<WindowedRate>;
+  #pausedUntilMs = 0;
+  /** The limit that has caused the pause. A pause can last hours, so it ends if an operator changes that limit. */
+  #perSecond: number | undefined;
+
+  constructor(client: QuotaClient, quotas: ClientQuotas) {
+    this.#quotas = quotas;
+    this.#produce = new ResolvedQuota(quotas.produce, client);
+    // A client that is above its quota gains nothing by a new session.
+    this.charge(0);
+  }
+
+  charge(bytes: number): void {
+    if (!this.#quotas.isActive) return;
+    const nowMs = this.#quotas.clock.monotonicMs();
+    const found = this.#produce.find(nowMs);
+    if (found === undefined) return;
+    const { meter, perSecond } = found;
+    if (bytes > 0) meter.add(bytes, nowMs);
+    this.#pausedUntilMs = nowMs + Math.max(this.pauseMs, meter.throttleMs(perSecond, nowMs));
+    this.#perSecond = perSecond;
+  }
+
+  get pauseMs(): number {
+    if (this.#pausedUntilMs === 0) return 0;
+    const restMs = this.#pausedUntilMs - this.#quotas.clock.monotonicMs();
+    if (restMs > 0 && this.#quotas.isActive && this.#produce.limit?.perSecond === this.#perSecond)
+      return Math.ceil(restMs);
+    this.#pausedUntilMs = 0;
+    return 0;
   }
 }
 

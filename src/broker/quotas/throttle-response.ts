@@ -5,12 +5,13 @@
 import type { Connection } from '../../network/connection.ts';
 import { produce } from '../../protocol/apis/produce.ts';
 import { sluiceAddJobs } from '../../protocol/apis/sluice-add-jobs.ts';
+import { sluiceRestoreRecords } from '../../protocol/apis/sluice-restore-records.ts';
 import { CLOSE, NO_REPLY } from '../requests/handler.ts';
 import type { RequestUsage } from './client-quotas.ts';
 
 /** Counts the size of a request that writes records. */
 export function throttleWrite(connection: Connection, usage: RequestUsage, apiKey: number, bytes: number): void {
-  if (apiKey === produce.key || apiKey === sluiceAddJobs.key)
+  if (apiKey === produce.key || apiKey === sluiceAddJobs.key || apiKey === sluiceRestoreRecords.key)
     throttleOnArrival(connection, usage, usage.countProduced(bytes));
 }
 

@@ -15,6 +15,7 @@ import { type ShareError, shareError } from '../../queues/share/acknowledgement-
 import type { Member } from '../../queues/share/acquisition.ts';
 import type { GroupPartition, SessionEnd } from '../../queues/share/group-partition.ts';
 import type { ShareFetch } from '../../queues/share/share-fetch.ts';
+import type { WriteQuota } from '../../queues/write-quota.ts';
 import { formatPrincipal } from '../../security/principal.ts';
 import { principalOf } from './connection-principal.ts';
 
@@ -87,7 +88,13 @@ export class ShareSessions {
   }
 
   /** Replaces the member's session, if it has one. The member keeps its locks. */
-  open(groupId: string, memberId: string, connection: Connection, keepsLocks = false): ShareSession | ShareError {
+  open(
+    groupId: string,
+    memberId: string,
+    connection: Connection,
+    keepsLocks = false,
+    quota?: WriteQuota,
+  ): ShareSession | ShareError {
     const key = keyOf(groupId, memberId);
     const previous = this.#sessions.get(key);
     const principal = formatPrincipal(principalOf(connection));
@@ -101,7 +108,7 @@ export class ShareSessions {
     if (previous !== undefined) this.#remove(previous);
     const known = connection.state.get(SESSIONS);
     const siblings = known ?? new Set();
-    const session = new ShareSession(groupId, { memberId, principal, keepsLocks }, siblings);
+    const session = new ShareSession(groupId, { memberId, principal, keepsLocks, quota }, siblings);
     siblings.add(session);
     this.#sessions.set(key, session);
     if (known === undefined) {

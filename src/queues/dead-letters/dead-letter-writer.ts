@@ -73,10 +73,10 @@ export class RetryingWriter implements DeadLetterWriter {
     this.#dependencies = dependencies;
   }
 
-  write({ firstOffset, lastOffset, deliveryCount, cause, reason }: DeadRange): Promise<boolean> {
+  write({ firstOffset, lastOffset, deliveryCount, cause, reason, quota }: DeadRange): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(false);
     return new Promise((resolve) => {
-      this.#waiting.push({ firstOffset, lastOffset, deliveryCount, cause, reason, resolve });
+      this.#waiting.push({ firstOffset, lastOffset, deliveryCount, cause, reason, quota, resolve });
       if (!this.#isRunning) void this.#run();
     });
   }
@@ -149,17 +149,19 @@ export class RetryingWriter implements DeadLetterWriter {
       return { problem: `broker ${target.leader} responds with ${errorName(errorCode)}. ${remedy}` };
     }
     for (const letter of incomplete) logger.warn('A dead letter lacks its record', { ...this.#logFields(), ...letter });
-    this.#advance(count);
+    this.#advance(count, bytes.length);
     return 'written';
   }
 
-  #advance(count: number): void {
+  /** Each letter is charged an equal part of its batch. */
+  #advance(count: number, batchBytes: number): void {
     this.writtenCount += count;
     let [left, finished] = [count, 0];
     for (const range of this.#waiting) {
       const taken = Math.min(left, range.lastOffset - range.firstOffset + 1);
       range.firstOffset += taken;
       left -= taken;
+      if (taken > 0) range.quota?.charge((batchBytes * taken) / count);
       if (range.firstOffset <= range.lastOffset) break;
       finished++;
     }

@@ -16,7 +16,7 @@ interface Dependencies {
   readonly onDead: () => void;
 }
 
-type Cause = Pick<DeadRange, 'cause' | 'reason'>;
+type Cause = Pick<DeadRange, 'cause' | 'reason' | 'quota'>;
 
 /** Of the others, only the offsets are in memory. */
 const MAX_LETTERS_IN_ROUND = 1000;
@@ -25,6 +25,8 @@ export class DyingJobs {
   readonly #dependencies: Dependencies;
   readonly #waiting = new OffsetHeap();
   readonly #causes = new Map<Offset, Cause>();
+  /** It pays for the letters whose causes have had no room, until none waits. */
+  #overflowQuota: Cause['quota'];
   #isRunning = false;
   #isClosed = false;
 
@@ -39,6 +41,7 @@ export class DyingJobs {
   add(offset: Offset, cause?: Cause): void {
     this.#waiting.push(offset);
     if (cause !== undefined && this.#causes.size < MAX_LETTERS_IN_ROUND) this.#causes.set(offset, cause);
+    else this.#overflowQuota = cause?.quota ?? this.#overflowQuota;
     if (this.#isRunning) return;
     this.#isRunning = true;
     queueMicrotask(() => void this.#run());
@@ -62,6 +65,7 @@ export class DyingJobs {
       }
       await Promise.all(letters.map((letter) => this.#write(letter)));
     }
+    this.#overflowQuota = undefined;
     this.#isRunning = false;
   }
 
@@ -74,7 +78,14 @@ export class DyingJobs {
     const cause = known?.cause ?? (row.attempts >= maxAttemptsOf(row, settings()) ? 'delivery-limit' : 'rejected');
     // A letter without its reason is better than none.
     const reason = (known ?? (await table.details(offset).catch(() => undefined)))?.reason;
-    return { firstOffset: offset, lastOffset: offset, deliveryCount: row.attempts, cause, reason };
+    return {
+      firstOffset: offset,
+      lastOffset: offset,
+      deliveryCount: row.attempts,
+      cause,
+      reason,
+      quota: known?.quota ?? this.#overflowQuota,
+    };
   }
 
   async #write(letter: DeadRange): Promise<void> {

@@ -172,7 +172,7 @@ export class JobDeliveries {
 
   readonly #end = (row: JobRow, ending: Ending, details: JobDetails | undefined): void => {
     const { offset } = row;
-    const { kind, reason } = ending;
+    const { kind, reason, quota } = ending;
     const nowMs = this.#time.wallMs();
     const change = changeFor(row, ending, this.#settings(), nowMs);
     if (details?.progress !== undefined) change.progress = details.progress;
@@ -183,7 +183,7 @@ export class JobDeliveries {
     if (change.state === JobState.dying) {
       this.history.dead++;
       if (!this.#hasDeadLetters()) change.state = JobState.dead;
-      else this.dying.add(offset, { cause: kind === 'rejected' ? 'rejected' : 'delivery-limit', reason });
+      else this.dying.add(offset, { cause: kind === 'rejected' ? 'rejected' : 'delivery-limit', reason, quota });
     }
     this.table.change(offset, change);
     if (this.#isClosed) return;

@@ -43,6 +43,8 @@ export interface Lock {
   expiry: Ending;
   /** The lock stays, so that the next job of its key does not run beside its handler. */
   isCancelled: boolean;
+  /** The latest progress, if it has arrived while the member was above its quota. */
+  unstoredProgress: Buffer | undefined;
 }
 
 /** How long a worker has to connect again and claim its jobs. */
@@ -133,10 +135,11 @@ export class JobLocks {
   }
 
   releaseAll(member: Member, cause: SessionEnd): void {
+    const { quota } = member;
     const untilMs = this.#time.monotonicMs() + RECONNECT_MS;
     for (const lock of this.#allOf(member)) {
-      if (cause === 'closed') this.#end(lock, member.keepsLocks ? UNATTEMPTED : CLOSED);
-      else if (!member.keepsLocks) this.#end(lock, DISCONNECTED);
+      if (cause === 'closed') this.#end(lock, member.keepsLocks ? UNATTEMPTED : { ...CLOSED, quota });
+      else if (!member.keepsLocks) this.#end(lock, { ...DISCONNECTED, quota });
       else {
         lock.untilMs = Math.min(lock.untilMs, untilMs);
         if (lock.expiry === EXPIRED) lock.expiry = DISCONNECTED;
@@ -171,10 +174,10 @@ export class JobLocks {
       const lock = this.#find(member, offset);
       if (lock === undefined ? !this.#isRepeated(offset, type) : lock.isCancelled) lost.push(this.#lost(offset, lock));
       if (lock === undefined) continue;
-      if (type === AcknowledgeType.renew) this.#renew(lock, details?.get(offset)?.progress);
+      if (type === AcknowledgeType.renew) this.#renew(member, lock, details?.get(offset)?.progress);
       // This release has counted before. The job went out again in a response that the member never got.
       else if (releasedDelivery > 0 && releasedDelivery <= lock.row.attempts) this.#end(lock, UNATTEMPTED);
-      else this.#end(lock, endingOf(type, batch), details?.get(offset));
+      else this.#end(lock, endingOf(member, type, batch), details?.get(offset));
     }
   }
 
@@ -205,8 +208,16 @@ export class JobLocks {
     return this.acquire(expired.row, member);
   }
 
-  #renew(lock: Lock, progress: Buffer | undefined): void {
+  /** Above the quota, the progress waits for a later renewal or the end. Nothing else limits how often it is sent. */
+  #renew({ quota }: Member, lock: Lock, sent: Buffer | undefined): void {
     renew(lock, this.#nextExpiryMs());
+    const progress = sent ?? lock.unstoredProgress;
+    if (progress !== undefined && quota !== undefined && quota.pauseMs > 0) {
+      // It is a view of the request.
+      if (sent !== undefined) lock.unstoredProgress = Buffer.from(sent);
+      return;
+    }
+    lock.unstoredProgress = undefined;
     const row = progress === undefined || lock.isCancelled ? undefined : this.#table.row(lock.row.offset);
     if (row === undefined) return;
     const { state, attempts, losses, timeMs, holder } = row;
@@ -218,14 +229,16 @@ export class JobLocks {
   }
 
   #add(row: JobRow, holder: Holder): Lock {
-    const lock = { row, holder, untilMs: NEVER, expiry: UNATTEMPTED, isCancelled: false };
+    const lock = { row, holder, untilMs: NEVER, expiry: UNATTEMPTED, isCancelled: false, unstoredProgress: undefined };
     this.#locks.set(row.offset, lock);
     if (isSuspect(row)) this.#suspects.add(lock);
     return lock;
   }
 
-  #end(lock: Lock, ending: Ending, details?: JobDetails): void {
-    const { row } = lock;
+  #end(lock: Lock, ending: Ending, sent?: JobDetails): void {
+    const { row, unstoredProgress } = lock;
+    const details = unstoredProgress === undefined ? sent : { ...sent, progress: sent?.progress ?? unstoredProgress };
+    lock.unstoredProgress = undefined;
     this.#locks.delete(row.offset);
     if (isSuspect(row)) this.#suspects.delete(lock);
     if (lock.isCancelled) this.#dependencies.onStopped(row.offset);
@@ -262,10 +275,10 @@ function renew(lock: Lock, untilMs: number): void {
   lock.expiry = EXPIRED;
 }
 
-function endingOf(type: number, batch: AcknowledgementBatch): Ending {
+function endingOf({ quota }: Member, type: number, batch: AcknowledgementBatch): Ending {
   if (type === AcknowledgeType.accept) return ACCEPTED;
-  if (type === AcknowledgeType.gap) return NO_RECORD;
-  const failure = failureOf(type, batch);
+  if (type === AcknowledgeType.gap) return { ...NO_RECORD, quota };
+  const failure = failureOf(type, batch, quota);
   const isUnattempted = type === AcknowledgeType.release && batch.unattempted === true;
   return isUnattempted ? { kind: 'unattempted', pauseMs: failure.pauseMs } : failure;
 }

@@ -11,6 +11,7 @@ import { withDirectory } from '../../storage/log/log.test-support.ts';
 import { refuseAppend } from '../../storage/log/prepare-append.ts';
 import { AcknowledgeType } from '../share/acknowledgement-batches.ts';
 import { type Job, LOCK_MS, TestQueue } from '../share/test-queue.test-support.ts';
+import { TestQuota } from '../write-quota.test-support.ts';
 
 const { accept, release, reject, renew } = AcknowledgeType;
 const HOUR_MS = 3_600_000;
@@ -420,3 +421,51 @@ it('writes the dead letters of an earlier leader without a worker', () =>
     await queue.advance(1000);
     assert.equal(queue.dead.length, 1);
   }));
+
+describe('a worker with a quota', () => {
+  const details = (offset: number, progress: Buffer | null, result: Buffer | null = null) => ({
+    details: [{ offset, progress, result }],
+  });
+
+  it('is charged for locks, progress, results and reasons, and names its quota in dead letters', () =>
+    withQueue({}, async (queue) => {
+      const quota = new TestQuota(queue.clock, () => 0);
+      queue.quota = quota;
+      queue.add(values(2));
+      const [first, second] = await queue.fetch('a');
+      const totals = [quota.bytes];
+      await queue.acknowledge('a', [first!], renew, details(0, Buffer.alloc(1000)));
+      totals.push(quota.bytes);
+      await queue.acknowledge('a', [first!], accept, details(0, null, Buffer.alloc(10_000)));
+      totals.push(quota.bytes);
+      await queue.acknowledge('a', [second!], reject, { failure: { pauseMs: -1, reason: 'x'.repeat(1000) } });
+      totals.push(quota.bytes);
+      assert.ok(totals[0]! > 0);
+      assert.deepEqual(
+        totals.map((bytes) => Math.floor(bytes / 1000)),
+        [0, 1, 11, 12],
+      );
+      assert.equal(queue.dead[0]?.quota, quota);
+    }));
+
+  it('gets no jobs during its pause, keeps those that it has, and has its latest progress stored afterwards', () =>
+    withQueue({}, async (queue) => {
+      let pauseMs = 2 * LOCK_MS;
+      const quota = new TestQuota(queue.clock, () => pauseMs);
+      queue.quota = quota;
+      queue.add(values(2));
+      const held = await queue.fetch('a', { maxRecords: 1, isExact: true });
+      const { bytes } = quota;
+      pauseMs = 0;
+      const fetching = queue.fetch('a', { maxWaitMs: 10 * LOCK_MS });
+      for (const step of values(4)) {
+        await queue.acknowledge('a', held, renew, details(0, Buffer.from(step)));
+        assert.deepEqual([await queue.counts(), quota.bytes], [{ waiting: 1, inProgress: 1 }, bytes]);
+        await queue.advance(LOCK_MS / 2);
+      }
+      assert.deepEqual(attemptsOf(await fetching), ['1#1']);
+      await queue.acknowledge('a', held, accept);
+      const { progress } = await (await queue.table()).details(0);
+      assert.deepEqual([String(progress), queue.lost], ['3', []]);
+    }));
+});

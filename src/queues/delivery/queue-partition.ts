@@ -101,7 +101,8 @@ export class QueuePartition implements GroupPartition, QueueCalls {
 
   acquire(demand: Demand): AcquiredRecords | undefined {
     this.wasUsed = true;
-    const acquired = this.#ready()?.acquire(demand);
+    const deliveries = this.#ready();
+    const acquired = deliveries && charged(demand.member, deliveries, () => deliveries.acquire(demand));
     if (this.limit !== QueueLimit.locks) this.#starvingSinceMs = undefined;
     else this.#starvingSinceMs ??= this.#dependencies.clock.monotonicMs();
     return acquired;
@@ -118,7 +119,7 @@ export class QueuePartition implements GroupPartition, QueueCalls {
 
   claim(member: Member, offsets: readonly Offset[], lost: LostJobs): AcknowledgeOutcome {
     if (offsets.length > MAX_OFFSETS_PER_REQUEST) return TOO_MANY_OFFSETS;
-    return this.#whenLoaded(({ locks, ledger }) => {
+    return this.#whenLoaded(member, ({ locks, ledger }) => {
       locks.claim(member, offsets, lost);
       return offsets.length === 0 ? undefined : committed(ledger);
     });
@@ -127,7 +128,7 @@ export class QueuePartition implements GroupPartition, QueueCalls {
   acknowledge(member: Member, batches: readonly AcknowledgementBatch[], lost: LostJobs): AcknowledgeOutcome {
     if (batches.reduce((sum, batch) => sum + sizeOf(batch), 0) > MAX_OFFSETS_PER_REQUEST) return TOO_MANY_OFFSETS;
     if (!member.keepsLocks && this.#deliveries === undefined) return NOT_DELIVERED;
-    return this.#whenLoaded(({ locks, ledger }) => {
+    return this.#whenLoaded(member, ({ locks, ledger }) => {
       const error = locks.acknowledge(member, batches, lost);
       const onlyRenews = batches.every((each) => each.acknowledgeTypes.every((type) => type === AcknowledgeType.renew));
       return error ?? (onlyRenews && lost.length === 0 ? undefined : committed(ledger));
@@ -135,8 +136,9 @@ export class QueuePartition implements GroupPartition, QueueCalls {
   }
 
   releaseAll(member: Member, cause: SessionEnd): void {
-    if (this.#deferred.size > 0) void this.#whenLoaded(({ locks }) => void locks.releaseAll(member, cause));
-    else this.#deliveries?.locks.releaseAll(member, cause);
+    const release = ({ locks }: JobDeliveries) => void locks.releaseAll(member, cause);
+    if (this.#deferred.size > 0) void this.#whenLoaded(member, release);
+    else if (this.#deliveries !== undefined) charged(member, this.#deliveries, release);
   }
 
   async describe(): Promise<QueueCounts | ErrorCode> {
@@ -215,9 +217,10 @@ export class QueuePartition implements GroupPartition, QueueCalls {
   }
 
   /** If the table does not come in time, `call` never runs, and the member tries again. */
-  #whenLoaded(call: (deliveries: JobDeliveries) => AcknowledgeOutcome): AcknowledgeOutcome {
+  #whenLoaded(member: Member, call: (deliveries: JobDeliveries) => AcknowledgeOutcome): AcknowledgeOutcome {
     this.wasUsed = true;
-    const attempt = () => (this.#deliveries === undefined ? (this.error ?? NOT_LEADER) : call(this.#deliveries));
+    const attempt = () =>
+      this.#deliveries === undefined ? (this.error ?? NOT_LEADER) : charged(member, this.#deliveries, call);
     if (this.#ready() !== undefined || this.error !== undefined) return attempt();
     return new Promise((resolve) => {
       const run = (): void => {
@@ -274,6 +277,19 @@ export class QueuePartition implements GroupPartition, QueueCalls {
     this.#runDeferred();
     return errorCode;
   }
+}
+
+/** Charges the member for the facts that `call` writes before it returns. */
+function charged<Result>(
+  { quota }: Member,
+  deliveries: JobDeliveries,
+  call: (deliveries: JobDeliveries) => Result,
+): Result {
+  const { ledger } = deliveries;
+  const before = ledger.factBytes;
+  const result = call(deliveries);
+  if (ledger.factBytes > before) quota?.charge(ledger.factBytes - before);
+  return result;
 }
 
 /** After an error the ledger loads again, here or on another broker. */

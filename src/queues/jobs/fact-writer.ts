@@ -25,6 +25,7 @@ interface Entry extends TableFact {
 /** A batch ends with the change or page that exceeds this. */
 export const FULL_BATCH_BYTES = 128 * 1024;
 const CHANGE_BYTES = 32;
+const EMPTY_BATCH_BYTES = 90;
 /** Too few in-sync replicas only delay the commit. */
 const LEADER_ONLY = 1;
 const COMMITTED = Promise.resolve(ErrorCode.NONE);
@@ -33,6 +34,8 @@ const CLOSED = Promise.resolve(ErrorCode.NOT_LEADER_OR_FOLLOWER);
 export class FactWriter {
   /** The first part of the latest complete snapshot. */
   snapshotOffset: Offset = -1;
+  /** Of all changes of jobs and schedules so far, also the pending ones. The size of a change is an estimate. */
+  factBytes = 0;
   readonly #source: Partition;
   readonly #wakeUp: WakeUp;
   readonly #listener: FactListener;
@@ -65,8 +68,13 @@ export class FactWriter {
     else {
       changes.push(next);
       const detailBytes = Buffer.byteLength(reason ?? '') + (progress?.length ?? 0) + (result?.length ?? 0);
-      this.#pending.at(-1)!.bytes += CHANGE_BYTES + detailBytes;
+      this.#addPendingBytes(CHANGE_BYTES + detailBytes);
     }
+  }
+
+  #addPendingBytes(bytes: number): void {
+    this.#pending.at(-1)!.bytes += bytes;
+    this.factBytes += bytes;
   }
 
   #entryFor(table: Table, holder: Holder | undefined): Entry {
@@ -75,13 +83,14 @@ export class FactWriter {
     if (open === undefined || open.bytes >= FULL_BATCH_BYTES) {
       open = { entries: [], bytes: 0 };
       this.#pending.push(open);
+      this.factBytes += EMPTY_BATCH_BYTES;
     }
     let entry = open.entries.at(-1);
     if (entry?.table !== table || (holder !== undefined && !isSameHolder(entry.holder ?? holder, holder))) {
       const { group } = table;
       entry = { table, group, event: TableEvent.changes, seed: null, indexedTo: 0, holder: null, changes: [] };
       open.entries.push(entry);
-      open.bytes += 2 * CHANGE_BYTES + (group?.length ?? 0) + (holder?.principal.length ?? 0);
+      this.#addPendingBytes(2 * CHANGE_BYTES + (group?.length ?? 0) + (holder?.principal.length ?? 0));
     }
     entry.indexedTo = table.indexedTo;
     entry.holder = holder ?? entry.holder;
@@ -133,6 +142,7 @@ export class FactWriter {
     }
     // A failed flush takes the log offline, which closes the ledger.
     outcome.durable?.catch(() => undefined);
+    if (schedules.length > 0) this.factBytes += bytes.length;
     if (snapshotPart === null) this.#listener.onAppended(bytes.length);
     // If a power failure took a begin, the group would begin again from share state that is ahead of the log.
     if (tables.some(({ event }) => event !== TableEvent.changes)) this.#flush();

@@ -288,6 +288,10 @@ export class JobLedger implements Ledger, LedgerParts {
     for (const table of this.state.all.values()) yield [this.state.groupIdOf(table), table];
   }
 
+  get factBytes(): number {
+    return this.writer.factBytes;
+  }
+
   committed(): Promise<ErrorCode> {
     return this.writer.committed();
   }

@@ -71,6 +71,8 @@ export interface JobTable {
 /** All tables of one partition, on its leader. */
 export interface Ledger {
   readonly source: Partition;
+  /** Grows at once by about the size in the log of each change of a job or schedule. Quotas count the difference. */
+  readonly factBytes: number;
   /** Without `begins`, a group gets a new table only if it has share state. */
   table(groupId: string, options: { readonly begins: boolean }): Promise<JobTable | ErrorCode | undefined>;
   tables(): Iterable<readonly [groupId: string | null, JobTable]>;

@@ -15,6 +15,7 @@ import type { Partition } from '../../replication/partition.ts';
 import type { AbortedTransaction, Log } from '../../storage/log/log.ts';
 import { mayHoldDelayed, passedOverIn } from '../delay/delayed-records.ts';
 import { InflationBudget } from '../delay/inflation-budget.ts';
+import type { WriteQuota } from '../write-quota.ts';
 import { needsWholeMember, separateCount } from './delivery-rules.ts';
 import type { KeyOrder } from './key-order.ts';
 import { ReadBatches } from './read-batches.ts';
@@ -26,6 +27,8 @@ export interface Member {
   readonly principal: string;
   /** On queues, its locks are stored, and it claims them after a disconnect or from a new leader. */
   readonly keepsLocks: boolean;
+  /** For the facts and dead letters that its requests cause. */
+  readonly quota?: WriteQuota | undefined;
 }
 
 /** What a fetch still asks for. An acquisition subtracts what it takes. */

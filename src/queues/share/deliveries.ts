@@ -11,6 +11,7 @@ import type { Offset } from '../../base/units.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { NO_DELIVERY_TIME, type StateBatch, type StoredShareState } from '../../coordinator/share/share-state-store.ts';
 import { MAX_PAUSE_MS } from '../../protocol/apis/delivery-failure.ts';
+import type { WriteQuota } from '../write-quota.ts';
 import {
   type AcknowledgementBatch,
   AcknowledgeType,
@@ -19,6 +20,7 @@ import {
   forEachRun,
   type ShareError,
 } from './acknowledgement-batches.ts';
+import type { Member } from './acquisition.ts';
 import { Alarm } from './alarm.ts';
 import type { DeadLetterWriter, DeadRange } from './dead-letters.ts';
 import { CLOSED, DISCONNECTED, EXPIRED, type Failure, failureOf, pauseAfterMs } from './delivery-rules.ts';
@@ -99,7 +101,7 @@ export class Deliveries {
   }
 
   /** Applies all batches, or none. They have passed `checkBatches`. */
-  acknowledge(memberId: string, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {
+  acknowledge({ memberId, quota }: Member, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {
     const settings = this.#dependencies.settings();
     for (const batch of batches) {
       const error = checkLocks(this.window, memberId, batch) ?? checkRenewal(batch, settings);
@@ -109,25 +111,31 @@ export class Deliveries {
     for (const batch of batches) {
       forEachRun(batch, (offsets, type) => {
         onlyRenews &&= type === AcknowledgeType.renew;
-        this.#apply(offsets, type, batch, settings);
+        this.#apply(offsets, type, batch, settings, quota);
       });
     }
     return onlyRenews ? undefined : this.writer.store();
   }
 
-  #apply(offsets: OffsetRange, type: number, batch: AcknowledgementBatch, settings: ShareGroupSettings): void {
+  #apply(
+    offsets: OffsetRange,
+    type: number,
+    batch: AcknowledgementBatch,
+    settings: ShareGroupSettings,
+    quota: WriteQuota | undefined,
+  ): void {
     const { window } = this;
     if (type === AcknowledgeType.accept) window.complete(offsets, RecordState.acknowledged);
     else if (type === AcknowledgeType.gap) window.complete(offsets, RecordState.archived);
     else if (type === AcknowledgeType.renew) window.renew(offsets, this.beginLock(settings));
     else if (type === AcknowledgeType.release && batch.unattempted === true) window.undoAcquire(offsets);
-    else this.#fail(window.slice(offsets.firstOffset, offsets.lastOffset), failureOf(type, batch));
+    else this.#fail(window.slice(offsets.firstOffset, offsets.lastOffset), failureOf(type, batch, quota));
   }
 
   /** Ends the locks of a member whose session has ended. */
-  releaseAll(memberId: string, cause: SessionEnd): void {
+  releaseAll({ memberId, quota }: Member, cause: SessionEnd): void {
     const held = this.window.select(RecordState.acquired, (range) => range.memberId === memberId);
-    this.#fail(held, cause === 'closed' ? CLOSED : DISCONNECTED);
+    this.#fail(held, { ...(cause === 'closed' ? CLOSED : DISCONNECTED), quota });
     void this.writer.store();
   }
 
@@ -165,7 +173,7 @@ export class Deliveries {
     }
   }
 
-  #giveUp(range: WindowRange, { kind, reason }: Failure): void {
+  #giveUp(range: WindowRange, { kind, reason, quota }: Failure): void {
     this.history.dead += sizeOf(range);
     if (!this.#dependencies.hasDeadLetters()) {
       this.window.complete(range, RecordState.archived);
@@ -175,7 +183,7 @@ export class Deliveries {
     const { firstOffset, lastOffset, deliveryCount } = range;
     const cause = kind === 'rejected' ? 'rejected' : 'delivery-limit';
     this.writer.afterStored(
-      () => void this.#writeDeadLetters({ firstOffset, lastOffset, deliveryCount, cause, reason }),
+      () => void this.#writeDeadLetters({ firstOffset, lastOffset, deliveryCount, cause, reason, quota }),
     );
   }
 

@@ -1,6 +1,7 @@
 /** How a delivery can fail, how long a failed record waits, and how many records a member gets together. */
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { MAX_PAUSE_MS, MAX_REASON_LENGTH } from '../../protocol/apis/delivery-failure.ts';
+import type { WriteQuota } from '../write-quota.ts';
 import { type AcknowledgementBatch, AcknowledgeType } from './acknowledgement-batches.ts';
 import { sizeOf, type WindowRange } from './share-window.ts';
 
@@ -17,6 +18,8 @@ export interface Failure {
   readonly reason?: string | undefined;
   /** Default: the pause of the group. */
   readonly pauseMs?: number | undefined;
+  /** It pays for a dead letter. */
+  readonly quota?: WriteQuota | undefined;
 }
 
 export const EXPIRED: Failure = {
@@ -30,12 +33,13 @@ export const DISCONNECTED: Failure = {
 export const CLOSED: Failure = { kind: 'returned', reason: 'The worker closed while it held the record.', pauseMs: 0 };
 
 /** `type` is release or reject. */
-export function failureOf(type: number, { failure }: AcknowledgementBatch): Failure {
+export function failureOf(type: number, { failure }: AcknowledgementBatch, quota: WriteQuota | undefined): Failure {
   const { pauseMs = -1, reason = null } = failure ?? {};
   return {
     kind: type === AcknowledgeType.reject ? 'rejected' : 'released',
     reason: reason?.slice(0, MAX_REASON_LENGTH),
     pauseMs: pauseMs < 0 ? undefined : pauseMs,
+    quota,
   };
 }
 

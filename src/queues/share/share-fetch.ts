@@ -1,8 +1,9 @@
 /**
  * The part of a ShareFetch request that acquires records, and waits if there are none.
  *
- * Waiting fetches are served in their order of arrival. A member above its quota gets its records together with the
- * throttle time, because they are already locked.
+ * Waiting fetches are served in their order of arrival. A member above its `consumer_byte_rate` gets its records together with
+ * the throttle time, because they are already locked. A member above its `producer_byte_rate` gets no records and no throttle
+ * time, because it must go on renewing and acknowledging those that it holds.
  */
 import { type Deadlines, type Expiring, NO_DEADLINE } from '../../base/scheduling/deadlines.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -32,6 +33,8 @@ export class ShareFetch implements WaitingFetch, Expiring {
   readonly #demand: Demand;
   readonly #wait: ShareFetchWait;
   #stopWaiting: (() => void) | undefined;
+  /** The wait ends no later than the pause that the member had at its start. */
+  #waitsForQuota = false;
 
   constructor(targets: readonly FetchTarget[], demand: Demand, wait: ShareFetchWait) {
     this.#targets = targets;
@@ -64,7 +67,9 @@ export class ShareFetch implements WaitingFetch, Expiring {
     return new Promise((resolve) => {
       const stopListening = cancellation.onCancel(() => this.cancel());
       for (const { shared } of this.#targets) shared.waiting.add(this);
-      deadlines.addAfter(this, maxWaitMs);
+      const pauseMs = this.#pauseMs;
+      this.#waitsForQuota = pauseMs > 0;
+      deadlines.addAfter(this, Math.min(maxWaitMs, pauseMs || Infinity));
       this.#stopWaiting = () => {
         stopListening();
         for (const { shared } of this.#targets) shared.waiting.delete(this);
@@ -74,8 +79,13 @@ export class ShareFetch implements WaitingFetch, Expiring {
     });
   }
 
+  get #pauseMs(): number {
+    return this.#demand.member.quota?.pauseMs ?? 0;
+  }
+
+  /** Nothing signals the end of a pause that has begun during the wait. So the member must fetch again. */
   retry(): void {
-    if (this.#attempt(false)) this.cancel();
+    if (this.#attempt(false) || (!this.#waitsForQuota && this.#pauseMs > 0)) this.cancel();
   }
 
   expire(): void {
@@ -92,7 +102,7 @@ export class ShareFetch implements WaitingFetch, Expiring {
   /** Returns whether there is something to respond with. A lasting error of one partition does not end the wait for the others. */
   #attempt(isLast: boolean): boolean {
     const demand = this.#demand;
-    if (isLast || this.#hasMinBytes()) {
+    if (this.#pauseMs === 0 && (isLast || this.#hasMinBytes())) {
       for (const target of this.#choose()) {
         if (demand.maxRecords <= 0 || demand.maxBytes <= 0) break;
         const outcome = target.error === undefined ? target.shared.acquire(demand) : undefined;

@@ -177,15 +177,15 @@ export class SharePartition implements GroupPartition, SuspectCalls {
     return read.ok ? Math.min(read.availableBytes ?? maxBytes, maxBytes) : maxBytes;
   }
 
-  acknowledge({ memberId }: Member, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {
+  acknowledge(member: Member, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {
     this.wasUsed = true;
     if (this.#deliveries === undefined) return NOT_DELIVERED;
     this.waiting.wake();
-    return this.#deliveries.acknowledge(memberId, batches);
+    return this.#deliveries.acknowledge(member, batches);
   }
 
-  releaseAll({ memberId }: Member, cause: SessionEnd): void {
-    this.#deliveries?.releaseAll(memberId, cause);
+  releaseAll(member: Member, cause: SessionEnd): void {
+    this.#deliveries?.releaseAll(member, cause);
     this.waiting.wake();
   }
 

@@ -75,6 +75,7 @@ export class TestQueue {
   writes = 0;
   /** Of all members. */
   keepsLocks = false;
+  quota: Member['quota'];
   readonly lost: LostJobs = [];
   fetchedBytes = 0;
   readonly ledgers: JobLedgers;
@@ -174,7 +175,7 @@ export class TestQueue {
   }
 
   member(memberId: string): Member {
-    return { memberId, principal: 'User:worker', keepsLocks: this.keepsLocks };
+    return { memberId, principal: 'User:worker', keepsLocks: this.keepsLocks, quota: this.quota };
   }
 
   shared(partition = 0): GroupPartition {

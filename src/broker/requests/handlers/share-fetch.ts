@@ -9,7 +9,9 @@ import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { type ShareError, shareError } from '../../../queues/share/acknowledgement-batches.ts';
 import type { Member } from '../../../queues/share/acquisition.ts';
 import { type FetchTarget, ShareFetch } from '../../../queues/share/share-fetch.ts';
+import { keptClientId } from '../../quotas/client-quotas.ts';
 import type { BrokerServices } from '../../services.ts';
+import { principalOf } from '../connection-principal.ts';
 import { handler, type RequestContext } from '../handler.ts';
 import {
   checkMember,
@@ -57,14 +59,16 @@ function checkRequest(request: ShareFetchRequest): ShareError | undefined {
 
 /** Each partition that the request names joins the session, even if it only carries acknowledgements. */
 function sessionOf(
-  { queues }: BrokerServices,
+  { queues, clientQuotas }: BrokerServices,
   { groupId, memberId }: ShareMember,
   { shareSessionEpoch: epoch, topics, forgottenTopicsData, keepsLocks }: ShareFetchRequest,
-  { connection }: RequestContext,
+  { connection, header }: RequestContext,
 ): ShareSession | ShareError {
+  const quota = () =>
+    clientQuotas.writeQuotaOf({ user: principalOf(connection).name, clientId: keptClientId(header.clientId) });
   const session =
     epoch === OPENING_EPOCH
-      ? queues.sessions.open(groupId, memberId, connection, keepsLocks)
+      ? queues.sessions.open(groupId, memberId, connection, keepsLocks, quota())
       : queues.sessions.resume(groupId, memberId, epoch, connection);
   if (isError(session) || epoch === CLOSING_EPOCH) return session;
   for (const { topicId, partitions } of topics) {
