@@ -75,6 +75,13 @@ export function shownJob(job: JobInfo<Buffer, unknown>) {
   };
 }
 
-export function shownSchedule({ name, cron, timeZone, everyMs, nextAt }: ScheduleInfo) {
-  return { name, cron: cron ?? null, timeZone: timeZone ?? null, everyMs: everyMs ?? null, nextAt };
+export function shownSchedule({ name, cron, timeZone, everyMs, nextAt, problem }: ScheduleInfo) {
+  return {
+    name,
+    cron: cron ?? null,
+    timeZone: timeZone ?? null,
+    everyMs: everyMs ?? null,
+    nextAt,
+    problem: problem ?? null,
+  };
 }

@@ -8,6 +8,7 @@ import { ProblemMonitor } from '../broker/features/problem-monitor.ts';
 import type { FrameHandler } from '../broker/requests/internal-requests.ts';
 import { beginTable } from '../broker/requests/queue-offsets.ts';
 import { ShareSessions } from '../broker/requests/share-sessions.ts';
+import { scheduleUserOf } from '../broker/schedule-users.ts';
 import type { BrokerServices, FeatureServices } from '../broker/services.ts';
 import { QUEUE_FEATURE } from '../config/queues.ts';
 import { TIER_FEATURE } from '../config/remote-log-topic.ts';
@@ -127,6 +128,7 @@ function createQueues(node: NodeContext, core: Core) {
     settingsOf,
     memory: stateLimits.jobTables,
     states: shareStates,
+    scheduleUserOf: (owner, topic) => scheduleUserOf(core, owner, topic),
     hasOffsetReset: (groupId) => groupConfigs(groupId).has('share.auto.offset.reset'),
   });
   const permits = new Permits({ clock, random, image, replicas, ledgers, settingsOf, brokers: node.nodes.brokers });

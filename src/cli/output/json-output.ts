@@ -591,7 +591,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   'queues result': value({ queue: 'string', id: 'string', result: 'json' }),
   'queues cancel': value({ queue: 'string', id: 'string' }),
   'queues schedules': value([
-    { name: 'string', cron: 'string?', timeZone: 'string?', everyMs: 'number?', nextAt: 'number' },
+    { name: 'string', cron: 'string?', timeZone: 'string?', everyMs: 'number?', nextAt: 'number', problem: 'string?' },
   ]),
   'queues schedule': value({ queue: 'string', name: 'string' }),
   'queues unschedule': value({ queue: 'string', name: 'string' }),

@@ -206,6 +206,8 @@ export interface ScheduleInfo {
   readonly everyMs?: number;
   /** Milliseconds since the epoch. */
   readonly nextAt: number;
+  /** Set while it skips its times, because the user who declared it lacks Write or is above a quota. */
+  readonly problem?: string;
 }
 
 export interface ProcessOptions<V> {

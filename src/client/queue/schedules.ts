@@ -60,9 +60,10 @@ export async function removeSchedule(leaders: QueueLeaders, name: string): Promi
 
 export async function listSchedules(leaders: QueueLeaders): Promise<ScheduleInfo[]> {
   const { schedules } = await leaders.ask(PARTITION, { action: JobAction.schedules });
-  return schedules.map(({ name, cron, timeZone, everyMs, nextMs: nextAt }) =>
-    cron === null ? { name, everyMs, nextAt } : { name, cron, timeZone: timeZone ?? 'UTC', nextAt },
-  );
+  return schedules.map(({ name, cron, timeZone, everyMs, nextMs: nextAt, problem }) => {
+    const info = cron === null ? { name, everyMs, nextAt } : { name, cron, timeZone: timeZone ?? 'UTC', nextAt };
+    return problem === null ? info : { ...info, problem };
+  });
 }
 
 async function serializeJob<V>(cluster: Cluster, by: Serializer<V>, job: JobRecord<V>): Promise<ProducerRecord> {

@@ -1090,6 +1090,8 @@ export interface QueueSchedule {
   readonly timeZone: string | null;
   readonly everyMs: number | null;
   readonly nextAt: number;
+  /** Why it skips its times. */
+  readonly problem: string | null;
 }
 
 /** POST /api/queues/:id/schedules */

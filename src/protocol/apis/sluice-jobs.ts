@@ -100,7 +100,12 @@ const response = message('SluiceJobsResponse', '0', '0+', {
   errorCode: int16('0+'),
   errorMessage: string('0+', NULLABLE),
   jobs: array('0+', JOB),
-  schedules: array('0+', { ...SCHEDULE, nextMs: int64('0+') }),
+  schedules: array('0+', {
+    ...SCHEDULE,
+    nextMs: int64('0+'),
+    /** Why its times get no job, if the rights or the quota of its user are the cause. */
+    problem: string('0+', { ...NULLABLE, tag: 0 }),
+  }),
   offset: int64('0+', { default: -1 }),
   count: int64('0+', { default: 0 }),
   waitMs: int32('0+', { default: 0 }),

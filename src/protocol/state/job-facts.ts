@@ -32,6 +32,8 @@ const SCHEDULE = {
   lastMs: int64('0+'),
   /** A batch of one record. Null removes the schedule. */
   record: bytes('0+', OPTIONAL),
+  /** The client that has declared it last. Null if a release without this field has stored the schedule. */
+  owner: struct('0+', { principal: string('0+'), host: string('0+'), clientId: string('0+') }, { ...OPTIONAL, tag: 0 }),
 };
 
 export const TableEvent = { changes: 0, begin: 1, takeUnnamed: 2, reset: 3, forget: 4, catchUp: 5 } as const;
@@ -95,4 +97,5 @@ export type TableFact = JobFacts['tables'][number];
 export type ChangeFact = TableFact['changes'][number];
 export type Seed = NonNullable<TableFact['seed']>;
 export type ScheduleFact = JobFacts['schedules'][number];
+export type ScheduleOwner = NonNullable<ScheduleFact['owner']>;
 export type SnapshotItem = Partial<NonNullable<JobFacts['snapshotPart']>['items'][number]>;

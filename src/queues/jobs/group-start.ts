@@ -1,14 +1,13 @@
 /** Where a group without a table begins: at its share state, or else by `share.auto.offset.reset`. */
-import type { Logger } from '../../base/logging/logger.ts';
 import type { Offset } from '../../base/units.ts';
 import { NO_START_OFFSET, type ShareStateStore, type StateBatch } from '../../coordinator/share/share-state-store.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { errorForMember } from '../share/state-writer.ts';
+import type { SchedulesDependencies } from './schedules.ts';
 import type { TablesDependencies } from './tables.ts';
 
-export interface GroupStartDependencies extends TablesDependencies {
-  readonly logger?: Logger;
+export interface GroupStartDependencies extends TablesDependencies, SchedulesDependencies {
   readonly states: Pick<ShareStateStore, 'read' | 'readSummary' | 'write'>;
   /** Whether the group has set `share.auto.offset.reset`. If not, the group with the topic's name gets all jobs. */
   readonly hasOffsetReset?: (groupId: string) => boolean;

@@ -69,7 +69,14 @@ function randomStep(queue: TestLedger, random: Random): unknown {
     () => ledger.snapshots.write(),
     () => (random.below(2) ? ledger.forget(group) : ledger.reset(group, random.below(source.highWatermark))),
     () =>
-      ledger.schedules.declare({ name: 's', cron: null, timeZone: null, everyMs: 1000, record: queue.batchOf([{}]) }),
+      ledger.schedules.declare({
+        name: 's',
+        cron: null,
+        owner: null,
+        timeZone: null,
+        everyMs: 1000,
+        record: queue.batchOf([{}]),
+      }),
     () => ledger.schedules.remove('s'),
     () => queue.pass(1000),
     () => queue.reload(),

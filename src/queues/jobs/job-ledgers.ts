@@ -9,6 +9,7 @@ import type { Partition } from '../../replication/partition.ts';
 import type { GroupStartDependencies } from './group-start.ts';
 import { JobLedger } from './job-ledger.ts';
 import type { Ledgers } from './ledger-types.ts';
+import type { Hindrance } from './schedules.ts';
 import { ROW_BYTES } from './tables.ts';
 
 interface Entry {
@@ -42,6 +43,21 @@ const LATE: ProblemKind = {
   severity: 'warning',
   summary: 'Schedules cannot add their jobs',
   remedy: 'Solve the problems of these partitions first. The leader tries again.',
+};
+const HELD_BACK: Readonly<Record<Hindrance['cause'], ProblemKind>> = {
+  rights: {
+    check: 'schedule-rights',
+    severity: 'warning',
+    summary: 'Schedules add no jobs, because their users may not write to the queue',
+    remedy:
+      'Give the user Write on the topic, declare the schedule again as a user who has it, or remove the schedule.',
+  },
+  quota: {
+    check: 'schedule-quota',
+    severity: 'warning',
+    summary: 'Schedules skip times, because their users are above producer_byte_rate',
+    remedy: 'Raise the quota with "sluice quotas set", or declare smaller or fewer jobs.',
+  },
 };
 
 export class JobLedgers implements Ledgers {
@@ -125,6 +141,8 @@ export class JobLedgers implements Ledgers {
         yield { kind: NO_JOBS, subject, failure: { message: 'the disk is full' } };
       const { problem } = ledger.schedules;
       if (problem !== undefined) yield { kind: LATE, subject, failure: { message: problem } };
+      for (const [name, { cause, message }] of ledger.schedules.hindrances())
+        yield { kind: HELD_BACK[cause], subject: `schedule ${name} of ${topic}`, failure: { message } };
       for (const [group, { isFull }] of ledger.tables()) {
         if (!isFull) continue;
         const message = group === null ? 'no group takes its jobs' : `group ${group} has too many jobs`;

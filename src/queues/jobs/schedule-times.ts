@@ -63,7 +63,11 @@ function onceInZone(nextLocal: NextTime, timeZone: string): NextTime {
 
 /** The first time from `dueMs` on that still gets a job. */
 export function skipMissed(next: NextTime, dueMs: Timestamp, nowMs: Timestamp): Timestamp {
-  const oldMs = nowMs - CATCH_UP_MS;
+  return latestTime(next, dueMs, nowMs - CATCH_UP_MS);
+}
+
+/** The last time from `dueMs` up to `oldMs`, or `dueMs` if that is later. */
+export function latestTime(next: NextTime, dueMs: Timestamp, oldMs: Timestamp): Timestamp {
   let latest = dueMs;
   // No time lies between `high` and `oldMs`.
   for (let high = oldMs; latest < high; ) {

@@ -14,6 +14,7 @@ function declare(queue: TestLedger, when: Partial<Declaration>): string | undefi
     cron: null,
     timeZone: null,
     everyMs: 0,
+    owner: null,
     record: queue.batchOf([{}]),
     ...when,
   });
@@ -90,4 +91,55 @@ it('tries one schedule a second while the partition refuses jobs', (t) =>
     append.mock.restore();
     await queue.pass(1000);
     assert.equal(timesOfJobs(queue).length, 3);
+  }));
+
+const ownerOf = (user: string) => ({ principal: `User:${user}`, host: '10.0.0.1', clientId: 'app' });
+const checksOf = (queue: TestLedger): string[] => [...queue.ledgers.problems()].map(({ kind }) => kind.check);
+
+for (const [remedy, apply] of [
+  ['it has the right again', (queue) => queue.denied.clear()],
+  ['another user declares it', (queue) => declare(queue, { everyMs: MINUTE, owner: ownerOf('bob') })],
+] satisfies [string, (queue: TestLedger) => unknown][]) {
+  it(`adds no jobs for a user without Write under any leader, and one for the latest time when ${remedy}`, () =>
+    withLedger({}, async (queue) => {
+      queue.clock.jumpWall(Date.parse('2027-01-01T10:00Z') - queue.clock.wallMs());
+      declare(queue, { everyMs: MINUTE, owner: ownerOf('alice') });
+      await queue.pass(MINUTE);
+      queue.denied.add('User:alice');
+      assert.deepEqual(checksOf(queue), ['schedule-rights']);
+      await queue.reload();
+      await queue.pass(2 * MINUTE);
+      await queue.settle(queue.ledger.snapshots.write());
+      await queue.reload();
+      await queue.pass(2 * MINUTE);
+      assert.match(queue.ledger.schedules.list()[0]!.problem!, /User:alice from 10.0.0.1 lacks Write/);
+      apply(queue);
+      await queue.pass(1000);
+      assert.deepEqual([timesOfJobs(queue), checksOf(queue)], [['10:01', '10:05'], []]);
+    }));
+}
+
+it('runs a schedule of an earlier release, which has no owner, until a user declares it', () =>
+  withLedger({}, async (queue) => {
+    queue.denied.add('User:alice');
+    declare(queue, { everyMs: MINUTE, owner: null });
+    await queue.reload();
+    await queue.pass(MINUTE);
+    declare(queue, { everyMs: MINUTE, owner: ownerOf('alice') });
+    await queue.pass(MINUTE);
+    assert.equal(timesOfJobs(queue).length, 1);
+  }));
+
+it('lets the schedules of a user above its quota take turns with their latest times, and others run on time', () =>
+  withLedger({}, async (queue) => {
+    queue.pauseMs = 3000;
+    for (const name of 'abc') declare(queue, { name, everyMs: 1000, owner: ownerOf('alice') });
+    declare(queue, { name: 'other', everyMs: 1000 });
+    for (let second = 0; second < 27; second++) await queue.pass(1000);
+    const jobs = queue.batches().flatMap((each) => scheduledTimesIn(each, 0));
+    const limited = jobs.filter(({ name }) => name !== 'other');
+    assert.deepEqual([limited.map(({ name }) => name).join(''), jobs.length - limited.length], ['abcabcabc', 27]);
+    assert.ok(queue.clock.wallMs() - limited.at(-1)!.atMs <= 4000);
+    assert.ok(checksOf(queue).includes('schedule-quota'));
+    assert.deepEqual(queue.logger.warnings(), []);
   }));

@@ -1,27 +1,55 @@
-/** Adds a job at each time of a schedule. The job itself records its time, so a new leader neither repeats nor skips one. */
+/**
+ * Adds a job at each time of a schedule. The job itself records its time, so a new leader neither repeats nor skips one.
+ *
+ * The jobs are written for the schedule's owner. While the owner lacks the right or is above its quota, the schedule is held
+ * back. Afterwards only its latest time gets a job, so nothing piles up.
+ */
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { MAX_JOB_ID_BYTES, MAX_SCHEDULE_BYTES, MAX_SCHEDULES } from '../../protocol/apis/job-limits.ts';
 import { errorName } from '../../protocol/error-codes.ts';
-import type { ScheduleFact, SnapshotItem } from '../../protocol/state/job-facts.ts';
+import type { ScheduleFact, ScheduleOwner, SnapshotItem } from '../../protocol/state/job-facts.ts';
 import { BatchWriter, buildBatch } from '../../records/builder.ts';
 import { DELIVER_AT_HEADER, SCHEDULED_SEQUENCE } from '../../records/delivery-time.ts';
 import { JOB_ID_HEADER, JOB_SCHEDULED_HEADER, type JobHeaders, jobHeadersOf } from '../../records/job-headers.ts';
 import { openRecords, readRecords } from '../../records/reader.ts';
 import { ALL_REPLICAS } from '../../replication/acknowledgements.ts';
 import type { Partition } from '../../replication/partition.ts';
+import type { WriteQuota } from '../write-quota.ts';
 import type { FactWriter } from './fact-writer.ts';
-import { type NextTime, skipMissed, timesOf } from './schedule-times.ts';
+import { latestTime, type NextTime, skipMissed, timesOf } from './schedule-times.ts';
 
 export type ScheduledTime = NonNullable<JobHeaders['scheduled']>;
 export type Declaration = Omit<ScheduleFact, 'lastMs'>;
 
+export interface SchedulesDependencies {
+  readonly logger?: Logger;
+  /** Default: every owner may write, and has no quota. */
+  readonly scheduleUserOf?: (owner: ScheduleOwner, topic: string) => ScheduleUser;
+}
+
+export interface ScheduleUser {
+  readonly quota: WriteQuota;
+  mayWrite(): boolean;
+}
+
+export interface Hindrance {
+  readonly cause: 'rights' | 'quota';
+  readonly message: string;
+}
+
 interface Schedule extends ScheduleFact {
+  /** The schedules of one owner share it, so that they pause together like one producer. */
+  readonly user: ScheduleUser | undefined;
+  /** It was due and could not add its job. */
+  isHeldBack?: boolean | undefined;
   /** Both are computed on first use. */
   next?: NextTime;
   nextMs?: Timestamp | undefined;
+  /** The time after `nextMs`, once it was needed. A time zone makes it expensive. */
+  secondMs?: Timestamp | undefined;
 }
 
 /** How soon a jump of the clock is noticed, and a refused job is tried again. */
@@ -36,24 +64,24 @@ export class Schedules {
   readonly #source: Partition;
   readonly #clock: Clock;
   readonly #writer: FactWriter;
-  readonly #logger: Logger | undefined;
+  readonly #dependencies: SchedulesDependencies;
   readonly #byName = new Map<string, Schedule>();
   #timer: Timer | undefined;
 
-  constructor(source: Partition, clock: Clock, writer: FactWriter, logger?: Logger) {
+  constructor(source: Partition, clock: Clock, writer: FactWriter, dependencies: SchedulesDependencies) {
     this.#source = source;
     this.#clock = clock;
     this.#writer = writer;
-    this.#logger = logger;
+    this.#dependencies = dependencies;
   }
 
   get isEmpty(): boolean {
     return this.#byName.size === 0;
   }
 
-  /** Returns why it is refused. The same declaration again changes nothing, and other times count from now. */
+  /** Returns why it is refused. The same declaration again changes only the owner, and other times count from now. */
   declare(declaration: Declaration): string | undefined {
-    const { name, cron, timeZone, everyMs } = declaration;
+    const { name, cron, timeZone, everyMs, owner } = declaration;
     if (name === '' || Buffer.byteLength(name) > MAX_JOB_ID_BYTES)
       return `its name must have 1 to ${MAX_JOB_ID_BYTES} bytes`;
     const known = this.#byName.get(name);
@@ -68,7 +96,8 @@ export class Schedules {
     } catch (error) {
       return messageOf(error);
     }
-    if (!hasSameTimes || !record.equals(known.record!)) this.#store({ name, cron, timeZone, everyMs, lastMs, record });
+    if (!hasSameTimes || !record.equals(known.record!) || !isSameOwner(owner, known.owner))
+      this.#store({ name, cron, timeZone, everyMs, lastMs, record, owner });
     return undefined;
   }
 
@@ -85,16 +114,47 @@ export class Schedules {
   }
 
   /** `nextMs` is -1 if there is no next time. */
-  list(): (Declaration & { readonly nextMs: Timestamp })[] {
+  list(): (Declaration & { readonly nextMs: Timestamp; readonly problem: string | null })[] {
     return [...this.#byName.values()].map((each) => ({
       ...each,
       nextMs: nextMsOf(each) < Infinity ? nextMsOf(each) : -1,
+      problem: this.#hindranceOf(each)?.message ?? null,
     }));
+  }
+
+  *hindrances(): Generator<readonly [name: string, Hindrance]> {
+    for (const schedule of this.#byName.values()) {
+      const hindrance = this.#hindranceOf(schedule);
+      if (hindrance !== undefined) yield [schedule.name, hindrance];
+    }
+  }
+
+  /** A missing right shows before the next time is due. A quota shows only if it costs a time, and not if a job is merely late. */
+  #hindranceOf(schedule: Schedule): Hindrance | undefined {
+    const { owner, user, isHeldBack } = schedule;
+    if (owner === null || user === undefined) return undefined;
+    const { principal, host } = owner;
+    if (!user.mayWrite())
+      return { cause: 'rights', message: `${principal} from ${host} lacks Write on the topic ${this.#source.topic}` };
+    const { pauseMs } = user.quota;
+    if (!isHeldBack || pauseMs === 0) return undefined;
+    schedule.secondMs ??= timesOfSchedule(schedule)(nextMsOf(schedule));
+    const skips = schedule.secondMs <= this.#clock.wallMs() + pauseMs;
+    return skips ? { cause: 'quota', message: `${principal} is above its producer_byte_rate` } : undefined;
   }
 
   apply(fact: ScheduleFact): void {
     if (fact.record === null) this.#byName.delete(fact.name);
-    else this.#byName.set(fact.name, { ...fact, record: Buffer.from(fact.record) });
+    else {
+      const [user, isHeldBack] = [this.#userOf(fact.owner), this.#byName.get(fact.name)?.isHeldBack];
+      this.#byName.set(fact.name, { ...fact, record: Buffer.from(fact.record), user, isHeldBack });
+    }
+  }
+
+  #userOf(owner: ScheduleOwner | null): ScheduleUser | undefined {
+    if (owner === null) return undefined;
+    for (const other of this.#byName.values()) if (isSameOwner(other.owner, owner)) return other.user;
+    return this.#dependencies.scheduleUserOf?.(owner, this.#source.topic);
   }
 
   noteJob({ name, atMs }: ScheduledTime): void {
@@ -115,10 +175,13 @@ export class Schedules {
     const nowMs = this.#clock.wallMs();
     let sleepMs = MAX_SLEEP_MS;
     let jobs = 0;
-    for (const schedule of this.#byName.values()) {
+    for (const schedule of this.#inOrderOfTurn()) {
       try {
-        if (jobs < MAX_JOBS_IN_TURN && nextMsOf(schedule) <= nowMs) jobs += this.#addJobs(schedule, nowMs);
-        sleepMs = Math.min(sleepMs, nextMsOf(schedule) - nowMs);
+        const isDue = nextMsOf(schedule) <= nowMs;
+        const heldMs = isDue ? heldBackMs(schedule) : 0;
+        if (heldMs > 0) schedule.isHeldBack = true;
+        else if (isDue && jobs < MAX_JOBS_IN_TURN) jobs += this.#addJobs(schedule, nowMs);
+        sleepMs = Math.min(sleepMs, heldMs || nextMsOf(schedule) - nowMs);
       } catch (error) {
         this.problem = `schedule ${schedule.name}: ${messageOf(error)}`;
         // The partition would refuse the others too, and their missed times are expensive to compute.
@@ -129,12 +192,20 @@ export class Schedules {
       this.#timer = this.#clock.after(Math.max(1, sleepMs), this.run, { keepsProcessAlive: false });
   };
 
+  /** Those that have waited longest come first. Otherwise the first schedule of an owner could use up the quota each time. */
+  #inOrderOfTurn(): Schedule[] {
+    const all = [...this.#byName.values()];
+    const heldBack = all.filter(({ isHeldBack }) => isHeldBack).sort((a, b) => a.lastMs - b.lastMs);
+    return heldBack.length === 0 ? all : heldBack.concat(all.filter(({ isHeldBack }) => !isHeldBack));
+  }
+
   #addJobs(schedule: Schedule, nowMs: Timestamp): number {
     const { key, value, headers } = [...readRecords(schedule.record!, 0)][0]!;
     const jobs = new BatchWriter();
     let { lastMs } = schedule;
     const dueMs = nextMsOf(schedule);
-    const firstMs = skipMissed(schedule.next!, dueMs, nowMs);
+    const { isHeldBack, user } = schedule;
+    const firstMs = (isHeldBack ? latestTime : skipMissed)(schedule.next!, dueMs, nowMs);
     let atMs = firstMs;
     for (
       ;
@@ -147,16 +218,16 @@ export class Schedules {
       ]);
       lastMs = atMs;
     }
-    const outcome = this.#source.append(
-      jobs.finish({ baseSequence: SCHEDULED_SEQUENCE }),
-      { origin: 'coordinator' },
-      ALL_REPLICAS,
-    );
+    const bytes = jobs.finish({ baseSequence: SCHEDULED_SEQUENCE });
+    const outcome = this.#source.append(bytes, { origin: 'coordinator' }, ALL_REPLICAS);
     if (!outcome.ok) throw new SluiceError(errorName(outcome.errorCode), outcome.message);
     // A failed write or flush closes the ledger.
     outcome.durable?.catch(() => undefined);
-    if (firstMs > dueMs) {
-      this.#logger?.warn('A schedule has missed times that get no job', {
+    user?.quota.charge(bytes.length);
+    schedule.isHeldBack = false;
+    // `hindrances` reports the times that a held schedule skips, without a line for each job.
+    if (firstMs > dueMs && !isHeldBack) {
+      this.#dependencies.logger?.warn('A schedule has missed times that get no job', {
         topic: this.#source.log.topic,
         schedule: schedule.name,
         from: new Date(dueMs).toISOString(),
@@ -165,6 +236,7 @@ export class Schedules {
     }
     schedule.lastMs = lastMs;
     schedule.nextMs = atMs;
+    schedule.secondMs = undefined;
     return jobs.count;
   }
 
@@ -174,10 +246,24 @@ export class Schedules {
   }
 }
 
-function nextMsOf(schedule: Schedule): Timestamp {
+function timesOfSchedule(schedule: Schedule): NextTime {
   schedule.next ??= timesOf(schedule);
-  schedule.nextMs ??= schedule.next(schedule.lastMs);
+  return schedule.next;
+}
+
+function nextMsOf(schedule: Schedule): Timestamp {
+  schedule.nextMs ??= timesOfSchedule(schedule)(schedule.lastMs);
   return schedule.nextMs;
+}
+
+/** 0 if the schedule may add a job now. Otherwise when to look again. */
+function heldBackMs({ user }: Schedule): number {
+  if (user === undefined) return 0;
+  return user.mayWrite() ? user.quota.pauseMs : MAX_SLEEP_MS;
+}
+
+function isSameOwner(a: ScheduleOwner | null, b: ScheduleOwner | null): boolean {
+  return a?.principal === b?.principal && a?.host === b?.host && a?.clientId === b?.clientId;
 }
 
 /** Equal jobs have equal bytes, whenever they were declared. */

@@ -163,6 +163,8 @@ function inParts(items: readonly SnapshotItem[]): { readonly parts: SnapshotItem
     }
     parts.at(-1)!.push(item);
     bytes += ITEM_BYTES * (1 + (item.table?.seed.stateBatches.length ?? 0)) + (item.schedule?.record?.length ?? 0);
+    const { principal = '', host = '', clientId = '' } = item.schedule?.owner ?? {};
+    bytes += principal.length + host.length + clientId.length;
     for (const column of item.page?.columns ?? []) bytes += column.length;
   }
   return { parts, bytes };

@@ -14,6 +14,7 @@ import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
 import { newLog, testDependencies, withDirectory } from '../../storage/log/log.test-support.ts';
 import type { LogConfig, QueueConfig } from '../../storage/log/log-config.ts';
 import { visitBatches } from '../delay/visit-batches.ts';
+import { TestQuota } from '../write-quota.test-support.ts';
 import { addJobs } from './add-jobs.ts';
 import type { JobLedger } from './job-ledger.ts';
 import { JobLedgers } from './job-ledgers.ts';
@@ -50,6 +51,10 @@ export class TestLedger {
     take: (): boolean => true,
     noteFull: (): void => undefined,
   };
+  /** The principals that may not write. */
+  readonly denied = new Set<string>();
+  /** How long a schedule's owner pauses after each write. */
+  pauseMs = 0;
   ledger!: JobLedger;
   shareState: StoredShareState = { stateEpoch: 1, startOffset: -1, stateBatches: [] };
   /** Of the leader that has written the share state. */
@@ -66,6 +71,10 @@ export class TestLedger {
     );
     this.ledgers = new JobLedgers({
       logger: this.logger,
+      scheduleUserOf: ({ principal }) => ({
+        quota: new TestQuota(clock, () => this.pauseMs),
+        mayWrite: () => !this.denied.has(principal),
+      }),
       clock,
       settingsOf: (groupId) =>
         ({

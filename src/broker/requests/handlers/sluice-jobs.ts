@@ -9,6 +9,8 @@ import { JobQueries } from '../../../queues/jobs/job-queries.ts';
 import { ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
 import { WAITING_REQUEST_BYTES } from '../../admission/waiting-memory.ts';
+import { throttleOnArrival } from '../../quotas/throttle-response.ts';
+import { scheduleOwnerOf } from '../../schedule-users.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler, type RequestContext } from '../handler.ts';
 import { findLedger, readFailure } from '../job-requests.ts';
@@ -92,19 +94,28 @@ async function act(call: Call): Promise<Result> {
     case JobAction.schedules:
       return { schedules: ledger.schedules.list() };
     case JobAction.cancel: {
-      const count = queries.cancel(ids);
+      const count = charged(call, () => queries.cancel(ids));
       const errorMessage = 'the job waits behind a full queue or an open transaction';
       return count === undefined ? { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, errorMessage } : { count };
     }
     case JobAction.schedule:
       return declare(call);
     case JobAction.unschedule:
-      return { count: ids.filter((name) => ledger.schedules.remove(name)).length };
+      return { count: charged(call, () => ids.filter((name) => ledger.schedules.remove(name))).length };
     case JobAction.rewind:
       return { errorCode: await ledger.rewind(groupId, offset) };
     default:
       return invalid(`the action ${action} is unknown`);
   }
+}
+
+/** Counts the facts that `change` writes like the bytes of a Produce. A small request can write many. */
+function charged<Outcome>({ ledger, context: { connection, usage } }: Call, change: () => Outcome): Outcome {
+  const before = ledger.factBytes;
+  const outcome = change();
+  if (usage !== undefined && ledger.factBytes > before)
+    throttleOnArrival(connection, usage, usage.countProduced(ledger.factBytes - before));
+  return outcome;
 }
 
 async function waitForJobs({ services, request, context, ledger, queries }: Call): Promise<void> {
@@ -123,7 +134,9 @@ async function waitForJobs({ services, request, context, ledger, queries }: Call
   memory.release(bytes);
 }
 
-async function declare({ services: { topicSchemas }, request, ledger }: Call): Promise<Result> {
+async function declare(call: Call): Promise<Result> {
+  const { request, context, ledger } = call;
+  const { topicSchemas } = call.services;
   const { schedule, partition, topic } = request;
   if (schedule === null || partition !== 0) return invalid('partition 0 takes the schedules of a queue');
   const demand = topicSchemas.demandOf(topic);
@@ -131,7 +144,7 @@ async function declare({ services: { topicSchemas }, request, ledger }: Call): P
     demand === null ? [] : await topicSchemas.check([{ target: ledger.source, demand, records: schedule.record }]);
   if (refused !== undefined) return { errorCode: refused.errorCode, errorMessage: refused.message };
   if (ledger.isClosed) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
-  const problem = ledger.schedules.declare(schedule);
+  const problem = charged(call, () => ledger.schedules.declare({ ...schedule, owner: scheduleOwnerOf(context) }));
   return problem === undefined ? {} : invalid(`the schedule is invalid: ${problem}`);
 }
 

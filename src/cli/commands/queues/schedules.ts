@@ -19,8 +19,13 @@ export async function printSchedules(queue: string, flags: QueueFlags): Promise<
   const schedules = (await onQueue(queue, flags, (jobs) => jobs.schedules())).map(shownSchedule);
   if (flags.json) return printJson(schedules);
   if (schedules.length === 0) return printMessage(visibleText(`${queue} has no schedules.`));
-  const rows = schedules.map(({ name, cron, timeZone, everyMs, nextAt }) => {
-    return { name, when: cron ?? `every ${everyMs! / 1000} s`, timeZone, next: formatInstant(nextAt) };
+  const rows = schedules.map(({ name, cron, timeZone, everyMs, nextAt, problem }) => {
+    return {
+      name,
+      when: cron ?? `every ${everyMs! / 1000} s`,
+      timeZone,
+      next: problem === null ? formatInstant(nextAt) : `held back: ${problem}`,
+    };
   });
   printRows(rows, { json: false, columns: ['name', 'when', 'timeZone', 'next'] });
 }

@@ -30,7 +30,7 @@ export function Schedules({ target }: { target: QueueTarget }) {
         <Name>{everyMs === null ? `${cron} in ${timeZone}` : `every ${everyMs / 1000} s`}</Name>
       ),
     },
-    { id: 'next', title: 'Next job', from: 'tablet', render: ({ nextAt }) => formatTime(nextAt) },
+    { id: 'next', title: 'Next job', from: 'tablet', render: ({ nextAt, problem }) => problem ?? formatTime(nextAt) },
     {
       id: 'remove',
       title: 'Action',
