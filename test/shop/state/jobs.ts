@@ -1,4 +1,4 @@
-/** A queue knows the ids of its jobs, which are cancelled, what the others have returned, and its schedules. */
+/** A queue knows the ids of its jobs, which are cancelled, what the others have returned, and its schedules with their users. */
 import assert from 'node:assert/strict';
 import { assertSame, unique } from './records.ts';
 import { allow, DAY_MS, type State, topicRights, type Visit } from './state.ts';
@@ -38,7 +38,7 @@ async function check({ writer, reader, timeoutMs }: Visit, notes: Notes): Promis
   const schedules = await worker.schedules();
   assertSame(
     'schedules',
-    schedules.map(({ name }) => name),
+    schedules.map(({ name, problem }) => problem ?? name),
     ['daily'],
   );
   for (const state of ['done', 'cancelled', 'waiting'] as const) {
