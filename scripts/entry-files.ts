@@ -76,7 +76,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   protocol: `codec consumer-protocol error-codes frames message-errors reader schema varint versions apis/*
     codec/interpret state/*`,
   queues: `dead-letters/broker-dead-letters delay/delayed-delivery jobs/job-ledgers
-    jobs/add-jobs jobs/job-ledger jobs/job-queries
+    jobs/add-jobs jobs/job-ledger jobs/job-queries jobs/schedules write-quota
     share/acknowledgement-batches
     share/acquisition share/group-partition share/lost-states share/share-fetch delivery/permits
     share/share-partitions upkeep/*`,
