@@ -68,7 +68,7 @@ export class JobLedger implements Ledger, LedgerParts {
       },
       onFailed: (message) => this.close(message),
     });
-    this.schedules = new Schedules(source, this.clock, this.writer, dependencies.logger);
+    this.schedules = new Schedules(source, this.clock, this.writer, dependencies);
     let epoch = source.state.leaderEpoch;
     this.#stopListening = [
       source.onReadable(() => this.#scheduleIndex()),
@@ -286,6 +286,10 @@ export class JobLedger implements Ledger, LedgerParts {
 
   *tables(): Iterable<readonly [string | null, JobTable]> {
     for (const table of this.state.all.values()) yield [this.state.groupIdOf(table), table];
+  }
+
+  get factBytes(): number {
+    return this.writer.factBytes;
   }
 
   committed(): Promise<ErrorCode> {
