@@ -9,10 +9,11 @@ import { decodeRecord, encodeRecord, newRecord } from '../metadata/records.ts';
 import { errorName } from '../protocol/error-codes.ts';
 import { creation, type NewTopic } from './controller.test-support.ts';
 import { after, type ImageSpec, imageOf, TOPIC_ID } from './image.test-support.ts';
-import { newTopic, repairInternalTopics, withInternalSettings } from './internal-topics.ts';
+import { newTopic, repairInternalTopics, withInternalSettings, withoutRegrowth } from './internal-topics.ts';
 import { partitionRecords } from './new-partitions.ts';
 import { partitionRules } from './partition-rules.ts';
 import { createPartitions } from './partitions.ts';
+import { alterPartitionReassignments } from './reassignments.ts';
 import { createTopics } from './topics.ts';
 
 const OFFSETS = '__consumer_offsets';
@@ -142,6 +143,54 @@ describe('the controller', () => {
     const few = withOrdinaryTopic({ brokers: [1, 2, 3], fenced: [2], stopping: [3] });
     assert.deepEqual(replicasOf(repair(few)), [[1]]);
   });
+
+  it('takes the lowest factor of the brokers, and that of the controller for a broker that sets none', () => {
+    const image = withOrdinaryTopic({ brokers: [1, 2, 3, 4, 5] });
+    const factorWith = (...factors: (number | undefined)[]): number => {
+      const byBroker = factors.map((factor) => (factor === undefined ? [] : [{ topic: OFFSETS, factor }]));
+      return replicasOf(after(image, repairInternalTopics(image, config, seededRandom(3), byBroker)))[0]!.length;
+    };
+    assert.deepEqual(
+      [factorWith(1, 1), factorWith(2, undefined), factorWith(4, 5), factorWith(5, undefined)],
+      [1, 2, 4, 3],
+    );
+  });
+
+  const reassign = (image: MetadataImage, replicas: number[] | null): MetadataImage => {
+    const topics = [{ name: OFFSETS, partitions: [{ partitionIndex: 0, replicas }] }];
+    const request = { topics, allowReplicationFactorChange: true, timeoutMs: 0 };
+    return after(image, withoutRegrowth(image, alterPartitionReassignments(image, request, config).records));
+  };
+
+  it('does not add the replicas again that an operator has removed', () => {
+    const image = create(imageOf({ brokers: [1, 2, 3] }), { ...newTopic(OFFSETS), numPartitions: 1 });
+    assert.deepEqual(replicasOf(repair(reassign(image, [1, 2]))), [[1, 2]]);
+  });
+
+  it('still adds replicas after an operator has moved one, or has cancelled all moves', () => {
+    const single = withOrdinaryTopic({ brokers: [1, 2, 3] });
+    assert.equal(replicasOf(repair(reassign(single, [2])))[0]!.length, 3);
+    const cancelled = reassign(repair(single), null);
+    assert.deepEqual(replicasOf(cancelled), [[1]]);
+    assert.equal(replicasOf(repair(cancelled))[0]!.length, 3);
+  });
+});
+
+describe('a broker that stops or has stopped', () => {
+  for (const [state, fenced] of [
+    ['stops', []],
+    ['has stopped', [3]],
+  ] as const) {
+    it(`gets replicas of new topics, partitions and internal topics, but does not lead: it ${state}`, () => {
+      const empty = imageOf({ brokers: [1, 2, 3], fenced, stopping: [3] });
+      const created = create(create(empty, { ...newTopic('orders'), replicationFactor: 3 }), newTopic(OFFSETS));
+      const request = { topics: [{ name: 'orders', count: 6, assignments: null }], timeoutMs: 0, validateOnly: false };
+      const image = after(created, createPartitions(created, request, policies).records);
+      const partitions = [...image.topics.byName.values()].flatMap((topic) => topic.partitions);
+      assert.equal(partitions.length, 12);
+      for (const { replicas, isr } of partitions) assert.deepEqual([replicas[2], [...isr].sort()], [3, [1, 2]]);
+    });
+  }
 });
 
 describe('the topic of the schema registry', () => {

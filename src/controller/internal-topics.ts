@@ -114,7 +114,9 @@ export function withoutRegrowth(image: MetadataImage, records: readonly Metadata
     const before = partitions[value.partitionId]!;
     const replicas = value.replicas ?? before.replicas;
     const removingReplicas = value.removingReplicas ?? before.removingReplicas;
-    if (stayingReplicas({ replicas, removingReplicas }).length < stayingReplicas(before).length) shrunk.add(name);
+    // To cancel a growth removes no replica that the partition had.
+    const hadReplicas = before.replicas.length - before.addingReplicas.length;
+    if (stayingReplicas({ replicas, removingReplicas }).length < hadReplicas) shrunk.add(name);
   }
   const stopGrowth = (resourceName: string): MetadataRecord =>
     newRecord('config', { resourceType: RESOURCE_TYPE.TOPIC, resourceName, name: GROWTH_CONFIG, value: 'false' });

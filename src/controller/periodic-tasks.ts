@@ -9,9 +9,9 @@ import { suppressRepeats } from '../base/logging/limited-logger.ts';
 import type { Logger } from '../base/logging/logger.ts';
 import type { Random } from '../base/random.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import type { ReplicationFactors } from '../config/system-topics.ts';
+import { GROWTH_CONFIG, type ReplicationFactors, SYSTEM_TOPICS } from '../config/system-topics.ts';
 import type { LiveBroker } from '../metadata/broker-registration.ts';
-import { type BrokerImage, isActiveBroker } from '../metadata/image.ts';
+import { type BrokerImage, isActiveBroker, topicConfigsOf } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { BrokerSessions } from './broker-sessions.ts';
 import { deleteExpiredTokens } from './delegation-tokens.ts';
@@ -50,7 +50,7 @@ export class PeriodicTasks {
   readonly #problemLogger: Logger;
   #timers: Timer[] = [];
   #lastCheckMs = 0;
-  /** The active brokers and their settings when internal topics were last repaired. */
+  /** The active brokers and the settings when internal topics were last repaired. */
   #repairedFor: string | undefined;
   /** The live brokers that the image does not reflect yet. */
   #unsyncedBrokers: readonly LiveBroker[] | undefined;
@@ -158,16 +158,17 @@ export class PeriodicTasks {
     );
   }
 
-  /** Runs when this node has become the controller, and when the active brokers have changed. */
+  /** Runs when this node has become the controller, and when the active brokers or the settings have changed. */
   #repairInternalTopics(): void {
     const { quorum, pending, random, logger } = this.#dependencies;
     const image = quorum.image();
     const active = [...image.brokers.values()].filter(({ id }) => isActiveBroker(image, id));
     const factors = active.map((broker) => this.#replicationFactorsOf(broker));
     if (active.length === 0 || !factors.every((each) => each !== undefined)) return;
-    const brokers = JSON.stringify([active.map(({ id }) => id), factors]);
-    if (brokers === this.#repairedFor) return;
-    this.#repairedFor = brokers;
+    const growth = [...SYSTEM_TOPICS.keys()].map((name) => topicConfigsOf(image, name).get(GROWTH_CONFIG));
+    const state = JSON.stringify([active.map(({ id }) => id), factors, growth]);
+    if (state === this.#repairedFor) return;
+    this.#repairedFor = state;
     const work = pending
       .run((current) => {
         const records = repairInternalTopics(current, this.#options.config(), random, factors);

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { imageOf } from '../../controller/image.test-support.ts';
+import type { MetadataQuorum } from '../../metadata/quorum.ts';
 import { TestController } from '../replication-tests/test-controller.test-support.ts';
-import { brokersForClients } from './cluster-view.ts';
+import { brokersForClients, controllerForClients } from './cluster-view.ts';
 
 test('clients get fenced brokers only if there are no others', () => {
   const controller = new TestController();
@@ -11,4 +13,16 @@ test('clients get fenced brokers only if there are no others', () => {
   assert.deepEqual(listed(), [2]);
   controller.fence(2);
   assert.deepEqual(listed(), [1, 2, 3]);
+});
+
+test('clients send changes to a broker that stays, also during an election', () => {
+  const image = () => imageOf({ brokers: [1, 2, 3, 4], stopping: [1], fenced: [2] });
+  const named = (controllerId: number, brokerId: number, controllerProblem?: string): number => {
+    const quorum = { image, controllerId: () => controllerId, controllerProblem } as unknown as MetadataQuorum;
+    return controllerForClients({ quorum, brokerId });
+  };
+  assert.equal(named(3, 4), 3);
+  for (const controllerId of [-1, 1, 2, 100])
+    assert.deepEqual([named(controllerId, 4), named(controllerId, 1)], [4, 3]);
+  assert.equal(named(3, 4, 'there is no majority'), -1);
 });

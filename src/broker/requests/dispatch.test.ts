@@ -13,14 +13,16 @@ import { internalConnection } from './internal-requests.ts';
 import { ServingGate } from './serving-gate.ts';
 
 const clock = new SimulatedClock();
-const responseWith = (errorCode: ErrorCode) => ({ topics: [{ name: 'orders', errorCode, errorMessage: null }] });
+const responseWith = (errorCode: ErrorCode) => ({
+  topics: [{ name: 'orders', errorCode, errorMessage: null, configs: [] }],
+});
 const forwarded = (errorCode: ErrorCode) =>
   joinParts(encodeResponseFrame(createTopics, 7, 1, responseWith(errorCode))).subarray(4);
 
 /** Resolves with the error code for the client. The handler of this broker calls `onHandle`, and responds with NOT_CONTROLLER. */
-async function createTopic(options: DispatchOptions, onHandle = () => {}): Promise<number> {
+async function createTopic(options: DispatchOptions, onHandle?: () => void): Promise<number> {
   const refuse = () => {
-    onHandle();
+    onHandle?.();
     return responseWith(ErrorCode.NOT_CONTROLLER);
   };
   const dispatch = createDispatch(

@@ -261,7 +261,7 @@ export const serverOptions = {
   ),
   'broker.heartbeat.interval.ms': int(
     { default: 2000 },
-    'Interval at which a broker sends heartbeats to the controller.',
+    'Interval at which a broker sends heartbeats to the controller. A broker that stops redirects its clients for this time.',
   ),
   'broker.session.timeout.ms': int(
     { default: 9000 },

@@ -5,6 +5,7 @@ import { eventually } from '../../../src/base/until.test-support.ts';
 import { addRaftVoter } from '../../../src/protocol/apis/add-raft-voter.ts';
 import { describeQuorum } from '../../../src/protocol/apis/describe-quorum.ts';
 import { removeRaftVoter } from '../../../src/protocol/apis/remove-raft-voter.ts';
+import { commandsIn } from '../../harness/sluice/node-processes.ts';
 import { unusedPorts } from '../../harness/system/ports.ts';
 import { REPLICATED, SINGLE } from '../layout.ts';
 import { copyDirectory, emptyDirectory, PORTS_PER_SITE, type Site, SPARE_NODE } from '../site.ts';
@@ -60,6 +61,30 @@ export const NODE_ACTIONS: readonly Action[] = [
     async run(site) {
       site.options = { ...site.options, 'log.segment.bytes': '1048576', 'compression.type': 'gzip' };
       await site.roll();
+    },
+  },
+  {
+    name: 'a topic is deleted and the offsets topic loses a replica while a node is stopped',
+    needs: REPLICATED,
+    async run(site) {
+      await site.sluice('topics create scratch --partitions 3 --replication-factor 3');
+      await using client = site.connect('admin');
+      await client.producer().send({ topic: 'scratch', value: 'gone soon' });
+      const [away, ...others] = site.brokers;
+      await site.stop([away!]);
+      await site.sluice('topics delete scratch --yes');
+      const offsets = { topic: '__consumer_offsets', partition: 0 };
+      await site.admin.reassignPartitions([{ ...offsets, replicas: others }]);
+      await site.start([away!]);
+      await site.roll();
+      const replicas = async () =>
+        (await site.partitions()).find(({ topic, partition }) => topic === offsets.topic && partition === 0)!.replicas;
+      assert.deepEqual(await replicas(), others);
+      assert.doesNotMatch((await site.attempt('doctor')).stdout, /stray log[^s]|stray logs? with \d/);
+      const [remedy] = commandsIn('Replicas of system topics');
+      await site.sluice(remedy!.trim().replace('sluice ', ''));
+      await eventually(async () => assert.equal((await replicas()).length, 3));
+      await site.settle();
     },
   },
   {
