@@ -42,6 +42,8 @@ const PROBLEMS: Readonly<Record<string, Problem>> = {
   ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED: REJECTED,
   ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN: REJECTED,
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: REJECTED,
+  // The only alert that Sluice's brokers can send for that with TLS 1.3.
+  ERR_SSL_SSLV3_ALERT_UNEXPECTED_MESSAGE: REJECTED,
   ERR_SSL_WRONG_VERSION_NUMBER: {
     what: 'does not use TLS on this port',
     remedy: 'Connect without TLS, or to the port of a listener with TLS.',
@@ -58,7 +60,8 @@ export function withCertificateProblem(error: unknown, endpoint: Endpoint): unkn
 }
 
 function problemOf(cause: Error, { host }: Endpoint): Problem | undefined {
-  const code = systemErrorCode(cause) ?? '';
+  // OpenSSL 3.2 has renamed these alerts.
+  const code = systemErrorCode(cause)?.replace('SSL/TLS_ALERT', 'SSLV3_ALERT') ?? '';
   if (code !== 'ERR_TLS_CERT_ALTNAME_INVALID') return Object.hasOwn(PROBLEMS, code) ? PROBLEMS[code] : undefined;
   const names = (cause as { readonly cert?: { readonly subjectaltname?: string } }).cert?.subjectaltname;
   return {

@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
 import { certificateSubject } from '../security/tls/distinguished-name.ts';
+import { deferRefusal, refuseCertificate } from './tls-alert.ts';
 import { clientCertificateFailure, handshakeFailure } from './tls-failure.ts';
 
 export interface HandshakeListener {
@@ -52,10 +53,15 @@ export class TlsAcceptor {
   #createServer(options: TlsOptions): Server {
     const server = createTlsServer(options);
     server.on('tlsClientError', (error, socket) => this.#refuse(socket, handshakeFailure(error, socket)));
+    const isRequired = options.requestCert === true && options.rejectUnauthorized !== false;
+    if (isRequired) deferRefusal(server);
     server.on('secureConnection', (socket) => {
       // Even if a client certificate is optional, an invalid one is rejected.
-      const isInvalid = options.requestCert === true && !socket.authorized && subjectOf(socket) !== undefined;
-      if (isInvalid) return this.#refuse(socket, clientCertificateFailure(socket));
+      const isChecked = isRequired || (options.requestCert === true && subjectOf(socket) !== undefined);
+      if (isChecked && !socket.authorized) {
+        this.#listener.onFailure(acceptedSocket(socket), clientCertificateFailure(socket));
+        return refuseCertificate(socket, acceptedSocket(socket));
+      }
       this.#end(acceptedSocket(socket));
       socket.allowHalfOpen = true;
       this.#listener.onSecure(socket);

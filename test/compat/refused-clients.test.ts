@@ -4,7 +4,7 @@
  * `sluice doctor` name the cause. secured-clients.test.ts has the successful logins of other clients.
  */
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -306,6 +306,54 @@ test("Kafka's tools name what is wrong", async (context) => {
     assert.match(`${stdout}\n${stderr}`, java, name);
     await assertLogged(log);
   }
+});
+
+test("Java's client fails at once if the broker refuses its certificate", async (context) => {
+  const client = requireToolchain(context, await findClient('java'));
+  if (client === undefined) return;
+  // Java shows only a certificate whose issuer has a name that the broker asks for.
+  mkdirSync(join(directory, 'other'));
+  const other = new TestAuthority(join(directory, 'other'));
+  other.certify('stranger');
+  const keyStore = (path: string) => [`ssl.keystore.location=${path}`, 'ssl.keystore.password=secret'];
+  const certificates = {
+    trusted: keyStore(authority.path('secured.p12')),
+    untrusted: keyStore(other.path('stranger.p12')),
+    expired: keyStore(authority.path('expired.p12')),
+    missing: [],
+  };
+  await using demanding = await startTestBroker({
+    config: {
+      listeners: 'SSL://localhost:0',
+      'ssl.client.auth': 'required',
+      'ssl.keystore.location': authority.path('secured.p12'),
+      'ssl.keystore.password': 'secret',
+      'ssl.truststore.location': authority.path('ca.crt'),
+    },
+  });
+  const address = `localhost:${demanding.port}`;
+  const names = ['TLSv1.2', 'TLSv1.3'].flatMap((version) =>
+    Object.entries(certificates).map(([kind, lines]) => {
+      const trust = ['ssl.truststore.type=PEM', `ssl.truststore.location=${authority.path('ca.crt')}`];
+      const protocol = ['security.protocol=SSL', `ssl.enabled.protocols=${version}`];
+      writeFileSync(join(directory, `${kind}-${version}`), [...protocol, ...trust, ...lines].join('\n'));
+      return `${kind}-${version}`;
+    }),
+  );
+  const tools = names.map((name) => ({
+    op: 'tool' as const,
+    main: 'org.apache.kafka.tools.TopicCommand',
+    parameters: ['--bootstrap-server', address, '--command-config', join(directory, name), '--create', '--topic', name],
+  }));
+  const outputs = (await runAll(client(address), tools)).map(({ stdout, stderr }) => `${stdout}\n${stderr}`);
+  const outcomes = outputs.map(
+    (output) =>
+      /Created topic|SslAuthenticationException[\s\S]*?fatal alert: (\w+)/.exec(output)?.findLast(Boolean) ?? output,
+  );
+  assert.deepEqual(outcomes, [
+    ...['Created topic', 'certificate_unknown', 'certificate_expired', 'handshake_failure'],
+    ...['Created topic', 'unexpected_message', 'unexpected_message', 'certificate_required'],
+  ]);
 });
 
 test('librdkafka names what is wrong', async (context) => {

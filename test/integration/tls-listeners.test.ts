@@ -113,8 +113,7 @@ test('a certificate that is only requested names the user, unless the broker doe
   assert.equal(await topicsOf(pairOf('alice')), 'allowed');
   assert.equal(await topicsOf(pairOf('bob')), 'TOPIC_AUTHORIZATION_FAILED');
   assert.equal(await topicsOf(), 'TOPIC_AUTHORIZATION_FAILED');
-  // The client tries again until its time is over. The error depends on what it does at that moment.
-  assert.match(await topicsOf(pairOf('alice', stranger)), /UNREACHABLE|DISCONNECTED|CLOSED|TIMED_OUT/);
+  assert.equal(await topicsOf(pairOf('alice', stranger)), 'AUTHENTICATION_FAILED');
   const reasons = running.lines.map(({ fields }) => String(fields['reason']));
   assert.ok(
     reasons.some((reason) => reason.startsWith('the certificate of the client is not valid')),

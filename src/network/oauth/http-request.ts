@@ -1,5 +1,7 @@
 /** Sends requests to an identity provider, whose answers are small. */
+
 import { sharedHttpClient } from '../../base/http-client/http-client.ts';
+import { shownUrl } from '../../base/text/url-credentials.ts';
 
 export interface HttpRequest {
   readonly url: URL;
@@ -21,11 +23,6 @@ export type SendHttpRequest = (request: HttpRequest) => Promise<HttpResponse>;
 
 const MAX_RESPONSE_BYTES = 1_048_576;
 const MAX_REDIRECTS = 3;
-
-/** The address without a password and parameters, for messages. */
-export function shownUrl({ protocol, host, pathname }: URL): string {
-  return `${protocol}//${host}${pathname}`;
-}
 
 /** Follows redirects of GET requests, but not to another scheme. */
 export const sendHttpRequest: SendHttpRequest = async ({ url, body, headers, timeoutMs, ca }) => {

@@ -1,9 +1,11 @@
 /** Gets tokens from the token endpoint of an identity provider, with the client credentials grant (RFC 6749). */
+
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { retry } from '../../base/scheduling/retry.ts';
+import { shownUrl } from '../../base/text/url-credentials.ts';
 import { expiryOf } from '../../security/oauth/json-web-token.ts';
-import { type HttpResponse, type SendHttpRequest, shownUrl } from './http-request.ts';
+import type { HttpResponse, SendHttpRequest } from './http-request.ts';
 
 /** How the client proves its identity. */
 export type ClientProof = { readonly secret: string } | { readonly assertion: () => Promise<string> };

@@ -1,0 +1,55 @@
+/**
+ * Tells a client with a TLS alert that its certificate is refused. Java's client reports that as a failed login, but retries
+ * forever if the connection only closes.
+ *
+ * Node lets OpenSSL accept every certificate and judges it after the handshake, so OpenSSL sends no alert by itself. If Node
+ * lacks one of the internals below, the client is disconnected without an alert.
+ */
+import type { Socket } from 'node:net';
+import type { Server, TLSSocket } from 'node:tls';
+
+interface SocketInternals {
+  _rejectUnauthorized: boolean;
+  /** `receive` passes bytes to OpenSSL as if the peer had sent them. */
+  readonly _handle?: { receive?(bytes: Buffer): void } | null;
+}
+
+/** Numbers of RFC 5246. */
+const RECORD_TYPE = { alert: 21, handshake: 22 } as const;
+const ALERT = { certificateExpired: 45, certificateUnknown: 46 } as const;
+const FATAL = 2;
+
+/** Closes the connection. Call it in the event `secureConnection`. `accepted` is the socket that `socket` wraps. */
+export function refuseCertificate(socket: TLSSocket, accepted: Socket): void {
+  socket.on('error', () => socket.destroy());
+  if (socket.getProtocol() !== 'TLSv1.3') {
+    // Node has not sent the server's ChangeCipherSpec and Finished yet, so the client still expects unencrypted records.
+    const isExpired = String(socket.authorizationError) === 'CERT_HAS_EXPIRED';
+    accepted.write(
+      plainRecord(RECORD_TYPE.alert, FATAL, isExpired ? ALERT.certificateExpired : ALERT.certificateUnknown),
+    );
+    socket.destroy();
+    return;
+  }
+  // With TLS 1.3 the alert must be encrypted, which only OpenSSL can do. It sends unexpected_message if it gets an unencrypted
+  // record now. It is busy with the handshake until the end of this turn.
+  setImmediate(() => {
+    (socket as unknown as SocketInternals)._handle?.receive?.(plainRecord(RECORD_TYPE.handshake, 0));
+    socket.destroy();
+  });
+}
+
+/**
+ * Makes a server with `rejectUnauthorized` pass clients with an invalid certificate to `secureConnection`, whose listener must
+ * refuse them. OpenSSL still refuses clients without a certificate, which it would not do without that option.
+ */
+export function deferRefusal(server: Server): void {
+  // No other event shows the socket during every handshake.
+  server.on('keylog', (_line, socket) => {
+    (socket as unknown as SocketInternals)._rejectUnauthorized = false;
+  });
+}
+
+function plainRecord(type: number, ...content: number[]): Buffer {
+  return Buffer.from([type, 3, 3, 0, content.length, ...content]);
+}
