@@ -103,23 +103,32 @@ function addressLimitRules(config: BrokerConfig): string[] {
     : [];
 }
 
-/** A value for a listener that does not exist has no effect, and is probably a typing error. */
+/** In the file, a value for a listener that does not exist is probably a typing error. A stored one may precede its listener. */
 function listenerValueRules(config: BrokerConfig): string[] {
+  return ofMissingListeners(config, config.given.keys()).map((name) => {
+    const shown = shownValue(name, config.text(name) ?? '');
+    return `${name}=${shown}: ${listenerOf(name)} is not a listener of this broker; allowed: ${knownListeners(config).join(', ')}`;
+  });
+}
+
+/** Those of `names` that have no effect only because this node lacks their listener. */
+export function ofMissingListeners(config: BrokerConfig, names: Iterable<string>): string[] {
+  const known = knownListeners(config);
+  return [...names].filter((name) => {
+    const listener = listenerOf(name);
+    return listener !== undefined && !known.includes(listener) && findBrokerOption(name)?.effect.kind === 'honoured';
+  });
+}
+
+function listenerOf(name: string): string | undefined {
+  return /^listener\.name\.([^.]+)\./.exec(name)?.[1]?.toUpperCase();
+}
+
+function knownListeners(config: BrokerConfig): string[] {
   // A dedicated controller may share its file with brokers, as in Kafka. Then the map names their listeners.
   const shared = config.get('process.roles').includes('broker') ? '' : config.get('listener.security.protocol.map');
   const listeners = [...config.get('listeners'), ...splitList(shared)].map((entry) => entry.split(':')[0]!.trim());
-  const known = [
-    ...new Set([...listeners, ...config.get('controller.listener.names')].map((name) => name.toUpperCase())),
-  ];
-  const { perBroker, clusterDefault } = config.dynamic;
-  const names = new Set([...config.given.keys(), ...perBroker.keys(), ...clusterDefault.keys()]);
-  return [...names].flatMap((name) => {
-    const listener = /^listener\.name\.([^.]+)\./.exec(name)?.[1]?.toUpperCase();
-    if (listener === undefined || known.includes(listener)) return [];
-    if (findBrokerOption(name)?.effect.kind !== 'honoured') return [];
-    const shown = shownValue(name, config.text(name) ?? '');
-    return [`${name}=${shown}: ${listener} is not a listener of this broker; allowed: ${known.join(', ')}`];
-  });
+  return [...new Set([...listeners, ...config.get('controller.listener.names')].map((name) => name.toUpperCase()))];
 }
 
 /** Parses `max.connections.per.ip.overrides`. Returns the limits by address, or the invalid entry as text. */

@@ -12,6 +12,7 @@ import { listenerTls } from '../broker/authentication/tls-settings.ts';
 import { connectionQuotaConfig } from '../broker/connection-limits.ts';
 import { endpointsOf } from '../broker/served-endpoints.ts';
 import type { BrokerConfig, DynamicValues } from '../config/broker-config.ts';
+import { ofMissingListeners } from '../config/broker-rules.ts';
 import { hasReference } from '../config/config-providers.ts';
 import { interBrokerListener, parseListeners, usesSasl, usesTls } from '../config/listeners.ts';
 import { checkListenerLogins } from './check-start.ts';
@@ -48,6 +49,7 @@ export class LiveConfig {
   /** If the values of TLS and SASL do not work, the former ones stay. */
   apply(stored: DynamicValues): void {
     if (stored.perBroker === this.#stored.perBroker && stored.clusterDefault === this.#stored.clusterDefault) return;
+    this.#warnOfMissingListeners(stored);
     this.#stored = stored;
     const wanted = this.#withoutIgnored(stored);
     const [before, after] = [securityValues(this.#current.dynamic), securityValues(wanted)];
@@ -64,6 +66,17 @@ export class LiveConfig {
     this.#dependencies.logger.error('Changed security options do not work, so the former ones stay', {
       reason: this.#problem.message,
       remedy: `Correct or delete them before the next start: sluice config alter broker ${this.#nodeId}`,
+    });
+  }
+
+  /** A mistyped name would leave the intended listener without the value. Brokers may differ, so defaults get no warning. */
+  #warnOfMissingListeners({ perBroker }: DynamicValues): void {
+    const added = [...perBroker.keys()].filter((name) => !this.#stored.perBroker.has(name));
+    const options = ofMissingListeners(this.#static, added);
+    if (options.length === 0) return;
+    this.#dependencies.logger.warn('Stored values are for a listener that this node does not have', {
+      options,
+      remedy: `They apply when you add the listener. If its name is wrong, reset them: sluice config alter broker ${this.#nodeId}`,
     });
   }
 

@@ -216,7 +216,7 @@ test('a partition moves between directories while it is written and read, and a 
     connection.close();
   })();
   assert.equal(await move(connection, '/nowhere', 0), ErrorCode.LOG_DIR_NOT_FOUND);
-  assert.equal(await move(connection, second, 9), ErrorCode.REPLICA_NOT_AVAILABLE);
+  assert.equal(await move(connection, second, 9), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   for (const path of [second, first, second, first]) {
     const before = sent.length;
     await until(() => sent.length >= before + 10);

@@ -82,6 +82,77 @@ test('the authority in the key store of a broker admits nobody, and the log name
   assert.match(String(refusal()!.fields['peer']), /^(127\.0\.0\.1|::1)$/);
 });
 
+/** Resolves with `response`, `closed` or the code of the error, and with the last session that the broker offered. */
+function outcomeOf(port: number, options: ConnectionOptions): Promise<{ outcome: string; session?: Buffer }> {
+  return new Promise((resolve) => {
+    const socket = connect({ host: 'localhost', port, ...options }, () => socket.write(API_VERSIONS));
+    let session: Buffer | undefined;
+    const end = (outcome: string): void => {
+      resolve({ outcome, session });
+      socket.destroy();
+    };
+    socket.on('session', (offered) => {
+      session = offered;
+    });
+    socket.on('error', (error: NodeJS.ErrnoException) => end(String(error.code)));
+    socket.once('data', () => end('response')).once('close', () => end('closed'));
+  });
+}
+
+for (const clientAuth of ['required', 'requested']) {
+  for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+    test(`a refused certificate gets an alert, also in a resumed session (${maxVersion}, ${clientAuth})`, async () => {
+      await using broker = await startWith('clients', { 'ssl.client.auth': clientAuth });
+      const ask = (name?: string, session?: Buffer) => outcomeOf(broker.port, { ...as(name), maxVersion, session });
+      const refused = await ask('intruder');
+      assert.match(
+        refused.outcome,
+        maxVersion === 'TLSv1.2' ? /ALERT_CERTIFICATE_UNKNOWN/ : /ALERT_UNEXPECTED_MESSAGE/,
+      );
+      assert.match((await ask('intruder', refused.session)).outcome, /ALERT/);
+      const withoutCertificate =
+        clientAuth === 'required' ? /ALERT_(HANDSHAKE_FAILURE|CERTIFICATE_REQUIRED)/ : /response/;
+      assert.match((await ask()).outcome, withoutCertificate);
+      const admitted = await ask('alice');
+      assert.equal(admitted.outcome, 'response');
+      assert.equal((await ask('alice', admitted.session)).outcome, 'response');
+
+      await using client = new Client({ brokers: `localhost:${broker.port}`, tls: { ...as('intruder'), maxVersion } });
+      await assert.rejects(client.admin().listTopics(), {
+        code: 'AUTHENTICATION_FAILED',
+        message: /rejects the certificate of this client/,
+      });
+    });
+  }
+}
+
+test('stored values apply to a listener that is added later, and their passwords are not described', async () => {
+  const dataDirectory = path('later-listener');
+  const set = {
+    'listener.name.later.ssl.client.auth': 'required',
+    'listener.name.later.ssl.keystore.password': 'secret',
+  };
+  const config = {
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,LATER:SSL',
+    'ssl.keystore.location': path('broker.p12'),
+    'ssl.keystore.password': 'secret',
+    'ssl.truststore.location': path('clients.crt'),
+  };
+  {
+    await using broker = await startTestBroker({ dataDirectory, config });
+    await using client = new Client({ brokers: `127.0.0.1:${broker.port}` });
+    assert.ok((await client.admin().alterConfigs([{ type: 'broker', name: '1', set }]))[0]!.ok);
+    await until(() => broker.lines.some(({ message }) => /listener that this node does not have/.test(message)));
+    const described = JSON.stringify(await client.admin().describeConfigs([{ type: 'broker', name: '1' }]));
+    assert.match(described, /listener\.name\.later\.ssl\.keystore\.password/);
+    assert.doesNotMatch(described + JSON.stringify(broker.lines), /"secret"/);
+  }
+  const listeners = 'PLAINTEXT://127.0.0.1:0,LATER://localhost:0';
+  await using broker = await startTestBroker({ dataDirectory, config: { ...config, listeners } });
+  assert.equal(await getsIn(broker.ports.get('LATER')!, as()), false);
+  assert.equal(await getsIn(broker.ports.get('LATER')!, as('alice')), true);
+});
+
 test('a client does not trust the authority in its key store', async () => {
   await using broker = await startWith('servers');
   const trusting = (name: string): ConnectionOptions => {

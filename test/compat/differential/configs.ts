@@ -271,6 +271,18 @@ async function alterBrokers(pair: BrokerPair): Promise<void> {
       names.map((each) => change(each, DELETE)),
     );
   }
+  const ofLaterListener = Object.entries({
+    'listener.name.later.max.connections': '5',
+    'listener.name.later.ssl.client.auth': 'required',
+    'listener.name.later.ssl.keystore.password': 'secret',
+    'listener.name.later.plain.sasl.jaas.config': 'a.b.PlainLoginModule required user_ann="secret";',
+  });
+  for (const name of ['', '1']) {
+    for (const [key, value] of ofLaterListener) {
+      await compare(`${key} without its listener`, name, [change(key, SET, value)]);
+      await compare(`delete ${key}`, name, [change(key, DELETE)]);
+    }
+  }
   await compare('another broker', '7', [change('log.retention.ms', SET, '5')]);
   await compare('a name that is not a number', 'one', [change('log.retention.ms', SET, '5')]);
 }

@@ -1,5 +1,8 @@
 /** ElectLeaders, AlterPartitionReassignments, ListPartitionReassignments, UnregisterBroker and UnregisterController. */
+import assert from 'node:assert/strict';
 import { alterPartitionReassignments } from '../../../src/protocol/apis/alter-partition-reassignments.ts';
+import { alterReplicaLogDirs } from '../../../src/protocol/apis/alter-replica-log-dirs.ts';
+import { describeLogDirs } from '../../../src/protocol/apis/describe-log-dirs.ts';
 import { electLeaders } from '../../../src/protocol/apis/elect-leaders.ts';
 import { listPartitionReassignments } from '../../../src/protocol/apis/list-partition-reassignments.ts';
 import { unregisterBroker } from '../../../src/protocol/apis/unregister-broker.ts';
@@ -100,7 +103,30 @@ async function unregisteringControllers(pair: BrokerPair): Promise<void> {
   }
 }
 
+async function logDirectories(pair: BrokerPair): Promise<void> {
+  await pair.createTopics({ name: 'placed' });
+  const { kafka, sluice } = await pair.sendToBoth(describeLogDirs, 4, { topics: [] });
+  const [ofKafka, ofSluice] = [kafka, sluice].map((response) => {
+    assert.ok(response.kind === 'response');
+    return (response.body['results'] as Body[])[0]!['logDir'];
+  });
+  for (const [description, name, partition] of [
+    ['the present directory', 'placed', 0],
+    ['an unknown partition', 'placed', 9],
+    ['an unknown topic', 'no-such-topic', 0],
+  ] as const) {
+    const topics = [{ name, partitions: [partition] }];
+    await pair.compareAllVersions(description, alterReplicaLogDirs, (broker) => ({
+      dirs: [{ path: broker === pair.kafka ? ofKafka : ofSluice, topics }],
+    }));
+    await pair.compareAllVersions(`${description}, an unknown directory`, alterReplicaLogDirs, {
+      dirs: [{ path: '/nowhere', topics }],
+    });
+  }
+}
+
 export const reassignmentScenarios: Scenarios = {
+  AlterReplicaLogDirs: logDirectories,
   ElectLeaders: elections,
   AlterPartitionReassignments: reassignments,
   ListPartitionReassignments: listing,

@@ -121,6 +121,13 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     area: 'Configs',
     description:
+      'Kafka describes every `listener.name.*` value as read-only, even one that can be changed. Sluice does not.',
+    path: /configs\[listener\.name\..*\]\.readOnly$/,
+    kafka: /^true$/,
+  },
+  {
+    area: 'Configs',
+    description:
       'Kafka stores broker configs of any name, because a plug-in may read them. Sluice has no plug-ins and refuses unknown names, which are usually typing errors.',
     request: /^(unknown config|topic config) for/,
     path: /errorCode$/,

@@ -28,10 +28,12 @@ export const handleAlterReplicaLogDirs = (services: BrokerServices) =>
     return { results: [...results].map(([topicName, partitions]) => ({ topicName, partitions })) };
   });
 
-/** For a partition that this broker does not have yet, the log manager remembers the directory. */
+/** For a partition that this broker does not have yet, the log manager remembers the directory, even if the topic is unknown. */
 function move(services: BrokerServices, path: string, id: { topic: string; partition: number }): ErrorCode {
   const found = services.replicas.find(id.topic, id.partition);
   if (found === ErrorCode.KAFKA_STORAGE_ERROR) return found;
   if (cordonedDirectories(services.config()).includes(path)) return ErrorCode.INVALID_REPLICA_ASSIGNMENT;
-  return services.logs.move(id, path);
+  const result = services.logs.move(id, path);
+  const isUnknown = result === ErrorCode.REPLICA_NOT_AVAILABLE && found === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  return isUnknown ? found : result;
 }
