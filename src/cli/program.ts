@@ -1,5 +1,7 @@
 /** Declares all commands and their options. The code that runs a command is only loaded when it runs, which keeps --help fast. */
+
 import { Command, Help } from 'commander';
+import { hideUrlCredentials } from '../base/text/url-credentials.ts';
 import { addAclsCommand } from './commands/acls/acls.ts';
 import { addBackupCommand } from './commands/backup/backup.ts';
 import { addCertificatesCommand } from './commands/certificates/certificates.ts';
@@ -74,7 +76,7 @@ export function createProgram(version: string): Command {
     .configureOutput({
       writeOut: (text) => process.stdout.write(text),
       writeErr: (text) => process.stderr.write(text),
-      outputError: (text, write) => write(text),
+      outputError: (text, write) => write(hideUrlCredentials(text)),
     })
     .addHelpText('after', FOOTER);
   for (const [title, commands] of GROUPS) {

@@ -5,6 +5,7 @@
 
 import { isObject } from '../base/collections/values.ts';
 import { SluiceError } from '../base/errors.ts';
+import { hideUrlCredentials } from '../base/text/url-credentials.ts';
 import type { Offset } from '../base/units.ts';
 import { nearestName } from '../config/suggest.ts';
 
@@ -66,7 +67,10 @@ function messageOf({ name, value, expected }: Fault): string {
 
 /** A value as error messages show it. */
 export function shown(value: unknown): string {
-  if (typeof value === 'string') return JSON.stringify(value.length > 50 ? `${value.slice(0, 50)}...` : value);
+  if (typeof value === 'string') {
+    const text = hideUrlCredentials(value);
+    return JSON.stringify(text.length > 50 ? `${text.slice(0, 50)}...` : text);
+  }
   if (typeof value === 'function') return 'a function';
   if (Array.isArray(value)) return 'a list';
   if (typeof value === 'object' && value !== null) return 'an object';

@@ -1,4 +1,5 @@
 import { SluiceError } from '../base/errors.ts';
+import { shownUrl } from '../base/text/url-credentials.ts';
 
 export { formatEndpoint } from '../base/endpoint.ts';
 
@@ -21,14 +22,17 @@ export function parseBootstrapServers(servers: string | readonly string[]): Endp
   const texts = list.flatMap((text) => text.split(','));
   const endpoints = texts.map((text) => text.trim()).filter((text) => text !== '');
   if (endpoints.length === 0) throw invalid('there are no bootstrap servers');
-  return endpoints.map(parseEndpoint);
+  // A password may contain commas, so a part of the list could show some of it.
+  const withUser = list.find((text) => text.includes('@'));
+  return endpoints.map((text) => parseEndpoint(text, withUser ?? text));
 }
 
-function parseEndpoint(text: string): Endpoint {
+function parseEndpoint(text: string, quoted: string): Endpoint {
   const match = /^(?:[A-Za-z_]+:\/\/)?(?:\[([0-9A-Fa-f:.%]+)\]|([^\s:[\]/]+))(?::(\d{1,5}))?$/.exec(text);
   const host = match?.[1] ?? match?.[2];
   const port = match?.[3] === undefined ? DEFAULT_PORT : Number(match[3]);
-  if (host === undefined || port < 1 || port > MAX_PORT) throw invalid(`"${text}" is not the address of a broker`);
+  if (host === undefined || port < 1 || port > MAX_PORT)
+    throw invalid(`"${shownUrl(quoted)}" is not the address of a broker`);
   return { host, port };
 }
 

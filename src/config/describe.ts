@@ -1,6 +1,7 @@
 /** Creates DescribeConfigs responses: each config of a topic, broker or group with its value, source and synonyms. */
 
 import { LOGGER_NAMES, type LogLevels } from '../base/logging/log-levels.ts';
+import { hasUrlCredentials } from '../base/text/url-credentials.ts';
 import { ATTACHMENT_CONFIG } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { brokerOptionNames, brokerOptions, brokerSynonyms, findBrokerOption } from './broker-options.ts';
@@ -110,7 +111,7 @@ export function describeGroupConfigs(
       if (!isGroupOption(name)) return textEntry(broker, name, overrides.get(name), options);
       const { synonym } = groupOptions[name];
       const value = String(groupConfigValue(broker, overrides, name));
-      const list = brokerSynonymList(broker, synonym, false);
+      const list = brokerSynonymList(broker, synonym);
       const synonyms = overrides.has(name) ? [{ name, value, source: CONFIG_SOURCE.GROUP }, ...list] : list;
       return entry(name, brokerOptions[synonym], value, synonyms, false, options);
     });
@@ -122,7 +123,7 @@ function textEntry(broker: BrokerConfig, name: string, own: string | undefined, 
   const inherited =
     synonym === undefined
       ? [{ name, value: option.default, source: CONFIG_SOURCE.DEFAULT }]
-      : brokerSynonymList(broker, synonym, false);
+      : brokerSynonymList(broker, synonym);
   const synonyms =
     own === undefined
       ? inherited
@@ -162,11 +163,9 @@ export function describeBrokerConfigs(broker: BrokerConfig, options: DescribeOpt
     .filter((name) => !THROTTLE_RATES.has(name) || broker.hasOwnValue(name));
   return names.map((name) => {
     const option = findBrokerOption(name);
-    const sensitive = option === undefined || isSensitive(option);
     const raw = broker.text(name);
-    const value = sensitive || raw === null ? null : canonicalText(option, raw);
-    const synonyms = brokerSynonymList(broker, name, sensitive);
-    return entry(name, option, value, synonyms, option === undefined || option.mode === 'read-only', options);
+    const value = option === undefined || raw === null ? raw : canonicalText(option, raw);
+    return brokerEntry(name, value, brokerSynonymList(broker, name), options);
   });
 }
 
@@ -174,14 +173,28 @@ export function describeBrokerConfigs(broker: BrokerConfig, options: DescribeOpt
 export function describeClusterDefaults(broker: BrokerConfig, options: DescribeOptions = {}): ConfigEntry[] {
   const names = [...broker.dynamic.clusterDefault.keys()].filter(wantedNames(options));
   return names.map((name) => {
-    const option = findBrokerOption(name);
-    const sensitive = option === undefined || isSensitive(option);
-    const value = sensitive ? null : (broker.dynamic.clusterDefault.get(name) ?? null);
-    const synonyms = brokerSynonymList(broker, name, sensitive).filter(
+    const synonyms = brokerSynonymList(broker, name).filter(
       ({ source }) => source === CONFIG_SOURCE.DYNAMIC_DEFAULT_BROKER,
     );
-    return entry(name, option, value, synonyms, option === undefined || option.mode === 'read-only', options);
+    return brokerEntry(name, broker.dynamic.clusterDefault.get(name) ?? null, synonyms, options);
   });
+}
+
+function brokerEntry(
+  name: string,
+  value: string | null,
+  synonyms: readonly ConfigSynonym[],
+  options: DescribeOptions,
+): ConfigEntry {
+  const option = findBrokerOption(name);
+  const described = entry(name, option, value, synonyms, option === undefined || option.mode === 'read-only', options);
+  return isSecret(name, value) ? { ...described, value: null, isSensitive: true } : described;
+}
+
+/** A URL with credentials is left out like a password, because a tool might write a shortened one back. */
+function isSecret(brokerName: string, value: string | null): boolean {
+  const option = findBrokerOption(brokerName);
+  return option === undefined || isSensitive(option) || (value !== null && hasUrlCredentials(value));
 }
 
 export function describeLogLevels(levels: LogLevels, options: DescribeOptions = {}): ConfigEntry[] {
@@ -225,7 +238,7 @@ function topicSynonymList(
   value: string | null,
 ): ConfigSynonym[] {
   const brokerName = topicSynonyms[name];
-  const list = brokerName === undefined ? [] : brokerSynonymList(broker, brokerName, isSensitive(topicOptions[name]));
+  const list = brokerName === undefined ? [] : brokerSynonymList(broker, brokerName);
   return overrides.has(name) ? [{ name, value, source: CONFIG_SOURCE.TOPIC }, ...list] : list;
 }
 
@@ -233,13 +246,14 @@ function topicSynonymList(
  * Returns the values of all synonyms by source: dynamic of this broker, dynamic of the cluster, static, default. Like
  * Kafka, leaves out those before the first value of the requested name itself.
  */
-function brokerSynonymList(broker: BrokerConfig, name: string, sensitive: boolean): ConfigSynonym[] {
+function brokerSynonymList(broker: BrokerConfig, name: string): ConfigSynonym[] {
   const names = brokerSynonyms(name);
   const list: ConfigSynonym[] = [];
   const add = (lookUp: (name: string) => string | null | undefined, source: number): void => {
     for (const synonym of names) {
       const value = lookUp(synonym);
-      if (value !== undefined && value !== null) list.push({ name: synonym, value: sensitive ? null : value, source });
+      if (value !== undefined && value !== null)
+        list.push({ name: synonym, value: isSecret(name, value) ? null : value, source });
     }
   };
   add((synonym) => broker.dynamic.perBroker.get(synonym), CONFIG_SOURCE.DYNAMIC_BROKER);

@@ -1,14 +1,14 @@
 /** Hides the values of passwords and keys in messages and output. */
 
+import { HIDDEN, hasUrlCredentials } from '../base/text/url-credentials.ts';
 import { findBrokerOption } from './broker-options.ts';
 import { isProviderSetting } from './config-providers.ts';
 import { isSensitive } from './option.ts';
 import type { Property } from './properties-file.ts';
 
-export const HIDDEN = '[hidden]';
 /** Names that do not belong to an option may be misspelt names of passwords. */
 const SECRET = /pass|pwd|secret|credential|jaas|token|key|cert|^user_/i;
-const SECRET_INSIDE = /(?:password|secret|user_\S+)\s*=|PRIVATE KEY|:\/\/[^\s,@]*:[^\s,@]*@/i;
+const SECRET_INSIDE = /(?:password|secret|user_\S+)\s*=|PRIVATE KEY/i;
 const OPTION_NAME = /^[a-z0-9]+(?:\.[a-z0-9_-]+)+$/;
 
 /** The value as messages and output show it. */
@@ -16,7 +16,7 @@ export function shownValue(name: string, value: string): string {
   const option = findBrokerOption(name);
   const isSecret = option === undefined ? SECRET.test(name) : isSensitive(option);
   // A surplus backslash appends the next line to a value.
-  return isSecret || SECRET_INSIDE.test(value) ? HIDDEN : value;
+  return isSecret || SECRET_INSIDE.test(value) || hasUrlCredentials(value) ? HIDDEN : value;
 }
 
 /**

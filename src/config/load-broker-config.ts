@@ -1,13 +1,14 @@
 /** Reads a broker's configuration from a properties file, the environment and flags, and checks it. */
 
 import { SluiceError } from '../base/errors.ts';
+import { HIDDEN } from '../base/text/url-credentials.ts';
 import { type BrokerConfig, createBrokerConfig, type GivenValue } from './broker-config.ts';
 import { canonicalOptionName, findBrokerOption, ignoredOptionReason, listenerValueProblem } from './broker-options.ts';
 import { brokerRuleViolations } from './broker-rules.ts';
 import { ConfigProviders, hasReference, isProviderSetting } from './config-providers.ts';
 import { refusalOf } from './effect.ts';
 import { optionForVariable } from './environment.ts';
-import { HIDDEN, markRestsOfSecrets, shownValue } from './hidden-values.ts';
+import { markRestsOfSecrets, shownValue } from './hidden-values.ts';
 import { explainMistakenTierOption, explainUnknownOption } from './hints.ts';
 import { jaasFileOf } from './jaas-file.ts';
 import { parseValue, splitList } from './option.ts';

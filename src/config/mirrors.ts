@@ -1,4 +1,5 @@
 /** What the metadata says about mirrors. Each value is JSON in a config, so Kafka and ZooKeeper can hold it. */
+import { hasUrlCredentials } from '../base/text/url-credentials.ts';
 import type { Offset, Timestamp } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 
@@ -142,6 +143,18 @@ export function parseStored<Value>(text: string | null | undefined): Value | und
   } catch {
     return undefined;
   }
+}
+
+/** The parts of a mirror's login that can be secret. */
+export interface LoginSecrets {
+  readonly sasl?: object;
+  readonly tls?: { readonly key?: string };
+  readonly registry?: { readonly url: string; readonly password?: string };
+}
+
+export function hasSecret({ tls, sasl, registry }: LoginSecrets): boolean {
+  if (sasl !== undefined || tls?.key !== undefined || registry?.password !== undefined) return true;
+  return typeof registry?.url === 'string' && hasUrlCredentials(registry.url);
 }
 
 /** Only SluiceAlterMirror changes these. */

@@ -1,5 +1,13 @@
 /** What brokers and controllers read about mirrors. */
-import { MIRROR_KEY_PREFIX, type MirrorDefinition, mirrorKey, parseStored, servesMirrors } from '../config/mirrors.ts';
+import {
+  hasSecret,
+  type LoginSecrets,
+  MIRROR_KEY_PREFIX,
+  type MirrorDefinition,
+  mirrorKey,
+  parseStored,
+  servesMirrors,
+} from '../config/mirrors.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE } from './image.ts';
 
 const SUFFIX = '.definition';
@@ -17,6 +25,11 @@ export function mirrorNames(image: MetadataImage): string[] {
 
 export function mirrorOf(image: MetadataImage, name: string): MirrorDefinition | undefined {
   return parseStored(storedDefaults(image).get(mirrorKey(name, 'definition')));
+}
+
+export function mirrorsWithSecrets(image: MetadataImage): string[] {
+  const loginOf = (name: string) => parseStored<LoginSecrets>(storedDefaults(image).get(mirrorKey(name, 'secret')));
+  return mirrorNames(image).filter((name) => hasSecret(loginOf(name) ?? {}));
 }
 
 /** A broker that does not know mirrors would let producers write to their topics. */

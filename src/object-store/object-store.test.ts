@@ -86,6 +86,6 @@ test('URLs name a folder unless they end with a star, and mistakes are refused',
   ]) {
     assert.throws(() => parseStoreUrl(url), { code: 'OBJECT_STORE_MISCONFIGURED' }, url);
   }
-  assert.throws(() => parseStoreUrl('s3://acme/a?secret=b'), /acme\/a\?… /);
-  assert.throws(() => parseStoreUrl('s3://id:sec/ret@acme'), /s3:\/\/…@acme /);
+  assert.throws(() => parseStoreUrl('s3://acme/a?secret=b'), /acme\/a\?\[hidden\] /);
+  assert.throws(() => parseStoreUrl('s3://id:sec/ret@acme'), /s3:\/\/\[hidden\]@acme /);
 });

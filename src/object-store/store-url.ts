@@ -1,4 +1,5 @@
 import { percentDecoded } from '../base/text/percent-decoded.ts';
+import { shownUrl } from '../base/text/url-credentials.ts';
 import { storeMisconfigured } from './object-store.ts';
 
 /** `prefix` precedes every key. */
@@ -17,7 +18,7 @@ export function parseStoreUrl(url: string): StoreUrl {
   const [, scheme, host = '', path = ''] = /^(s3|file):\/\/([^/]*)(.*)$/s.exec(url) ?? [];
   const invalid = (reason: string): Error =>
     storeMisconfigured(
-      `${url.replace(/\/\/.*@/s, '//…@').replace(/\?.*/s, '?…')} is not the URL of an object store: ${reason}`,
+      `${shownUrl(url)} is not the URL of an object store: ${reason}`,
       'Write s3://bucket/prefix or file:///absolute/path. The endpoint and the credentials are set separately.',
     );
   if (scheme === undefined) throw invalid('it starts with neither s3:// nor file://');

@@ -105,7 +105,7 @@ test('mistakes in the options are named, and credentials are not', () => {
   assert.throws(() => avro({ shema: ORDER } as never), /did you mean schema/);
   assert.throws(() => avro({ subject: 'record' }), /needs a schema/);
   assert.throws(() => avro({ registry: 'me:secret@localhost:8081' }), {
-    message: '"localhost:8081" is not the URL of a registry',
+    message: '"[hidden]@localhost:8081" is not the URL of a registry',
   });
   assert.doesNotMatch(inspect(avro({ registry: 'http://me:secret@localhost' }), { depth: 9 }), /secret/);
 });

@@ -1,10 +1,11 @@
 /** For each API that changes something: what a request and its response say about each change, without secrets. */
 
 import type { LogFields } from '../../base/logging/logger.ts';
+import { HIDDEN } from '../../base/text/url-credentials.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { ALTER_OPERATION } from '../../config/alter.ts';
 import { findBrokerOption } from '../../config/broker-options.ts';
-import { HIDDEN, shownValue } from '../../config/hidden-values.ts';
+import { shownValue } from '../../config/hidden-values.ts';
 import { parseStored } from '../../config/mirrors.ts';
 import { BROKER_LOGGER, RESOURCE_TYPE } from '../../metadata/config-resource.ts';
 import { addRaftVoter } from '../../protocol/apis/add-raft-voter.ts';

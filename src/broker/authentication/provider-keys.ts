@@ -1,11 +1,13 @@
 /** The public keys of an identity provider, from a URL (`sasl.oauthbearer.jwks.endpoint.url`). */
+
 import { fileURLToPath } from 'node:url';
 import type { JSONWebKeySet } from 'jose';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Logger } from '../../base/logging/logger.ts';
-import { type SendHttpRequest, shownUrl } from '../../network/oauth/http-request.ts';
+import { shownUrl } from '../../base/text/url-credentials.ts';
+import type { SendHttpRequest } from '../../network/oauth/http-request.ts';
 import type { KeySource } from '../../security/oauth/signed-tokens.ts';
 
 export interface ProviderKeysOptions {

@@ -2,7 +2,7 @@
 import { usesZooKeeper } from '../../config/controller-quorum.ts';
 import { brokerListeners } from '../../config/listeners.ts';
 import { PRIVATE_LOG_KEY } from '../../config/mirrors.ts';
-import { storedDefaults } from '../../metadata/mirrors.ts';
+import { mirrorsWithSecrets, storedDefaults } from '../../metadata/mirrors.ts';
 import { endpointsOf } from '../served-endpoints.ts';
 import type { BrokerServices } from '../services.ts';
 
@@ -10,6 +10,7 @@ const REMEDY =
   'Enable ACLs without allow.everyone.if.no.acl.found, or give the controller a listener in controller.listener.names, and name its address in controller.quorum.voters of each node';
 
 const warned = new WeakSet<BrokerServices>();
+const warnedOfOpenLog = new WeakSet<BrokerServices>();
 
 export function servesMetadataToClients(services: BrokerServices): boolean {
   return endpointsOf(brokerListeners(services.config())).some(({ listener }) => isOpen(services, listener));
@@ -24,13 +25,35 @@ export function whyMetadataStaysOpen(services: BrokerServices): string | undefin
 }
 
 export function refusesMetadata(services: BrokerServices, listener: string): boolean {
-  if (!storedDefaults(services.quorum.image()).has(PRIVATE_LOG_KEY) || !isOpen(services, listener)) return false;
+  if (!isOpen(services, listener) || !(isMarked(services) || needsMark(services))) return false;
   if (!warned.has(services)) {
     const message = 'No broker can join at a listener for clients, because the metadata log has the login of a mirror';
     services.logger.warn(message, { listener, remedy: REMEDY });
   }
   warned.add(services);
   return true;
+}
+
+/**
+ * Whether the log has a login without `PRIVATE_LOG_KEY`, and can be kept from clients. Release 2df36557 does not set the key for a
+ * password in a URL, and no release sets it while ACLs protect the log. If other brokers need the log, this only warns.
+ */
+export function needsMark(services: BrokerServices): boolean {
+  if (isMarked(services)) return false;
+  const mirrors = mirrorsWithSecrets(services.quorum.image());
+  if (mirrors.length === 0 || !servesMetadataToClients(services)) return false;
+  const reason = whyMetadataStaysOpen(services);
+  if (reason === undefined) return true;
+  if (!warnedOfOpenLog.has(services)) {
+    const remedy = 'Change the password afterwards.';
+    services.logger.warn('Clients can read the login of a mirror', { mirrors, reason, remedy });
+  }
+  warnedOfOpenLog.add(services);
+  return false;
+}
+
+function isMarked(services: BrokerServices): boolean {
+  return storedDefaults(services.quorum.image()).has(PRIVATE_LOG_KEY);
 }
 
 function isOpen(services: BrokerServices, listener: string): boolean {

@@ -5,6 +5,7 @@
 
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { stringifyWithBigints } from '../../base/text/json-number.ts';
+import { hideUrlCredentials } from '../../base/text/url-credentials.ts';
 import { visibleLines, visibleText } from '../../base/text/visible-text.ts';
 import { ExitCode, exitCodeOf } from '../exit-codes.ts';
 import { colours } from './colours.ts';
@@ -102,12 +103,14 @@ export function reportErrorsAsJson(asJson: boolean): void {
 export function reportError(thrown: unknown): void {
   // A SuppressedError: closing a resource failed after the actual error.
   const error = thrown instanceof Error && 'suppressed' in thrown ? thrown.suppressed : thrown;
-  const remedy = error instanceof SluiceError ? error.remedy : undefined;
+  // A URL in the wrong place is quoted like any other wrong argument.
+  const message = hideUrlCredentials(messageOf(error));
+  const remedy = error instanceof SluiceError && error.remedy ? hideUrlCredentials(error.remedy) : undefined;
   if (errorsAsJson) {
     const [code, retriable] = error instanceof SluiceError ? [error.code, error.retriable] : ['UNEXPECTED', false];
-    printMessage(JSON.stringify({ error: { code, message: messageOf(error), retriable, remedy: remedy ?? null } }));
+    printMessage(JSON.stringify({ error: { code, message, retriable, remedy: remedy ?? null } }));
   } else {
-    printMessage(`${colours.red('error:')} ${visibleLines(messageOf(error))}`);
+    printMessage(`${colours.red('error:')} ${visibleLines(message)}`);
     if (remedy !== undefined) printMessage(`${colours.dim('try:')} ${visibleLines(remedy)}`);
   }
   // If errors have different exit codes, the process ends with the general one.

@@ -1,6 +1,8 @@
 /** Where a schema registry is, and how to log in there. */
+
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
 import { percentDecoded } from '../../base/text/percent-decoded.ts';
+import { shownUrl } from '../../base/text/url-credentials.ts';
 import { anObject, atLeast, callback, checkOptions, either, fields, listOf, text } from '../arguments.ts';
 import { invalidOption } from '../errors.ts';
 
@@ -61,7 +63,7 @@ function addressOf(written: string, auth: RegistryAuth | undefined): RegistryAdd
   const url = URL.canParse(written) ? new URL(written) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol)) {
     throw invalidOption(
-      `"${written.replace(/^(.*?\/\/)?.*@/s, '$1')}" is not the URL of a registry`,
+      `"${shownUrl(written)}" is not the URL of a registry`,
       'Begin it with http:// or https://, as in http://localhost:8081.',
     );
   }

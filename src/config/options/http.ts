@@ -10,9 +10,9 @@ function isAddressOrSubnet(text: string): boolean {
 
 function isIssuer(text: string): boolean {
   if (!URL.canParse(text)) return false;
-  const { protocol, hostname, search, hash, username, pathname } = new URL(text);
+  const { protocol, hostname, search, hash, username, password, pathname } = new URL(text);
   const isLocal = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname);
-  const isPlain = search + hash + username === '' && !pathname.includes('/.well-known/');
+  const isPlain = search + hash + username + password === '' && !pathname.includes('/.well-known/');
   return isPlain && (protocol === 'https:' || (protocol === 'http:' && isLocal));
 }
 

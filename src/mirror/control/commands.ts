@@ -11,7 +11,7 @@ import type {
   MirrorSwitch,
   NewMirror,
 } from '../../client/admin/mirror-types.ts';
-import { isRunning, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
+import { hasSecret, isRunning, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
 import { mirrorNames, whyNoMirrors } from '../../metadata/mirrors.ts';
 import type { SluiceMirrorsRequest, SluiceMirrorsResponse } from '../../protocol/apis/sluice-mirrors.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -345,10 +345,6 @@ function withoutSwitch(mirror: MirrorDefinition): MirrorDefinition {
   if (!isRunning(mirror.switch)) return mirror;
   const kind = mirror.switch?.kind === 'promote' ? 'promotion' : 'failover';
   throw refused(`a ${kind} is running. Follow it with: sluice mirrors describe ${mirror.name}`);
-}
-
-function hasSecret({ tls, sasl, registry }: MirrorLogin): boolean {
-  return sasl !== undefined || tls?.key !== undefined || registry?.password !== undefined;
 }
 
 function draftOf(wanted: NewMirror, id: string): MirrorDefinition {

@@ -1,6 +1,8 @@
 /** Connects to the source of a mirror with its stored login. */
+
 import type { ConnectionOptions } from 'node:tls';
 import { SluiceError } from '../../base/errors.ts';
+import { shownUrl } from '../../base/text/url-credentials.ts';
 import { mirrorLogin } from '../../client/admin/mirror-arguments.ts';
 import type { MirrorLogin } from '../../client/admin/mirror-types.ts';
 import { checked } from '../../client/arguments.ts';
@@ -8,7 +10,6 @@ import { Cluster } from '../../client/cluster.ts';
 import { type SaslCredentials, tokenSource } from '../../client/credentials.ts';
 import type { ClientDependencies } from '../../client/dependencies.ts';
 import type { Environment } from '../../config/config-providers.ts';
-import { shownUrl } from '../../network/oauth/http-request.ts';
 import {
   lastingCredentials,
   mskRegionOf,

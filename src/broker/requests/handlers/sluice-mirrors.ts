@@ -12,7 +12,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { servesMetadataToClients, whyMetadataStaysOpen } from '../private-metadata.ts';
+import { needsMark, servesMetadataToClients, whyMetadataStaysOpen } from '../private-metadata.ts';
 import { onCluster } from '../rights.ts';
 
 export const handleSluiceMirrors = (services: BrokerServices) =>
@@ -41,9 +41,14 @@ export const handleSluiceAlterMirror = (services: BrokerServices) =>
   );
 
 /** Only this node knows its listeners. `PRIVATE_LOG_KEY` without a value only asks whether a login could be stored. */
-function alterMirror(services: BrokerServices, request: SluiceAlterMirrorRequest) {
+async function alterMirror(services: BrokerServices, request: SluiceAlterMirrorRequest) {
   const [key] = request.keys;
-  if (key?.name !== PRIVATE_LOG_KEY) return services.controller.alterMirror(request);
+  if (key?.name !== PRIVATE_LOG_KEY) {
+    // The change may remove the login from the image, but not from the log.
+    const mark = { ...request, keys: [{ name: PRIVATE_LOG_KEY, value: 'true' }], topics: [] };
+    const refusal = needsMark(services) ? await services.controller.alterMirror(mark) : undefined;
+    return refusal ?? services.controller.alterMirror(request);
+  }
   if (!servesMetadataToClients(services)) return undefined;
   const errorMessage = whyMetadataStaysOpen(services);
   if (errorMessage !== undefined) return { errorCode: ErrorCode.POLICY_VIOLATION, errorMessage };

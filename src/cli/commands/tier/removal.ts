@@ -1,4 +1,5 @@
 /** `sluice tier purge` and `take-ownership`. They only leave a note in the store: its owner checks and removes. */
+
 import type { ClusterJob } from '../../../backup/job.ts';
 import { describeAll } from '../../../backup/save-settings.ts';
 import { needsOfBackups } from '../../../backup/series.ts';
@@ -10,7 +11,7 @@ import { ATTACHMENT_CONFIG } from '../../../config/attachment.ts';
 import { SOLE_CLUSTER_MARKER } from '../../../config/remote-log-topic.ts';
 import { listObjects, type ObjectStore } from '../../../object-store/object-store.ts';
 import { openObjectStore } from '../../../object-store/open-object-store.ts';
-import { isSameStore } from '../../../object-store/store-url.ts';
+import { isSameStore, parseStoreUrl } from '../../../object-store/store-url.ts';
 import { parseObjectName, topicPrefix } from '../../../storage/remote/object-names.ts';
 import { loadDescription } from '../../../storage/remote/partition-description.ts';
 import { purgeKey } from '../../../storage/remote/store-notes.ts';
@@ -46,6 +47,8 @@ export async function purge(url: string, options: PurgeOptions): Promise<void> {
 }
 
 export async function takeOwnership(url: string, options: OwnershipOptions): Promise<void> {
+  // The question must not quote a URL with a password.
+  parseStoreUrl(url);
   await confirm(`Is only one cluster left that uses ${url}? It will remove objects that only a clone needs.`, options);
   const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
   try {
