@@ -23,7 +23,7 @@ const WRITE_INTERVAL_MS = 10;
 /** With `local`, node 1 is the only controller, as in `sluice start --brokers 3`. `grown` began as that node alone. */
 type Quorum = 'zookeeper' | 'raft' | 'grown' | 'local';
 
-const UPGRADES: readonly { readonly commit: string; readonly quorum: Quorum }[] = [
+const UPGRADES: readonly { readonly commit: string; readonly quorum: Quorum; readonly isLongForm?: boolean }[] = [
   { commit: '786f72c', quorum: 'zookeeper' },
   { commit: '78167f8', quorum: 'zookeeper' },
   { commit: '78167f8', quorum: 'raft' },
@@ -33,6 +33,10 @@ const UPGRADES: readonly { readonly commit: string; readonly quorum: Quorum }[] 
   { commit: 'a6113bd7', quorum: 'raft' },
   { commit: 'a6113bd7', quorum: 'grown' },
   { commit: 'a6113bd7', quorum: 'local' },
+  { commit: '2df36557', quorum: 'zookeeper', isLongForm: true },
+  { commit: '2df36557', quorum: 'raft' },
+  { commit: '2df36557', quorum: 'grown', isLongForm: true },
+  { commit: '2df36557', quorum: 'local', isLongForm: true },
 ];
 
 class VersionedCluster {
@@ -112,7 +116,8 @@ async function transact(client: Client, name: string): Promise<void> {
   for await (const { partition } of consumer) if (partitions.add(partition).size === 2) break;
 }
 
-for (const { commit, quorum } of UPGRADES) {
+for (const { commit, quorum, isLongForm } of UPGRADES) {
+  if (isLongForm && process.env['SLUICE_UPGRADES'] === 'short') continue;
   const released = await findReleasedSluice(commit);
   const skip = released.reason ?? (quorum === 'zookeeper' ? (await findZooKeeper()).reason : undefined) ?? false;
   test(`brokers of ${commit} and this version work in one cluster, in an upgrade and on the way back: ${quorum}`, {

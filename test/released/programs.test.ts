@@ -1,6 +1,7 @@
 /** Programs for a released version still compile, which the build checks, and run. */
 
 import { test } from 'node:test';
+import { runJobs, runMirror } from './2df36557/program.ts';
 import { run as runKafkaJS } from './786f72c/kafkajs-program.ts';
 import { run } from './786f72c/program.ts';
 import { run as runLater, runSecured } from './78167f8/program.ts';
@@ -13,3 +14,5 @@ test('a program of 78167f8 with users, ACLs, tokens and quotas runs unchanged', 
 test('a program of a6113bd7 with a queue runs unchanged', runQueues);
 test('a program of a6113bd7 with a share consumer runs unchanged', runShareConsumer);
 test('a program of a6113bd7 with schemas runs unchanged', runSchemas);
+test('a program of 2df36557 with jobs and schedules runs unchanged', runJobs);
+test('a program of 2df36557 with a mirror runs unchanged', runMirror);

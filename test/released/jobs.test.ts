@@ -1,0 +1,180 @@
+/** The jobs, schedules, mirrors and automatic backups that 2df36557 stored continue, and its command lines for them work. */
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { avro, type Client, type Deserializer, string } from 'sluice';
+import { eventually, until } from '../../src/base/until.test-support.ts';
+import { METADATA_TOPIC_UUID } from '../../src/base/uuid.ts';
+import { fetch as fetchApi } from '../../src/protocol/apis/fetch.ts';
+import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import type { TestBroker } from '../harness/sluice/test-broker.ts';
+import * as released from './2df36557/command-lines.ts';
+import { DELAY_MS } from './features.ts';
+import { openJobs, PASSWORD, SOURCE, SOURCE_REGISTRY } from './jobs.ts';
+import { optionsOf, ReleasedCommands, releasedInterface } from './released-commands.ts';
+
+const COMMIT = '2df36557';
+
+async function read(client: Client, topic: string, value: Deserializer<unknown> = string): Promise<unknown[]> {
+  await using consumer = client.consumer({ offsetReset: 'earliest', until: 'end', value });
+  consumer.assign([{ topic, partition: 0 }]);
+  const values: unknown[] = [];
+  for await (const record of consumer) values.push(record.value);
+  return values;
+}
+
+/** The ids of the jobs that run, up to one that is added after `count` have run. */
+async function runJobs(client: Client, name: string, count: number): Promise<string[]> {
+  const queue = client.queue<string>(name);
+  // On a busy machine, a short lock can end and a job run twice.
+  const ids = new Set<string>();
+  const processing = queue.process(({ id }) => void ids.add(id));
+  await until(() => ids.size >= count);
+  await queue.add('new', { id: 'new' });
+  await until(() => ids.has('new'));
+  await queue.close();
+  await processing;
+  return [...ids].sort();
+}
+
+async function checkJobs(client: Client): Promise<void> {
+  await using queue = client.queue<string>('reports');
+  for (const id of ['done', 'dead', 'retrying', 'waiting', 'delayed', 'cancelled'])
+    assert.equal((await queue.get(id))?.state, id);
+  assert.deepEqual(await queue.result('done'), { file: 'done.pdf' });
+  assert.equal((await queue.get('dead'))?.reason, 'no such year');
+  const { name, priority, value } = (await queue.get('waiting'))!;
+  assert.deepEqual([name, priority, value], ['yearly', 1, 'waiting']);
+  assert.ok((await queue.add('again', { id: 'delayed' })).isDuplicate);
+  assert.deepEqual(await runJobs(client, 'reports', 2), ['new', 'running', 'waiting']);
+
+  const { isPaused, rateLimit } = await client.admin().describeQueue('held');
+  assert.deepEqual([isPaused, rateLimit], [true, { max: 100, perMs: 1000 }]);
+  await client.queue('held').resume();
+  assert.deepEqual(await runJobs(client, 'held', 1), ['held', 'new']);
+  const schedules = await client.queue('upkeep').schedules();
+  assert.deepEqual(
+    schedules.map(({ name, everyMs, cron, timeZone }) => [name, everyMs ?? `${cron} ${timeZone}`]),
+    [
+      ['hourly', DELAY_MS],
+      ['nightly', '30 2 * * * Europe/Berlin'],
+    ],
+  );
+}
+
+async function refusesMetadataLog(broker: TestBroker): Promise<boolean> {
+  const connection = broker.connect();
+  const partitions = [{ partition: 0, currentLeaderEpoch: -1, fetchOffset: 0, partitionMaxBytes: 1_000_000 }];
+  const response = await connection.request(fetchApi, 17, { topics: [{ topicId: METADATA_TOPIC_UUID, partitions }] });
+  connection.close();
+  return response['errorCode'] === ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
+}
+
+/** A copy of the directories counts as a clone until somebody takes ownership. */
+async function takeOwnership({ root, bucket }: { readonly root: string; readonly bucket: string }): Promise<void> {
+  await new SluiceCommand({ cwd: root }).output(['tier', 'take-ownership', bucket, '--yes']);
+}
+
+test('jobs of 2df36557 keep their states, ids and results, and the unfinished ones run', async (context) => {
+  await checkJobs((await openJobs(context, COMMIT)).client);
+});
+
+test('delayed jobs and schedules of 2df36557 run when their time has come', async (context) => {
+  const { client, capturedAt } = await openJobs(context, COMMIT, { laterMs: 2 * DELAY_MS });
+  assert.deepEqual(await runJobs(client, 'reports', 4), ['delayed', 'new', 'retrying', 'running', 'waiting']);
+  const values: string[] = [];
+  const queue = client.queue<string>('upkeep');
+  const processing = queue.process(({ value, scheduledAt }) => {
+    if (Number(scheduledAt) > capturedAt + DELAY_MS) values.push(value);
+  });
+  await until(() => values.includes('refresh'));
+  await queue.close();
+  await processing;
+  assert.ok(!values.includes('never'));
+});
+
+test('mirrors of 2df36557 continue, and clients never get the password in the URL of a registry', async (context) => {
+  const { broker, client, sourceClient, restart } = await openJobs(context, COMMIT);
+  assert.ok(await refusesMetadataLog(broker));
+  const admin = client.admin();
+  await sourceClient.producer().send({ topic: 'orders', value: 'three' });
+  const schema = { type: 'record', name: 'Refund', fields: [{ name: 'of', type: 'int' }] };
+  await sourceClient
+    .producer({ value: avro({ schema, subject: 'record' }) })
+    .send({ topic: 'payments', value: { of: 7 } });
+  const shown = [await admin.listMirrors(), await admin.describeMirror('guarded')];
+  const configs = await admin.describeConfigs(['', '1'].map((name) => ({ type: 'broker' as const, name })));
+  for (const { step } of await Promise.all(['plain', 'guarded'].map((name) => admin.promoteMirror(name))))
+    assert.equal(step, 'done');
+  assert.deepEqual(await read(client, 'orders'), ['one', 'two', 'three']);
+  assert.deepEqual(await read(client, 'payments', avro()), [{ id: 7 }, { of: 7 }]);
+  assert.equal((await admin.groupOffsets('billing'))[0]?.offset, 1n);
+  assert.equal((await client.producer().send({ topic: 'orders', value: 'own' })).offset, 3n);
+  assert.ok(!JSON.stringify([shown, configs, broker.lines]).includes(PASSWORD));
+  // Old segments still have the password.
+  await admin.deleteMirror('guarded');
+  assert.ok(await refusesMetadataLog((await restart()).broker));
+});
+
+test('automatic backups of 2df36557 are restored with jobs, schedules, schemas and offsets', async (context) => {
+  const { client, brokers, bucket } = await openJobs(context, COMMIT, { isEmpty: true });
+  await new SluiceCommand({ brokers }).output(['backup', 'restore', bucket]);
+  for (const topic of ['events', 'orders']) assert.deepEqual(await read(client, topic), ['one', 'two']);
+  assert.deepEqual(await read(client, 'payments', avro()), [{ id: 7 }]);
+  assert.equal((await client.admin().groupOffsets('billing'))[0]?.offset, 1n);
+  await checkJobs(client);
+});
+
+test('automatic backups continue in the folder of 2df36557', async (context) => {
+  const opened = await openJobs(context, COMMIT);
+  const { client, brokers, bucket, root } = opened;
+  const folders = readdirSync(join(root, 'bucket/sluice-backups'));
+  const sluice = new SluiceCommand({ brokers });
+  await takeOwnership(opened);
+  await client.admin().createTopic({ name: 'later' });
+  await client.producer().send({ topic: 'later', value: 'new' });
+  const setInterval = (ms: number) =>
+    sluice.output(['config', 'alter', 'broker', '--set', `sluice.backup.interval.ms=${ms}`]);
+  await setInterval(500);
+  await eventually(() => sluice.output(['backup', 'restore', bucket, '--topic', 'later', '--as', 'copy', '--dry-run']));
+  await setInterval(0);
+  await eventually(() => sluice.output(['backup', 'verify', bucket]));
+  await sluice.output(['backup', 'restore', bucket, '--topic', 'orders', '--as', 'earlier', '--no-groups']);
+  assert.deepEqual(await read(client, 'earlier'), ['one', 'two']);
+  assert.deepEqual(readdirSync(join(root, 'bucket/sluice-backups')), folders);
+});
+
+test('command lines of 2df36557 work, and use every option that is new in it', async (context) => {
+  const { root, brokers, bucket, client, capturedAt, close } = await openJobs(context, COMMIT);
+  mkdirSync(join(root, 'imports'));
+  for (const [name, content] of Object.entries(released.FILES)) writeFileSync(join(root, name), content);
+  const sluice = new SluiceCommand({ cwd: root, configHome: join(root, 'config') });
+  await sluice.output(['profile', 'create', 'local', '-b', brokers]);
+  const more = ['--profile', 'local', '--timeout', '30s', '--command-config', 'client.properties'];
+  const [here, atSource] = [brokers, SOURCE].map((each) => new ReleasedCommands(COMMIT, sluice, ['-b', each, ...more]));
+  const run = (commands: ReleasedCommands, lines: readonly string[]) =>
+    commands.runAll(lines.map((args) => ({ args })));
+  const [series] = readdirSync(join(root, 'bucket/sluice-backups'));
+  const backupId = readdirSync(join(root, 'bucket/sluice-backups', series!, 'backups'))
+    .sort()
+    .at(-1)!
+    .replace('.jsonl', '');
+  await run(atSource!, released.SOURCE_LINES);
+  await run(
+    here!,
+    released.commandLines({ bucket, backupId, capturedAt, source: SOURCE, sourceRegistry: SOURCE_REGISTRY }),
+  );
+  await run(atSource!, released.wayBackLines(brokers));
+  await client.admin().deleteTopic('events');
+  await eventually(() => run(here!, released.linesAfterDeletion(bucket)));
+  await close();
+  rmSync(join(root, 'data/__cluster_metadata-0'), { recursive: true });
+  await run(here!, released.REPAIR_LINES);
+  const earlier = new Set(optionsOf(releasedInterface('a6113bd7')));
+  assert.deepEqual(
+    here!.unusedOptions.filter((option) => atSource!.unusedOptions.includes(option) && !earlier.has(option)),
+    [],
+  );
+});
