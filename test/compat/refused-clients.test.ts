@@ -350,9 +350,17 @@ test("Java's client fails at once if the broker refuses its certificate", async 
     (output) =>
       /Created topic|SslAuthenticationException[\s\S]*?fatal alert: (\w+)/.exec(output)?.findLast(Boolean) ?? output,
   );
-  assert.deepEqual(outcomes, [
-    ...['Created topic', 'certificate_unknown', 'certificate_expired', 'handshake_failure'],
-    ...['Created topic', 'unexpected_message', 'unexpected_message', 'certificate_required'],
+  assert.deepEqual(outcomes.slice(0, 4), [
+    'Created topic',
+    'certificate_unknown',
+    'certificate_expired',
+    'handshake_failure',
+  ]);
+  assert.deepEqual(outcomes.slice(4), [
+    'Created topic',
+    'unexpected_message',
+    'unexpected_message',
+    'certificate_required',
   ]);
 });
 
