@@ -1,11 +1,11 @@
 /** Compares the generated codec functions with the interpreter of the same schemas. */
-import { fetch } from '../src/protocol/apis/fetch.ts';
-import { metadata } from '../src/protocol/apis/metadata.ts';
-import { produce } from '../src/protocol/apis/produce.ts';
-import { interpretDecode, interpretEncode } from '../src/protocol/codec/interpret.ts';
-import { decodeMessage, encodeMessage, encodeToBuffer, encodeWith } from '../src/protocol/codec.ts';
-import { Reader } from '../src/protocol/reader.ts';
-import type { MessageSchema } from '../src/protocol/schema.ts';
+import { fetch } from '../src/common/protocol/apis/fetch.ts';
+import { metadata } from '../src/common/protocol/apis/metadata.ts';
+import { produce } from '../src/common/protocol/apis/produce.ts';
+import { interpretDecode, interpretEncode } from '../src/common/protocol/codec/interpret.ts';
+import { decodeMessage, encodeMessage, encodeToBuffer, encodeWith } from '../src/common/protocol/codec.ts';
+import { Reader } from '../src/common/protocol/reader.ts';
+import type { MessageSchema } from '../src/common/protocol/schema.ts';
 
 const ROUND_MS = 300;
 const records = Buffer.alloc(1024, 7);

@@ -5,12 +5,12 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock } from '../src/base/clock.ts';
-import type { Timestamp } from '../src/base/units.ts';
-import { type Channel, connect } from '../src/network/channel.ts';
-import { incrementalAlterConfigs } from '../src/protocol/apis/incremental-alter-configs.ts';
-import { produce as produceApi } from '../src/protocol/apis/produce.ts';
-import { buildBatch } from '../src/records/builder.ts';
+import { systemClock } from '../src/common/base/clock.ts';
+import type { Timestamp } from '../src/common/base/units.ts';
+import { type Channel, connect } from '../src/common/network/channel.ts';
+import { incrementalAlterConfigs } from '../src/common/protocol/apis/incremental-alter-configs.ts';
+import { produce as produceApi } from '../src/common/protocol/apis/produce.ts';
+import { buildBatch } from '../src/common/records/builder.ts';
 import { startApacheKafka } from '../test/harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../test/harness/kafka/kafka-jars.ts';
 import { startSluice } from '../test/harness/sluice/sluice-process.ts';

@@ -4,18 +4,18 @@
  * the main thread. Run: node dist/bench/compaction.js [MiB of the log] [codec]
  */
 import { rmSync } from 'node:fs';
-import { systemClock } from '../src/base/clock.ts';
-import { disk } from '../src/base/files/disk.ts';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
-import { silentLogger } from '../src/base/logging/logger.ts';
-import { seededRandom, systemRandom } from '../src/base/random.ts';
-import { buildBatch } from '../src/records/builder.ts';
-import { type CleaningEngine, InlineEngine } from '../src/storage/cleaner/cleaning-engine.ts';
-import { defaultCleanerSettings, LogCleaner } from '../src/storage/cleaner/log-cleaner.ts';
-import { WorkerEngine } from '../src/storage/cleaner/worker-engine.ts';
-import type { Log } from '../src/storage/log/log.ts';
-import { defaultLogConfig } from '../src/storage/log/log-config.ts';
-import { createLog } from '../src/storage/log/open-log.ts';
+import { systemClock } from '../src/common/base/clock.ts';
+import { silentLogger } from '../src/common/base/logging/logger.ts';
+import { seededRandom, systemRandom } from '../src/common/base/random.ts';
+import { buildBatch } from '../src/common/records/builder.ts';
+import { type CleaningEngine, InlineEngine } from '../src/server/storage/cleaner/cleaning-engine.ts';
+import { defaultCleanerSettings, LogCleaner } from '../src/server/storage/cleaner/log-cleaner.ts';
+import { WorkerEngine } from '../src/server/storage/cleaner/worker-engine.ts';
+import type { Log } from '../src/server/storage/log/log.ts';
+import { defaultLogConfig } from '../src/server/storage/log/log-config.ts';
+import { createLog } from '../src/server/storage/log/open-log.ts';
+import { disk } from '../src/server/system/files/disk.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 
 const MIB = 2 ** 20;
 const VALUE_BYTES = 180;

@@ -7,15 +7,14 @@
  *
  * It needs Chromium (Debian: apt install chromium). Both brokers are measured at the same time, so other programs disturb them alike.
  */
-
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
 import { Client } from '../src/client/public/client.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { ConsolePage, skipReason } from '../test/harness/console/browser.ts';
 import { SluiceProcess } from '../test/harness/sluice/sluice-process.ts';
 import { unusedPorts } from '../test/harness/system/ports.ts';

@@ -8,7 +8,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import { findDrain } from './generators.ts';
 import { createTopic } from './new-topic.ts';

@@ -11,7 +11,7 @@ import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { runSuccessfully } from '../test/harness/system/program.ts';
 import { compileProgram } from './native-program.ts';
 import { formatNumber, median, table, writeResults } from './results.ts';

@@ -3,11 +3,11 @@
  * creates the topic with a Metadata request, and writes one record with acks=all.
  */
 import { connect, type Socket } from 'node:net';
-import type { Timestamp } from '../src/base/units.ts';
-import { metadata } from '../src/protocol/apis/metadata.ts';
-import { produce } from '../src/protocol/apis/produce.ts';
-import { decodeResponseFrame, encodeRequestFrame } from '../src/protocol/frames.ts';
-import { buildBatch } from '../src/records/builder.ts';
+import type { Timestamp } from '../src/common/base/units.ts';
+import { metadata } from '../src/common/protocol/apis/metadata.ts';
+import { produce } from '../src/common/protocol/apis/produce.ts';
+import { decodeResponseFrame, encodeRequestFrame } from '../src/common/protocol/frames.ts';
+import { buildBatch } from '../src/common/records/builder.ts';
 
 const METADATA_VERSION = 4;
 const PRODUCE_VERSION = 7;

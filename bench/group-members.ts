@@ -1,16 +1,16 @@
 /** Group members for `groups.ts`. They send heartbeats and take part in rebalances, but read no records. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { systemClock } from '../src/base/clock.ts';
-import { systemRandom } from '../src/base/random.ts';
-import { newUuid } from '../src/base/uuid.ts';
-import type { Channel } from '../src/network/channel.ts';
-import { consumerGroupHeartbeat } from '../src/protocol/apis/consumer-group-heartbeat.ts';
-import { heartbeat } from '../src/protocol/apis/heartbeat.ts';
-import { joinGroup } from '../src/protocol/apis/join-group.ts';
-import { leaveGroup } from '../src/protocol/apis/leave-group.ts';
-import { syncGroup } from '../src/protocol/apis/sync-group.ts';
-import { readAssignment, writeAssignment } from '../src/protocol/consumer-protocol.ts';
-import { ErrorCode, errorName } from '../src/protocol/error-codes.ts';
+import { systemClock } from '../src/common/base/clock.ts';
+import { systemRandom } from '../src/common/base/random.ts';
+import { newUuid } from '../src/common/base/uuid.ts';
+import type { Channel } from '../src/common/network/channel.ts';
+import { consumerGroupHeartbeat } from '../src/common/protocol/apis/consumer-group-heartbeat.ts';
+import { heartbeat } from '../src/common/protocol/apis/heartbeat.ts';
+import { joinGroup } from '../src/common/protocol/apis/join-group.ts';
+import { leaveGroup } from '../src/common/protocol/apis/leave-group.ts';
+import { syncGroup } from '../src/common/protocol/apis/sync-group.ts';
+import { readAssignment, writeAssignment } from '../src/common/protocol/consumer-protocol.ts';
+import { ErrorCode, errorName } from '../src/common/protocol/error-codes.ts';
 
 export interface BenchMember {
   /** Generation or epoch of its assignment. Undefined during a rebalance. */

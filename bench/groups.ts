@@ -5,11 +5,11 @@
  * Run: node dist/bench/groups.js [members]
  */
 import { fork } from 'node:child_process';
-import { systemClock } from '../src/base/clock.ts';
-import { type Channel, connect } from '../src/network/channel.ts';
-import { apiVersions } from '../src/protocol/apis/api-versions.ts';
-import { createTopics } from '../src/protocol/apis/create-topics.ts';
-import { findCoordinator } from '../src/protocol/apis/find-coordinator.ts';
+import { systemClock } from '../src/common/base/clock.ts';
+import { type Channel, connect } from '../src/common/network/channel.ts';
+import { apiVersions } from '../src/common/protocol/apis/api-versions.ts';
+import { createTopics } from '../src/common/protocol/apis/create-topics.ts';
+import { findCoordinator } from '../src/common/protocol/apis/find-coordinator.ts';
 import { startTarget } from '../test/harness/clients/target.ts';
 import type { RunningBroker } from '../test/harness/system/running-broker.ts';
 import { type BenchMember, ClassicBenchMember, ConsumerBenchMember } from './group-members.ts';

@@ -4,14 +4,13 @@
  *
  * usage: large-requests [--elements N] [API...]    N is the number of array elements in a request; default: the limit
  */
-
 import { cpSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
-import { MAX_REQUEST_ELEMENTS } from '../src/protocol/reader.ts';
-import type { Api } from '../src/protocol/schema.ts';
+import { MAX_REQUEST_ELEMENTS } from '../src/common/protocol/reader.ts';
+import type { Api } from '../src/common/protocol/schema.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { declaredSchemas } from '../test/harness/protocol/declared-schemas.ts';
 import {
   countElements,

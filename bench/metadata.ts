@@ -2,18 +2,18 @@
  * Measures what a controller with many partitions needs to load its snapshot, to fence a broker, and to write the next
  * snapshot. Run: node --expose-gc dist/bench/metadata.js [partitions]
  */
-import { systemRandom } from '../src/base/random.ts';
-import { runAtOnce } from '../src/base/scheduling/steps.ts';
-import { newUuid } from '../src/base/uuid.ts';
-import { loadBrokerConfig } from '../src/config/load-broker-config.ts';
-import { fenceBroker } from '../src/controller/registration.ts';
-import { defaultBootstrapRecords } from '../src/metadata/bootstrap-records.ts';
-import { emptyImage, type MetadataImage } from '../src/metadata/image.ts';
-import { applyRecords } from '../src/metadata/image-builder.ts';
-import { packAtomic } from '../src/metadata/quorums/metadata-batches.ts';
-import { NO_CONTROL_RECORDS } from '../src/metadata/quorums/quorum-control-records.ts';
-import { decodeSnapshot, encodeSnapshot } from '../src/metadata/quorums/snapshot-file.ts';
-import { type MetadataRecord, newRecord } from '../src/metadata/records.ts';
+import { systemRandom } from '../src/common/base/random.ts';
+import { newUuid } from '../src/common/base/uuid.ts';
+import { loadBrokerConfig } from '../src/server/config/load-broker-config.ts';
+import { fenceBroker } from '../src/server/controller/registration.ts';
+import { defaultBootstrapRecords } from '../src/server/metadata/bootstrap-records.ts';
+import { emptyImage, type MetadataImage } from '../src/server/metadata/image.ts';
+import { applyRecords } from '../src/server/metadata/image-builder.ts';
+import { packAtomic } from '../src/server/metadata/quorums/metadata-batches.ts';
+import { NO_CONTROL_RECORDS } from '../src/server/metadata/quorums/quorum-control-records.ts';
+import { decodeSnapshot, encodeSnapshot } from '../src/server/metadata/quorums/snapshot-file.ts';
+import { type MetadataRecord, newRecord } from '../src/server/metadata/records.ts';
+import { runAtOnce } from '../src/server/system/scheduling/steps.ts';
 
 const BROKERS = [1, 2, 3];
 const PARTITIONS_PER_TOPIC = 100;

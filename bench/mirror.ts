@@ -11,7 +11,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
-import { until } from '../src/base/until.test-support.ts';
+import { until } from '../src/common/base/until.test-support.ts';
 import { Client } from '../src/index.ts';
 import { projectRoot } from '../test/harness/system/paths.ts';
 import { runSuccessfully } from '../test/harness/system/program.ts';

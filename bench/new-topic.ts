@@ -1,11 +1,11 @@
 /** Creates and deletes topics with requests, because Kafka's command line would start a JVM for each. */
-import { systemClock } from '../src/base/clock.ts';
-import { until } from '../src/base/until.test-support.ts';
-import { type Channel, connect } from '../src/network/channel.ts';
-import { createTopics } from '../src/protocol/apis/create-topics.ts';
-import { deleteTopics } from '../src/protocol/apis/delete-topics.ts';
-import { listOffsets } from '../src/protocol/apis/list-offsets.ts';
-import { metadata } from '../src/protocol/apis/metadata.ts';
+import { systemClock } from '../src/common/base/clock.ts';
+import { until } from '../src/common/base/until.test-support.ts';
+import { type Channel, connect } from '../src/common/network/channel.ts';
+import { createTopics } from '../src/common/protocol/apis/create-topics.ts';
+import { deleteTopics } from '../src/common/protocol/apis/delete-topics.ts';
+import { listOffsets } from '../src/common/protocol/apis/list-offsets.ts';
+import { metadata } from '../src/common/protocol/apis/metadata.ts';
 
 const CREATE_TOPICS_VERSION = 5;
 const DELETE_TOPICS_VERSION = 4;

@@ -3,16 +3,15 @@
  * long it takes to start after it was killed (SIGKILL), depending on how much data was not flushed.
  * Run: node dist/bench/partitions.js [partitions] [MiB of data]
  */
-
 import type { ChildProcess } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
-import { systemClock } from '../src/base/clock.ts';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
-import type { Timestamp } from '../src/base/units.ts';
-import { type Channel, connect } from '../src/network/channel.ts';
-import { createTopics } from '../src/protocol/apis/create-topics.ts';
-import { produce } from '../src/protocol/apis/produce.ts';
-import { buildBatch } from '../src/records/builder.ts';
+import { systemClock } from '../src/common/base/clock.ts';
+import type { Timestamp } from '../src/common/base/units.ts';
+import { type Channel, connect } from '../src/common/network/channel.ts';
+import { createTopics } from '../src/common/protocol/apis/create-topics.ts';
+import { produce } from '../src/common/protocol/apis/produce.ts';
+import { buildBatch } from '../src/common/records/builder.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { SluiceProcess } from '../test/harness/sluice/sluice-process.ts';
 import { unusedPorts } from '../test/harness/system/ports.ts';
 import { waitUntilServing } from '../test/harness/system/running-broker.ts';

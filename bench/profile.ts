@@ -9,7 +9,7 @@
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { table } from './results.ts';
 
 const SAMPLES_PER_SECOND = 499;

@@ -2,13 +2,12 @@
  * Starts RabbitMQ, ActiveMQ and Redis from their Debian packages, on free loopback ports and with all files in a temporary
  * directory. README.md explains the settings, which follow the documentation of each system.
  */
-
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createWriteStream, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
-import { until } from '../src/base/until.test-support.ts';
+import { until } from '../src/common/base/until.test-support.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { JVM_FLAGS } from '../test/harness/kafka/apache-kafka.ts';
 import { unusedPorts } from '../test/harness/system/ports.ts';
 import { endChild, endWithThisProcess } from '../test/harness/system/program.ts';

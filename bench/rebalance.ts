@@ -4,8 +4,8 @@
  *
  * usage: node dist/bench/rebalance.js [PARTITIONS] [BROKERS]
  */
-import { seededRandom } from '../src/base/random.ts';
 import { planRebalance } from '../src/client/admin/rebalance-plan.ts';
+import { seededRandom } from '../src/common/base/random.ts';
 
 const REPLICAS = 3;
 const RACKS = 3;

@@ -4,11 +4,11 @@
  */
 import { randomFillSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import type { Timestamp } from '../src/base/units.ts';
-import { produce } from '../src/protocol/apis/produce.ts';
-import { encodeRequestFrame } from '../src/protocol/frames.ts';
-import { buildBatch } from '../src/records/builder.ts';
-import { CODECS, type CodecName } from '../src/records/compression/codecs.ts';
+import type { Timestamp } from '../src/common/base/units.ts';
+import { produce } from '../src/common/protocol/apis/produce.ts';
+import { encodeRequestFrame } from '../src/common/protocol/frames.ts';
+import { buildBatch } from '../src/common/records/builder.ts';
+import { CODECS, type CodecName } from '../src/common/records/compression/codecs.ts';
 import { compileProgram, runMeasured } from './native-program.ts';
 import type { CpuTime } from './process-usage.ts';
 

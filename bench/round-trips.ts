@@ -4,9 +4,9 @@
  */
 import { fork } from 'node:child_process';
 import { connect } from 'node:net';
-import { systemClock } from '../src/base/clock.ts';
-import { silentLogger } from '../src/base/logging/logger.ts';
-import { listen } from '../src/network/listener.ts';
+import { systemClock } from '../src/common/base/clock.ts';
+import { silentLogger } from '../src/common/base/logging/logger.ts';
+import { listen } from '../src/server/connections/listener.ts';
 
 const REQUEST_BYTES = 100;
 

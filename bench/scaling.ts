@@ -12,7 +12,7 @@
  */
 import { rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import { svg } from './plot.ts';
 import { formatNumber, median, table, writeResults } from './results.ts';

@@ -7,9 +7,9 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { Agent, get } from 'node:http';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
 import { Client } from '../src/index.ts';
-import { encodeRecord } from '../src/registry/store/records.ts';
+import { encodeRecord } from '../src/server/registry/store/records.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { findReleasedSluice } from '../test/harness/sluice/released-sluice.ts';
 import { MAIN, startSluice } from '../test/harness/sluice/sluice-process.ts';
 import { unusedPorts } from '../test/harness/system/ports.ts';

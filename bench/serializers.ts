@@ -16,8 +16,8 @@ import { LazySchemas } from '../src/client/schemas/lazy-schemas.ts';
 import { BatchDeserializer } from '../src/client/schemas/schema-reads.ts';
 import { SchemaSends } from '../src/client/schemas/schema-sends.ts';
 import { settingsOf } from '../src/client/schemas/serdes.ts';
+import { protobufFormat } from '../src/common/schemas/protobuf/protobuf-format.ts';
 import { avro, jsonSchema, protobuf, startBroker } from '../src/index.ts';
-import { protobufFormat } from '../src/schemas/protobuf/protobuf-format.ts';
 import { median } from './results.ts';
 
 const MAX_RATIO = 1.5;

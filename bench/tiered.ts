@@ -15,7 +15,7 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { constants, loadavg, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { aivenSettings, findAivenPlugIn } from '../test/harness/kafka/aiven-plug-in.ts';
 import { startApacheKafka } from '../test/harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../test/harness/kafka/kafka-jars.ts';

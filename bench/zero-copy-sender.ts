@@ -4,12 +4,12 @@
  */
 import { createReadStream, openSync, read, statSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
-import { disk } from '../src/base/files/disk.ts';
-import { libc } from '../src/base/process/libc.ts';
-import { loadBrokerConfig } from '../src/config/load-broker-config.ts';
-import { createSendStatistics } from '../src/network/send-file.ts';
-import { SocketWriter } from '../src/network/socket-writer.ts';
-import { nodeTransport } from '../src/network/transport.ts';
+import { nodeTransport } from '../src/common/network/transport.ts';
+import { loadBrokerConfig } from '../src/server/config/load-broker-config.ts';
+import { createSendStatistics } from '../src/server/connections/send-file.ts';
+import { SocketWriter } from '../src/server/connections/socket-writer.ts';
+import { disk } from '../src/server/system/files/disk.ts';
+import { libc } from '../src/server/system/process/libc.ts';
 
 export const METHODS = ['pipe', 'read', 'sendfile'] as const;
 export type Method = (typeof METHODS)[number];

@@ -1,5 +1,5 @@
 #!/bin/sh
-# A step of the Dockerfile: puts the commands of src/cli/image at the paths that other images have, below the given root.
+# A step of the Dockerfile: puts the commands of src/tools/cli/image at the paths that other images have, below the given root.
 set -eu
 cd "$1"
 

@@ -7,8 +7,8 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
-import { dependenciesOf } from '../src/base/process/installed-files.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
+import { dependenciesOf } from '../src/server/system/process/installed-files.ts';
 import { projectRoot } from '../test/harness/system/paths.ts';
 import { runSuccessfully } from '../test/harness/system/program.ts';
 import { runAsProgram } from './run-as-program.ts';

@@ -1,12 +1,12 @@
 /**
  * Bundles the command line into dist/bundle/cli. Loading and compiling modules would be most of the start time of a broker,
  * so all that it needs is in one CommonJS file with a code cache. Other commands load further files. The bundle has the same
- * depth in the package as src/cli, so that relative paths to other files stay valid. Dependencies are not bundled.
+ * depth in the package as src/tools/cli, so that relative paths to other files stay valid. Dependencies are not bundled.
  */
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plugin } from 'rolldown';
-import { writeCodeCache } from '../src/base/process/code-cache.ts';
+import { writeCodeCache } from '../src/server/system/process/code-cache.ts';
 import { Bundle, isPackageImport } from './bundler.ts';
 
 const source = join(import.meta.dirname, '..', 'src');

@@ -8,7 +8,7 @@ import { anchorOf } from './generated-page.ts';
 const SKIPPED_FOLDERS: ReadonlySet<string> = new Set(['node_modules', 'dist', '.git']);
 const LINK = /\]\(([^)\s]+)\)/g;
 const CODE_SPAN = /`([^`\n]+)`/g;
-/** A path from the root that names something in the repository, such as `src/storage` or `test/compat/*.test.ts`. */
+/** A path from the root that names something in the repository, such as `src/server/storage` or `test/compat/*.test.ts`. */
 const REPOSITORY_PATH = /^(?:src|test|docs|scripts|bench|examples)\/[\w./*-]*$/;
 const COMPILED_PROGRAM = /\bnode dist\/([\w./-]+)\.js\b/g;
 const MIN_LINKS = 40;

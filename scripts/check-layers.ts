@@ -2,7 +2,6 @@
  * Checks the structure of the source: imports between modules, import cycles, host access outside base/, spreads of
  * literals, and that each module has a README. Fails if it reads too few files to be the whole project.
  */
-
 import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { type ESTree, Visitor } from 'rolldown/utils';
@@ -34,7 +33,7 @@ const FORBIDDEN: Readonly<Record<string, readonly string[]>> = { client: ['stora
 const FORBIDDEN_MODULES: Readonly<Record<string, RegExp>> = { protocol: /^(node:)?(net|tls|http2?|https|dgram)$/ };
 
 /** The pages of the console run in a browser. Of the rest of the project they import only these files. */
-const WEB_FOLDER = 'src/console/web/';
+const WEB_FOLDER = 'src/tools/console/web/';
 const SHARED_WITH_WEB = /^src\/(console\/api\/(api-types|equivalent-commands)|base\/text\/parse-units)\.ts$/;
 const WEB_PACKAGES = /^(preact(\/hooks)?|@preact\/signals|uplot)$/;
 
@@ -149,7 +148,7 @@ function isTest(path: string): boolean {
   return /\.test(-support)?\./.test(path);
 }
 
-/** Returns `storage` for src/storage/log/log.ts, and undefined for src/index.ts and files outside src/. */
+/** Returns `storage` for src/server/storage/log/log.ts, and undefined for src/index.ts and files outside src/. */
 function moduleOf(path: string): string | undefined {
   return /^src\/([^/]+)\//.exec(path)?.[1];
 }

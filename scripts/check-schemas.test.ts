@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { array, INT64_MAX, int32, int64, type MessageSchema, message, string } from '../src/protocol/schema.ts';
+import { array, INT64_MAX, int32, int64, type MessageSchema, message, string } from '../src/common/protocol/schema.ts';
 import { type Comparison, compareMessages, findFaults } from './check-schemas.ts';
 import { declarationOf } from './declare-api.ts';
 import { type MessageFile, plainDefinition, plainSchema } from './schema-definitions.ts';

@@ -2,8 +2,8 @@
  * Compares all declared schemas with Kafka's message definitions, for each field and version. Fails on differences that
  * `INTENDED_DIFFERENCES` does not list, and on entries there that are no longer needed.
  */
-import type { Api } from '../src/protocol/schema.ts';
-import { formatVersions, includesVersion, type VersionRange } from '../src/protocol/versions.ts';
+import type { Api } from '../src/common/protocol/schema.ts';
+import { formatVersions, includesVersion, type VersionRange } from '../src/common/protocol/versions.ts';
 import { type Declared, declaredSchemas } from '../test/harness/protocol/declared-schemas.ts';
 import { kafkaDefinitions } from './kafka-definitions.ts';
 import { runAsProgram } from './run-as-program.ts';

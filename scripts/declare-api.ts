@@ -1,12 +1,12 @@
 /** Generates the declaration of an API or a stored record from Kafka's message definitions, as a start for a new file. */
-import { INT64_MAX } from '../src/protocol/schema.ts';
+import { INT64_MAX } from '../src/common/protocol/schema.ts';
 import { kafkaDefinitions } from './kafka-definitions.ts';
 import { runAsProgram } from './run-as-program.ts';
 import { defaultText, fieldName, type MessageFile, structFields, typeOf } from './schema-definitions.ts';
 
 type FieldFile = NonNullable<MessageFile['fields']>[number];
 
-/** Returns the content of a file for src/protocol/apis, or the declaration of a record for src/protocol/state. */
+/** Returns the content of a file for src/common/protocol/apis, or the declaration of a record for src/common/protocol/state. */
 export function declarationOf(name: string, definitions: ReadonlyMap<string, MessageFile>): string | undefined {
   const request = definitions.get(`${name}Request`);
   const response = definitions.get(`${name}Response`);

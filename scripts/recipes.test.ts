@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
-import { until } from '../src/base/until.test-support.ts';
+import { until } from '../src/common/base/until.test-support.ts';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { projectRoot } from '../test/harness/system/paths.ts';
 
 const page = readFileSync(join(projectRoot, 'CONTRIBUTING.md'), 'utf8');
@@ -43,7 +43,7 @@ function start(t: TestContext, command: string, cwd = projectRoot, variables: No
 /** A project with the real scripts/test.js, in which the build and both forms of the runner only print their names. */
 function smallProject(t: TestContext): string {
   const root = makeTemporaryDirectory('sluice-recipes');
-  for (const folder of ['src/controller', 'test', 'bench', 'examples', 'docs', 'scripts', 'dist/scripts'])
+  for (const folder of ['src/server/controller', 'test', 'bench', 'examples', 'docs', 'scripts', 'dist/scripts'])
     mkdirSync(join(root, folder), { recursive: true });
   cpSync(join(projectRoot, 'scripts', 'test.js'), join(root, 'scripts', 'test.js'));
   const scripts = { test: 'node scripts/test.js', build: 'echo built' };

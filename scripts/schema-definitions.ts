@@ -1,7 +1,13 @@
 /** Converts Kafka's message definitions and the schemas of this project to the same form, for comparison. */
-import { ZERO_UUID } from '../src/base/uuid.ts';
-import { type Field, type Fields, INT64_MAX, type MessageSchema, type StoredRecord } from '../src/protocol/schema.ts';
-import { formatVersions, parseVersions, type VersionRange } from '../src/protocol/versions.ts';
+import { ZERO_UUID } from '../src/common/base/uuid.ts';
+import {
+  type Field,
+  type Fields,
+  INT64_MAX,
+  type MessageSchema,
+  type StoredRecord,
+} from '../src/common/protocol/schema.ts';
+import { formatVersions, parseVersions, type VersionRange } from '../src/common/protocol/versions.ts';
 
 /** A field in a definition file. Versions are text. */
 interface FieldFile {

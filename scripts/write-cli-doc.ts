@@ -1,10 +1,10 @@
 /** Generates docs/cli.md from the declared commands, options and JSON output. */
 import type { Argument, Command, Option } from 'commander';
-import { ExitCode } from '../src/cli/exit-codes.ts';
-import { INPUT_TOKENS } from '../src/cli/input/record-parser.ts';
-import { JSON_OUTPUT } from '../src/cli/output/json-output.ts';
-import { TOKENS, writtenAs } from '../src/cli/output/record-format.ts';
-import { commandsOf, createProgram, pathOf } from '../src/cli/program.ts';
+import { ExitCode } from '../src/tools/cli/exit-codes.ts';
+import { INPUT_TOKENS } from '../src/tools/cli/input/record-parser.ts';
+import { JSON_OUTPUT } from '../src/tools/cli/output/json-output.ts';
+import { TOKENS, writtenAs } from '../src/tools/cli/output/record-format.ts';
+import { commandsOf, createProgram, pathOf } from '../src/tools/cli/program.ts';
 import { anchorOf, writeGenerated } from './generated-page.ts';
 import { NAMED_TYPES, TypeWriter } from './json-types.ts';
 

@@ -4,11 +4,11 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock } from '../src/base/clock.ts';
-import { createHandlers } from '../src/broker/requests/handlers.ts';
-import type { BrokerServices } from '../src/broker/services.ts';
-import { API_NAMES, apiName } from '../src/cli/output/api-names.ts';
-import { formatVersions } from '../src/protocol/versions.ts';
+import { systemClock } from '../src/common/base/clock.ts';
+import { formatVersions } from '../src/common/protocol/versions.ts';
+import { createHandlers } from '../src/server/broker/requests/handlers.ts';
+import type { BrokerServices } from '../src/server/broker/services.ts';
+import { API_NAMES, apiName } from '../src/tools/cli/output/api-names.ts';
 import { CONNECT_VERSION } from '../test/ecosystem/connect/connect-worker.ts';
 import { DEBEZIUM_VERSION } from '../test/ecosystem/debezium/debezium.ts';
 import { FLINK_VERSION } from '../test/ecosystem/flink-job.ts';

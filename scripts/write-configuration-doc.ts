@@ -1,25 +1,26 @@
-/** Generates docs/configuration.md from the options in src/config. */
-import { DEFAULT_DATA_DIRECTORY } from '../src/cli/commands/start/configuration.ts';
-import { openListener } from '../src/cli/commands/start/listener-flags.ts';
-import { brokerOptions, IGNORED_FAMILIES } from '../src/config/broker-options.ts';
-import { describeAllowed, type Option } from '../src/config/option.ts';
-import { balancerOptions } from '../src/config/options/balancer.ts';
-import { coordinationOptions } from '../src/config/options/coordination.ts';
-import { delegationTokenOptions } from '../src/config/options/delegation-tokens.ts';
-import { httpOptions } from '../src/config/options/http.ts';
-import { logOptions } from '../src/config/options/log.ts';
-import { networkOptions } from '../src/config/options/network.ts';
-import { replicationOptions } from '../src/config/options/replication.ts';
-import { saslOptions } from '../src/config/options/sasl.ts';
-import { schemaRegistryOptions } from '../src/config/options/schema-registry.ts';
-import { serverOptions } from '../src/config/options/server.ts';
-import { shareCoordinatorOptions } from '../src/config/options/share-coordinator.ts';
-import { shareGroupOptions } from '../src/config/options/share-groups.ts';
-import { streamsGroupOptions } from '../src/config/options/streams-groups.ts';
-import { tieredStorageOptions } from '../src/config/options/tiered-storage.ts';
-import { tlsOptions } from '../src/config/options/tls.ts';
-import { zooKeeperTlsOptions } from '../src/config/options/zookeeper-tls.ts';
-import { topicOptions, topicSynonyms } from '../src/config/topic-options.ts';
+/** Generates docs/configuration.md from the options in src/server/config. */
+
+import { brokerOptions, IGNORED_FAMILIES } from '../src/server/config/broker-options.ts';
+import { describeAllowed, type Option } from '../src/server/config/option.ts';
+import { balancerOptions } from '../src/server/config/options/balancer.ts';
+import { coordinationOptions } from '../src/server/config/options/coordination.ts';
+import { delegationTokenOptions } from '../src/server/config/options/delegation-tokens.ts';
+import { httpOptions } from '../src/server/config/options/http.ts';
+import { logOptions } from '../src/server/config/options/log.ts';
+import { networkOptions } from '../src/server/config/options/network.ts';
+import { replicationOptions } from '../src/server/config/options/replication.ts';
+import { saslOptions } from '../src/server/config/options/sasl.ts';
+import { schemaRegistryOptions } from '../src/server/config/options/schema-registry.ts';
+import { serverOptions } from '../src/server/config/options/server.ts';
+import { shareCoordinatorOptions } from '../src/server/config/options/share-coordinator.ts';
+import { shareGroupOptions } from '../src/server/config/options/share-groups.ts';
+import { streamsGroupOptions } from '../src/server/config/options/streams-groups.ts';
+import { tieredStorageOptions } from '../src/server/config/options/tiered-storage.ts';
+import { tlsOptions } from '../src/server/config/options/tls.ts';
+import { zooKeeperTlsOptions } from '../src/server/config/options/zookeeper-tls.ts';
+import { topicOptions, topicSynonyms } from '../src/server/config/topic-options.ts';
+import { DEFAULT_DATA_DIRECTORY } from '../src/tools/cli/commands/start/configuration.ts';
+import { openListener } from '../src/tools/cli/commands/start/listener-flags.ts';
 import { table, writeGenerated } from './generated-page.ts';
 
 const SECTIONS: readonly (readonly [string, Readonly<Record<string, Option>>])[] = [

@@ -4,7 +4,7 @@
  */
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, posix } from 'node:path';
-import { INNER_FILES } from '../src/kafkajs/package/inner-files.ts';
+import { INNER_FILES } from '../src/client/kafkajs/package/inner-files.ts';
 import type { Bundle } from './bundler.ts';
 
 const source = join(import.meta.dirname, '..', 'src', 'kafkajs', 'package');

@@ -1,8 +1,8 @@
 /** Generates docs/metrics.md from the declared metrics. */
-import type { Metric } from '../src/http/metrics/exposition.ts';
-import { isAboutMirrors, isAboutTier, METRICS } from '../src/node/http/metrics/catalogue.ts';
-import { MAX_LOOKUP_WAIT_MS } from '../src/node/http/metrics/lookups.ts';
-import { MAX_MEASURED_SHARE_PARTITIONS } from '../src/node/http/metrics/queue-metrics.ts';
+import type { Metric } from '../src/server/http/metrics/exposition.ts';
+import { isAboutMirrors, isAboutTier, METRICS } from '../src/server/node/http/metrics/catalogue.ts';
+import { MAX_LOOKUP_WAIT_MS } from '../src/server/node/http/metrics/lookups.ts';
+import { MAX_MEASURED_SHARE_PARTITIONS } from '../src/server/node/http/metrics/queue-metrics.ts';
 import { writeGenerated } from './generated-page.ts';
 
 const HEAD = `# Metrics

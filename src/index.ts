@@ -1,19 +1,8 @@
 /** The public interface of the package. */
 
-import type { EmbeddedBroker, EmbeddedBrokerConfig, EmbeddedBrokerOptions, WaitOptions } from './node/embedded.ts';
-import type { RequestFault } from './node/request-faults.ts';
+import type { EmbeddedBroker, EmbeddedBrokerConfig, EmbeddedBrokerOptions, WaitOptions } from './testing/embedded.ts';
+import type { RequestFault } from './testing/request-faults.ts';
 
-export type {
-  BrokerErrorCode,
-  ClientErrorCode,
-  CommandErrorCode,
-  ErrorName as KafkaErrorName,
-  SluiceErrorCode,
-} from './base/error-codes.ts';
-export { SluiceError, type SluiceErrorDetails } from './base/errors.ts';
-export type { LogLevel } from './base/logging/logger.ts';
-export type { BrokerId, LeaderEpoch, Offset, Timestamp, TopicPartition } from './base/units.ts';
-export type { Uuid } from './base/uuid.ts';
 export type { Acl, AclFilter, DeletedAcls } from './client/admin/acls.ts';
 export type { Admin } from './client/admin/admin.ts';
 export type { UnavailablePartition } from './client/admin/availability.ts';
@@ -183,19 +172,30 @@ export {
 } from './client/schemas/serdes.ts';
 export type { ReceiveSettings, ShareConsumer, ShareConsumerOptions } from './client/share/share-consumer.ts';
 export type { RejectOptions, ReleaseOptions, ShareRecord } from './client/share/share-record.ts';
-export type { BrokerOptionName, OtherOptionName } from './config/broker-options.ts';
-export type { TokenSource } from './network/oauth/bearer-login.ts';
-export type { VersionRange } from './protocol/versions.ts';
-export type { CodecName } from './records/compression/codec-numbers.ts';
-export type { DeadLetterContent } from './records/dead-letter.ts';
-export type { RecordHeader } from './records/reader.ts';
-export type { PasswordCredentials } from './security/sasl/client-exchange.ts';
-export type { BearerToken } from './security/sasl/oauthbearer.ts';
-export type { ScramMechanism } from './security/sasl/scram-keys.ts';
+export type {
+  BrokerErrorCode,
+  ClientErrorCode,
+  CommandErrorCode,
+  ErrorName as KafkaErrorName,
+  SluiceErrorCode,
+} from './common/base/error-codes.ts';
+export { SluiceError, type SluiceErrorDetails } from './common/base/errors.ts';
+export type { LogLevel } from './common/base/logging/logger.ts';
+export type { BrokerId, LeaderEpoch, Offset, Timestamp, TopicPartition } from './common/base/units.ts';
+export type { Uuid } from './common/base/uuid.ts';
+export type { TokenSource } from './common/network/oauth/bearer-login.ts';
+export type { VersionRange } from './common/protocol/versions.ts';
+export type { CodecName } from './common/records/compression/codec-numbers.ts';
+export type { DeadLetterContent } from './common/records/dead-letter.ts';
+export type { RecordHeader } from './common/records/reader.ts';
+export type { PasswordCredentials } from './common/security/sasl/client-exchange.ts';
+export type { BearerToken } from './common/security/sasl/oauthbearer.ts';
+export type { ScramMechanism } from './common/security/sasl/scram-keys.ts';
+export type { BrokerOptionName, OtherOptionName } from './server/config/broker-options.ts';
 
 /** Starts a broker in this process. The broker's code is loaded by the first call, so that clients do not need it. */
 export async function startBroker(options?: EmbeddedBrokerOptions): Promise<EmbeddedBroker> {
-  const embedded = await import('./node/embedded.ts');
+  const embedded = await import('./testing/embedded.ts');
   return embedded.startBroker(options);
 }
 

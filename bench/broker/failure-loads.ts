@@ -1,7 +1,7 @@
 /** Loads in which one of three nodes is killed: the gap in writes, and how fast the node catches up. */
-import type { Timestamp } from '../../src/base/units.ts';
-import { produce } from '../../src/protocol/apis/produce.ts';
-import { buildBatch } from '../../src/records/builder.ts';
+import type { Timestamp } from '../../src/common/base/units.ts';
+import { produce } from '../../src/common/protocol/apis/produce.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
 import { describeTopics, withChannel } from '../new-topic.ts';
 import { flushPageCache } from '../page-cache.ts';
 import { duration, type Load, NO_CPU } from './load.ts';

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { JVM_FLAGS } from '../../test/harness/kafka/apache-kafka.ts';
 import type { S3Server } from '../../test/harness/object-store/s3-server.ts';
 import { TestAuthority } from '../../test/harness/security/certificates.ts';

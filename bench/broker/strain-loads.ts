@@ -1,9 +1,9 @@
 /** Loads that compare Sluice with itself: with ten times the connections, partitions or groups, and beside a slow disk. */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
-import { offsetCommit } from '../../src/protocol/apis/offset-commit.ts';
-import { encodeRequestFrame } from '../../src/protocol/frames.ts';
+import { findCoordinator } from '../../src/common/protocol/apis/find-coordinator.ts';
+import { offsetCommit } from '../../src/common/protocol/apis/offset-commit.ts';
+import { encodeRequestFrame } from '../../src/common/protocol/frames.ts';
 import { withChannel } from '../new-topic.ts';
 import { replay } from '../recorded-frames.ts';
 import { cpuPer, type Load, p99, type Size, type Window } from './load.ts';

@@ -30,7 +30,7 @@ export async function kafkajs(bootstrap: string): Promise<LoadedClient> {
 /** The same program with sluice/kafkajs. `path` is its entry point in another build. */
 export async function sluiceKafkajs(bootstrap: string, path?: string): Promise<LoadedClient> {
   const loaded: unknown = await (path === undefined
-    ? import('../../src/kafkajs/index.ts')
+    ? import('../../src/client/kafkajs/index.ts')
     : import(pathToFileURL(path).href));
   return load(loaded as KafkaJS, bootstrap);
 }

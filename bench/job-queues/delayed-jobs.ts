@@ -1,5 +1,5 @@
 /** What jobs that wait for their time cost a broker. */
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { startNodes } from '../broker/nodes.ts';
 import { residentMebibytes } from '../process-usage.ts';

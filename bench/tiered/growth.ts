@@ -1,7 +1,7 @@
 /** Measures the memory of a broker and the time to add a replica, for one number of remote segments. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
 import { flushPageCache } from '../page-cache.ts';

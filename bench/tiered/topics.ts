@@ -1,8 +1,8 @@
 /** Writes the topics of the benchmark, and asks Sluice or Apache Kafka how far they are tiered. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { eventually } from '../../src/base/until.test-support.ts';
-import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
+import { listOffsets } from '../../src/common/protocol/apis/list-offsets.ts';
 import { TestConnection } from '../../test/harness/protocol/test-connection.ts';
 import type { RunningBroker } from '../../test/harness/system/running-broker.ts';
 import { type Replayed, replay, writeFrames } from '../recorded-frames.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
-import { SluiceError } from '../base/errors.ts';
-import { onAbort } from '../base/scheduling/waiting.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import { onAbort } from '../common/base/scheduling/waiting.ts';
 import { unlessAborted } from './abort.ts';
 
 const never = new Promise<never>(() => undefined);

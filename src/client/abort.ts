@@ -1,4 +1,4 @@
-import { onAbort, type StopSignals } from '../base/scheduling/waiting.ts';
+import { onAbort, type StopSignals } from '../common/base/scheduling/waiting.ts';
 import { aborted } from './errors.ts';
 
 /**

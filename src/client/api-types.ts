@@ -1,4 +1,4 @@
-import type { Api, DecodedFields, EncodableFields } from '../protocol/schema.ts';
+import type { Api, DecodedFields, EncodableFields } from '../common/protocol/schema.ts';
 
 /** Fields of an API's request. */
 export type RequestBody<A> = A extends Api<infer Req, infer _Res> ? EncodableFields<Req> : never;

@@ -2,13 +2,12 @@
  * The API versions that a broker supports. The client requests them once per connection and then uses the highest
  * common ones.
  */
-
-import type { Channel } from '../network/channel.ts';
-import { commonVersion } from '../network/common-version.ts';
-import { apiVersions } from '../protocol/apis/api-versions.ts';
-import { ErrorCode } from '../protocol/error-codes.ts';
-import type { Api } from '../protocol/schema.ts';
-import type { VersionRange } from '../protocol/versions.ts';
+import type { Channel } from '../common/network/channel.ts';
+import { commonVersion } from '../common/network/common-version.ts';
+import { apiVersions } from '../common/protocol/apis/api-versions.ts';
+import { ErrorCode } from '../common/protocol/error-codes.ts';
+import type { Api } from '../common/protocol/schema.ts';
+import type { VersionRange } from '../common/protocol/versions.ts';
 import { brokerError } from './errors.ts';
 
 /** Name of this client in ApiVersions requests. */

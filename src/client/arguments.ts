@@ -2,12 +2,11 @@
  * Checks the options and arguments that programs pass to the client. A compiler refuses most wrong ones. A program in plain
  * JavaScript gets an error that names the argument, instead of a TypeError from the middle of a request.
  */
-
-import { isObject } from '../base/collections/values.ts';
-import { SluiceError } from '../base/errors.ts';
-import { hideUrlCredentials } from '../base/text/url-credentials.ts';
-import type { Offset } from '../base/units.ts';
-import { nearestName } from '../config/suggest.ts';
+import { isObject } from '../common/base/collections/values.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import { nearestName } from '../common/base/text/suggest.ts';
+import { hideUrlCredentials } from '../common/base/text/url-credentials.ts';
+import type { Offset } from '../common/base/units.ts';
 
 interface Fault {
   /** Path to the value, for example `topics[0].name`. Empty for the only argument of a function. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SluiceError } from '../base/errors.ts';
+import { SluiceError } from '../common/base/errors.ts';
 import { formatEndpoint, parseBootstrapServers } from './bootstrap.ts';
 
 test('parses addresses in text and lists, with and without a port', () => {

@@ -1,7 +1,7 @@
-import { SluiceError } from '../base/errors.ts';
-import { shownUrl } from '../base/text/url-credentials.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import { shownUrl } from '../common/base/text/url-credentials.ts';
 
-export { formatEndpoint } from '../base/endpoint.ts';
+export { formatEndpoint } from '../common/base/endpoint.ts';
 
 /** Address of a broker's listener. */
 export interface Endpoint {

@@ -1,10 +1,10 @@
 /** A connection to a broker, with the API versions that both sides support. */
 
-import { SluiceError } from '../base/errors.ts';
-import { onAbort } from '../base/scheduling/waiting.ts';
-import type { Channel } from '../network/channel.ts';
-import { metadata } from '../protocol/apis/metadata.ts';
-import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import { onAbort } from '../common/base/scheduling/waiting.ts';
+import type { Channel } from '../common/network/channel.ts';
+import { metadata } from '../common/protocol/apis/metadata.ts';
+import type { Api, DecodedFields, EncodableFields, Fields } from '../common/protocol/schema.ts';
 import { type BrokerVersions, HANDSHAKE_VERSIONS, requestApiVersions } from './api-versions.ts';
 import { type Endpoint, formatEndpoint } from './bootstrap.ts';
 import { withCertificateProblem } from './certificate-errors.ts';

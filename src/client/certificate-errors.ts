@@ -1,6 +1,6 @@
 /** Explains why a TLS connection failed, if a certificate is the reason. A retry would fail, too. */
-import { formatEndpoint } from '../base/endpoint.ts';
-import { SluiceError, systemErrorCode } from '../base/errors.ts';
+import { formatEndpoint } from '../common/base/endpoint.ts';
+import { SluiceError, systemErrorCode } from '../common/base/errors.ts';
 import type { Endpoint } from './bootstrap.ts';
 
 interface Problem {

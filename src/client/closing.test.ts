@@ -1,9 +1,9 @@
 /** Closing while brokers do not answer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { apiVersions } from '../protocol/apis/api-versions.ts';
-import { findCoordinator } from '../protocol/apis/find-coordinator.ts';
-import { produce } from '../protocol/apis/produce.ts';
+import { apiVersions } from '../common/protocol/apis/api-versions.ts';
+import { findCoordinator } from '../common/protocol/apis/find-coordinator.ts';
+import { produce } from '../common/protocol/apis/produce.ts';
 import { Cluster } from './cluster.ts';
 import { Client } from './public/client.ts';
 import { ScriptedBroker } from './scripted-broker.test-support.ts';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { type AddressInfo, createServer } from 'node:net';
 import { test } from 'node:test';
-import { SluiceError } from '../base/errors.ts';
-import { apiVersions } from '../protocol/apis/api-versions.ts';
-import { describeCluster } from '../protocol/apis/describe-cluster.ts';
-import { listOffsets as listOffsetsApi } from '../protocol/apis/list-offsets.ts';
-import { metadata } from '../protocol/apis/metadata.ts';
-import { produce } from '../protocol/apis/produce.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import { apiVersions } from '../common/protocol/apis/api-versions.ts';
+import { describeCluster } from '../common/protocol/apis/describe-cluster.ts';
+import { listOffsets as listOffsetsApi } from '../common/protocol/apis/list-offsets.ts';
+import { metadata } from '../common/protocol/apis/metadata.ts';
+import { produce } from '../common/protocol/apis/produce.ts';
 import { BrokerVersions } from './api-versions.ts';
 import { Cluster } from './cluster.ts';
 import { listOffsets } from './list-offsets.ts';

@@ -2,13 +2,12 @@
  * Access to a cluster, which producers, consumers and admin share. It finds brokers through the bootstrap servers,
  * caches metadata, keeps the connections to brokers, and retries requests.
  */
-
-import { SluiceError } from '../base/errors.ts';
-import type { BrokerId } from '../base/units.ts';
-import type { Uuid } from '../base/uuid.ts';
-import { metadata } from '../protocol/apis/metadata.ts';
-import { ErrorCode } from '../protocol/error-codes.ts';
-import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import type { BrokerId } from '../common/base/units.ts';
+import type { Uuid } from '../common/base/uuid.ts';
+import { metadata } from '../common/protocol/apis/metadata.ts';
+import { ErrorCode } from '../common/protocol/error-codes.ts';
+import type { Api, DecodedFields, EncodableFields, Fields } from '../common/protocol/schema.ts';
 import { type Endpoint, formatEndpoint } from './bootstrap.ts';
 import { type BrokerConnection, ping, type RequestOptions } from './broker-connection.ts';
 import { ConnectionPool } from './connection-pool.ts';

@@ -1,5 +1,5 @@
 /** Connections by broker and name. Each is opened when it is first needed, and again after it was lost. */
-import type { BrokerId } from '../base/units.ts';
+import type { BrokerId } from '../common/base/units.ts';
 import { type Endpoint, formatEndpoint } from './bootstrap.ts';
 import { BrokerConnection } from './broker-connection.ts';
 import type { ClientDependencies } from './dependencies.ts';

@@ -2,10 +2,10 @@
  * Finds the coordinator of a group or a transactional id, and sends requests to it. Joins, heartbeats and offsets use
  * separate connections, so that a heartbeat never waits behind a join. Does not retry.
  */
-import { SluiceError } from '../base/errors.ts';
-import type { BrokerId } from '../base/units.ts';
-import { ErrorCode } from '../protocol/error-codes.ts';
-import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import type { BrokerId } from '../common/base/units.ts';
+import { ErrorCode } from '../common/protocol/error-codes.ts';
+import type { Api, DecodedFields, EncodableFields, Fields } from '../common/protocol/schema.ts';
 import type { BrokerConnection, RequestOptions } from './broker-connection.ts';
 import type { Cluster } from './cluster.ts';
 import { brokerError } from './errors.ts';

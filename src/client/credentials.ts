@@ -1,14 +1,14 @@
 /** How a client proves to brokers who it is. */
 
-import { systemClock } from '../base/clock.ts';
-import { systemRandom } from '../base/random.ts';
-import { bearerLogin, type TokenSource } from '../network/oauth/bearer-login.ts';
-import { sendHttpRequest } from '../network/oauth/http-request.ts';
-import { TokenEndpoint } from '../network/oauth/token-endpoint.ts';
-import type { SaslLogin } from '../network/sasl-login.ts';
-import { createClientExchange, type PasswordCredentials } from '../security/sasl/client-exchange.ts';
-import { OAUTHBEARER } from '../security/sasl/oauthbearer.ts';
-import { isScramMechanism, SCRAM_MECHANISMS } from '../security/sasl/scram-keys.ts';
+import { systemClock } from '../common/base/clock.ts';
+import { systemRandom } from '../common/base/random.ts';
+import { bearerLogin, type TokenSource } from '../common/network/oauth/bearer-login.ts';
+import { sendHttpRequest } from '../common/network/oauth/http-request.ts';
+import { TokenEndpoint } from '../common/network/oauth/token-endpoint.ts';
+import type { SaslLogin } from '../common/network/sasl-login.ts';
+import { createClientExchange, type PasswordCredentials } from '../common/security/sasl/client-exchange.ts';
+import { OAUTHBEARER } from '../common/security/sasl/oauthbearer.ts';
+import { isScramMechanism, SCRAM_MECHANISMS } from '../common/security/sasl/scram-keys.ts';
 import { invalidOption } from './errors.ts';
 
 export interface TokenCredentials {

@@ -2,9 +2,9 @@
  * Clock, randomness and network of a client. Simulations replace them, to run a whole cluster with its clients in one
  * process.
  */
-import { type Clock, systemClock } from '../base/clock.ts';
-import { type Random, systemRandom } from '../base/random.ts';
-import { type Channel, type ChannelOptions, connect } from '../network/channel.ts';
+import { type Clock, systemClock } from '../common/base/clock.ts';
+import { type Random, systemRandom } from '../common/base/random.ts';
+import { type Channel, type ChannelOptions, connect } from '../common/network/channel.ts';
 import { withCertificateProblem } from './certificate-errors.ts';
 import type { FindCodec } from './external-codec.ts';
 

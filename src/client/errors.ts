@@ -1,7 +1,13 @@
 /** Errors of the client, with stable codes and remedies. */
-import { SluiceError } from '../base/errors.ts';
-import type { Offset, TopicPartition } from '../base/units.ts';
-import { type ErrorCode, type ErrorName, errorMessage, errorName, isRetriable } from '../protocol/error-codes.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import type { Offset, TopicPartition } from '../common/base/units.ts';
+import {
+  type ErrorCode,
+  type ErrorName,
+  errorMessage,
+  errorName,
+  isRetriable,
+} from '../common/protocol/error-codes.ts';
 
 /** Remedies for errors that a user can resolve. */
 const REMEDIES: Partial<Record<ErrorName, string>> = {

@@ -1,6 +1,6 @@
 /** Codecs of the program, which replace the built-in ones. They are asynchronous, so they work on whole batches. */
-import * as batch from '../records/batch.ts';
-import { withRecordBytes } from '../records/recompress.ts';
+import * as batch from '../common/records/batch.ts';
+import { withRecordBytes } from '../common/records/recompress.ts';
 
 export interface ExternalCodec {
   /** The number in the attributes of a batch. */

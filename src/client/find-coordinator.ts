@@ -1,6 +1,6 @@
-import type { BrokerId } from '../base/units.ts';
-import { findCoordinator as findCoordinatorApi } from '../protocol/apis/find-coordinator.ts';
-import { ErrorCode } from '../protocol/error-codes.ts';
+import type { BrokerId } from '../common/base/units.ts';
+import { findCoordinator as findCoordinatorApi } from '../common/protocol/apis/find-coordinator.ts';
+import { ErrorCode } from '../common/protocol/error-codes.ts';
 import type { Cluster } from './cluster.ts';
 import { brokerError } from './errors.ts';
 

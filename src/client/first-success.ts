@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../base/clock.ts';
+import type { Clock, Timer } from '../common/base/clock.ts';
 
 /**
  * Starts the attempts in order and resolves with the first result, or with undefined if all fail. The next attempt starts

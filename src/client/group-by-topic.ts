@@ -1,5 +1,5 @@
-import { addToList } from '../base/collections/maps.ts';
-import type { TopicPartition } from '../base/units.ts';
+import { addToList } from '../common/base/collections/maps.ts';
+import type { TopicPartition } from '../common/base/units.ts';
 
 /** Groups partitions by topic, as requests contain them. `toPartition` converts each element of the list. */
 export function groupByTopic<T extends TopicPartition, P>(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fc } from '../base/random-tests.test-support.ts';
+import { fc } from '../common/base/random-tests.test-support.ts';
 import { searchHighestTimestamps } from './highest-timestamp.ts';
 import type { FoundOffset, OffsetRequest } from './offset-request.ts';
 

@@ -1,5 +1,5 @@
 /** Finds the records with the highest timestamps on brokers that can only search for a given time. */
-import type { TopicPartition } from '../base/units.ts';
+import type { TopicPartition } from '../common/base/units.ts';
 import type { FoundOffset, OffsetRequest } from './offset-request.ts';
 
 /** Most producers' clocks are ahead by less than this. If one is not, the search takes some more requests. */

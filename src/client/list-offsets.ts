@@ -1,8 +1,8 @@
 /** Finds the ends of logs, and the first record at or after a time, by asking the partitions' leaders. */
-import { timestampFields } from '../base/exact-values.ts';
-import { type BrokerId, partitionName, type TopicPartition } from '../base/units.ts';
-import { listOffsets as api } from '../protocol/apis/list-offsets.ts';
-import { ErrorCode, isRetriable } from '../protocol/error-codes.ts';
+import { timestampFields } from '../common/base/exact-values.ts';
+import { type BrokerId, partitionName, type TopicPartition } from '../common/base/units.ts';
+import { listOffsets as api } from '../common/protocol/apis/list-offsets.ts';
+import { ErrorCode, isRetriable } from '../common/protocol/error-codes.ts';
 import type { Cluster } from './cluster.ts';
 import { brokerError } from './errors.ts';
 import { groupByTopic } from './group-by-topic.ts';

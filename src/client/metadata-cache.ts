@@ -1,8 +1,8 @@
 /** Caches the metadata of brokers and requested topics. It does no I/O. */
-import type { BrokerId, LeaderEpoch, TopicPartition } from '../base/units.ts';
-import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
-import type { metadata } from '../protocol/apis/metadata.ts';
-import { ErrorCode } from '../protocol/error-codes.ts';
+import type { BrokerId, LeaderEpoch, TopicPartition } from '../common/base/units.ts';
+import { type Uuid, ZERO_UUID } from '../common/base/uuid.ts';
+import type { metadata } from '../common/protocol/apis/metadata.ts';
+import { ErrorCode } from '../common/protocol/error-codes.ts';
 import type { ResponseBody } from './api-types.ts';
 import type { Endpoint } from './bootstrap.ts';
 

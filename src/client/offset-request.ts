@@ -1,5 +1,5 @@
 /** What `listOffsets` is asked for, and what it finds. */
-import type { LeaderEpoch, Offset, Timestamp, TopicPartition } from '../base/units.ts';
+import type { LeaderEpoch, Offset, Timestamp, TopicPartition } from '../common/base/units.ts';
 
 /** An end of a log, the record with the highest timestamp, or the first record at or after a time. */
 export type OffsetSpec = 'earliest' | 'latest' | 'max-timestamp' | Timestamp;

@@ -1,7 +1,7 @@
 /** Options of the connection to a cluster, with Kafka's defaults where Kafka has the same option. */
 
-import type { Backoff } from '../base/scheduling/waiting.ts';
-import type { ChannelOptions } from '../network/channel.ts';
+import type { Backoff } from '../common/base/scheduling/waiting.ts';
+import type { ChannelOptions } from '../common/network/channel.ts';
 import { anObject, atLeast, checkOptions, either, flag, oneOf, text } from './arguments.ts';
 import { type Endpoint, parseBootstrapServers } from './bootstrap.ts';
 import { loginWith, type SaslCredentials } from './credentials.ts';

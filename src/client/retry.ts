@@ -1,8 +1,8 @@
 /** Retries with exponential backoff and a time limit. */
-import type { Clock, Timer } from '../base/clock.ts';
-import type { Random } from '../base/random.ts';
-import { retry } from '../base/scheduling/retry.ts';
-import type { Backoff, StopSignals } from '../base/scheduling/waiting.ts';
+import type { Clock, Timer } from '../common/base/clock.ts';
+import type { Random } from '../common/base/random.ts';
+import { retry } from '../common/base/scheduling/retry.ts';
+import type { Backoff, StopSignals } from '../common/base/scheduling/waiting.ts';
 import { unlessAborted } from './abort.ts';
 import { aborted, mayRetry, timedOut } from './errors.ts';
 

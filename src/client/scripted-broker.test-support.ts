@@ -1,11 +1,11 @@
 /** A broker for tests on a real socket, whose responses the test defines. */
 import { createServer, type Server, type Socket } from 'node:net';
-import { partsLength, type ReplyPart } from '../base/files/file-region.ts';
-import { apiVersions } from '../protocol/apis/api-versions.ts';
-import { metadata } from '../protocol/apis/metadata.ts';
-import { decodeRequestBody, decodeRequestHeader, encodeResponseFrame } from '../protocol/frames.ts';
-import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
-import { includesVersion } from '../protocol/versions.ts';
+import { partsLength, type ReplyPart } from '../common/base/files/file-region.ts';
+import { apiVersions } from '../common/protocol/apis/api-versions.ts';
+import { metadata } from '../common/protocol/apis/metadata.ts';
+import { decodeRequestBody, decodeRequestHeader, encodeResponseFrame } from '../common/protocol/frames.ts';
+import type { Api, DecodedFields, EncodableFields, Fields } from '../common/protocol/schema.ts';
+import { includesVersion } from '../common/protocol/versions.ts';
 
 /** A name that never resolves. Its first label is too long, so no name server is queried. */
 export const UNRESOLVABLE_HOST = `${'n'.repeat(64)}.invalid`;

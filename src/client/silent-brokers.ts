@@ -2,9 +2,9 @@
  * Tells a broker that is down or hangs from one that is busy. A request may take as long as it needs, while its broker
  * responds to probes on another connection.
  */
-import { SluiceError } from '../base/errors.ts';
-import { sleep, withTimeout } from '../base/scheduling/waiting.ts';
-import type { BrokerId } from '../base/units.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import { sleep, withTimeout } from '../common/base/scheduling/waiting.ts';
+import type { BrokerId } from '../common/base/units.ts';
 import { ping } from './broker-connection.ts';
 import type { Cluster } from './cluster.ts';
 import { mayRetry } from './errors.ts';

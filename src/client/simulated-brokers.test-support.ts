@@ -2,16 +2,16 @@
  * Brokers for unit tests on a simulated clock and network, with real encoding and responses that the test defines.
  * Responses arrive in a later turn. `pass` advances the clock and runs everything that is due.
  */
-import type { SluiceErrorCode } from '../base/error-codes.ts';
-import { SluiceError } from '../base/errors.ts';
-import { seededRandom } from '../base/random.ts';
-import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
-import type { Channel, ChannelOptions } from '../network/channel.ts';
-import { apiVersions } from '../protocol/apis/api-versions.ts';
-import { findCoordinator } from '../protocol/apis/find-coordinator.ts';
-import { metadata } from '../protocol/apis/metadata.ts';
-import { decodeMessage, encodeToBuffer } from '../protocol/codec.ts';
-import type { Api, DecodedFields, EncodableFields, Fields, MessageSchema } from '../protocol/schema.ts';
+import type { SluiceErrorCode } from '../common/base/error-codes.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import { seededRandom } from '../common/base/random.ts';
+import { SimulatedClock } from '../common/base/simulated-clock.test-support.ts';
+import type { Channel, ChannelOptions } from '../common/network/channel.ts';
+import { apiVersions } from '../common/protocol/apis/api-versions.ts';
+import { findCoordinator } from '../common/protocol/apis/find-coordinator.ts';
+import { metadata } from '../common/protocol/apis/metadata.ts';
+import { decodeMessage, encodeToBuffer } from '../common/protocol/codec.ts';
+import type { Api, DecodedFields, EncodableFields, Fields, MessageSchema } from '../common/protocol/schema.ts';
 import type { ClientDependencies } from './dependencies.ts';
 
 /** Instead of a response, the connection breaks, or there is never a response. */

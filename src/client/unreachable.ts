@@ -1,5 +1,5 @@
 /** Explains why no broker can be reached at an address. */
-import { SluiceError, systemErrorCode } from '../base/errors.ts';
+import { SluiceError, systemErrorCode } from '../common/base/errors.ts';
 import { type Endpoint, formatEndpoint } from './bootstrap.ts';
 
 /** An address, and why connecting to it failed. */

@@ -1,7 +1,7 @@
 /** A broker whose directories are all cordoned gets no new replicas. With ZooKeeper, it sends no regular heartbeats that say so. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';

@@ -1,9 +1,9 @@
 /** The commands of an operator in a cluster whose balancer is on. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
-import type { BalancerReport } from '../../src/protocol/apis/sluice-query.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
+import type { BalancerReport } from '../../src/common/protocol/apis/sluice-query.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { argumentsOf } from '../harness/sluice/suggestions.ts';
 

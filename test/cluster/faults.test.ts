@@ -12,7 +12,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { freshSeed } from '../../src/base/random-tests.test-support.ts';
+import { freshSeed } from '../../src/common/base/random-tests.test-support.ts';
 import type { Cluster } from '../harness/cluster/cluster.ts';
 import { clusterUnderTest, describeSetup, LIGHT_LAYOUTS } from '../harness/cluster/drawn-cluster.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';

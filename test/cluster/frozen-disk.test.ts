@@ -5,8 +5,8 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Client } from '../../src/client/public/client.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { readAll } from '../harness/protocol/partition-io.ts';
 import { startBrokerProcess } from '../harness/sluice/sluice-process.ts';
 

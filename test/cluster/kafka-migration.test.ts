@@ -5,7 +5,6 @@
  * SLUICE_MIGRATIONS replaces the cases with a list of `RELEASE:VOTERS:NODES[:METADATA_VERSION]`, such as
  * `4.1.2:dynamic:3,4.0.2:static:3:3.6`. NODES is the number of nodes that move, the active controller first.
  */
-
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
-import type { GroupDetails } from '../../src/console/api/api-types.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
+import type { GroupDetails } from '../../src/tools/console/api/api-types.ts';
 import { PROMPT_TIERING } from '../harness/clients/tiered-topic.ts';
 import { openConsole } from '../harness/console/console-client.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';

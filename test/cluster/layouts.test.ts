@@ -3,7 +3,7 @@
  * `all` for a round with every pair of values. Only that round and SLUICE_LAYOUT add ZooKeeper.
  */
 import { test } from 'node:test';
-import { freshSeed } from '../../src/base/random-tests.test-support.ts';
+import { freshSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { KRAFT_NODES, layoutSeed, layoutsUnderTest } from '../harness/cluster/drawn-cluster.ts';
 import { drawLayout, formatLayout, roundLength } from '../harness/cluster/layouts.ts';
 import { expectFirstRecords } from '../harness/cluster/origins.ts';

@@ -1,9 +1,9 @@
 /** What follows a source besides its records. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
 import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
-import { record } from '../../src/registry/registry.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { record } from '../../src/server/registry/registry.test-support.ts';
 import { type MirrorNode, startPair } from '../harness/mirror/mirror-site.ts';
 import { acceptJobs, createJobs } from '../harness/mirror/share-work.ts';
 

@@ -3,9 +3,12 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { disk } from '../../src/base/files/disk.ts';
 import type { MirrorPlan } from '../../src/client/admin/mirror-types.ts';
-import { type FailingDisk, failingDisk } from '../../src/storage/directories/failing-file-system.test-support.ts';
+import {
+  type FailingDisk,
+  failingDisk,
+} from '../../src/server/storage/directories/failing-file-system.test-support.ts';
+import { disk } from '../../src/server/system/files/disk.ts';
 import { type MirrorNode, MirrorSite, startPair } from '../harness/mirror/mirror-site.ts';
 
 async function failOver(site: MirrorSite, source: MirrorNode, target: MirrorNode): Promise<void> {

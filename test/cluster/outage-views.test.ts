@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
-import { JSON_OUTPUT, mismatch } from '../../src/cli/output/json-output.ts';
-import type { GroupDetails, Overview, Problem, TopicSummary } from '../../src/console/api/api-types.ts';
-import type { Finding } from '../../src/inspect/checks/findings.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
+import type { Finding } from '../../src/server/inspect/checks/findings.ts';
+import { JSON_OUTPUT, mismatch } from '../../src/tools/cli/output/json-output.ts';
+import type { GroupDetails, Overview, Problem, TopicSummary } from '../../src/tools/console/api/api-types.ts';
 import { type ConsoleClient, openConsole } from '../harness/console/console-client.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';

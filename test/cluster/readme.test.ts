@@ -2,7 +2,6 @@
  * Follows the instructions for three machines in docs/deployment.md exactly, on three network namespaces, and then
  * stops one machine.
  */
-
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { childrenOf } from '../../bench/process-usage.ts';
-import { availableCores } from '../../src/base/process/cores.ts';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { availableCores } from '../../src/server/system/process/cores.ts';
 import { createNetwork, type Host } from '../harness/cluster/network.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { projectRoot } from '../harness/system/paths.ts';

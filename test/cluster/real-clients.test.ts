@@ -2,14 +2,13 @@
  * Runs producers and consumer groups of every client, with both group protocols, and kills one leader after the other.
  * Before the next kill, every producer must write again and every group must have read all records.
  */
-
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freshSeed } from '../../src/base/random-tests.test-support.ts';
+import { freshSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { clusterUnderTest, describeSetup, LIGHT_LAYOUTS } from '../harness/cluster/drawn-cluster.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';
 import type { Invocation } from '../harness/system/toolchain.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { eventually, until } from '../../src/base/until.test-support.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { blocksOf } from '../deploy/recipes.ts';
 import { TieredSite } from '../harness/object-store/tiered-node.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';

@@ -1,7 +1,7 @@
 /** The schema registry with ZooKeeper, and in a cluster that was upgraded from a release without one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { avro, Client } from '../../src/index.ts';
 import { formatLayout, type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { registryUrls, startCluster } from '../harness/cluster/start-cluster.ts';

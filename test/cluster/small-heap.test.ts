@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createAcls } from '../../src/protocol/apis/create-acls.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { createAcls } from '../../src/common/protocol/apis/create-acls.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { STATE_CONFIG, StateRequests } from '../harness/protocol/state-requests.ts';
 import { TestConnection } from '../harness/protocol/test-connection.ts';
 import { startSluice } from '../harness/sluice/sluice-process.ts';

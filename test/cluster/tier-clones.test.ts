@@ -5,8 +5,8 @@ import { copyFileSync, cpSync, mkdirSync, readdirSync, renameSync, rmSync } from
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Client } from 'sluice';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { MAIN, SluiceProcess } from '../harness/sluice/sluice-process.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { eventually, until } from '../../src/base/until.test-support.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { TIERED, type TieredNode, TieredSite } from '../harness/object-store/tiered-node.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { startFaultyProxy } from '../harness/object-store/faulty-proxy.ts';
 import { findS3Program, startS3Server } from '../harness/object-store/s3-server.ts';
 import { startSluice } from '../harness/sluice/sluice-process.ts';

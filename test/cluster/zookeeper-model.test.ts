@@ -4,16 +4,16 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { SluiceError } from '../../src/base/errors.ts';
-import { silentLogger } from '../../src/base/logging/logger.ts';
-import { type Random, seededRandom, systemRandom } from '../../src/base/random.ts';
-import { forEachSeed } from '../../src/base/random-tests.test-support.ts';
-import { nodeTransport, type Transport } from '../../src/network/transport.ts';
-import { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
-import { ZooKeeperError } from '../../src/zookeeper/errors.ts';
-import { openSession } from '../../src/zookeeper/session.ts';
-import type { Operation, Stat, ZooKeeper } from '../../src/zookeeper/zookeeper.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { SluiceError } from '../../src/common/base/errors.ts';
+import { silentLogger } from '../../src/common/base/logging/logger.ts';
+import { type Random, seededRandom, systemRandom } from '../../src/common/base/random.ts';
+import { forEachSeed } from '../../src/common/base/random-tests.test-support.ts';
+import { nodeTransport, type Transport } from '../../src/common/network/transport.ts';
+import { SimulatedEnsemble } from '../../src/server/zookeeper/ensemble.test-support.ts';
+import { ZooKeeperError } from '../../src/server/zookeeper/errors.ts';
+import { openSession } from '../../src/server/zookeeper/session.ts';
+import type { Operation, Stat, ZooKeeper } from '../../src/server/zookeeper/zookeeper.ts';
 import { type Ensemble, findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 

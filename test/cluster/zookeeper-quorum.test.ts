@@ -2,18 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { SluiceError } from '../../src/base/errors.ts';
-import { silentLogger } from '../../src/base/logging/logger.ts';
-import { systemRandom } from '../../src/base/random.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import { probeEnsemble } from '../../src/metadata/quorums/zookeeper/ensemble-health.ts';
-import { channelTo, registrationOf } from '../../src/metadata/quorums/zookeeper/quorum-world.test-support.ts';
-import { ZooKeeperQuorum } from '../../src/metadata/quorums/zookeeper/zookeeper-quorum.ts';
-import { METADATA_VERSION_LEVEL, type MetadataRecord, newRecord } from '../../src/metadata/records.ts';
-import { nodeTransport } from '../../src/network/transport.ts';
-import { openSession } from '../../src/zookeeper/session.ts';
-import type { ZooKeeper } from '../../src/zookeeper/zookeeper.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { SluiceError } from '../../src/common/base/errors.ts';
+import { silentLogger } from '../../src/common/base/logging/logger.ts';
+import { systemRandom } from '../../src/common/base/random.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { nodeTransport } from '../../src/common/network/transport.ts';
+import { probeEnsemble } from '../../src/server/metadata/quorums/zookeeper/ensemble-health.ts';
+import { channelTo, registrationOf } from '../../src/server/metadata/quorums/zookeeper/quorum-world.test-support.ts';
+import { ZooKeeperQuorum } from '../../src/server/metadata/quorums/zookeeper/zookeeper-quorum.ts';
+import { METADATA_VERSION_LEVEL, type MetadataRecord, newRecord } from '../../src/server/metadata/records.ts';
+import { openSession } from '../../src/server/zookeeper/session.ts';
+import type { ZooKeeper } from '../../src/server/zookeeper/zookeeper.ts';
 import { type Ensemble, findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
 

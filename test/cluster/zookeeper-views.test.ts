@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 

@@ -4,9 +4,9 @@ import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import zlib from 'node:zlib';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { startBroker } from '../../src/node/embedded.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { startBroker } from '../../src/testing/embedded.ts';
 import { hasNodeTools, requireTool, toolsDirectory } from '../harness/clients/node-tools.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { runSuccessfully } from '../harness/system/program.ts';

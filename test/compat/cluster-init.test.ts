@@ -6,7 +6,7 @@ import { type RequestOptions, request } from 'node:https';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { it, type TestContext } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { assertRefusesAnonymous, sendRequest } from '../harness/security/refused-clients.ts';
 import { blocksIn, runLines } from '../harness/security/security-guide.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';

@@ -1,14 +1,14 @@
 /** Sends requests for delegation tokens to Apache Kafka 4.4 and Sluice as several users, and compares the responses. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { createAcls } from '../../src/protocol/apis/create-acls.ts';
-import { createDelegationToken } from '../../src/protocol/apis/create-delegation-token.ts';
-import { describeAcls } from '../../src/protocol/apis/describe-acls.ts';
-import { describeDelegationToken } from '../../src/protocol/apis/describe-delegation-token.ts';
-import { expireDelegationToken } from '../../src/protocol/apis/expire-delegation-token.ts';
-import { renewDelegationToken } from '../../src/protocol/apis/renew-delegation-token.ts';
-import { PatternType, Permission, ResourceType } from '../../src/security/acl-types.ts';
-import { Operation } from '../../src/security/operations.ts';
+import { createAcls } from '../../src/common/protocol/apis/create-acls.ts';
+import { createDelegationToken } from '../../src/common/protocol/apis/create-delegation-token.ts';
+import { describeAcls } from '../../src/common/protocol/apis/describe-acls.ts';
+import { describeDelegationToken } from '../../src/common/protocol/apis/describe-delegation-token.ts';
+import { expireDelegationToken } from '../../src/common/protocol/apis/expire-delegation-token.ts';
+import { renewDelegationToken } from '../../src/common/protocol/apis/renew-delegation-token.ts';
+import { PatternType, Permission, ResourceType } from '../../src/common/security/acl-types.ts';
+import { Operation } from '../../src/common/security/operations.ts';
 import { type BrokerClient, BrokerPair, type CompareOptions } from '../harness/differential/broker-pair.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
 import type { Body } from '../harness/protocol/test-connection.ts';

@@ -2,16 +2,15 @@
  * Sluice and Apache Kafka take over each other's data directories. Clients must see the same data before and after each move,
  * and both systems must be able to append to it.
  */
-
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { disk } from '../../src/base/files/disk.ts';
-import { until } from '../../src/base/until.test-support.ts';
 import { Client as SluiceClient } from '../../src/client/public/client.ts';
-import { verifyDirectory } from '../../src/storage/verify/verify.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { verifyDirectory } from '../../src/server/storage/verify/verify.ts';
+import { disk } from '../../src/server/system/files/disk.ts';
 import { type Client, type CodecName, type Operation, runAll, runOne } from '../harness/clients/client.ts';
 import { type ClientFactory, findClient } from '../harness/clients/clients.ts';
 import { makeCorpus, type TestRecord } from '../harness/clients/records.ts';

@@ -7,10 +7,9 @@
  * SLUICE_GROUPS_FULL=1 writes a million records for each group, grows to eight members one by one, and runs one group after
  * another. SLUICE_GROUPS selects groups, for example 'java consumer,kafkajs classic'.
  */
-
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { BackgroundProducer } from '../harness/clients/background-producer.ts';
 import { runOne } from '../harness/clients/client.ts';
 import { findFirst } from '../harness/clients/clients.ts';

@@ -5,8 +5,8 @@ import { readFileSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import fc from 'fast-check';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { readKeyStore, readTrustStore } from '../../src/security/tls/stores.ts';
+import { readKeyStore, readTrustStore } from '../../src/common/security/tls/stores.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 
 const PASSWORD = 'store-secret';

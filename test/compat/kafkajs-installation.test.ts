@@ -4,8 +4,8 @@ import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { INNER_FILES } from '../../src/kafkajs/package/inner-files.ts';
+import { INNER_FILES } from '../../src/client/kafkajs/package/inner-files.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { hasNodeTools, requireTool, toolPackages } from '../harness/clients/node-tools.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { runSuccessfully } from '../harness/system/program.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import * as sluiceKafkajs from '../../src/kafkajs/index.ts';
+import * as sluiceKafkajs from '../../src/client/kafkajs/index.ts';
 import { startTarget, targetClassPath } from '../harness/clients/target.ts';
 import { clientsDirectory } from '../harness/system/paths.ts';
 import type { RunningBroker } from '../harness/system/running-broker.ts';

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { eventually, until } from '../../src/base/until.test-support.ts';
-import { CompressionTypes, type Consumer, Kafka, logLevel, type Producer } from '../../src/kafkajs/index.ts';
+import { CompressionTypes, type Consumer, Kafka, logLevel, type Producer } from '../../src/client/kafkajs/index.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { startSecuredNodes } from '../harness/sluice/secured-nodes.ts';
 
 const ORDERS = 300;

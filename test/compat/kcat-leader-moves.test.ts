@@ -2,13 +2,12 @@
  * An old kcat, which uses Produce versions below 10, writes while the leader of the partition changes between two running
  * brokers. The former leader rejects its requests, but every record must be delivered.
  */
-
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { startSluice } from '../harness/sluice/sluice-process.ts';
 import { endWithThisProcess, runSuccessfully } from '../harness/system/program.ts';

@@ -4,7 +4,6 @@
  *
  * SLUICE_KILLS sets the number of kills (default: 8). SLUICE_SEED=n repeats the random times of a run.
  */
-
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -13,7 +12,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freshSeed } from '../../src/base/random-tests.test-support.ts';
+import { freshSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { type Client, runAll, runOne } from '../harness/clients/client.ts';
 import { findFirst } from '../harness/clients/clients.ts';
 import { startTarget, type TargetOptions } from '../harness/clients/target.ts';

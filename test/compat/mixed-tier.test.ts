@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Client } from '../../src/index.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { PROMPT_TIERING, TieredTopic } from '../harness/clients/tiered-topic.ts';
 import { sluiceCommand } from '../harness/cluster/sluice-system.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';

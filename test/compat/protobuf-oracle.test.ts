@@ -2,21 +2,21 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { seededRandom } from '../../src/base/random.ts';
-import { freshSeed } from '../../src/base/random-tests.test-support.ts';
-import { parseExactJson, stringifyExactJson } from '../../src/schemas/exact-json.ts';
-import type { SchemaSource } from '../../src/schemas/format.ts';
-import { allMessages, type ProtoFile } from '../../src/schemas/protobuf/model.ts';
-import { typeText } from '../../src/schemas/protobuf/printer.ts';
-import { protobufFormat } from '../../src/schemas/protobuf/protobuf-format.ts';
+import { seededRandom } from '../../src/common/base/random.ts';
+import { freshSeed } from '../../src/common/base/random-tests.test-support.ts';
+import { parseExactJson, stringifyExactJson } from '../../src/common/schemas/exact-json.ts';
+import type { SchemaSource } from '../../src/common/schemas/format.ts';
+import { allMessages, type ProtoFile } from '../../src/common/schemas/protobuf/model.ts';
+import { typeText } from '../../src/common/schemas/protobuf/printer.ts';
+import { protobufFormat } from '../../src/common/schemas/protobuf/protobuf-format.ts';
 import {
   INVALID_SCHEMAS,
   proto3,
   randomSchema,
   VALID_SCHEMAS,
-} from '../../src/schemas/protobuf/samples.test-support.ts';
-import { randomValue } from '../../src/schemas/protobuf/values.test-support.ts';
-import { WELL_KNOWN_PATHS } from '../../src/schemas/protobuf/well-known.ts';
+} from '../../src/common/schemas/protobuf/samples.test-support.ts';
+import { randomValue } from '../../src/common/schemas/protobuf/values.test-support.ts';
+import { WELL_KNOWN_PATHS } from '../../src/common/schemas/protobuf/well-known.ts';
 import { cacheDirectory, clientsDirectory } from '../harness/system/paths.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
 import { type Available, absent, buildOnce, findCommand, requireToolchain } from '../harness/system/toolchain.ts';

@@ -1,7 +1,7 @@
 /** Standard clients on the topic of a queue, whose log also has the state of its jobs. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { Client, type EmbeddedBroker, startBroker } from '../../src/index.ts';
 import { runOne } from '../harness/clients/client.ts';
 import { findClient } from '../harness/clients/clients.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { runAll } from '../harness/clients/client.ts';
 import { findClient } from '../harness/clients/clients.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
-import { record, referrer } from '../../src/registry/registry.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
+import { record, referrer } from '../../src/server/registry/registry.test-support.ts';
 import { startSecuredNodes } from '../harness/sluice/secured-nodes.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 

@@ -4,16 +4,16 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { addPartitionsToTxn } from '../../src/protocol/apis/add-partitions-to-txn.ts';
-import { alterShareGroupOffsets } from '../../src/protocol/apis/alter-share-group-offsets.ts';
-import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
-import { consumerGroupHeartbeat } from '../../src/protocol/apis/consumer-group-heartbeat.ts';
-import { createAcls } from '../../src/protocol/apis/create-acls.ts';
-import { describeAcls } from '../../src/protocol/apis/describe-acls.ts';
-import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
-import { initProducerId } from '../../src/protocol/apis/init-producer-id.ts';
-import { offsetCommit } from '../../src/protocol/apis/offset-commit.ts';
-import type { Api } from '../../src/protocol/schema.ts';
+import { addPartitionsToTxn } from '../../src/common/protocol/apis/add-partitions-to-txn.ts';
+import { alterShareGroupOffsets } from '../../src/common/protocol/apis/alter-share-group-offsets.ts';
+import { apiVersions } from '../../src/common/protocol/apis/api-versions.ts';
+import { consumerGroupHeartbeat } from '../../src/common/protocol/apis/consumer-group-heartbeat.ts';
+import { createAcls } from '../../src/common/protocol/apis/create-acls.ts';
+import { describeAcls } from '../../src/common/protocol/apis/describe-acls.ts';
+import { findCoordinator } from '../../src/common/protocol/apis/find-coordinator.ts';
+import { initProducerId } from '../../src/common/protocol/apis/init-producer-id.ts';
+import { offsetCommit } from '../../src/common/protocol/apis/offset-commit.ts';
+import type { Api } from '../../src/common/protocol/schema.ts';
 import { type BrokerClient, BrokerPair } from '../harness/differential/broker-pair.ts';
 import { findKnownDifference } from '../harness/differential/known-differences.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { ended, SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { endWithThisProcess, runSuccessfully } from '../harness/system/program.ts';
 import { findKcat, requireToolchain } from '../harness/system/toolchain.ts';

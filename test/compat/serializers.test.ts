@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
 import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { avro, Client, jsonSchema, protobuf, string } from '../../src/index.ts';
 import {
   findSerializer,

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
-import { eventually, until } from '../../src/base/until.test-support.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { runAll } from '../harness/clients/client.ts';
 import { findClient } from '../harness/clients/clients.ts';

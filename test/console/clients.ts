@@ -1,7 +1,7 @@
 /** Clients that send their metrics, and how to ask for them. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { MeasuredClient } from '../../src/broker/client-metrics/client-metrics.ts';
+import type { MeasuredClient } from '../../src/server/broker/client-metrics/client-metrics.ts';
 import type { Context } from '../harness/console/browser.ts';
 
 function measured(clientId: string, metrics: Readonly<Record<string, number>>): MeasuredClient {

@@ -1,13 +1,13 @@
 /** Topics, records and groups of a small shop, which the screenshots show. */
 import { rmSync } from 'node:fs';
-import { systemClock } from '../../src/base/clock.ts';
-import { disk } from '../../src/base/files/disk.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { silentLogger } from '../../src/base/logging/logger.ts';
 import type { Client } from '../../src/client/public/client.ts';
-import { CLUSTER, type Sample, topicSeries } from '../../src/console/history/frames.ts';
-import { History } from '../../src/console/history/history.ts';
-import { DAY_MS, HistoryStore } from '../../src/console/history/history-store.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { silentLogger } from '../../src/common/base/logging/logger.ts';
+import { disk } from '../../src/server/system/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { CLUSTER, type Sample, topicSeries } from '../../src/tools/console/history/frames.ts';
+import { History } from '../../src/tools/console/history/history.ts';
+import { DAY_MS, HistoryStore } from '../../src/tools/console/history/history-store.ts';
 
 const ITEMS = ['lamp', 'chair', 'desk', 'shelf', 'clock'];
 const ORDERS = 300;

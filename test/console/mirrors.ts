@@ -1,6 +1,6 @@
 /** The list of mirrors, and the page of one. */
 import { it } from 'node:test';
-import { startBroker } from '../../src/node/embedded.ts';
+import { startBroker } from '../../src/testing/embedded.ts';
 import type { Context } from '../harness/console/browser.ts';
 
 export function testMirrors(context: Context): void {

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
 import type { Client } from '../../src/client/public/client.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { type ConsolePage, type Context, serveConsoleOf } from '../harness/console/browser.ts';
 import { startHeldBroker } from '../harness/sluice/held-broker.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';

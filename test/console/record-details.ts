@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { it } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
 import { buffer } from '../../src/client/public/serializers.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import type { Context } from '../harness/console/browser.ts';
 
 export function testRecordDetails(context: Context): void {

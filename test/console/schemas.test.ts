@@ -1,8 +1,8 @@
 /** Subjects, and records with schemas, in a browser. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
-import { startBroker } from '../../src/node/embedded.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { startBroker } from '../../src/testing/embedded.ts';
 import { ConsolePage, serveConsoleOf, skipReason } from '../harness/console/browser.ts';
 import { EXACT_ORDER, orderSchema, SMALL_ORDER } from '../harness/console/schema-examples.ts';
 

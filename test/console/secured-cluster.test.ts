@@ -3,17 +3,16 @@
  * is read-only under a path behind nginx with single sign-on, and that of the third has TLS and a token for its metrics. Browsers
  * on other machines are other addresses of the loopback interface.
  */
-
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { eventually } from '../../src/base/until.test-support.ts';
-import { parseProperties } from '../../src/config/properties-file.ts';
-import type { Acl, Session } from '../../src/console/api/api-types.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
+import { parseProperties } from '../../src/server/config/properties-file.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import type { Acl, Session } from '../../src/tools/console/api/api-types.ts';
 import { launchBrowser, skipReason } from '../harness/console/browser.ts';
 import { type BrowserOptions, type ConsoleClient, consoleAt } from '../harness/console/console-client.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';

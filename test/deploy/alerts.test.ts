@@ -17,10 +17,10 @@ import {
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { BATCH_HEADER_BYTES } from '../../src/common/records/batch.ts';
 import { Client, type QueueDescription, startBroker } from '../../src/index.ts';
-import { METRICS } from '../../src/node/http/metrics/catalogue.ts';
-import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
+import { METRICS } from '../../src/server/node/http/metrics/catalogue.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import type { Cluster } from '../harness/cluster/cluster.ts';
 import { PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';

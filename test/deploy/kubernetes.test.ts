@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { Client, string } from 'sluice';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { createNetwork } from '../harness/cluster/network.ts';
 import { consoleAt } from '../harness/console/console-client.ts';
 import { insideSandbox } from '../harness/system/sandbox.ts';

@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'no
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import type { Host, Network } from '../harness/cluster/network.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { endChild, endWithThisProcess, runProgram, runSuccessfully } from '../harness/system/program.ts';

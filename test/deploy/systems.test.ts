@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, copyFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { runProgram, runSuccessfully } from '../harness/system/program.ts';
 import { armNode, copyManifest, dependenciesFor, type Target, windowsNode } from './systems.ts';

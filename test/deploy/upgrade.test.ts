@@ -15,11 +15,11 @@ import {
 import { dirname, join, relative } from 'node:path';
 import { it, type TestContext } from 'node:test';
 import { Client } from 'sluice';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { silentLogger } from '../../src/base/logging/logger.ts';
-import { keepInstallation, keptPackage, openInstallation } from '../../src/base/process/installation.ts';
-import { dependenciesOf, filesIn } from '../../src/base/process/installed-files.ts';
-import { eventually, until } from '../../src/base/until.test-support.ts';
+import { silentLogger } from '../../src/common/base/logging/logger.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { keepInstallation, keptPackage, openInstallation } from '../../src/server/system/process/installation.ts';
+import { dependenciesOf, filesIn } from '../../src/server/system/process/installed-files.ts';
 import { IdentityProvider } from '../harness/security/identity-provider.ts';
 import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
 import { builtPath, projectRoot } from '../harness/system/paths.ts';

@@ -5,17 +5,16 @@
  * - SLUICE_FLINK_FAULTS is the number of faults (3).
  * - SLUICE_SEED=n repeats the numbers and pauses.
  */
-
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { seededRandom } from '../../src/base/random.ts';
-import { freshSeed } from '../../src/base/random-tests.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { string } from '../../src/client/public/serializers.ts';
+import { seededRandom } from '../../src/common/base/random.ts';
+import { freshSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { startTarget } from '../harness/clients/target.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';

@@ -1,4 +1,4 @@
-import { poll } from '../../src/base/until.test-support.ts';
+import { poll } from '../../src/common/base/until.test-support.ts';
 
 const TIMEOUT_MS = 120_000;
 const POLL_MS = 500;

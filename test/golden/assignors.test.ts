@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { GroupSpec, TopicPartitions } from '../../src/coordinator/group/assignors/assignor.ts';
-import { rangeAssignor } from '../../src/coordinator/group/assignors/range.ts';
-import { uniformAssignor } from '../../src/coordinator/group/assignors/uniform.ts';
+import type { GroupSpec, TopicPartitions } from '../../src/server/coordinator/group/assignors/assignor.ts';
+import { rangeAssignor } from '../../src/server/coordinator/group/assignors/range.ts';
+import { uniformAssignor } from '../../src/server/coordinator/group/assignors/uniform.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 
 type Partitions = Record<string, number[]>;

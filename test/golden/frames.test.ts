@@ -5,25 +5,24 @@
  * A file in frames/ is { client, captured, frames: [{ apiKey, apiVersion, direction, hex }] }. `hex` is a frame without
  * its length. `schemaDeviation` explains why a frame does not match its schema. The test only decodes such a frame.
  */
-
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
-import { interpretDecode, interpretEncode } from '../../src/protocol/codec/interpret.ts';
-import { decodeMessage, encodeToBuffer, encodeWith, joinParts } from '../../src/protocol/codec.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { apiVersions } from '../../src/common/protocol/apis/api-versions.ts';
+import { interpretDecode, interpretEncode } from '../../src/common/protocol/codec/interpret.ts';
+import { decodeMessage, encodeToBuffer, encodeWith, joinParts } from '../../src/common/protocol/codec.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import {
   decodeRequestBody,
   decodeRequestHeader,
   decodeResponseFrame,
   encodeRequestFrame,
   encodeResponseFrame,
-} from '../../src/protocol/frames.ts';
-import { Reader } from '../../src/protocol/reader.ts';
-import type { Api, MessageSchema } from '../../src/protocol/schema.ts';
-import { includesVersion } from '../../src/protocol/versions.ts';
+} from '../../src/common/protocol/frames.ts';
+import { Reader } from '../../src/common/protocol/reader.ts';
+import type { Api, MessageSchema } from '../../src/common/protocol/schema.ts';
+import { includesVersion } from '../../src/common/protocol/versions.ts';
 import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 

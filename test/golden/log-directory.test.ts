@@ -3,19 +3,18 @@
  * same files, byte for byte. The batches are from idempotent and transactional producers and two leader epochs, with
  * timestamps out of order or missing. The file is { writer, config, files: { name: hex } }.
  */
-
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { disk } from '../../src/base/files/disk.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { silentLogger } from '../../src/base/logging/logger.ts';
-import { systemRandom } from '../../src/base/random.ts';
-import { Log } from '../../src/storage/log/log.ts';
-import { defaultLogConfig } from '../../src/storage/log/log-config.ts';
-import { createLog, openLog } from '../../src/storage/log/open-log.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { silentLogger } from '../../src/common/base/logging/logger.ts';
+import { systemRandom } from '../../src/common/base/random.ts';
+import { Log } from '../../src/server/storage/log/log.ts';
+import { defaultLogConfig } from '../../src/server/storage/log/log-config.ts';
+import { createLog, openLog } from '../../src/server/storage/log/open-log.ts';
+import { disk } from '../../src/server/system/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 
 const dependencies = { fileSystem: disk, clock: systemClock, logger: silentLogger, random: systemRandom };

@@ -10,8 +10,8 @@ import { delimiter, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import { smokeTest } from '../../scripts/smoke-test.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import type { History } from '../../src/console/api/api-types.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import type { History } from '../../src/tools/console/api/api-types.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
 

@@ -1,7 +1,7 @@
 /** SluiceAddJobs on the short path, where all connections read into the same memory. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { Client, type EmbeddedBroker, startBroker } from '../../src/index.ts';
 import { QUEUE_BROKER_SETTINGS } from '../harness/clients/queue-scenarios.ts';
 

@@ -1,10 +1,10 @@
 /** Programs manage users and ACLs, and log in with the mechanisms of kafkajs. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { Kafka, KafkaJSSASLAuthenticationError, logLevel } from '../../src/client/kafkajs/index.ts';
+import { ownLoginOf } from '../../src/client/kafkajs/kafkajs-sasl.ts';
+import type { KafkaConfig } from '../../src/client/kafkajs/kafkajs-types.ts';
 import { type Acl, Client } from '../../src/index.ts';
-import { Kafka, KafkaJSSASLAuthenticationError, logLevel } from '../../src/kafkajs/index.ts';
-import { ownLoginOf } from '../../src/kafkajs/kafkajs-sasl.ts';
-import type { KafkaConfig } from '../../src/kafkajs/kafkajs-types.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule';

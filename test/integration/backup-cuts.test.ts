@@ -4,22 +4,27 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { Client } from 'sluice';
-import { backUpAutomatically } from '../../src/backup/automatic.ts';
-import { type CreateOptions, createBackup } from '../../src/backup/create.ts';
-import { listBackupIds, type Manifest, manifestName, readManifest, recordFilesOf } from '../../src/backup/manifest.ts';
-import { findBackupStore, openBackupStore } from '../../src/backup/open-backup-store.ts';
-import { manifestAt } from '../../src/backup/point-in-time.ts';
-import { pruneBackups } from '../../src/backup/prune.ts';
-import { backupSource } from '../../src/backup/restore/backup-source.ts';
-import { restoreFrom } from '../../src/backup/restore/restore.ts';
-
-import { listSeries } from '../../src/backup/series.ts';
-import type { BackupStore } from '../../src/backup/store.ts';
-import { verifyBackups, withoutExpired } from '../../src/backup/verify.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { eventually, until } from '../../src/base/until.test-support.ts';
 import { Cluster } from '../../src/client/cluster.ts';
-import { openObjectStore } from '../../src/object-store/open-object-store.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
+import { backUpAutomatically } from '../../src/server/backup/automatic.ts';
+import { type CreateOptions, createBackup } from '../../src/server/backup/create.ts';
+import {
+  listBackupIds,
+  type Manifest,
+  manifestName,
+  readManifest,
+  recordFilesOf,
+} from '../../src/server/backup/manifest.ts';
+import { findBackupStore, openBackupStore } from '../../src/server/backup/open-backup-store.ts';
+import { manifestAt } from '../../src/server/backup/point-in-time.ts';
+import { pruneBackups } from '../../src/server/backup/prune.ts';
+import { backupSource } from '../../src/server/backup/restore/backup-source.ts';
+import { restoreFrom } from '../../src/server/backup/restore/restore.ts';
+import { listSeries } from '../../src/server/backup/series.ts';
+import type { BackupStore } from '../../src/server/backup/store.ts';
+import { verifyBackups, withoutExpired } from '../../src/server/backup/verify.ts';
+import { openObjectStore } from '../../src/server/object-store/open-object-store.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { assertBookings, startBookings } from '../harness/sluice/bookings.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -4,13 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { type Random, seededRandom } from '../../src/base/random.ts';
-import { atDepth, freshSeed } from '../../src/base/random-tests.test-support.ts';
-import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
-import { metadata } from '../../src/protocol/apis/metadata.ts';
-import { produce } from '../../src/protocol/apis/produce.ts';
-import type { Api } from '../../src/protocol/schema.ts';
-import { buildBatch } from '../../src/records/builder.ts';
+import { type Random, seededRandom } from '../../src/common/base/random.ts';
+import { atDepth, freshSeed } from '../../src/common/base/random-tests.test-support.ts';
+import { apiVersions } from '../../src/common/protocol/apis/api-versions.ts';
+import { metadata } from '../../src/common/protocol/apis/metadata.ts';
+import { produce } from '../../src/common/protocol/apis/produce.ts';
+import type { Api } from '../../src/common/protocol/schema.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
 import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
 import { randomValue } from '../harness/protocol/schema-values.ts';
 import { type ReadResult, TestConnection } from '../harness/protocol/test-connection.ts';

@@ -1,12 +1,12 @@
 /** The broker rejects corrupt or oversized record batches, decompression bombs and invalid topic names. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { createTopics } from '../../src/protocol/apis/create-topics.ts';
-import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
-import { CODECS, compress, MAX_UNCOMPRESSED_BYTES } from '../../src/records/compression/codecs.ts';
-import { crc32c } from '../../src/records/crc32c.ts';
+import { createTopics } from '../../src/common/protocol/apis/create-topics.ts';
+import { listOffsets } from '../../src/common/protocol/apis/list-offsets.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { BATCH_HEADER_BYTES } from '../../src/common/records/batch.ts';
+import { CODECS, compress, MAX_UNCOMPRESSED_BYTES } from '../../src/common/records/compression/codecs.ts';
+import { crc32c } from '../../src/common/records/crc32c.ts';
 import { batchOf, fetchFrom, produceTo, readAll } from '../harness/protocol/partition-io.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
 import { isResponding, makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';

@@ -1,17 +1,17 @@
 /** How the console of a broker connects to the broker. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { disk } from '../../src/base/files/disk.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { silentLogger } from '../../src/base/logging/logger.ts';
-import { systemRandom } from '../../src/base/random.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { brokerAccess } from '../../src/console/broker-access.ts';
-import { BrokerStatus } from '../../src/node/http/broker-status.ts';
-import { startNode } from '../../src/node/node.ts';
-import { createAuthority, createCertificate } from '../../src/security/tls/certificate-authority.ts';
+import { silentLogger } from '../../src/common/base/logging/logger.ts';
+import { systemRandom } from '../../src/common/base/random.ts';
+import { createAuthority, createCertificate } from '../../src/common/security/tls/certificate-authority.ts';
+import { loadBrokerConfig } from '../../src/server/config/load-broker-config.ts';
+import { BrokerStatus } from '../../src/server/node/http/broker-status.ts';
+import { startNode } from '../../src/server/node/node.ts';
+import { disk } from '../../src/server/system/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { brokerAccess } from '../../src/tools/console/broker-access.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule';
 const dependencies = { ...systemDependencies, fileSystem: disk };

@@ -1,9 +1,9 @@
 /** A change of one broker's options that arrives at another broker. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SluiceError } from '../../src/base/errors.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
-import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
+import { SluiceError } from '../../src/common/base/errors.ts';
+import { incrementalAlterConfigs } from '../../src/common/protocol/apis/incremental-alter-configs.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 test('a change is refused while its broker runs and does not respond', async (t) => {

@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
 interface Created {

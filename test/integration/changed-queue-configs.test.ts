@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';

@@ -1,9 +1,9 @@
 /** A program that changes a record and then fails gets the stored record again. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { eventually, until } from '../../src/base/until.test-support.ts';
+import { type ConsumerRunConfig, Kafka, type KafkaMessage, logLevel } from '../../src/client/kafkajs/index.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { buffer, Client, type EmbeddedBroker, json, startBroker } from '../../src/index.ts';
-import { type ConsumerRunConfig, Kafka, type KafkaMessage, logLevel } from '../../src/kafkajs/index.ts';
 
 type Bytes = Uint8Array | null | undefined;
 

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
-import { eventually, until } from '../../src/base/until.test-support.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { Client, type Outcome } from '../../src/index.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 

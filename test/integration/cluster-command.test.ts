@@ -1,11 +1,11 @@
 /** `sluice cluster` with three brokers, the first of which is the controller. */
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { alterPartitionReassignments } from '../../src/protocol/apis/alter-partition-reassignments.ts';
-import { createTopics } from '../../src/protocol/apis/create-topics.ts';
-import { metadata } from '../../src/protocol/apis/metadata.ts';
-import { produce } from '../../src/protocol/apis/produce.ts';
-import { buildBatch } from '../../src/records/builder.ts';
+import { alterPartitionReassignments } from '../../src/common/protocol/apis/alter-partition-reassignments.ts';
+import { createTopics } from '../../src/common/protocol/apis/create-topics.ts';
+import { metadata } from '../../src/common/protocol/apis/metadata.ts';
+import { produce } from '../../src/common/protocol/apis/produce.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
 import { type CommandResult, SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';

@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
-import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
-import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
-import { batchBytes, codecOf, LOG_OVERHEAD } from '../../src/records/batch.ts';
-import { buildBatch } from '../../src/records/builder.ts';
-import { readRecords } from '../../src/records/reader.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { incrementalAlterConfigs } from '../../src/common/protocol/apis/incremental-alter-configs.ts';
+import { listOffsets } from '../../src/common/protocol/apis/list-offsets.ts';
+import { batchBytes, codecOf, LOG_OVERHEAD } from '../../src/common/records/batch.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
+import { readRecords } from '../../src/common/records/reader.ts';
 import { fetchFrom, produceTo } from '../harness/protocol/partition-io.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';

@@ -2,7 +2,6 @@
  * Real shells load the completion scripts and complete words against a running broker. The scripts call `sluice`. For
  * speed that is a small program which has this process run the command; `shipped` selects the real program instead.
  */
-
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +9,7 @@ import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';

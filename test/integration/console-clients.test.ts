@@ -1,15 +1,15 @@
 /** The metrics that clients send to the brokers, in the console of a cluster. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { ZERO_UUID } from '../../src/base/uuid.ts';
-import { double, gauge, metricsOf } from '../../src/broker/client-metrics/otlp-metrics.test-support.ts';
-import type { ClientList } from '../../src/console/api/api-types.ts';
-import { connect } from '../../src/network/channel.ts';
-import { startBroker } from '../../src/node/embedded.ts';
-import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
-import { getTelemetrySubscriptions } from '../../src/protocol/apis/get-telemetry-subscriptions.ts';
-import { pushTelemetry } from '../../src/protocol/apis/push-telemetry.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { ZERO_UUID } from '../../src/common/base/uuid.ts';
+import { connect } from '../../src/common/network/channel.ts';
+import { apiVersions } from '../../src/common/protocol/apis/api-versions.ts';
+import { getTelemetrySubscriptions } from '../../src/common/protocol/apis/get-telemetry-subscriptions.ts';
+import { pushTelemetry } from '../../src/common/protocol/apis/push-telemetry.ts';
+import { double, gauge, metricsOf } from '../../src/server/broker/client-metrics/otlp-metrics.test-support.ts';
+import { startBroker } from '../../src/testing/embedded.ts';
+import type { ClientList } from '../../src/tools/console/api/api-types.ts';
 import { openConsole } from '../harness/console/console-client.ts';
 
 const LATENCY = 'org.apache.kafka.producer.request.latency.avg';

@@ -4,9 +4,9 @@ import { execFileSync } from 'node:child_process';
 import { after, before, describe, it } from 'node:test';
 import { Client } from '../../src/client/public/client.ts';
 import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
-import type { Acl } from '../../src/console/api/api-types.ts';
-import { EquivalentCommands } from '../../src/console/api/equivalent-commands.ts';
-import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
+import { type EmbeddedBroker, startBroker } from '../../src/testing/embedded.ts';
+import type { Acl } from '../../src/tools/console/api/api-types.ts';
+import { EquivalentCommands } from '../../src/tools/console/api/equivalent-commands.ts';
 import { EXACT_ORDER, orderSchema, SMALL_ORDER } from '../harness/console/schema-examples.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 

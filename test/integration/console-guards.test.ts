@@ -1,14 +1,14 @@
 /** What the console refuses itself: changes in read-only mode, and users whose address the brokers cannot know. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
-import type { Session } from '../../src/console/api/api-types.ts';
-import { ROUTES } from '../../src/console/web-console.ts';
-import { AddressGuard, type HostAcls } from '../../src/http/login/address-guard.ts';
-import { describedHostAcls } from '../../src/http/login/described-acls.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { AddressGuard, type HostAcls } from '../../src/server/http/login/address-guard.ts';
+import { describedHostAcls } from '../../src/server/http/login/described-acls.ts';
+import type { Session } from '../../src/tools/console/api/api-types.ts';
+import { ROUTES } from '../../src/tools/console/web-console.ts';
 import { type ConsoleClient, consoleAt, openConsole } from '../harness/console/console-client.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

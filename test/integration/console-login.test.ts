@@ -10,7 +10,7 @@ import type {
   TransactionDetails,
   TransactionSummary,
   User,
-} from '../../src/console/api/api-types.ts';
+} from '../../src/tools/console/api/api-types.ts';
 import { type ConsoleClient, openConsole } from '../harness/console/console-client.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -1,13 +1,16 @@
 /** The console's routes for subjects, and its records with schemas. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { disk } from '../../src/base/files/disk.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { writeSchemaId } from '../../src/common/schemas/framing.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import type { BrokerStatus } from '../../src/server/node/http/broker-status.ts';
+import { disk } from '../../src/server/system/files/disk.ts';
+import { type EmbeddedBroker, startBroker } from '../../src/testing/embedded.ts';
 import type {
   BrowsedRecord,
   ChangedLine,
@@ -20,12 +23,9 @@ import type {
   SubjectDetails,
   SubjectList,
   TopicSchemas,
-} from '../../src/console/api/api-types.ts';
-import { MAX_WORK_MS } from '../../src/console/api/schemas/schema-processes.ts';
-import { brokerAccess } from '../../src/console/broker-access.ts';
-import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
-import type { BrokerStatus } from '../../src/node/http/broker-status.ts';
-import { writeSchemaId } from '../../src/schemas/framing.ts';
+} from '../../src/tools/console/api/api-types.ts';
+import { MAX_WORK_MS } from '../../src/tools/console/api/schemas/schema-processes.ts';
+import { brokerAccess } from '../../src/tools/console/broker-access.ts';
 import { type ConsoleClient, consoleAt, openConsole } from '../harness/console/console-client.ts';
 import { EXACT_ORDER, orderSchema, SMALL_ORDER } from '../harness/console/schema-examples.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';

@@ -1,18 +1,18 @@
 /** The console's records, configs and reassignments on three brokers with SASL and ACLs. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { startMoves } from '../../src/client/admin/replica-moves.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { Client } from '../../src/client/public/client.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import type {
   BrowsedRecord,
   ConfigEntry,
   PlannedMove,
   RecordsEvent,
   TopicDetails,
-} from '../../src/console/api/api-types.ts';
+} from '../../src/tools/console/api/api-types.ts';
 import { type ConsoleClient, openConsole } from '../harness/console/console-client.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -6,11 +6,11 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, it } from 'node:test';
 import { type ConnectionOptions, connect, createServer } from 'node:tls';
-import { disk } from '../../src/base/files/disk.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
-import { readBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { brokerTrust } from '../../src/console/broker-trust.ts';
+import { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
+import { readBrokerConfig } from '../../src/server/config/load-broker-config.ts';
+import { disk } from '../../src/server/system/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { brokerTrust } from '../../src/tools/console/broker-trust.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 
 const directory = makeTemporaryDirectory('sluice-trust');

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { Client } from '../../src/client/public/client.ts';
+import { type EmbeddedBroker, startBroker } from '../../src/testing/embedded.ts';
 import type {
   BrokerDetails,
   ConfigEntry,
@@ -13,8 +14,7 @@ import type {
   Session,
   TopicDetails,
   TopicSummary,
-} from '../../src/console/api/api-types.ts';
-import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
+} from '../../src/tools/console/api/api-types.ts';
 import { type ConsoleClient, openConsole } from '../harness/console/console-client.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)> "\u202e';

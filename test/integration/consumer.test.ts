@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { type Clock, systemClock } from '../../src/base/clock.ts';
-import { until } from '../../src/base/until.test-support.ts';
 import { createTopics } from '../../src/client/admin/topics.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { Consumer } from '../../src/client/consumer/consumer.ts';
 import type { ConsumerOptions } from '../../src/client/consumer/consumer-options.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
+import { type Clock, systemClock } from '../../src/common/base/clock.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const PROTOCOLS = ['classic', 'consumer'] as const;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, it } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { SluiceProcess } from '../harness/sluice/sluice-process.ts';

@@ -7,10 +7,10 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import * as batch from '../../src/records/batch.ts';
-import { matchesChecksum } from '../../src/records/bounds.ts';
+import { listOffsets } from '../../src/common/protocol/apis/list-offsets.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import * as batch from '../../src/common/records/batch.ts';
+import { matchesChecksum } from '../../src/common/records/bounds.ts';
 import { batchOf, fetchFrom, produceTo, readAll, valuesIn } from '../harness/protocol/partition-io.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';

@@ -9,10 +9,10 @@ import { closeSync, mkdtempSync, openSync, rmSync, statfsSync, writeFileSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { allocateProducerIds } from '../../src/protocol/apis/allocate-producer-ids.ts';
-import { createTopics } from '../../src/protocol/apis/create-topics.ts';
-import { initProducerId } from '../../src/protocol/apis/init-producer-id.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { allocateProducerIds } from '../../src/common/protocol/apis/allocate-producer-ids.ts';
+import { createTopics } from '../../src/common/protocol/apis/create-topics.ts';
+import { initProducerId } from '../../src/common/protocol/apis/init-producer-id.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
 import { isResponding, makeTopic, startTestBroker } from '../harness/sluice/test-broker.ts';

@@ -3,15 +3,14 @@
  * installed the package, against a new broker. A block of `js fragment` or `ts fragment` is only type-checked, with the names in
  * doc-examples/names.d.ts.
  */
-
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { startBroker } from '../../src/node/embedded.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { startBroker } from '../../src/testing/embedded.ts';
 import { builtPath, projectRoot } from '../harness/system/paths.ts';
 
 const BLOCK = /^ *```(js|javascript|mjs|cjs|ts|typescript)\b(.*)\n([\s\S]*?)^ *```/gm;

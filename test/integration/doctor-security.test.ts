@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { systemRandom } from '../../src/base/random.ts';
-import type { Finding } from '../../src/inspect/checks/findings.ts';
-import { nodeTransport, type Transport } from '../../src/network/transport.ts';
-import { createAuthority, createCertificate } from '../../src/security/tls/certificate-authority.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { systemRandom } from '../../src/common/base/random.ts';
+import { nodeTransport, type Transport } from '../../src/common/network/transport.ts';
+import { createAuthority, createCertificate } from '../../src/common/security/tls/certificate-authority.ts';
+import type { Finding } from '../../src/server/inspect/checks/findings.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -2,15 +2,17 @@
  * Sends every API in every version. A response that has a value for a field which the version lacks could not be encoded,
  * and the broker would close the connection instead.
  */
-
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { seededRandom } from '../../src/base/random.ts';
-import { atDepth, freshSeed } from '../../src/base/random-tests.test-support.ts';
-import { streamsJoin, wordCountTopology } from '../../src/coordinator/group/modern/streams/requests.test-support.ts';
-import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
-import { type Api, INT64_MAX } from '../../src/protocol/schema.ts';
-import { buildBatch } from '../../src/records/builder.ts';
+import { seededRandom } from '../../src/common/base/random.ts';
+import { atDepth, freshSeed } from '../../src/common/base/random-tests.test-support.ts';
+import { apiVersions } from '../../src/common/protocol/apis/api-versions.ts';
+import { type Api, INT64_MAX } from '../../src/common/protocol/schema.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
+import {
+  streamsJoin,
+  wordCountTopology,
+} from '../../src/server/coordinator/group/modern/streams/requests.test-support.ts';
 import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
 import { randomValue } from '../harness/protocol/schema-values.ts';
 import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { PartitionReader } from '../../src/client/consumer/reader.ts';
+import { Kafka, logLevel } from '../../src/client/kafkajs/index.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
-import { CSV_HEADER, CsvParser, csvLine } from '../../src/console/api/records/csv.ts';
-import { browsedRecord } from '../../src/console/api/records/record-data.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
-import { Kafka, logLevel } from '../../src/kafkajs/index.ts';
+import { CSV_HEADER, CsvParser, csvLine } from '../../src/tools/console/api/records/csv.ts';
+import { browsedRecord } from '../../src/tools/console/api/records/record-data.ts';
 import { type MirrorNode, MirrorSite } from '../harness/mirror/mirror-site.ts';
 
 const NANOSECONDS = 1_800_000_000_000_000_123n;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { format, promisify } from 'node:util';
-import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
+import { type EmbeddedBroker, startBroker } from '../../src/testing/embedded.ts';
 
 const FOLDER = join(import.meta.dirname, '..', '..', 'examples');
 const EXTENSION = import.meta.filename.endsWith('.ts') ? '.ts' : '.js';

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { eventually } from '../../src/base/until.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
 import { Client } from '../../src/index.ts';
-import { buildBatch } from '../../src/records/builder.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { QUEUE_BROKER_SETTINGS } from '../harness/clients/queue-scenarios.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { problemsOf } from '../harness/sluice/suggestions.ts';

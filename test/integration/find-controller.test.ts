@@ -2,13 +2,12 @@
  * Brokers find their controller by `controller.quorum.voters`, which has its id and address, or by
  * `controller.quorum.bootstrap.servers`, which has the address alone.
  */
-
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { it } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { describeCluster } from '../../src/protocol/apis/describe-cluster.ts';
-import { metadata } from '../../src/protocol/apis/metadata.ts';
+import { describeCluster } from '../../src/common/protocol/apis/describe-cluster.ts';
+import { metadata } from '../../src/common/protocol/apis/metadata.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPort } from '../harness/system/ports.ts';
 

@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { systemRandom } from '../../src/base/random.ts';
-import { newUuid } from '../../src/base/uuid.ts';
-import { clusterMinInSync, ELR_FEATURE, keepsEligibleLeaders } from '../../src/controller/partition-rules.ts';
-import { defaultBootstrapRecords } from '../../src/metadata/bootstrap-records.ts';
-import { emptyImage } from '../../src/metadata/image.ts';
-import { applyRecords } from '../../src/metadata/image-builder.ts';
-import { encodeSnapshot } from '../../src/metadata/quorums/snapshot-file.ts';
-import { newRecord } from '../../src/metadata/records.ts';
-import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
+import { systemRandom } from '../../src/common/base/random.ts';
+import { newUuid } from '../../src/common/base/uuid.ts';
+import { clusterMinInSync, ELR_FEATURE, keepsEligibleLeaders } from '../../src/server/controller/partition-rules.ts';
+import { defaultBootstrapRecords } from '../../src/server/metadata/bootstrap-records.ts';
+import { emptyImage } from '../../src/server/metadata/image.ts';
+import { applyRecords } from '../../src/server/metadata/image-builder.ts';
+import { encodeSnapshot } from '../../src/server/metadata/quorums/snapshot-file.ts';
+import { newRecord } from '../../src/server/metadata/records.ts';
+import { encodeMetaProperties } from '../../src/server/storage/directories/meta-properties.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 // A broker that started from metadata without the value would not pass on its own, and then run with the controller's.

@@ -4,12 +4,12 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { addRaftVoter } from '../../src/common/protocol/apis/add-raft-voter.ts';
+import { describeQuorum } from '../../src/common/protocol/apis/describe-quorum.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { Client } from '../../src/index.ts';
-import { addRaftVoter } from '../../src/protocol/apis/add-raft-voter.ts';
-import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 

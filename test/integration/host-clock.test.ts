@@ -5,9 +5,9 @@ import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
-import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
-import { produce } from '../../src/protocol/apis/produce.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { listOffsets } from '../../src/common/protocol/apis/list-offsets.ts';
+import { produce } from '../../src/common/protocol/apis/produce.ts';
 import {
   batchOf,
   fetchFrom,

@@ -6,10 +6,10 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, LookupFunction, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { HttpClient, type HttpRequest } from '../../src/base/http-client/http-client.ts';
-import { type Environment, proxyFor } from '../../src/base/http-client/proxy-for.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { HttpClient, type HttpRequest } from '../../src/common/base/http-client/http-client.ts';
+import { type Environment, proxyFor } from '../../src/common/base/http-client/proxy-for.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 
 const LOGIN = `Basic ${btoa('user:p@ss')}`;

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeInternalRecord, type InternalField } from '../../src/client/schemas/internal-topics/internal-topics.ts';
+import { encodeToBuffer } from '../../src/common/protocol/codec.ts';
+import type { Field, Fields, StoredRecord } from '../../src/common/protocol/schema.ts';
+import * as groups from '../../src/common/protocol/state/group-records.ts';
+import * as shareGroups from '../../src/common/protocol/state/share-group-records.ts';
+import * as streamsGroups from '../../src/common/protocol/state/streams-group-records.ts';
+import { includesVersion } from '../../src/common/protocol/versions.ts';
 import { Client, startBroker } from '../../src/index.ts';
-import { compileFieldFilter } from '../../src/inspect/field-filter/field-filter.ts';
-import { encodeToBuffer } from '../../src/protocol/codec.ts';
-import type { Field, Fields, StoredRecord } from '../../src/protocol/schema.ts';
-import * as groups from '../../src/protocol/state/group-records.ts';
-import * as shareGroups from '../../src/protocol/state/share-group-records.ts';
-import * as streamsGroups from '../../src/protocol/state/streams-group-records.ts';
-import { includesVersion } from '../../src/protocol/versions.ts';
+import { compileFieldFilter } from '../../src/server/inspect/field-filter/field-filter.ts';
 import { QUEUE_BROKER_SETTINGS } from '../harness/clients/queue-scenarios.ts';
 
 const OFFSETS = '__consumer_offsets';

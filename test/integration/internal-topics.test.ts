@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
-import { describeConfigs } from '../../src/protocol/apis/describe-configs.ts';
-import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
-import { metadata } from '../../src/protocol/apis/metadata.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { describeConfigs } from '../../src/common/protocol/apis/describe-configs.ts';
+import { findCoordinator } from '../../src/common/protocol/apis/find-coordinator.ts';
+import { metadata } from '../../src/common/protocol/apis/metadata.ts';
 import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { avro, Client, type EmbeddedBroker, startBroker } from '../../src/index.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { QUEUE_BROKER_SETTINGS } from '../harness/clients/queue-scenarios.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 

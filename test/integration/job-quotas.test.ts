@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { JobAction, sluiceJobs } from '../../src/common/protocol/apis/sluice-jobs.ts';
+import { sluiceRestoreRecords } from '../../src/common/protocol/apis/sluice-restore-records.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
 import { type Acl, Client, type EmbeddedBroker, type Job, startBroker } from '../../src/index.ts';
-import { JobAction, sluiceJobs } from '../../src/protocol/apis/sluice-jobs.ts';
-import { sluiceRestoreRecords } from '../../src/protocol/apis/sluice-restore-records.ts';
-import { buildBatch } from '../../src/records/builder.ts';
 import { QUEUE_BROKER_SETTINGS, until } from '../harness/clients/queue-scenarios.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { CompressionCodecs, CompressionTypes, Kafka, logLevel } from '../../src/kafkajs/index.ts';
-import { startBroker } from '../../src/node/embedded.ts';
+import { CompressionCodecs, CompressionTypes, Kafka, logLevel } from '../../src/client/kafkajs/index.ts';
+import { startBroker } from '../../src/testing/embedded.ts';
 
 const { GZIP } = CompressionTypes;
 const builtIn = CompressionCodecs[GZIP];

@@ -6,7 +6,6 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
 import {
   CompressionTypes,
   ConfigResourceTypes,
@@ -19,8 +18,9 @@ import {
   KafkaJSProtocolError,
   type LogEntry,
   logLevel,
-} from '../../src/kafkajs/index.ts';
-import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
+} from '../../src/client/kafkajs/index.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { type EmbeddedBroker, startBroker } from '../../src/testing/embedded.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 
 let broker: EmbeddedBroker;

@@ -2,11 +2,10 @@
  * Valid requests with thousands of elements. CPU time and response size must grow linearly with the request; these limits
  * find anything quadratic.
  */
-
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { atDepth } from '../../src/base/random-tests.test-support.ts';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { atDepth } from '../../src/common/base/random-tests.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
 import { largeRequests } from '../harness/protocol/large-requests.ts';
 import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';

@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { METADATA_TOPIC_UUID } from '../../src/base/uuid.ts';
 import { QUORUM_REQUEST } from '../../src/client/admin/quorum.ts';
-import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
-import { describeCluster } from '../../src/protocol/apis/describe-cluster.ts';
-import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
-import { fetch } from '../../src/protocol/apis/fetch.ts';
-import { metadata } from '../../src/protocol/apis/metadata.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { METADATA_TOPIC_UUID } from '../../src/common/base/uuid.ts';
+import { apiVersions } from '../../src/common/protocol/apis/api-versions.ts';
+import { describeCluster } from '../../src/common/protocol/apis/describe-cluster.ts';
+import { describeQuorum } from '../../src/common/protocol/apis/describe-quorum.ts';
+import { fetch } from '../../src/common/protocol/apis/fetch.ts';
+import { metadata } from '../../src/common/protocol/apis/metadata.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { TestConnection } from '../harness/protocol/test-connection.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPorts } from '../harness/system/ports.ts';

@@ -5,11 +5,11 @@ import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { connect } from 'node:tls';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
+import { alterConfigs } from '../../src/common/protocol/apis/alter-configs.ts';
+import { incrementalAlterConfigs } from '../../src/common/protocol/apis/incremental-alter-configs.ts';
 import { Client } from '../../src/index.ts';
-import { alterConfigs } from '../../src/protocol/apis/alter-configs.ts';
-import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { blocksIn } from '../harness/security/security-guide.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';

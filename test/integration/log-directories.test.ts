@@ -2,23 +2,22 @@
  * A broker with several log directories. If one fails or is full, the others are not affected. Partitions move between
  * directories while clients read and write them.
  */
-
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import type { SluiceError } from '../../src/base/errors.ts';
-import { SimulatedDisk } from '../../src/base/files/simulated-disk.test-support.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { seededRandom } from '../../src/base/random.ts';
-import { forEachSeed } from '../../src/base/random-tests.test-support.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import { alterReplicaLogDirs } from '../../src/protocol/apis/alter-replica-log-dirs.ts';
-import { deleteRecords } from '../../src/protocol/apis/delete-records.ts';
-import { describeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts';
-import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import type { SluiceError } from '../../src/common/base/errors.ts';
+import { seededRandom } from '../../src/common/base/random.ts';
+import { forEachSeed } from '../../src/common/base/random-tests.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { alterReplicaLogDirs } from '../../src/common/protocol/apis/alter-replica-log-dirs.ts';
+import { deleteRecords } from '../../src/common/protocol/apis/delete-records.ts';
+import { describeLogDirs } from '../../src/common/protocol/apis/describe-log-dirs.ts';
+import { incrementalAlterConfigs } from '../../src/common/protocol/apis/incremental-alter-configs.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { SimulatedDisk } from '../../src/server/system/files/simulated-disk.test-support.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';

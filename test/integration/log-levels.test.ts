@@ -1,7 +1,7 @@
 /** Log levels change while a node runs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { commandsIn, NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';

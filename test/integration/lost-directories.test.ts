@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { createTopics } from '../../src/protocol/apis/create-topics.ts';
-import { metadata } from '../../src/protocol/apis/metadata.ts';
+import { createTopics } from '../../src/common/protocol/apis/create-topics.ts';
+import { metadata } from '../../src/common/protocol/apis/metadata.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

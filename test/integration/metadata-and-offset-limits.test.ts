@@ -1,14 +1,14 @@
 /** What a broker does when the state of clients reaches its share of the heap. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { StateLimits } from '../../src/base/state-limits.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
-import { creation } from '../../src/controller/controller.test-support.ts';
-import { endTxn } from '../../src/protocol/apis/end-txn.ts';
-import { initProducerId } from '../../src/protocol/apis/init-producer-id.ts';
-import { txnOffsetCommit } from '../../src/protocol/apis/txn-offset-commit.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { endTxn } from '../../src/common/protocol/apis/end-txn.ts';
+import { initProducerId } from '../../src/common/protocol/apis/init-producer-id.ts';
+import { txnOffsetCommit } from '../../src/common/protocol/apis/txn-offset-commit.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { creation } from '../../src/server/controller/controller.test-support.ts';
+import type { StateLimits } from '../../src/server/system/state-limits.ts';
 import { STATE_CONFIG, StateRequests } from '../harness/protocol/state-requests.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 

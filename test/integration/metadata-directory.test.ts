@@ -5,9 +5,9 @@ import { execSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { SluiceError } from '../../src/base/errors.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { SluiceError } from '../../src/common/base/errors.ts';
 import { Client } from '../../src/index.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { fetchFrom } from '../harness/protocol/partition-io.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 

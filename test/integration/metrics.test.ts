@@ -4,16 +4,16 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { request } from 'node:http';
 import { after, before, describe, it } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { silentLogger } from '../../src/base/logging/logger.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import type { HttpServer } from '../../src/http/listener.ts';
-import { BrokerStatus } from '../../src/node/http/broker-status.ts';
-import { isAboutMirrors, isAboutTier, METRICS } from '../../src/node/http/metrics/catalogue.ts';
-import { openHttpListener } from '../../src/node/http/routes.ts';
-import { type RunningNode, startNode } from '../../src/node/node.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { silentLogger } from '../../src/common/base/logging/logger.ts';
+import { loadBrokerConfig } from '../../src/server/config/load-broker-config.ts';
+import type { HttpServer } from '../../src/server/http/listener.ts';
+import { BrokerStatus } from '../../src/server/node/http/broker-status.ts';
+import { isAboutMirrors, isAboutTier, METRICS } from '../../src/server/node/http/metrics/catalogue.ts';
+import { openHttpListener } from '../../src/server/node/http/routes.ts';
+import { type RunningNode, startNode } from '../../src/server/node/node.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { SCHEMA_REGISTRY } from '../harness/sluice/test-broker.ts';
 
 interface Answer {

@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { electLeaders } from '../../src/protocol/apis/elect-leaders.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { electLeaders } from '../../src/common/protocol/apis/elect-leaders.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
 import { makeTopic, startTestBroker } from '../harness/sluice/test-broker.ts';

@@ -1,11 +1,11 @@
 /** Produce requests whose transactional batches do not all come from one producer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
-import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
-import { initProducerId } from '../../src/protocol/apis/init-producer-id.ts';
-import { produce } from '../../src/protocol/apis/produce.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { findCoordinator } from '../../src/common/protocol/apis/find-coordinator.ts';
+import { initProducerId } from '../../src/common/protocol/apis/init-producer-id.ts';
+import { produce } from '../../src/common/protocol/apis/produce.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { batchOf, fetchFrom, type Produced } from '../harness/protocol/partition-io.ts';
 import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';
 import { makeTopic, startTestBroker } from '../harness/sluice/test-broker.ts';

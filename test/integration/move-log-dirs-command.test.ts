@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

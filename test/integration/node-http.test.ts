@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { wholeNumber } from '../../src/client/arguments.ts';
-import { sendJson } from '../../src/http/responses.ts';
-import type { HttpRoute } from '../../src/http/routes.ts';
-import { checkedBody, readJson } from '../../src/http/validation.ts';
-import { startBroker } from '../../src/node/embedded.ts';
-import { ROUTES, type RouteContext } from '../../src/node/http/routes.ts';
+import { sendJson } from '../../src/server/http/responses.ts';
+import type { HttpRoute } from '../../src/server/http/routes.ts';
+import { checkedBody, readJson } from '../../src/server/http/validation.ts';
+import { ROUTES, type RouteContext } from '../../src/server/node/http/routes.ts';
+import { startBroker } from '../../src/testing/embedded.ts';
 import { consoleAt } from '../harness/console/console-client.ts';
 
 /** What the folder of a new route contains. */

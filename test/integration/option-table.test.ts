@@ -3,36 +3,38 @@
  * they use a value that is changed at run time. Clients use every feature of a cluster of two brokers, and the test
  * records which options the brokers read, and with which values.
  */
-
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { type BrokerOptionName, brokerOptionNames, brokerOptions } from '../../src/config/broker-options.ts';
-import { groupOptions } from '../../src/config/group-config.ts';
-import { type Option, parseValue } from '../../src/config/option.ts';
-import { httpOptions } from '../../src/config/options/http.ts';
-import { saslOptions } from '../../src/config/options/sasl.ts';
-import { schemaRegistryOptions } from '../../src/config/options/schema-registry.ts';
-import { AIVEN_S3 } from '../../src/config/options/tiered-storage.ts';
-import { tlsOptions } from '../../src/config/options/tls.ts';
-import { otherValue } from '../../src/config/other-value.test-support.ts';
-import { topicSynonyms } from '../../src/config/topic-options.ts';
-import { streamsJoin, wordCountTopology } from '../../src/coordinator/group/modern/streams/requests.test-support.ts';
-import { SimulatedBucket } from '../../src/object-store/simulated-object-store.test-support.ts';
-import { alterShareGroupOffsets } from '../../src/protocol/apis/alter-share-group-offsets.ts';
-import { getTelemetrySubscriptions } from '../../src/protocol/apis/get-telemetry-subscriptions.ts';
-import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
-import { shareAcknowledge } from '../../src/protocol/apis/share-acknowledge.ts';
-import { shareFetch } from '../../src/protocol/apis/share-fetch.ts';
-import { shareGroupHeartbeat } from '../../src/protocol/apis/share-group-heartbeat.ts';
-import { streamsGroupHeartbeat } from '../../src/protocol/apis/streams-group-heartbeat.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { ZERO_UUID } from '../../src/common/base/uuid.ts';
+import { alterShareGroupOffsets } from '../../src/common/protocol/apis/alter-share-group-offsets.ts';
+import { getTelemetrySubscriptions } from '../../src/common/protocol/apis/get-telemetry-subscriptions.ts';
+import { listOffsets } from '../../src/common/protocol/apis/list-offsets.ts';
+import { shareAcknowledge } from '../../src/common/protocol/apis/share-acknowledge.ts';
+import { shareFetch } from '../../src/common/protocol/apis/share-fetch.ts';
+import { shareGroupHeartbeat } from '../../src/common/protocol/apis/share-group-heartbeat.ts';
+import { streamsGroupHeartbeat } from '../../src/common/protocol/apis/streams-group-heartbeat.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { type BrokerOptionName, brokerOptionNames, brokerOptions } from '../../src/server/config/broker-options.ts';
+import { groupOptions } from '../../src/server/config/group-config.ts';
+import { type Option, parseValue } from '../../src/server/config/option.ts';
+import { httpOptions } from '../../src/server/config/options/http.ts';
+import { saslOptions } from '../../src/server/config/options/sasl.ts';
+import { schemaRegistryOptions } from '../../src/server/config/options/schema-registry.ts';
+import { AIVEN_S3 } from '../../src/server/config/options/tiered-storage.ts';
+import { tlsOptions } from '../../src/server/config/options/tls.ts';
+import { otherValue } from '../../src/server/config/other-value.test-support.ts';
+import { topicSynonyms } from '../../src/server/config/topic-options.ts';
+import {
+  streamsJoin,
+  wordCountTopology,
+} from '../../src/server/coordinator/group/modern/streams/requests.test-support.ts';
+import { SimulatedBucket } from '../../src/server/object-store/simulated-object-store.test-support.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { IdentityProvider } from '../harness/security/identity-provider.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/index.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { ExampleProgram } from '../harness/system/example-program.ts';
 
 /** Repeats the order until the service confirms it, as a client does after an error. */

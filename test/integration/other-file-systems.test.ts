@@ -1,11 +1,11 @@
 /** A cluster whose controller has a disk of Linux, and whose second broker has that of another system. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimulatedDisk } from '../../src/base/files/simulated-disk.test-support.ts';
-import { seededRandom } from '../../src/base/random.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
 import { Client } from '../../src/client/public/client.ts';
+import { seededRandom } from '../../src/common/base/random.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { SimulatedDisk } from '../../src/server/system/files/simulated-disk.test-support.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 function join(first: TestBroker, disk: SimulatedDisk): Promise<TestBroker> {

@@ -6,7 +6,7 @@ import { dirname, join, posix, relative } from 'node:path';
 import { before, test } from 'node:test';
 import { importGraph } from '../../scripts/import-cycles.ts';
 import { readSourceFiles } from '../../scripts/source-files.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { builtPath, projectRoot } from '../harness/system/paths.ts';
 
 const manifest = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));

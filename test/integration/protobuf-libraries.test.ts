@@ -6,8 +6,8 @@ import { fileDesc, type GenFile, type GenMessage, messageDesc } from '@bufbuild/
 import * as wkt from '@bufbuild/protobuf/wkt';
 import protobufjs from 'protobufjs';
 import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
+import { protobufFormat } from '../../src/common/schemas/protobuf/protobuf-format.ts';
 import { Client, type Deserializer, protobuf, type Serde, startBroker } from '../../src/index.ts';
-import { protobufFormat } from '../../src/schemas/protobuf/protobuf-format.ts';
 
 const broker = await startBroker({ schemaRegistry: true });
 const client = new Client({ brokers: broker.bootstrapServers, retryBackoffMs: 5 });

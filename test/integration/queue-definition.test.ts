@@ -1,9 +1,9 @@
 /** How a topic becomes a queue, who may do that, and what keeps its jobs. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { type Admin, Client, type Queue } from '../../src/index.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
 import { QUEUE_BROKER_SETTINGS } from '../harness/clients/queue-scenarios.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { Client, type Job } from '../../src/index.ts';
 import { numbers, QUEUE_BROKER_SETTINGS, until } from '../harness/clients/queue-scenarios.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';

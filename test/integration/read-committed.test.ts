@@ -4,23 +4,23 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { disk } from '../../src/base/files/disk.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { silentLogger } from '../../src/base/logging/logger.ts';
-import { systemRandom } from '../../src/base/random.ts';
 import { createTopics } from '../../src/client/admin/topics.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import type { ReaderOptions } from '../../src/client/consumer/options.ts';
 import { PartitionReader } from '../../src/client/consumer/reader.ts';
 import { listOffsets } from '../../src/client/list-offsets.ts';
-import { startBroker } from '../../src/node/embedded.ts';
-import { describeProducers } from '../../src/protocol/apis/describe-producers.ts';
-import { buildBatch } from '../../src/records/builder.ts';
-import { ControlType, controlKey, endTransactionValue } from '../../src/records/control.ts';
-import type { Log } from '../../src/storage/log/log.ts';
-import { defaultLogConfig } from '../../src/storage/log/log-config.ts';
-import { openLog } from '../../src/storage/log/open-log.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { silentLogger } from '../../src/common/base/logging/logger.ts';
+import { systemRandom } from '../../src/common/base/random.ts';
+import { describeProducers } from '../../src/common/protocol/apis/describe-producers.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
+import { ControlType, controlKey, endTransactionValue } from '../../src/common/records/control.ts';
+import type { Log } from '../../src/server/storage/log/log.ts';
+import { defaultLogConfig } from '../../src/server/storage/log/log-config.ts';
+import { openLog } from '../../src/server/storage/log/open-log.ts';
+import { disk } from '../../src/server/system/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { startBroker } from '../../src/testing/embedded.ts';
 
 const TOPIC = 'payments';
 

@@ -1,14 +1,14 @@
 /** Clients that log in again on the same connection before their session ends (KIP-368), with every mechanism. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { systemRandom } from '../../src/base/random.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { type Channel, connect } from '../../src/network/channel.ts';
-import { bearerLogin } from '../../src/network/oauth/bearer-login.ts';
-import { logIn, type SaslLogin } from '../../src/network/sasl-login.ts';
-import { metadata } from '../../src/protocol/apis/metadata.ts';
-import { createClientExchange, type PasswordCredentials } from '../../src/security/sasl/client-exchange.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { systemRandom } from '../../src/common/base/random.ts';
+import { type Channel, connect } from '../../src/common/network/channel.ts';
+import { bearerLogin } from '../../src/common/network/oauth/bearer-login.ts';
+import { logIn, type SaslLogin } from '../../src/common/network/sasl-login.ts';
+import { metadata } from '../../src/common/protocol/apis/metadata.ts';
+import { createClientExchange, type PasswordCredentials } from '../../src/common/security/sasl/client-exchange.ts';
 import { IdentityProvider } from '../harness/security/identity-provider.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -1,12 +1,12 @@
 /** Rules of Produce and Fetch that only show in particular sequences of requests. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { connect } from '../../src/common/network/channel.ts';
+import { fetch } from '../../src/common/protocol/apis/fetch.ts';
+import { produce } from '../../src/common/protocol/apis/produce.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { Client } from '../../src/index.ts';
-import { connect } from '../../src/network/channel.ts';
-import { fetch } from '../../src/protocol/apis/fetch.ts';
-import { produce } from '../../src/protocol/apis/produce.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { batchOf } from '../harness/protocol/partition-io.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -1,12 +1,12 @@
 /** Produce and fetch requests to a broker: order, acks, long polls, fetch sessions, deleted topics and durability. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { disk } from '../../src/base/files/disk.ts';
-import type { FileHandle, FileSystem } from '../../src/base/files/file-system.ts';
-import { deleteTopics } from '../../src/protocol/apis/delete-topics.ts';
-import { fetch } from '../../src/protocol/apis/fetch.ts';
-import { produce } from '../../src/protocol/apis/produce.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import type { FileHandle, FileSystem } from '../../src/common/base/files/file-system.ts';
+import { deleteTopics } from '../../src/common/protocol/apis/delete-topics.ts';
+import { fetch } from '../../src/common/protocol/apis/fetch.ts';
+import { produce } from '../../src/common/protocol/apis/produce.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { disk } from '../../src/server/system/files/disk.ts';
 import {
   batchOf,
   fetchBody,

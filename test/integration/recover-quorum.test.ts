@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
-import type { Quorum } from '../../src/cli/commands/cluster/quorum-summary.ts';
 import { QUORUM_REQUEST } from '../../src/client/admin/quorum.ts';
-import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
+import { describeQuorum } from '../../src/common/protocol/apis/describe-quorum.ts';
+import type { Quorum } from '../../src/tools/cli/commands/cluster/quorum-summary.ts';
 import { TestConnection } from '../harness/protocol/test-connection.ts';
 import { commandsIn, NodeProcesses } from '../harness/sluice/node-processes.ts';
 

@@ -1,10 +1,10 @@
 /** A record that is refused must not fail the unrelated records that share its batch. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { seededRandom } from '../../src/base/random.ts';
-import { freshSeed } from '../../src/base/random-tests.test-support.ts';
+import { CompressionTypes, Kafka, logLevel, type Message } from '../../src/client/kafkajs/index.ts';
+import { seededRandom } from '../../src/common/base/random.ts';
+import { freshSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { Client, type EmbeddedBroker, startBroker } from '../../src/index.ts';
-import { CompressionTypes, Kafka, logLevel, type Message } from '../../src/kafkajs/index.ts';
 
 const TOMORROW = Date.now() + 24 * 3600 * 1000;
 const CONFIGS = { 'cleanup.policy': 'compact', 'message.timestamp.after.max.ms': '3600000' };

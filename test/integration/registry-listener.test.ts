@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { findSchemaRegistry } from '../../src/client/schemas/find-registry.ts';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { registrySecurityListener } from '../../src/config/schema-registry.ts';
-import { startBroker } from '../../src/node/embedded.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { loadBrokerConfig } from '../../src/server/config/load-broker-config.ts';
+import { registrySecurityListener } from '../../src/server/config/schema-registry.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { startBroker } from '../../src/testing/embedded.ts';
 import { basic, registryAt } from '../harness/protocol/registry-requests.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { IdentityProvider } from '../harness/security/identity-provider.ts';

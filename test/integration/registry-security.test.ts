@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
 import type { Acl } from '../../src/client/admin/acls.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { writeSchemaId } from '../../src/schemas/framing.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { writeSchemaId } from '../../src/common/schemas/framing.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { basic, recordSchema, registryAt } from '../harness/protocol/registry-requests.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';

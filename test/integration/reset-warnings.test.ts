@@ -4,11 +4,11 @@ import { type TestContext, test } from 'node:test';
 import { Cluster } from '../../src/client/cluster.ts';
 import { Consumer } from '../../src/client/consumer/consumer.ts';
 import { SimulatedGroup, SimulatedLogs } from '../../src/client/consumer/simulated-group.test-support.ts';
+import { KafkaJSConsumer } from '../../src/client/kafkajs/kafkajs-consumer.ts';
+import { createLogger, logLevel } from '../../src/client/kafkajs/kafkajs-logger.ts';
+import { LazyCluster } from '../../src/client/kafkajs/lazy-cluster.ts';
 import { SimulatedBrokers } from '../../src/client/simulated-brokers.test-support.ts';
-import { KafkaJSConsumer } from '../../src/kafkajs/kafkajs-consumer.ts';
-import { createLogger, logLevel } from '../../src/kafkajs/kafkajs-logger.ts';
-import { LazyCluster } from '../../src/kafkajs/lazy-cluster.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 
 /** A log with the offsets 5 to 9. */
 function trimmedLog(context: TestContext) {

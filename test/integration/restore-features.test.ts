@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
-import { eventually, until } from '../../src/base/until.test-support.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { avro } from '../../src/index.ts';
 import { blocksOf } from '../deploy/recipes.ts';
 import { TIERED, TieredSite } from '../harness/object-store/tiered-node.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { commandsIn, NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { type Damage, restoreDamage } from './stray-logs/damage.ts';
 

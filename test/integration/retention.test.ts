@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { readdirSync, utimesSync } from 'node:fs';
 import { test } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
-import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { incrementalAlterConfigs } from '../../src/common/protocol/apis/incremental-alter-configs.ts';
+import { listOffsets } from '../../src/common/protocol/apis/list-offsets.ts';
 import { batchOf, produceTo } from '../harness/protocol/partition-io.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';

@@ -6,6 +6,8 @@ import { toStandardJsonSchema } from '@valibot/to-json-schema';
 import * as v from 'valibot';
 import { z } from 'zod';
 import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
+import { formatOf } from '../../src/common/schemas/formats.ts';
+import { compileRules } from '../../src/common/schemas/rules.ts';
 import {
   avro,
   Client,
@@ -15,8 +17,6 @@ import {
   type Serializer,
   startBroker,
 } from '../../src/index.ts';
-import { formatOf } from '../../src/schemas/formats.ts';
-import { compileRules } from '../../src/schemas/rules.ts';
 
 const broker = await startBroker({ schemaRegistry: true });
 const client = new Client({ brokers: broker.bootstrapServers, retryBackoffMs: 5 });

@@ -1,11 +1,11 @@
 /** The metadata has a schema id before `_schemas` has it, so that no loss of that topic frees the id. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { BrokerServices } from '../../src/broker/services.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { Client } from '../../src/index.ts';
-import { recordedSchemaIds } from '../../src/metadata/schema-ids.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { change, put, register, testCommands } from '../../src/registry/store/commands.test-support.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { recordedSchemaIds } from '../../src/server/metadata/schema-ids.ts';
+import { change, put, register, testCommands } from '../../src/server/registry/store/commands.test-support.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 const ON = { 'sluice.schema.registry.enable': 'true', 'sluice.schema.registry.listener': 'none' };

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { Proposal } from '../../src/cli/commands/schemas/proposal.ts';
-import { readSchemaFile, readSchemaFiles } from '../../src/cli/input/schema-files.ts';
 import { loadSchemaFiles, schemaTypeOf } from '../../src/client/schemas/load-schema.ts';
 import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { Proposal } from '../../src/tools/cli/commands/schemas/proposal.ts';
+import { readSchemaFile, readSchemaFiles } from '../../src/tools/cli/input/schema-files.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 

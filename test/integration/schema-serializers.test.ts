@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { inspect } from 'node:util';
-import { until } from '../../src/base/until.test-support.ts';
 import { withClusterLogin } from '../../src/client/schemas/cluster-login.ts';
 import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { avro, buffer, Client, type Deserializer, jsonSchema, protobuf, startBroker } from '../../src/index.ts';
 import { startRegistryProxy } from '../harness/protocol/registry-proxy.ts';
 

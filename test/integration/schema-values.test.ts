@@ -7,6 +7,8 @@ import * as v from 'valibot';
 import { z } from 'zod';
 import { RecordDecoder } from '../../src/client/schemas/record-decoder.ts';
 import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
+import { formatOf } from '../../src/common/schemas/formats.ts';
+import { compileRules } from '../../src/common/schemas/rules.ts';
 import {
   avro,
   Client,
@@ -17,8 +19,6 @@ import {
   type Serializer,
   startBroker,
 } from '../../src/index.ts';
-import { formatOf } from '../../src/schemas/formats.ts';
-import { compileRules } from '../../src/schemas/rules.ts';
 
 const broker = await startBroker({ schemaRegistry: true });
 const client = new Client({ brokers: broker.bootstrapServers, retryBackoffMs: 5 });

@@ -8,8 +8,8 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { startBroker } from '../../src/node/embedded.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { startBroker } from '../../src/testing/embedded.ts';
 import { builtPath, projectRoot } from '../harness/system/paths.ts';
 
 const page = readFileSync(join(projectRoot, 'docs', 'schemas.md'), 'utf8');

@@ -5,11 +5,11 @@ import assert from 'node:assert/strict';
 import { chmodSync, cpSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { jaasEntry } from '../../src/broker/authentication/sasl-settings.ts';
-import { loadConsoleConfig } from '../../src/cli/commands/console/console-config.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import { jaasEntry } from '../../src/server/broker/authentication/sasl-settings.ts';
+import { loadBrokerConfig } from '../../src/server/config/load-broker-config.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { loadConsoleConfig } from '../../src/tools/cli/commands/console/console-config.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { brokerOptionNames, brokerOptions } from '../../src/config/broker-options.ts';
-import { isSensitive, type Option } from '../../src/config/option.ts';
+import { brokerOptionNames, brokerOptions } from '../../src/server/config/broker-options.ts';
+import { isSensitive, type Option } from '../../src/server/config/option.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { ended, SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

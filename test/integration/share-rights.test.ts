@@ -1,16 +1,16 @@
 /** Rights and quotas of the members of share groups, at the leader of a partition. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
-import { alterClientQuotas } from '../../src/protocol/apis/alter-client-quotas.ts';
-import { createAcls } from '../../src/protocol/apis/create-acls.ts';
-import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
-import { initializeShareGroupState } from '../../src/protocol/apis/initialize-share-group-state.ts';
-import { shareAcknowledge } from '../../src/protocol/apis/share-acknowledge.ts';
-import { type ShareFetchResponse, shareFetch } from '../../src/protocol/apis/share-fetch.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { PatternType, Permission, ResourceType } from '../../src/security/acl-types.ts';
-import { Operation } from '../../src/security/operations.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { alterClientQuotas } from '../../src/common/protocol/apis/alter-client-quotas.ts';
+import { createAcls } from '../../src/common/protocol/apis/create-acls.ts';
+import { findCoordinator } from '../../src/common/protocol/apis/find-coordinator.ts';
+import { initializeShareGroupState } from '../../src/common/protocol/apis/initialize-share-group-state.ts';
+import { shareAcknowledge } from '../../src/common/protocol/apis/share-acknowledge.ts';
+import { type ShareFetchResponse, shareFetch } from '../../src/common/protocol/apis/share-fetch.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { PatternType, Permission, ResourceType } from '../../src/common/security/acl-types.ts';
+import { Operation } from '../../src/common/security/operations.ts';
 import { batchOf, produceTo } from '../harness/protocol/partition-io.ts';
 import type { Body } from '../harness/protocol/test-connection.ts';
 import { makeTopic, startTestBroker } from '../harness/sluice/test-broker.ts';

@@ -1,13 +1,13 @@
 /** ShareFetch and ShareAcknowledge over sockets. No group coordinator takes part: the tests initialize the state themselves. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
-import { deleteTopics } from '../../src/protocol/apis/delete-topics.ts';
-import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
-import { initializeShareGroupState } from '../../src/protocol/apis/initialize-share-group-state.ts';
-import { shareAcknowledge } from '../../src/protocol/apis/share-acknowledge.ts';
-import { type ShareFetchResponse, shareFetch } from '../../src/protocol/apis/share-fetch.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { deleteTopics } from '../../src/common/protocol/apis/delete-topics.ts';
+import { findCoordinator } from '../../src/common/protocol/apis/find-coordinator.ts';
+import { initializeShareGroupState } from '../../src/common/protocol/apis/initialize-share-group-state.ts';
+import { shareAcknowledge } from '../../src/common/protocol/apis/share-acknowledge.ts';
+import { type ShareFetchResponse, shareFetch } from '../../src/common/protocol/apis/share-fetch.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { batchOf, produceTo, valuesIn } from '../harness/protocol/partition-io.ts';
 import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';

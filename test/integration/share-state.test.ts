@@ -3,19 +3,23 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { silentLogger } from '../../src/base/logging/logger.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import { coordinatorOf } from '../../src/broker/coordinators.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../../src/config/system-topics.ts';
-import { coordinatorKey, MAX_BATCHES_PER_RECORD } from '../../src/coordinator/share/share-calls.ts';
-import { ShareCoordinator } from '../../src/coordinator/share/share-coordinator.ts';
-import type { ShareStateChange, ShareStateResult, StateBatch } from '../../src/coordinator/share/share-state-store.ts';
-import { type RunningNode, startNode } from '../../src/node/node.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { silentLogger } from '../../src/common/base/logging/logger.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { coordinatorOf } from '../../src/server/broker/coordinators.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { loadBrokerConfig } from '../../src/server/config/load-broker-config.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../src/server/config/system-topics.ts';
+import { coordinatorKey, MAX_BATCHES_PER_RECORD } from '../../src/server/coordinator/share/share-calls.ts';
+import { ShareCoordinator } from '../../src/server/coordinator/share/share-coordinator.ts';
+import type {
+  ShareStateChange,
+  ShareStateResult,
+  StateBatch,
+} from '../../src/server/coordinator/share/share-state-store.ts';
+import { type RunningNode, startNode } from '../../src/server/node/node.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 
 const ACKNOWLEDGED = 2;

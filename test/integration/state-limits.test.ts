@@ -1,12 +1,12 @@
 /** What a broker does when the state of clients reaches its share of the heap. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { StateLimits } from '../../src/base/state-limits.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
-import { deleteGroups } from '../../src/protocol/apis/delete-groups.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { type Command, sendCommand } from '../../src/registry/commands.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { deleteGroups } from '../../src/common/protocol/apis/delete-groups.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { type Command, sendCommand } from '../../src/server/registry/commands.ts';
+import type { StateLimits } from '../../src/server/system/state-limits.ts';
 import { STATE_CONFIG, StateRequests } from '../harness/protocol/state-requests.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 

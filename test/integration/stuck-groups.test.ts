@@ -1,13 +1,13 @@
 /** A group whose member does not move on: what `doctor`, `groups describe` and the console show, and how it is skipped. */
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { eventually } from '../../src/base/until.test-support.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { Client } from '../../src/client/public/client.ts';
-import type { GroupDetails, GroupSummary } from '../../src/console/api/api-types.ts';
-import { timedOffsets } from '../../src/inspect/cluster/all-groups.ts';
-import { stuckPartitions } from '../../src/inspect/lag/stuck-groups.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
+import { timedOffsets } from '../../src/server/inspect/cluster/all-groups.ts';
+import { stuckPartitions } from '../../src/server/inspect/lag/stuck-groups.ts';
+import type { GroupDetails, GroupSummary } from '../../src/tools/console/api/api-types.ts';
 import { openConsole } from '../harness/console/console-client.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { argumentsOf, problemsOf } from '../harness/sluice/suggestions.ts';

@@ -1,13 +1,13 @@
 /** Admin requests and configs do not remove the state that the cluster keeps in topics. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { SYSTEM_TOPICS } from '../../src/config/system-topics.ts';
-import { resolveTopicConfig } from '../../src/config/topic-config.ts';
+import { deleteRecords } from '../../src/common/protocol/apis/delete-records.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { Client } from '../../src/index.ts';
-import { deleteRecords } from '../../src/protocol/apis/delete-records.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { replicaConfigOf } from '../../src/replication/replica-config.ts';
+import { loadBrokerConfig } from '../../src/server/config/load-broker-config.ts';
+import { SYSTEM_TOPICS } from '../../src/server/config/system-topics.ts';
+import { resolveTopicConfig } from '../../src/server/config/topic-config.ts';
+import { replicaConfigOf } from '../../src/server/replication/replica-config.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { makeTopic, startTestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
-import { disk } from '../../src/base/files/disk.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
-import type { Log } from '../../src/storage/log/log.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import type { Log } from '../../src/server/storage/log/log.ts';
+import { disk } from '../../src/server/system/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until } from '../../src/base/until.test-support.ts';
-import { CACHE_DIRECTORY } from '../../src/storage/remote/range-cache.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { CACHE_DIRECTORY } from '../../src/server/storage/remote/range-cache.ts';
 import { TIERED, TieredSite } from '../harness/object-store/tiered-node.ts';
 
 test('old records are read after the log directory with the cache has failed', async (context) => {

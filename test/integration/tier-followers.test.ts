@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { PROMPT_TIERING, TieredTopic } from '../harness/clients/tiered-topic.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

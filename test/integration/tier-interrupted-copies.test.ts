@@ -1,13 +1,13 @@
 /** What becomes of an upload that is under way when its records are deleted, its leader changes, or the broker stops. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { onAbort } from '../../src/base/scheduling/waiting.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { onAbort } from '../../src/common/base/scheduling/waiting.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
-import type { ObjectStore } from '../../src/object-store/object-store.ts';
-import { SimulatedBucket } from '../../src/object-store/simulated-object-store.test-support.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import type { ObjectStore } from '../../src/server/object-store/object-store.ts';
+import { SimulatedBucket } from '../../src/server/object-store/simulated-object-store.test-support.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 const CONFIG = {

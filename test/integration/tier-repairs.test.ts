@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { eventually, until } from '../../src/base/until.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
-import { Findings } from '../../src/inspect/checks/findings.ts';
-import { judgeTier } from '../../src/inspect/checks/tier-checks.ts';
-import { storeMisconfigured } from '../../src/object-store/object-store.ts';
-import { SimulatedBucket } from '../../src/object-store/simulated-object-store.test-support.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { Findings } from '../../src/server/inspect/checks/findings.ts';
+import { judgeTier } from '../../src/server/inspect/checks/tier-checks.ts';
+import { storeMisconfigured } from '../../src/server/object-store/object-store.ts';
+import { SimulatedBucket } from '../../src/server/object-store/simulated-object-store.test-support.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const CONFIG = {

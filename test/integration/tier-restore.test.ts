@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { restoreTier } from '../../src/backup/tier/restore-tier.ts';
-import { eventually, until } from '../../src/base/until.test-support.ts';
 import { Cluster } from '../../src/client/cluster.ts';
-import { openObjectStore } from '../../src/object-store/open-object-store.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
+import { restoreTier } from '../../src/server/backup/tier/restore-tier.ts';
+import { openObjectStore } from '../../src/server/object-store/open-object-store.ts';
 import { TIERED, type TieredNode, TieredSite } from '../harness/object-store/tiered-node.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 

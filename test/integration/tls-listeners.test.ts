@@ -6,17 +6,17 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
-import type { SluiceError } from '../../src/base/errors.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { systemRandom } from '../../src/base/random.ts';
-import { until } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { parseProperties } from '../../src/config/properties-file.ts';
+import type { SluiceError } from '../../src/common/base/errors.ts';
+import { systemRandom } from '../../src/common/base/random.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import {
   type CertificatePair,
   createAuthority,
   createCertificate,
-} from '../../src/security/tls/certificate-authority.ts';
+} from '../../src/common/security/tls/certificate-authority.ts';
+import { parseProperties } from '../../src/server/config/properties-file.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

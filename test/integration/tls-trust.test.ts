@@ -6,11 +6,11 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { type ConnectionOptions, connect } from 'node:tls';
-import type { SluiceError } from '../../src/base/errors.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { until } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { clientTlsOptions } from '../../src/security/tls/tls-options.ts';
+import type { SluiceError } from '../../src/common/base/errors.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { clientTlsOptions } from '../../src/common/security/tls/tls-options.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const home = makeTemporaryDirectory('sluice-tls-trust');

@@ -1,15 +1,15 @@
 /** Topics that demand a schema. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import type { BrokerServices } from '../../src/broker/services.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { produce } from '../../src/protocol/apis/produce.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { decodeResponseFrame } from '../../src/protocol/frames.ts';
-import { findTarget } from '../../src/queues/dead-letters/dead-letter-target.ts';
-import { type BatchHeader, buildBatch, type NewRecord } from '../../src/records/builder.ts';
-import { CODECS } from '../../src/records/compression/codecs.ts';
-import { writeSchemaId } from '../../src/schemas/framing.ts';
+import { produce } from '../../src/common/protocol/apis/produce.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { decodeResponseFrame } from '../../src/common/protocol/frames.ts';
+import { type BatchHeader, buildBatch, type NewRecord } from '../../src/common/records/builder.ts';
+import { CODECS } from '../../src/common/records/compression/codecs.ts';
+import { writeSchemaId } from '../../src/common/schemas/framing.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { findTarget } from '../../src/server/queues/dead-letters/dead-letter-target.ts';
 import { produceBody, producedOf } from '../harness/protocol/partition-io.ts';
 import { recordSchema, registryAt } from '../harness/protocol/registry-requests.ts';
 import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { after, before, it, type TestContext } from 'node:test';
-import { SluiceError } from '../../src/base/errors.ts';
-import { until } from '../../src/base/until.test-support.ts';
 import { Cluster } from '../../src/client/cluster.ts';
+import { Kafka, logLevel } from '../../src/client/kafkajs/index.ts';
 import { TransactionSession } from '../../src/client/producer/transaction-session.ts';
 import { Client } from '../../src/client/public/client.ts';
-import { Kafka, logLevel } from '../../src/kafkajs/index.ts';
-import { leaveGroup } from '../../src/protocol/apis/leave-group.ts';
+import { SluiceError } from '../../src/common/base/errors.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { leaveGroup } from '../../src/common/protocol/apis/leave-group.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

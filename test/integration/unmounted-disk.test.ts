@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, realpathSync, renameSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { disk } from '../../src/base/files/disk.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { disk } from '../../src/server/system/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { makeTopic, startTestBroker } from '../harness/sluice/test-broker.ts';
 
 function machine(context: TestContext) {

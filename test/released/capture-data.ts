@@ -7,13 +7,12 @@
  * before it, as a kill -9 leaves them. `three-brokers.json.gz` has the directories of `sluice start --brokers 3`.
  * `contents.json` describes their topics, records and groups.
  */
-
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client, json, startBroker, string } from 'sluice';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
 import { saveTree } from './file-tree.ts';
 

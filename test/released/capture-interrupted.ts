@@ -12,7 +12,7 @@ import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Client, string } from 'sluice';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { startBrokerProcess } from '../harness/sluice/sluice-process.ts';
 import { describe } from './capture-data.ts';
 import { saveTree } from './file-tree.ts';

@@ -10,8 +10,8 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { avro, Client } from 'sluice';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPorts } from '../harness/system/ports.ts';

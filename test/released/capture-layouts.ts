@@ -7,19 +7,18 @@
  *
  * `NAME.json.gz` has the directories of one entry of `CAPTURES`, and `layouts.json` describes their contents.
  */
-
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Client } from 'sluice';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
-import { CRC_START } from '../../src/records/batch.ts';
-import { buildBatch } from '../../src/records/builder.ts';
-import { crc32c } from '../../src/records/crc32c.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { describeQuorum } from '../../src/common/protocol/apis/describe-quorum.ts';
+import { CRC_START } from '../../src/common/records/batch.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
+import { crc32c } from '../../src/common/records/crc32c.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { produceTo } from '../harness/protocol/partition-io.ts';
 import { TestConnection } from '../harness/protocol/test-connection.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';

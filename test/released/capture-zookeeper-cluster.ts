@@ -6,19 +6,18 @@
  * SLUICE is the file dist/bundle/cli/main.js of the released version, whose brokers this program starts. It stops them in
  * the order 3, 2, 1. After it stops broker 3, it starts to move a replica there, so the reassignment stays incomplete.
  */
-
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client, string } from 'sluice';
-import { systemClock } from '../../src/base/clock.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
-import { silentLogger } from '../../src/base/logging/logger.ts';
-import { systemRandom } from '../../src/base/random.ts';
-import { until } from '../../src/base/until.test-support.ts';
-import { nodeTransport } from '../../src/network/transport.ts';
-import { openSession } from '../../src/zookeeper/session.ts';
-import type { ZooKeeper } from '../../src/zookeeper/zookeeper.ts';
+import { systemClock } from '../../src/common/base/clock.ts';
+import { silentLogger } from '../../src/common/base/logging/logger.ts';
+import { systemRandom } from '../../src/common/base/random.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
+import { nodeTransport } from '../../src/common/network/transport.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { openSession } from '../../src/server/zookeeper/session.ts';
+import type { ZooKeeper } from '../../src/server/zookeeper/zookeeper.ts';
 import { startEnsemble } from '../harness/kafka/zookeeper.ts';
 import { type BrokerProcess, startBrokerProcess } from '../harness/sluice/sluice-process.ts';
 import { describe } from './capture-data.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { avro, type Client, type Deserializer, jsonSchema, protobuf, string } from 'sluice';
-import { eventually, until } from '../../src/base/until.test-support.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { DELAY_MS, openFeatures } from './features.ts';
 

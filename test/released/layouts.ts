@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import type { Client } from 'sluice';
-import { until } from '../../src/base/until.test-support.ts';
+import { until } from '../../src/common/base/until.test-support.ts';
 import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
 
 /** `single`: one node. `local`: `--brokers 3`. `raft`: three nodes that are brokers and controllers. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { Acl } from 'sluice';
-import { eventually } from '../../src/base/until.test-support.ts';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { unusedPorts } from '../harness/system/ports.ts';

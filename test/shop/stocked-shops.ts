@@ -2,8 +2,8 @@
 import { realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after } from 'node:test';
-import { directoryIdentity } from '../../src/base/files/directory-identity.ts';
-import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { directoryIdentity } from '../../src/server/system/files/directory-identity.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 import type { Layout, Version } from './layout.ts';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
-import { ControlType } from '../../src/records/control.ts';
-import { readBatches } from '../../src/storage/cleaner/compaction.test-support.ts';
+import { ControlType } from '../../src/common/records/control.ts';
+import { readBatches } from '../../src/server/storage/cleaner/compaction.test-support.ts';
 import { ClusterWorld, type QuorumKind } from './cluster-world.ts';
 import type { SimulatedHost } from './host.ts';
 

@@ -1,14 +1,14 @@
 /** The balancer in simulated clusters: scenarios, and random faults under which no acknowledged record may be lost. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { forEachSeed, isThorough } from '../../src/base/random-tests.test-support.ts';
 import { balancerReport } from '../../src/client/admin/balancer.ts';
 import { allOrThrow } from '../../src/client/admin/outcome.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
-import { recordedCopies, runningCopies } from '../../src/metadata/balancer-copies.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import type { Replicas } from '../../src/replication/replicas.ts';
-import { refuseAppend } from '../../src/storage/log/prepare-append.ts';
+import { forEachSeed, isThorough } from '../../src/common/base/random-tests.test-support.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { recordedCopies, runningCopies } from '../../src/server/metadata/balancer-copies.ts';
+import type { Replicas } from '../../src/server/replication/replicas.ts';
+import { refuseAppend } from '../../src/server/storage/log/prepare-append.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';

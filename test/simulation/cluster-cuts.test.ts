@@ -1,7 +1,7 @@
 /** Clusters in which only links between brokers fail; see cluster-cuts.ts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts';
+import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { runCut } from './cluster-cuts.ts';
 
 const SEEDS = atDepth({ quick: 5, thorough: 15 });

@@ -4,7 +4,7 @@
  * and controller must stay the same until the links are restored. This tests availability; `ClusterRun.finish` looks
  * for lost and duplicated records.
  */
-import { seededRandom } from '../../src/base/random.ts';
+import { seededRandom } from '../../src/common/base/random.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import { startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';

@@ -1,7 +1,7 @@
 /** How long writes are interrupted when one of three brokers is killed; see cluster-failover.ts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts';
+import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { type Failover, measureFailovers } from './cluster-failover.ts';
 
 const CLUSTERS = atDepth({ quick: 2, thorough: 40 });

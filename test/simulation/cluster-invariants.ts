@@ -2,11 +2,10 @@
  * Invariants of a cluster, checked inside its brokers after every event: leaders, epochs, in-sync replicas, high
  * watermarks, and the committed part of every log. The first violation ends the simulation.
  */
-
-import type { BrokerServices } from '../../src/broker/services.ts';
-import type { MetadataImage, PartitionImage } from '../../src/metadata/image.ts';
-import { MigratingQuorum } from '../../src/metadata/quorums/migrating-quorum.ts';
-import type { Partition } from '../../src/replication/partition.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import type { MetadataImage, PartitionImage } from '../../src/server/metadata/image.ts';
+import { MigratingQuorum } from '../../src/server/metadata/quorums/migrating-quorum.ts';
+import type { Partition } from '../../src/server/replication/partition.ts';
 import { batchesBetween, type CommittedBatch, CommittedLog } from './committed-log.ts';
 import type { SimulatedHost } from './host.ts';
 import { imageDigest } from './image-digest.ts';

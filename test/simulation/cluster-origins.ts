@@ -1,8 +1,8 @@
 /** Brings a simulated cluster into being as its layout says: founded as it is, grown from one node, or with dynamic voters. */
 import type { Acl } from '../../src/client/admin/acls.ts';
-import { latestKraftVersion } from '../../src/metadata/quorums/raft/quorum-history.ts';
-import { updateFeatures } from '../../src/protocol/apis/update-features.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { updateFeatures } from '../../src/common/protocol/apis/update-features.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { latestKraftVersion } from '../../src/server/metadata/quorums/raft/quorum-history.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import type { SimulatedHost } from './host.ts';

@@ -1,6 +1,6 @@
 /** The queue of a simulated cluster. It draws its own random numbers, so a seed has the same steps with and without it. */
-import type { Random } from '../../src/base/random.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
+import type { Random } from '../../src/common/base/random.ts';
 import { describeQueueAnomalies, type QueueReport } from '../cluster/queue/queue-checker.ts';
 import { QueueWorkload } from '../cluster/queue/queue-workload.ts';
 import { InvariantViolation } from './cluster-invariants.ts';

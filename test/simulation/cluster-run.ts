@@ -2,15 +2,15 @@
  * Runs a simulated cluster through a list of steps: starts it, injects faults, heals them, waits until the cluster has
  * recovered, and checks what clients saw. This class keeps track of active faults; cluster-steps.ts defines them.
  */
-import { messageOf, SluiceError } from '../../src/base/errors.ts';
-import type { Random } from '../../src/base/random.ts';
-import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
-import { METADATA_TOPIC } from '../../src/metadata/quorums/metadata-log.ts';
-import { MigratingQuorum } from '../../src/metadata/quorums/migrating-quorum.ts';
-import { latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
-import { electLeaders } from '../../src/protocol/apis/elect-leaders.ts';
+import { messageOf, SluiceError } from '../../src/common/base/errors.ts';
+import type { Random } from '../../src/common/base/random.ts';
+import { ZERO_UUID } from '../../src/common/base/uuid.ts';
+import { electLeaders } from '../../src/common/protocol/apis/elect-leaders.ts';
+import { METADATA_TOPIC } from '../../src/server/metadata/quorums/metadata-log.ts';
+import { MigratingQuorum } from '../../src/server/metadata/quorums/migrating-quorum.ts';
+import { latestVoters } from '../../src/server/metadata/quorums/raft/quorum-history.ts';
 import { describeAnomalies } from '../cluster/checker/anomalies.ts';
 import { checkHistory } from '../cluster/checker/checker.ts';
 import { ClusterInvariants, InvariantViolation, type IsrExpansion } from './cluster-invariants.ts';

@@ -1,6 +1,6 @@
 /** Runs many seeds for the tests of simulated clusters, and checks that enough happened in them. */
 import assert from 'node:assert/strict';
-import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts';
+import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { drawLayout, roundLength } from '../harness/cluster/layouts.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { simulateCluster, stepCount } from './simulate-cluster.ts';

@@ -3,9 +3,9 @@
  * can be replayed and shortened. Every fault ends after a while. Faults respect what Kafka promises: at most one broker
  * loses unsynced data, until it has caught up.
  */
-import { type Random, seededRandom } from '../../src/base/random.ts';
-import { alterPartitionReassignments } from '../../src/protocol/apis/alter-partition-reassignments.ts';
-import { electLeaders } from '../../src/protocol/apis/elect-leaders.ts';
+import { type Random, seededRandom } from '../../src/common/base/random.ts';
+import { alterPartitionReassignments } from '../../src/common/protocol/apis/alter-partition-reassignments.ts';
+import { electLeaders } from '../../src/common/protocol/apis/elect-leaders.ts';
 import { type ClusterRun, ENSEMBLE_SERVERS } from './cluster-run.ts';
 import { OPERATOR_ACTIONS } from './operator-actions.ts';
 import { MAX_DOWN_MS, MAX_FAULT_MS, randomDownMs, randomFaultMs, shuffled } from './random-choices.ts';

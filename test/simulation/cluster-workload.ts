@@ -2,11 +2,11 @@
  * The clients of a simulated cluster. Producers and readers record their operations as a history for the checker of the
  * cluster tests. Each value is a number that is sent only once.
  */
-import { messageOf, SluiceError } from '../../src/base/errors.ts';
-import type { Random } from '../../src/base/random.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
 import { PartitionReader } from '../../src/client/consumer/reader.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
+import { messageOf, SluiceError } from '../../src/common/base/errors.ts';
+import type { Random } from '../../src/common/base/random.ts';
 import type { HistoryLine, Poll } from '../cluster/checker/history.ts';
 import { ClusterTransactions } from './cluster-transactions.ts';
 import type { ClusterWorld } from './cluster-world.ts';

@@ -2,16 +2,15 @@
  * A simulated cluster in one process: hosts with real brokers, clients, a network and a clock, all from one seed. It
  * runs one event after another. cluster-steps.ts defines the faults, and cluster-invariants.ts checks the invariants.
  */
-
-import { AssertionError } from '../../src/base/assert.ts';
-import { type Random, seededRandom } from '../../src/base/random.ts';
-import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
 import { Cluster } from '../../src/client/cluster.ts';
-import { connect } from '../../src/network/channel.ts';
-import { forgetAllCopyBuffers } from '../../src/network/copy-buffers.ts';
-import { SimulatedBucket } from '../../src/object-store/simulated-object-store.test-support.ts';
-import { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
+import { AssertionError } from '../../src/common/base/assert.ts';
+import { type Random, seededRandom } from '../../src/common/base/random.ts';
+import { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
+import { connect } from '../../src/common/network/channel.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { forgetAllCopyBuffers } from '../../src/server/connections/copy-buffers.ts';
+import { SimulatedBucket } from '../../src/server/object-store/simulated-object-store.test-support.ts';
+import { SimulatedEnsemble } from '../../src/server/zookeeper/ensemble.test-support.ts';
 import { type KillableClient, QUEUE_WORKLOAD_SETTINGS } from '../cluster/queue/queue-workload.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { SimulatedHost } from './host.ts';

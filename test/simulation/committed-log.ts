@@ -2,8 +2,8 @@
  * The committed batches of one partition, as its leaders reported them. Finds differences between them and a log, and
  * checks that the sequence numbers of each producer have no gap and no duplicate.
  */
-import * as batch from '../../src/records/batch.ts';
-import type { Log } from '../../src/storage/log/log.ts';
+import * as batch from '../../src/common/records/batch.ts';
+import type { Log } from '../../src/server/storage/log/log.ts';
 
 export interface CommittedBatch {
   readonly base: number;

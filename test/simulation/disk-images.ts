@@ -1,7 +1,10 @@
 /** What an operator does to the directories of a simulated disk: unmounts, mounts and copies them. All are in its root. */
-import { SimulatedDirectory, type SimulatedNode } from '../../src/base/files/simulated-directory.test-support.ts';
-import type { SimulatedDisk } from '../../src/base/files/simulated-disk.test-support.ts';
-import { SimulatedFile } from '../../src/base/files/simulated-file.test-support.ts';
+import {
+  SimulatedDirectory,
+  type SimulatedNode,
+} from '../../src/server/system/files/simulated-directory.test-support.ts';
+import type { SimulatedDisk } from '../../src/server/system/files/simulated-disk.test-support.ts';
+import { SimulatedFile } from '../../src/server/system/files/simulated-file.test-support.ts';
 
 /** Puts `content` at the path, or nothing if it is undefined. Returns what was there. No process may use the disk. */
 export function replaceDirectory(

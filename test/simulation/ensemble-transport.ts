@@ -1,7 +1,7 @@
 /** Connects simulated brokers to the simulated ZooKeeper ensemble, which is not part of the simulated network. */
 
-import type { Transport, TransportSocket } from '../../src/network/transport.ts';
-import type { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
+import type { Transport, TransportSocket } from '../../src/common/network/transport.ts';
+import type { SimulatedEnsemble } from '../../src/server/zookeeper/ensemble.test-support.ts';
 import type { SimulatedProcess } from './process.ts';
 
 const ENSEMBLE_HOST = /^zk\d+$/;

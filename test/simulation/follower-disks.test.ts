@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { buildBatch } from '../../src/records/builder.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
 import { drawLayout, narrowChoices } from '../harness/cluster/layouts.ts';
 import { startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { describeQuorum } from '../../src/client/admin/quorum.ts';
-import { Findings } from '../../src/inspect/checks/findings.ts';
-import { checkObservers } from '../../src/inspect/checks/quorum-checks.ts';
-import { latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
-import { removeRaftVoter } from '../../src/protocol/apis/remove-raft-voter.ts';
+import { removeRaftVoter } from '../../src/common/protocol/apis/remove-raft-voter.ts';
+import { Findings } from '../../src/server/inspect/checks/findings.ts';
+import { checkObservers } from '../../src/server/inspect/checks/quorum-checks.ts';
+import { latestVoters } from '../../src/server/metadata/quorums/raft/quorum-history.ts';
 import { drawLayout, narrowChoices } from '../harness/cluster/layouts.ts';
 import { moveVotersToLog, startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';

@@ -2,8 +2,8 @@
  * Commits rising offsets for a consumer group without members. At the end, the group must have the last acknowledged
  * offset, whichever broker coordinates it.
  */
-import { messageOf, SluiceError } from '../../src/base/errors.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
+import { messageOf, SluiceError } from '../../src/common/base/errors.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 
 const GROUP = 'g';

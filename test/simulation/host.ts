@@ -2,25 +2,25 @@
  * A machine of a simulated cluster: a disk, and a process with a real broker. The process can be started, stopped,
  * killed and suspended; the disk keeps its data.
  */
-import { SluiceError } from '../../src/base/errors.ts';
-import { simulatedFileThreads } from '../../src/base/file-threads/simulated-file-threads.test-support.ts';
+import { SluiceError } from '../../src/common/base/errors.ts';
+import type { Logger } from '../../src/common/base/logging/logger.ts';
+import { type Random, seededRandom } from '../../src/common/base/random.ts';
+import type { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
+import type { TransportSocket } from '../../src/common/network/transport.ts';
+import type { BrokerServices } from '../../src/server/broker/services.ts';
+import type { BrokerConfig } from '../../src/server/config/broker-config.ts';
+import { loadBrokerConfig } from '../../src/server/config/load-broker-config.ts';
+import type { RaftState } from '../../src/server/metadata/quorums/raft/raft-state.ts';
+import { type RunningNode, startNode } from '../../src/server/node/node.ts';
+import type { SimulatedBucket } from '../../src/server/object-store/simulated-object-store.test-support.ts';
+import type { Partition } from '../../src/server/replication/partition.ts';
+import { simulatedFileThreads } from '../../src/server/system/file-threads/simulated-file-threads.test-support.ts';
 import {
   simulatedWriteThreads,
   type WriteThreadBehavior,
-} from '../../src/base/file-threads/simulated-write-thread.test-support.ts';
-import { type CrashMode, SimulatedDisk } from '../../src/base/files/simulated-disk.test-support.ts';
-import type { Logger } from '../../src/base/logging/logger.ts';
-import { type Random, seededRandom } from '../../src/base/random.ts';
-import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
-import type { BrokerServices } from '../../src/broker/services.ts';
-import type { BrokerConfig } from '../../src/config/broker-config.ts';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import type { RaftState } from '../../src/metadata/quorums/raft/raft-state.ts';
-import type { TransportSocket } from '../../src/network/transport.ts';
-import { type RunningNode, startNode } from '../../src/node/node.ts';
-import type { SimulatedBucket } from '../../src/object-store/simulated-object-store.test-support.ts';
-import type { Partition } from '../../src/replication/partition.ts';
-import type { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
+} from '../../src/server/system/file-threads/simulated-write-thread.test-support.ts';
+import { type CrashMode, SimulatedDisk } from '../../src/server/system/files/simulated-disk.test-support.ts';
+import type { SimulatedEnsemble } from '../../src/server/zookeeper/ensemble.test-support.ts';
 import { withEnsembleConnections } from './ensemble-transport.ts';
 import type { SimulatedNetwork } from './network.ts';
 import type { Properties } from './node-properties.ts';

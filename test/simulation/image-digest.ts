@@ -1,5 +1,5 @@
 /** Returns the metadata as text, which is the same for equal images. */
-import type { MetadataImage } from '../../src/metadata/image.ts';
+import type { MetadataImage } from '../../src/server/metadata/image.ts';
 
 /** An image shares most of its parts with the previous one, so each part is encoded only once. */
 const encodedParts = new WeakMap<object, string>();

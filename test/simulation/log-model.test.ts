@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts';
+import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
 import type { Step } from './log-steps.ts';
 import { crashAtEveryOperation, simulate } from './simulate.ts';
 

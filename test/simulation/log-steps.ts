@@ -3,11 +3,11 @@
  * replayed and shortened without changes to the other steps.
  */
 import assert from 'node:assert/strict';
-import { type Random, seededRandom } from '../../src/base/random.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { buildBatch } from '../../src/records/builder.ts';
-import type { AppendOutcome } from '../../src/storage/log/log.ts';
-import { Log } from '../../src/storage/log/log.ts';
+import { type Random, seededRandom } from '../../src/common/base/random.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
+import type { AppendOutcome } from '../../src/server/storage/log/log.ts';
+import { Log } from '../../src/server/storage/log/log.ts';
 import { DIRECTORIES, type LogWorld, modelBatchOf, UNLIMITED_BYTES, type WorldPartition } from './log-world.ts';
 import type { ExpectedOutcome } from './partition-model.ts';
 

@@ -3,17 +3,17 @@
  * log manager, and compares the readable records with the model. log-steps.ts defines the operations in between.
  */
 import assert from 'node:assert/strict';
-import { simulatedWriteThreads } from '../../src/base/file-threads/simulated-write-thread.test-support.ts';
-import { type CrashMode, SimulatedDisk } from '../../src/base/files/simulated-disk.test-support.ts';
-import { silentLogger } from '../../src/base/logging/logger.ts';
-import { seededRandom } from '../../src/base/random.ts';
-import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
-import * as batch from '../../src/records/batch.ts';
-import { crc32c } from '../../src/records/crc32c.ts';
-import { defaultCleanerSettings } from '../../src/storage/cleaner/log-cleaner.ts';
-import { LogManager } from '../../src/storage/directories/log-manager.ts';
-import { Log } from '../../src/storage/log/log.ts';
-import { defaultLogConfig, type LogConfig } from '../../src/storage/log/log-config.ts';
+import { silentLogger } from '../../src/common/base/logging/logger.ts';
+import { seededRandom } from '../../src/common/base/random.ts';
+import { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
+import * as batch from '../../src/common/records/batch.ts';
+import { crc32c } from '../../src/common/records/crc32c.ts';
+import { defaultCleanerSettings } from '../../src/server/storage/cleaner/log-cleaner.ts';
+import { LogManager } from '../../src/server/storage/directories/log-manager.ts';
+import { Log } from '../../src/server/storage/log/log.ts';
+import { defaultLogConfig, type LogConfig } from '../../src/server/storage/log/log-config.ts';
+import { simulatedWriteThreads } from '../../src/server/system/file-threads/simulated-write-thread.test-support.ts';
+import { type CrashMode, SimulatedDisk } from '../../src/server/system/files/simulated-disk.test-support.ts';
 import { type LogState, type ModelBatch, PartitionModel } from './partition-model.ts';
 import { SimulatedProcess } from './process.ts';
 

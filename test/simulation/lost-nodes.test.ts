@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Admin } from '../../src/client/admin/admin.ts';
-import { brokerHeartbeat } from '../../src/protocol/apis/broker-heartbeat.ts';
-import { brokerRegistration } from '../../src/protocol/apis/broker-registration.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { brokerHeartbeat } from '../../src/common/protocol/apis/broker-heartbeat.ts';
+import { brokerRegistration } from '../../src/common/protocol/apis/broker-registration.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { ClusterWorld, type WorldOptions } from './cluster-world.ts';
 import type { SimulatedHost } from './host.ts';
 

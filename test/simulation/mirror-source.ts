@@ -1,6 +1,6 @@
 /** A second cluster on the clock and the network of a simulated one. */
 import { Cluster } from '../../src/client/cluster.ts';
-import { connect } from '../../src/network/channel.ts';
+import { connect } from '../../src/common/network/channel.ts';
 import { PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import { SimulatedHost } from './host.ts';

@@ -1,23 +1,23 @@
 /** A simulated cluster mirrors another one and takes its topic over, while a broker fails at each step. */
 import assert from 'node:assert/strict';
-import { SluiceError } from '../../src/base/errors.ts';
-import type { Random } from '../../src/base/random.ts';
-import { sleep } from '../../src/base/scheduling/waiting.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { allOrThrow } from '../../src/client/admin/outcome.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
 import { ClientProducer } from '../../src/client/public/client-producer.ts';
 import { unchanged } from '../../src/client/public/serializers.ts';
+import { SluiceError } from '../../src/common/base/errors.ts';
+import type { Random } from '../../src/common/base/random.ts';
+import { sleep } from '../../src/common/base/scheduling/waiting.ts';
 import {
   MIRROR_CONFIG,
   type MirrorDefinition,
   type MirroredTopic,
   mirrorKey,
   type Switch,
-} from '../../src/config/mirrors.ts';
-import { configsOf, type MetadataImage, RESOURCE_TYPE, topicConfigsOf } from '../../src/metadata/image.ts';
-import { loadMirrorCode } from '../../src/node/mirrors.ts';
+} from '../../src/server/config/mirrors.ts';
+import { configsOf, type MetadataImage, RESOURCE_TYPE, topicConfigsOf } from '../../src/server/metadata/image.ts';
+import { loadMirrorCode } from '../../src/server/node/mirrors.ts';
 import type { Layout } from '../harness/cluster/layouts.ts';
 import { endsOf, ORDERS, OrderLoad, PARTITIONS, readOrders } from '../harness/mirror/orders.ts';
 import { createCluster, retry } from './cluster-origins.ts';

@@ -1,7 +1,7 @@
 /** Promotions and failovers with a fault at each step; see mirror-switch.ts. SLUICE_TRACE=1 prints all events. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts';
+import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { drawLayout, formatLayout, type LayoutChoices } from '../harness/cluster/layouts.ts';
 import { simulateStuckFailover, simulateSwitch, VICTIMS } from './mirror-switch.ts';
 

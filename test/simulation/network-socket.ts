@@ -3,9 +3,9 @@
  * and received bytes that were not read. It calls the listener in the same order as Node, and never within a call of
  * the program.
  */
-import type { Random } from '../../src/base/random.ts';
-import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
-import type { SocketListener, TransportSocket } from '../../src/network/transport.ts';
+import type { Random } from '../../src/common/base/random.ts';
+import type { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
+import type { SocketListener, TransportSocket } from '../../src/common/network/transport.ts';
 
 /** A process that uses the network. */
 export interface NetworkProcess {

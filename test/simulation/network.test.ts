@@ -1,9 +1,9 @@
 /** Checks that the simulated network behaves like TCP, as far as programs can see. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../src/base/random.ts';
-import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
-import type { SocketListener, TransportSocket } from '../../src/network/transport.ts';
+import { seededRandom } from '../../src/common/base/random.ts';
+import { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
+import type { SocketListener, TransportSocket } from '../../src/common/network/transport.ts';
 import { SimulatedNetwork } from './network.ts';
 import { SimulatedProcess } from './process.ts';
 

@@ -5,9 +5,9 @@
  * Like TCP, a link sends lost segments again when it works again, so programs notice a network partition only by their
  * own timeouts.
  */
-import type { Random } from '../../src/base/random.ts';
-import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
-import type { ServerListener, Transport, TransportServer } from '../../src/network/transport.ts';
+import type { Random } from '../../src/common/base/random.ts';
+import type { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
+import type { ServerListener, Transport, TransportServer } from '../../src/common/network/transport.ts';
 import { type NetworkProcess, SimulatedSocket, type SocketNetwork, systemError } from './network-socket.ts';
 
 /** The connection from one host to another, in one direction. */

@@ -2,9 +2,12 @@
  * Invariants of the nodes of a simulated cluster, checked after every event: there is one cluster id, each epoch of the quorum
  * has one leader, and no broker sets the log of one of its replicas aside.
  */
-import { SimulatedDirectory, type SimulatedNode } from '../../src/base/files/simulated-directory.test-support.ts';
-import { SimulatedFile } from '../../src/base/files/simulated-file.test-support.ts';
-import { parsePartitionDirectory } from '../../src/storage/log/log-files.ts';
+import { parsePartitionDirectory } from '../../src/server/storage/log/log-files.ts';
+import {
+  SimulatedDirectory,
+  type SimulatedNode,
+} from '../../src/server/system/files/simulated-directory.test-support.ts';
+import { SimulatedFile } from '../../src/server/system/files/simulated-file.test-support.ts';
 import { type ClusterInvariants, InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { SimulatedHost } from './host.ts';

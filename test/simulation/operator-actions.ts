@@ -2,15 +2,14 @@
  * What operators do to a cluster, on purpose or by mistake. Each action begins when all other faults have ended, so that its
  * outcome can be judged. It returns false if the layout does not allow it.
  */
-
-import { SimulatedDirectory } from '../../src/base/files/simulated-directory.test-support.ts';
-import type { Random } from '../../src/base/random.ts';
-import { METADATA_TOPIC } from '../../src/metadata/quorums/metadata-log.ts';
-import { MigratingQuorum } from '../../src/metadata/quorums/migrating-quorum.ts';
-import { latestKraftVersion, latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
-import { addRaftVoter } from '../../src/protocol/apis/add-raft-voter.ts';
-import { removeRaftVoter } from '../../src/protocol/apis/remove-raft-voter.ts';
-import { ErrorCode, errorName } from '../../src/protocol/error-codes.ts';
+import type { Random } from '../../src/common/base/random.ts';
+import { addRaftVoter } from '../../src/common/protocol/apis/add-raft-voter.ts';
+import { removeRaftVoter } from '../../src/common/protocol/apis/remove-raft-voter.ts';
+import { ErrorCode, errorName } from '../../src/common/protocol/error-codes.ts';
+import { METADATA_TOPIC } from '../../src/server/metadata/quorums/metadata-log.ts';
+import { MigratingQuorum } from '../../src/server/metadata/quorums/migrating-quorum.ts';
+import { latestKraftVersion, latestVoters } from '../../src/server/metadata/quorums/raft/quorum-history.ts';
+import { SimulatedDirectory } from '../../src/server/system/files/simulated-directory.test-support.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import { moveVotersToLog, retry } from './cluster-origins.ts';
 import type { ClusterRun } from './cluster-run.ts';

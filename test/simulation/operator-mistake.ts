@@ -2,12 +2,12 @@
  * The course of a mistake of an operator: nodes stop, something is changed, and they start again while clients work. Then
  * either the cluster works with all its data, or a node names a remedy. After the change is undone, everything must be there.
  */
-import { SluiceError } from '../../src/base/errors.ts';
-import type { Random } from '../../src/base/random.ts';
-import { allPartitions } from '../../src/controller/elections.ts';
-import { directoryOf, isOnlineDirectory } from '../../src/controller/log-directories.ts';
-import { NO_LEADER } from '../../src/metadata/image.ts';
-import { latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
+import { SluiceError } from '../../src/common/base/errors.ts';
+import type { Random } from '../../src/common/base/random.ts';
+import { allPartitions } from '../../src/server/controller/elections.ts';
+import { directoryOf, isOnlineDirectory } from '../../src/server/controller/log-directories.ts';
+import { NO_LEADER } from '../../src/server/metadata/image.ts';
+import { latestVoters } from '../../src/server/metadata/quorums/raft/quorum-history.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import type { SimulatedHost } from './host.ts';

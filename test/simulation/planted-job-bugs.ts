@@ -1,11 +1,11 @@
 /** Bugs in the job tables of queues, and in the delivery from them. */
-import { JobState } from '../../src/protocol/apis/sluice-jobs.ts';
-import { JobLocks } from '../../src/queues/delivery/job-locks.ts';
-import { WaitingJobs } from '../../src/queues/delivery/waiting-jobs.ts';
-import { FactWriter } from '../../src/queues/jobs/fact-writer.ts';
-import type { JobChange } from '../../src/queues/jobs/ledger-types.ts';
-import { Schedules } from '../../src/queues/jobs/schedules.ts';
-import { Table } from '../../src/queues/jobs/table.ts';
+import { JobState } from '../../src/common/protocol/apis/sluice-jobs.ts';
+import { JobLocks } from '../../src/server/queues/delivery/job-locks.ts';
+import { WaitingJobs } from '../../src/server/queues/delivery/waiting-jobs.ts';
+import { FactWriter } from '../../src/server/queues/jobs/fact-writer.ts';
+import type { JobChange } from '../../src/server/queues/jobs/ledger-types.ts';
+import { Schedules } from '../../src/server/queues/jobs/schedules.ts';
+import { Table } from '../../src/server/queues/jobs/table.ts';
 import { type PlantedBug, replace } from './planted-bug.ts';
 import { CALM, KILLS } from './planted-queue-bugs.ts';
 

@@ -1,9 +1,14 @@
 /** Bugs of plain share groups that lose jobs, lock them twice, or deliver them again, too early or out of order. */
-import { CopyWriter } from '../../src/queues/delay/copies.ts';
-import { Acquisition } from '../../src/queues/share/acquisition.ts';
-import { KeyOrder } from '../../src/queues/share/key-order.ts';
-import { type OffsetRange, RecordState, ShareWindow, type WindowChanges } from '../../src/queues/share/share-window.ts';
-import { TransactionIndex } from '../../src/storage/producers/transaction-index.ts';
+import { CopyWriter } from '../../src/server/queues/delay/copies.ts';
+import { Acquisition } from '../../src/server/queues/share/acquisition.ts';
+import { KeyOrder } from '../../src/server/queues/share/key-order.ts';
+import {
+  type OffsetRange,
+  RecordState,
+  ShareWindow,
+  type WindowChanges,
+} from '../../src/server/queues/share/share-window.ts';
+import { TransactionIndex } from '../../src/server/storage/producers/transaction-index.ts';
 import type { StepKind } from './cluster-steps.ts';
 import { type PlantedBug, replace } from './planted-bug.ts';
 

@@ -1,15 +1,15 @@
-import type { LeaderEpoch } from '../../src/base/units.ts';
-import { Controller } from '../../src/controller/controller.ts';
-import { type Decision, PendingImage } from '../../src/controller/pending-image.ts';
-import * as batch from '../../src/records/batch.ts';
-import { FollowedPartition } from '../../src/replication/fetcher/followed-partition.ts';
-import { InSyncReplicas } from '../../src/replication/in-sync-replicas.ts';
-import { Leadership } from '../../src/replication/leadership.ts';
-import { Partition } from '../../src/replication/partition.ts';
-import { FollowerStream } from '../../src/replication/stream/follower-stream.ts';
-import { StreamHandover } from '../../src/replication/stream/stream-handover.ts';
-import { Log } from '../../src/storage/log/log.ts';
-import { ProducerStates } from '../../src/storage/producers/producer-state.ts';
+import type { LeaderEpoch } from '../../src/common/base/units.ts';
+import * as batch from '../../src/common/records/batch.ts';
+import { Controller } from '../../src/server/controller/controller.ts';
+import { type Decision, PendingImage } from '../../src/server/controller/pending-image.ts';
+import { FollowedPartition } from '../../src/server/replication/fetcher/followed-partition.ts';
+import { InSyncReplicas } from '../../src/server/replication/in-sync-replicas.ts';
+import { Leadership } from '../../src/server/replication/leadership.ts';
+import { Partition } from '../../src/server/replication/partition.ts';
+import { FollowerStream } from '../../src/server/replication/stream/follower-stream.ts';
+import { StreamHandover } from '../../src/server/replication/stream/stream-handover.ts';
+import { Log } from '../../src/server/storage/log/log.ts';
+import { ProducerStates } from '../../src/server/storage/producers/producer-state.ts';
 import { type PlantedBug, replace } from './planted-bug.ts';
 
 const NEW_LEADER_LACKS_RECORDS = /ends at \d+ on its leader of epoch \d+, but is committed up to/;

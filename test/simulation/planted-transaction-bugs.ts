@@ -1,12 +1,12 @@
 /** Each anomaly that the checker finds in transactions has a bug here, and so has each step of the coordinator. */
-import { CommittedOffsets } from '../../src/coordinator/group/offsets/committed-offsets.ts';
-import { MarkerSender } from '../../src/coordinator/transaction/marker-sender.ts';
-import { isPrepared } from '../../src/coordinator/transaction/transaction.ts';
-import { TransactionCoordinator } from '../../src/coordinator/transaction/transaction-coordinator.ts';
-import { TransactionShard } from '../../src/coordinator/transaction/transaction-shard.ts';
-import { Partition } from '../../src/replication/partition.ts';
-import { LogSegments } from '../../src/storage/log/log-segments.ts';
-import { TransactionIndex } from '../../src/storage/producers/transaction-index.ts';
+import { CommittedOffsets } from '../../src/server/coordinator/group/offsets/committed-offsets.ts';
+import { MarkerSender } from '../../src/server/coordinator/transaction/marker-sender.ts';
+import { isPrepared } from '../../src/server/coordinator/transaction/transaction.ts';
+import { TransactionCoordinator } from '../../src/server/coordinator/transaction/transaction-coordinator.ts';
+import { TransactionShard } from '../../src/server/coordinator/transaction/transaction-shard.ts';
+import { Partition } from '../../src/server/replication/partition.ts';
+import { LogSegments } from '../../src/server/storage/log/log-segments.ts';
+import { TransactionIndex } from '../../src/server/storage/producers/transaction-index.ts';
 import type { StepKind } from './cluster-steps.ts';
 import { type PlantedBug, replace } from './planted-bug.ts';
 

@@ -2,8 +2,8 @@
  * A process on a simulated host: its clock, and the method through which all events reach it. A suspended process
  * (SIGSTOP) gets its events when it resumes, a killed one never.
  */
-import type { Clock, Timer } from '../../src/base/clock.ts';
-import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
+import type { Clock, Timer } from '../../src/common/base/clock.ts';
+import type { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
 import type { NetworkProcess } from './network-socket.ts';
 
 export class SimulatedProcess implements NetworkProcess {

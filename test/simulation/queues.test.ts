@@ -1,7 +1,7 @@
 /** Simulated clusters with a queue, and bugs in queues that some seed must find. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts';
+import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { drawLayout, formatLayout, roundLength } from '../harness/cluster/layouts.ts';
 import { hasTables } from './cluster-queue.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';

@@ -1,9 +1,9 @@
 /** Simulates metadata quorums under random faults from fixed seeds, also with known bugs of Raft, which it must find. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { forEachSeed } from '../../src/base/random-tests.test-support.ts';
-import { PLANTED_BUGS } from '../../src/metadata/quorums/raft/planted-bugs.test-support.ts';
-import { runRaftHistory } from '../../src/metadata/quorums/raft/raft-history.test-support.ts';
+import { forEachSeed } from '../../src/common/base/random-tests.test-support.ts';
+import { PLANTED_BUGS } from '../../src/server/metadata/quorums/raft/planted-bugs.test-support.ts';
+import { runRaftHistory } from '../../src/server/metadata/quorums/raft/raft-history.test-support.ts';
 
 /** Some history up to this seed must show a planted bug. */
 const MAX_SEEDS = 40;

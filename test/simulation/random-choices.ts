@@ -1,5 +1,5 @@
 /** Random choices that the steps of a simulated cluster share. */
-import type { Random } from '../../src/base/random.ts';
+import type { Random } from '../../src/common/base/random.ts';
 
 export const MAX_DOWN_MS = 6000;
 export const MAX_FAULT_MS = 7000;

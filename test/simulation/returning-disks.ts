@@ -3,8 +3,8 @@
  * has acknowledged meanwhile, and with `kraft.version` 0 no node can notice that. Raft survives it only if all other voters have
  * these records, which docs/operations.md requires of the operator.
  */
-import { latestKraftVersion, latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
-import type { RaftState } from '../../src/metadata/quorums/raft/raft-state.ts';
+import { latestKraftVersion, latestVoters } from '../../src/server/metadata/quorums/raft/quorum-history.ts';
+import type { RaftState } from '../../src/server/metadata/quorums/raft/raft-state.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { SimulatedHost } from './host.ts';
 

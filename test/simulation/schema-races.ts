@@ -1,14 +1,14 @@
 /** Clients register and delete schemas through all brokers of a simulated cluster, while the leader of `_schemas` fails. */
 import assert from 'node:assert/strict';
-import { SluiceError } from '../../src/base/errors.ts';
-import type { Random } from '../../src/base/random.ts';
-import { sleep, withTimeout } from '../../src/base/scheduling/waiting.ts';
-import { SCHEMAS_TOPIC } from '../../src/config/system-topics.ts';
-import { runJob } from '../../src/registry/checker/jobs.ts';
-import { createCommands, sendCommand } from '../../src/registry/commands.ts';
-import type { RegistryState, SchemaVersion } from '../../src/registry/store/registry-state.ts';
-import type { SchemaStore } from '../../src/registry/store/schema-store.ts';
-import { contextOf } from '../../src/registry/store/subjects.ts';
+import { SluiceError } from '../../src/common/base/errors.ts';
+import type { Random } from '../../src/common/base/random.ts';
+import { sleep, withTimeout } from '../../src/common/base/scheduling/waiting.ts';
+import { SCHEMAS_TOPIC } from '../../src/server/config/system-topics.ts';
+import { runJob } from '../../src/server/registry/checker/jobs.ts';
+import { createCommands, sendCommand } from '../../src/server/registry/commands.ts';
+import type { RegistryState, SchemaVersion } from '../../src/server/registry/store/registry-state.ts';
+import type { SchemaStore } from '../../src/server/registry/store/schema-store.ts';
+import { contextOf } from '../../src/server/registry/store/subjects.ts';
 import type { Layout } from '../harness/cluster/layouts.ts';
 import { createCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';

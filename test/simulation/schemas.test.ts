@@ -1,9 +1,9 @@
 /** Registrations that race while leaders fail; see schema-races.ts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts';
-import { RegistryError } from '../../src/registry/errors.ts';
-import { SchemaCopy } from '../../src/registry/store/schema-copy.ts';
+import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
+import { RegistryError } from '../../src/server/registry/errors.ts';
+import { SchemaCopy } from '../../src/server/registry/store/schema-copy.ts';
 import { drawLayout, formatLayout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { simulateSchemaRaces } from './schema-races.ts';

@@ -1,6 +1,6 @@
 /** Simulates clusters with random steps from a seed, and shortens the list of steps that leads to a failure. */
-import { messageOf } from '../../src/base/errors.ts';
-import { seededRandom } from '../../src/base/random.ts';
+import { messageOf } from '../../src/common/base/errors.ts';
+import { seededRandom } from '../../src/common/base/random.ts';
 import type { QueueReport } from '../cluster/queue/queue-checker.ts';
 import { formatLayout, type Layout } from '../harness/cluster/layouts.ts';
 import { startCluster } from './cluster-origins.ts';

@@ -1,7 +1,7 @@
 /** Simulates logs with random steps from a seed, and shortens the list of steps that leads to a failure. */
-import { messageOf } from '../../src/base/errors.ts';
-import type { CrashMode } from '../../src/base/files/simulated-disk.test-support.ts';
-import { seededRandom } from '../../src/base/random.ts';
+import { messageOf } from '../../src/common/base/errors.ts';
+import { seededRandom } from '../../src/common/base/random.ts';
+import type { CrashMode } from '../../src/server/system/files/simulated-disk.test-support.ts';
 import { randomStep, runStep, type Step } from './log-steps.ts';
 import { LogWorld } from './log-world.ts';
 

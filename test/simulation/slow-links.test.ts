@@ -1,7 +1,7 @@
 /** The links from a leader to its followers carry less than its producers write. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { buildBatch } from '../../src/records/builder.ts';
+import { buildBatch } from '../../src/common/records/builder.ts';
 import { drawLayout, narrowChoices } from '../harness/cluster/layouts.ts';
 import { startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';

@@ -1,9 +1,9 @@
 /** The committed batches of tiered partitions, and what they say about retention, searches by time and aborted transactions. */
-import type { Offset, Timestamp } from '../../src/base/units.ts';
-import * as batch from '../../src/records/batch.ts';
-import { ControlType, controlTypeOf } from '../../src/records/control.ts';
-import { readRecords } from '../../src/records/reader.ts';
-import type { Partition } from '../../src/replication/partition.ts';
+import type { Offset, Timestamp } from '../../src/common/base/units.ts';
+import * as batch from '../../src/common/records/batch.ts';
+import { ControlType, controlTypeOf } from '../../src/common/records/control.ts';
+import { readRecords } from '../../src/common/records/reader.ts';
+import type { Partition } from '../../src/server/replication/partition.ts';
 import { batchesBetween } from './committed-log.ts';
 
 export type PartitionId = Pick<Partition, 'topicId' | 'partition'>;

@@ -2,18 +2,22 @@
  * Invariants of tiered storage. They take the state of a segment from the committed records of `__remote_log_metadata` and its
  * objects from the bucket, and trust no broker's catalog.
  */
-import type { Offset } from '../../src/base/units.ts';
-import { REMOTE_LOG_METADATA_TOPIC } from '../../src/config/remote-log-topic.ts';
-import * as batch from '../../src/records/batch.ts';
-import { openRecords, viewRecord } from '../../src/records/reader.ts';
-import type { Partition } from '../../src/replication/partition.ts';
-import type { Log } from '../../src/storage/log/log.ts';
-import { OBJECT_KINDS, objectName } from '../../src/storage/remote/object-names.ts';
-import { descriptionName } from '../../src/storage/remote/partition-description.ts';
-import { epochInSegment, type RemoteSegment, RemoteSegmentState } from '../../src/storage/remote/remote-segment.ts';
-import { purgeKey } from '../../src/storage/remote/store-notes.ts';
-import { decodeEvent, IF_UNFINISHED_MS } from '../../src/tier/catalog/metadata-records.ts';
-import { UNKNOWN_TOPIC } from '../../src/tier/tier-problems.ts';
+import type { Offset } from '../../src/common/base/units.ts';
+import * as batch from '../../src/common/records/batch.ts';
+import { openRecords, viewRecord } from '../../src/common/records/reader.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../../src/server/config/remote-log-topic.ts';
+import type { Partition } from '../../src/server/replication/partition.ts';
+import type { Log } from '../../src/server/storage/log/log.ts';
+import { OBJECT_KINDS, objectName } from '../../src/server/storage/remote/object-names.ts';
+import { descriptionName } from '../../src/server/storage/remote/partition-description.ts';
+import {
+  epochInSegment,
+  type RemoteSegment,
+  RemoteSegmentState,
+} from '../../src/server/storage/remote/remote-segment.ts';
+import { purgeKey } from '../../src/server/storage/remote/store-notes.ts';
+import { decodeEvent, IF_UNFINISHED_MS } from '../../src/server/tier/catalog/metadata-records.ts';
+import { UNKNOWN_TOPIC } from '../../src/server/tier/tier-problems.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import type { SimulatedHost } from './host.ts';

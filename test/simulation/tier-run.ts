@@ -2,10 +2,10 @@
  * A simulated cluster with tiered topics, under the usual faults and those of the store. Each seed takes only some kinds of
  * steps, so that those meet each other often.
  */
-import { type Random, seededRandom } from '../../src/base/random.ts';
-import { CACHE_DIRECTORY, type CachedRange, RangeCache } from '../../src/storage/remote/range-cache.ts';
-import { ROUNDS_FOR_LATE_OBJECTS } from '../../src/tier/removal/removal-context.ts';
-import { ROUNDS_PER_SWEEP } from '../../src/tier/removal/sweeper.ts';
+import { type Random, seededRandom } from '../../src/common/base/random.ts';
+import { CACHE_DIRECTORY, type CachedRange, RangeCache } from '../../src/server/storage/remote/range-cache.ts';
+import { ROUNDS_FOR_LATE_OBJECTS } from '../../src/server/tier/removal/removal-context.ts';
+import { ROUNDS_PER_SWEEP } from '../../src/server/tier/removal/sweeper.ts';
 import type { Layout } from '../harness/cluster/layouts.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import { createCluster, retry } from './cluster-origins.ts';

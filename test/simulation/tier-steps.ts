@@ -1,8 +1,8 @@
 /** What operators and faults do to tiered topics, beside the steps of every cluster. */
-import type { Random } from '../../src/base/random.ts';
 import type { ConfigChange } from '../../src/client/admin/configs.ts';
-import type { StoreFaults } from '../../src/object-store/simulated-object-store.test-support.ts';
-import type { Partition } from '../../src/replication/partition.ts';
+import type { Random } from '../../src/common/base/random.ts';
+import type { StoreFaults } from '../../src/server/object-store/simulated-object-store.test-support.ts';
+import type { Partition } from '../../src/server/replication/partition.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import type { SimulatedHost } from './host.ts';

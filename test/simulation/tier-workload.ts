@@ -2,18 +2,18 @@
  * The clients of tiered topics. They write to topics that lose records on purpose, and fetch and search old records of all
  * topics, which they compare with what was committed.
  */
-import { SluiceError } from '../../src/base/errors.ts';
-import type { Random } from '../../src/base/random.ts';
-import { sleep } from '../../src/base/scheduling/waiting.ts';
-import type { Offset } from '../../src/base/units.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
-import { fetch } from '../../src/protocol/apis/fetch.ts';
-import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import * as batch from '../../src/records/batch.ts';
-import { crc32c } from '../../src/records/crc32c.ts';
-import type { Partition } from '../../src/replication/partition.ts';
+import { SluiceError } from '../../src/common/base/errors.ts';
+import type { Random } from '../../src/common/base/random.ts';
+import { sleep } from '../../src/common/base/scheduling/waiting.ts';
+import type { Offset } from '../../src/common/base/units.ts';
+import { fetch } from '../../src/common/protocol/apis/fetch.ts';
+import { listOffsets } from '../../src/common/protocol/apis/list-offsets.ts';
+import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import * as batch from '../../src/common/records/batch.ts';
+import { crc32c } from '../../src/common/records/crc32c.ts';
+import type { Partition } from '../../src/server/replication/partition.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import { describeBatch } from './committed-log.ts';

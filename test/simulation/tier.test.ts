@@ -1,8 +1,8 @@
 /** Tiered topics in simulated clusters; see tier-run.ts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts';
-import { Log } from '../../src/storage/log/log.ts';
+import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
+import { Log } from '../../src/server/storage/log/log.ts';
 import { drawLayout, formatLayout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { sumOfCounts, type TierCounts } from './tier-counts.ts';

@@ -1,10 +1,9 @@
 /**
  * A trace of a simulation: a digest, which is the same for every run of a seed, and lines for people who replay one.
  */
-
-import type { LogFields, Logger } from '../../src/base/logging/logger.ts';
-import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
-import { crc32c } from '../../src/records/crc32c.ts';
+import type { LogFields, Logger } from '../../src/common/base/logging/logger.ts';
+import type { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
+import { crc32c } from '../../src/common/records/crc32c.ts';
 
 export interface TraceOptions {
   readonly clock: SimulatedClock;

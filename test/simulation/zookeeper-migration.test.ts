@@ -1,7 +1,7 @@
 /** Simulates rare situations of clusters that move their metadata from ZooKeeper to controllers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ZERO_UUID } from '../../src/base/uuid.ts';
+import { ZERO_UUID } from '../../src/common/base/uuid.ts';
 import { ClusterWorld } from './cluster-world.ts';
 import type { SimulatedHost } from './host.ts';
 

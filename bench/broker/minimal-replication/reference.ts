@@ -1,7 +1,7 @@
 /** Starts the three processes of the minimal replicating program, and plays its producers and its consumer. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../../src/base/until.test-support.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { codePath } from '../../../test/harness/system/paths.ts';
 import { unusedPorts } from '../../../test/harness/system/ports.ts';
 import { startServer } from '../../native-program.ts';

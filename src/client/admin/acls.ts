@@ -1,10 +1,10 @@
 /** Lists, creates and deletes ACLs. */
-import { createAcls as createAclsApi } from '../../protocol/apis/create-acls.ts';
-import { deleteAcls as deleteAclsApi } from '../../protocol/apis/delete-acls.ts';
-import { describeAcls as describeAclsApi } from '../../protocol/apis/describe-acls.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import { ANY, MATCH, nameOfCode, PatternType, Permission, ResourceType } from '../../security/acl-types.ts';
-import { Operation } from '../../security/operations.ts';
+import { createAcls as createAclsApi } from '../../common/protocol/apis/create-acls.ts';
+import { deleteAcls as deleteAclsApi } from '../../common/protocol/apis/delete-acls.ts';
+import { describeAcls as describeAclsApi } from '../../common/protocol/apis/describe-acls.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { ANY, MATCH, nameOfCode, PatternType, Permission, ResourceType } from '../../common/security/acl-types.ts';
+import { Operation } from '../../common/security/operations.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { type Outcome, toOutcome } from './outcome.ts';

@@ -1,8 +1,8 @@
 /** Checks of the arguments of `Admin`. */
-import type { TopicPartition } from '../../base/units.ts';
-import { PatternType, Permission, ResourceType } from '../../security/acl-types.ts';
-import { Operation } from '../../security/operations.ts';
-import { SCRAM_MECHANISMS } from '../../security/sasl/scram-keys.ts';
+import type { TopicPartition } from '../../common/base/units.ts';
+import { PatternType, Permission, ResourceType } from '../../common/security/acl-types.ts';
+import { Operation } from '../../common/security/operations.ts';
+import { SCRAM_MECHANISMS } from '../../common/security/sasl/scram-keys.ts';
 import {
   abortSignal,
   anything,

@@ -2,7 +2,7 @@
  * The admin of programs, the command line and the web console. It checks the arguments. The other files of this folder make the
  * requests, one file for each subject.
  */
-import type { BrokerId, Timestamp, TopicPartition } from '../../base/units.ts';
+import type { BrokerId, Timestamp, TopicPartition } from '../../common/base/units.ts';
 import { anObject, checked, oneOf, optional, text, toOffset, toPosition, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { type ListOffsetsSettings, listOffsets } from '../list-offsets.ts';

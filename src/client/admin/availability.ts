@@ -1,10 +1,10 @@
 /** Reads from many brokers or partitions, and returns what is available now instead of waiting for the rest. */
 
-import { addToList } from '../../base/collections/maps.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { sleep } from '../../base/scheduling/waiting.ts';
-import { formatCounted } from '../../base/text/quantities.ts';
-import { type BrokerId, partitionName, type TopicPartition } from '../../base/units.ts';
+import { addToList } from '../../common/base/collections/maps.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { sleep } from '../../common/base/scheduling/waiting.ts';
+import { formatCounted } from '../../common/base/text/quantities.ts';
+import { type BrokerId, partitionName, type TopicPartition } from '../../common/base/units.ts';
 import { ping } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { isOutage, OUTAGE_REMEDY, unlessSilent } from '../silent-brokers.ts';

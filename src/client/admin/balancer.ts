@@ -1,9 +1,9 @@
 /** Reads the state and the plan of the balancer. Only brokers of Sluice have one. */
 
-import { SluiceError } from '../../base/errors.ts';
-import type { BrokerId } from '../../base/units.ts';
-import { type BalancerReport, sluiceQuery } from '../../protocol/apis/sluice-query.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import type { BrokerId } from '../../common/base/units.ts';
+import { type BalancerReport, sluiceQuery } from '../../common/protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError, permanent } from '../errors.ts';
 import { unlessSilent } from '../silent-brokers.ts';

@@ -1,11 +1,11 @@
 /** Brokers of a cluster: their addresses, API versions and log directories. */
 
-import { type BrokerId, partitionName, type TopicPartition } from '../../base/units.ts';
-import { alterReplicaLogDirs as alterReplicaLogDirsApi } from '../../protocol/apis/alter-replica-log-dirs.ts';
-import { describeCluster as describeClusterApi } from '../../protocol/apis/describe-cluster.ts';
-import { describeLogDirs as describeLogDirsApi } from '../../protocol/apis/describe-log-dirs.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import type { VersionRange } from '../../protocol/versions.ts';
+import { type BrokerId, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import { alterReplicaLogDirs as alterReplicaLogDirsApi } from '../../common/protocol/apis/alter-replica-log-dirs.ts';
+import { describeCluster as describeClusterApi } from '../../common/protocol/apis/describe-cluster.ts';
+import { describeLogDirs as describeLogDirsApi } from '../../common/protocol/apis/describe-log-dirs.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import type { VersionRange } from '../../common/protocol/versions.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { groupByTopic } from '../group-by-topic.ts';

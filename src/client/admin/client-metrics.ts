@@ -1,8 +1,8 @@
 /** Reads the metrics that producers and consumers have sent to the brokers (KIP-714). Only brokers of Sluice return them. */
 
-import { listConfigResources } from '../../protocol/apis/list-config-resources.ts';
-import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { listConfigResources } from '../../common/protocol/apis/list-config-resources.ts';
+import { sluiceQuery } from '../../common/protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { unlessSilent } from '../silent-brokers.ts';

@@ -1,4 +1,4 @@
-import type { BrokerId } from '../../base/units.ts';
+import type { BrokerId } from '../../common/base/units.ts';
 import type { PartitionInfo } from '../metadata-cache.ts';
 import type { Admin } from './admin.ts';
 import type { ClusterDescription, LogDirectory } from './brokers.ts';

@@ -1,12 +1,12 @@
 /** Describes and changes the configs of topics, brokers, groups and other resources. */
 
-import { addToList } from '../../base/collections/maps.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { describeConfigs as describeApi } from '../../protocol/apis/describe-configs.ts';
-import { incrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts';
-import { listConfigResources as listApi } from '../../protocol/apis/list-config-resources.ts';
-import { metadata } from '../../protocol/apis/metadata.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { addToList } from '../../common/base/collections/maps.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { describeConfigs as describeApi } from '../../common/protocol/apis/describe-configs.ts';
+import { incrementalAlterConfigs } from '../../common/protocol/apis/incremental-alter-configs.ts';
+import { listConfigResources as listApi } from '../../common/protocol/apis/list-config-resources.ts';
+import { metadata } from '../../common/protocol/apis/metadata.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster, Destination } from '../cluster.ts';
 import { brokerError } from '../errors.ts';

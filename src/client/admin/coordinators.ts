@@ -1,9 +1,9 @@
 /** Reads from coordinators and from the controller, and fails within seconds, with the reason, if there is none. */
-import { SluiceError } from '../../base/errors.ts';
-import { sleep } from '../../base/scheduling/waiting.ts';
-import type { BrokerId } from '../../base/units.ts';
-import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../config/system-topics.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { sleep } from '../../common/base/scheduling/waiting.ts';
+import type { BrokerId } from '../../common/base/units.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../server/config/system-topics.ts';
 import type { Cluster } from '../cluster.ts';
 import { permanent } from '../errors.ts';
 import { type CoordinatedKind, findCoordinator } from '../find-coordinator.ts';

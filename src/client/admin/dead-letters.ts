@@ -1,9 +1,9 @@
 /** Counts and reads the dead letters of a share group. redrive.ts sends them again. */
-import { recoverWith } from '../../base/errors.ts';
-import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import { type DeadLetterContent, parseDeadLetter } from '../../records/dead-letter.ts';
-import type { RecordView } from '../../records/reader.ts';
+import { recoverWith } from '../../common/base/errors.ts';
+import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { type DeadLetterContent, parseDeadLetter } from '../../common/records/dead-letter.ts';
+import type { RecordView } from '../../common/records/reader.ts';
 import { unlessAborted } from '../abort.ts';
 import type { Cluster } from '../cluster.ts';
 import { PartitionReader } from '../consumer/reader.ts';

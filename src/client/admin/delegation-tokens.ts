@@ -1,11 +1,11 @@
 /** Creates, lists, renews and expires delegation tokens. */
-import type { Timestamp } from '../../base/units.ts';
-import { createDelegationToken as createApi } from '../../protocol/apis/create-delegation-token.ts';
-import { describeDelegationToken } from '../../protocol/apis/describe-delegation-token.ts';
-import { expireDelegationToken as expireApi } from '../../protocol/apis/expire-delegation-token.ts';
-import { renewDelegationToken as renewApi } from '../../protocol/apis/renew-delegation-token.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import { formatPrincipal, parsePrincipal } from '../../security/principal.ts';
+import type { Timestamp } from '../../common/base/units.ts';
+import { createDelegationToken as createApi } from '../../common/protocol/apis/create-delegation-token.ts';
+import { describeDelegationToken } from '../../common/protocol/apis/describe-delegation-token.ts';
+import { expireDelegationToken as expireApi } from '../../common/protocol/apis/expire-delegation-token.ts';
+import { renewDelegationToken as renewApi } from '../../common/protocol/apis/renew-delegation-token.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { formatPrincipal, parsePrincipal } from '../../common/security/principal.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import type { CallSettings } from './topics.ts';

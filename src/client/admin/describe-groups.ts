@@ -1,11 +1,11 @@
 /** Describes groups of all protocols: state, members and their assignments. */
-import type { BrokerId, Timestamp, TopicPartition } from '../../base/units.ts';
-import { consumerGroupDescribe } from '../../protocol/apis/consumer-group-describe.ts';
-import { describeGroups as describeGroupsApi } from '../../protocol/apis/describe-groups.ts';
-import { listGroups as listGroupsApi } from '../../protocol/apis/list-groups.ts';
-import { shareGroupDescribe } from '../../protocol/apis/share-group-describe.ts';
-import { readAssignment } from '../../protocol/consumer-protocol.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { BrokerId, Timestamp, TopicPartition } from '../../common/base/units.ts';
+import { consumerGroupDescribe } from '../../common/protocol/apis/consumer-group-describe.ts';
+import { describeGroups as describeGroupsApi } from '../../common/protocol/apis/describe-groups.ts';
+import { listGroups as listGroupsApi } from '../../common/protocol/apis/list-groups.ts';
+import { shareGroupDescribe } from '../../common/protocol/apis/share-group-describe.ts';
+import { readAssignment } from '../../common/protocol/consumer-protocol.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { ResponseBody } from '../api-types.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';

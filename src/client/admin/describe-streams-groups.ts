@@ -1,7 +1,7 @@
 /** Describes streams groups like other groups: a member's assignment is the partitions that its active tasks read. */
-import { metadata } from '../../protocol/apis/metadata.ts';
-import { streamsGroupDescribe } from '../../protocol/apis/streams-group-describe.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { metadata } from '../../common/protocol/apis/metadata.ts';
+import { streamsGroupDescribe } from '../../common/protocol/apis/streams-group-describe.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { ResponseBody } from '../api-types.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import { brokerError } from '../errors.ts';

@@ -1,8 +1,8 @@
 /** Describes and changes the feature levels of a cluster. */
-import { SluiceError } from '../../base/errors.ts';
-import { apiVersions } from '../../protocol/apis/api-versions.ts';
-import { updateFeatures as updateFeaturesApi } from '../../protocol/apis/update-features.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { apiVersions } from '../../common/protocol/apis/api-versions.ts';
+import { updateFeatures as updateFeaturesApi } from '../../common/protocol/apis/update-features.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { SOFTWARE } from '../api-versions.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';

@@ -1,8 +1,8 @@
 /** Computes the lag of a group from its committed offsets and the ends of the logs. */
 
-import { SluiceError } from '../../base/errors.ts';
-import type { TopicPartition } from '../../base/units.ts';
-import { partitionName } from '../../base/units.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import type { TopicPartition } from '../../common/base/units.ts';
+import { partitionName } from '../../common/base/units.ts';
 import { unlessAborted } from '../abort.ts';
 import type { Cluster } from '../cluster.ts';
 import { listOffsets } from '../list-offsets.ts';

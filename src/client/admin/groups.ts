@@ -1,15 +1,15 @@
 /** Lists and deletes groups, and reads, commits and deletes their offsets. */
 
-import { exactOffsetOf } from '../../base/exact-values.ts';
-import type { BrokerId, LeaderEpoch, Offset, TopicPartition } from '../../base/units.ts';
-import { ZERO_UUID } from '../../base/uuid.ts';
-import { deleteGroups as deleteGroupsApi } from '../../protocol/apis/delete-groups.ts';
-import { describeShareGroupOffsets } from '../../protocol/apis/describe-share-group-offsets.ts';
-import { listGroups as listGroupsApi } from '../../protocol/apis/list-groups.ts';
-import { offsetCommit as offsetCommitApi } from '../../protocol/apis/offset-commit.ts';
-import { offsetDelete as offsetDeleteApi } from '../../protocol/apis/offset-delete.ts';
-import { offsetFetch as offsetFetchApi } from '../../protocol/apis/offset-fetch.ts';
-import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
+import { exactOffsetOf } from '../../common/base/exact-values.ts';
+import type { BrokerId, LeaderEpoch, Offset, TopicPartition } from '../../common/base/units.ts';
+import { ZERO_UUID } from '../../common/base/uuid.ts';
+import { deleteGroups as deleteGroupsApi } from '../../common/protocol/apis/delete-groups.ts';
+import { describeShareGroupOffsets } from '../../common/protocol/apis/describe-share-group-offsets.ts';
+import { listGroups as listGroupsApi } from '../../common/protocol/apis/list-groups.ts';
+import { offsetCommit as offsetCommitApi } from '../../common/protocol/apis/offset-commit.ts';
+import { offsetDelete as offsetDeleteApi } from '../../common/protocol/apis/offset-delete.ts';
+import { offsetFetch as offsetFetchApi } from '../../common/protocol/apis/offset-fetch.ts';
+import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';

@@ -1,5 +1,5 @@
 /** Checks of the arguments of the methods for mirrors. */
-import { SCRAM_MECHANISMS } from '../../security/sasl/scram-keys.ts';
+import { SCRAM_MECHANISMS } from '../../common/security/sasl/scram-keys.ts';
 import { abortSignal, type Check, fields, flag, mapOf, must, oneOf, text, wholeNumber } from '../arguments.ts';
 import { names, settings } from './admin-arguments.ts';
 import type { MirrorChange, MirrorLogin, MirrorSwitchOptions, MirrorVerifyOptions, NewMirror } from './mirror-types.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { sluiceMirrors } from '../../protocol/apis/sluice-mirrors.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { sluiceMirrors } from '../../common/protocol/apis/sluice-mirrors.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { Cluster } from '../cluster.ts';
 import { ScriptedBroker } from '../scripted-broker.test-support.ts';
 import { Admin } from './admin.ts';

@@ -1,9 +1,9 @@
 /** Requests to the coordinator of mirrors, which is the broker with the lowest id. Only Sluice has one. */
-import { SluiceError } from '../../base/errors.ts';
-import { sleep } from '../../base/scheduling/waiting.ts';
-import { newUuid } from '../../base/uuid.ts';
-import { sluiceMirrors } from '../../protocol/apis/sluice-mirrors.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { sleep } from '../../common/base/scheduling/waiting.ts';
+import { newUuid } from '../../common/base/uuid.ts';
+import { sluiceMirrors } from '../../common/protocol/apis/sluice-mirrors.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import type {

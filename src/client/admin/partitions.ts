@@ -1,9 +1,15 @@
 /** Requests that only the leader of a partition can process. */
-import { type LeaderEpoch, type Offset, partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
-import { deleteRecords as deleteRecordsApi } from '../../protocol/apis/delete-records.ts';
-import { describeProducers as describeProducersApi } from '../../protocol/apis/describe-producers.ts';
-import { offsetForLeaderEpoch as leaderEpochApi } from '../../protocol/apis/offset-for-leader-epoch.ts';
-import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
+import {
+  type LeaderEpoch,
+  type Offset,
+  partitionName,
+  type Timestamp,
+  type TopicPartition,
+} from '../../common/base/units.ts';
+import { deleteRecords as deleteRecordsApi } from '../../common/protocol/apis/delete-records.ts';
+import { describeProducers as describeProducersApi } from '../../common/protocol/apis/describe-producers.ts';
+import { offsetForLeaderEpoch as leaderEpochApi } from '../../common/protocol/apis/offset-for-leader-epoch.ts';
+import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';

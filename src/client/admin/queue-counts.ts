@@ -1,14 +1,14 @@
 /** Asks coordinators for the partitions of share groups, and leaders for their counts. Waits for no broker that is down. */
-import { SluiceError } from '../../base/errors.ts';
-import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
-import { describeShareGroupOffsets } from '../../protocol/apis/describe-share-group-offsets.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import { describeShareGroupOffsets } from '../../common/protocol/apis/describe-share-group-offsets.ts';
 import {
   type LeaderCounts,
   MAX_QUEUE_PARTITIONS,
   type NamedSharePartition,
   sluiceDescribeQueues,
-} from '../../protocol/apis/sluice-describe-queues.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+} from '../../common/protocol/apis/sluice-describe-queues.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';

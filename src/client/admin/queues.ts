@@ -1,9 +1,9 @@
 /** Describes share groups as queues. Whatever is unavailable, or unknown to Apache Kafka, is null. */
-import { SluiceError } from '../../base/errors.ts';
-import { Semaphore } from '../../base/scheduling/semaphore.ts';
-import type { Timestamp, TopicPartition } from '../../base/units.ts';
-import { DEAD_LETTER_TOPIC_CONFIG } from '../../config/queues.ts';
-import type { LeaderCounts } from '../../protocol/apis/sluice-describe-queues.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { Semaphore } from '../../common/base/scheduling/semaphore.ts';
+import type { Timestamp, TopicPartition } from '../../common/base/units.ts';
+import { DEAD_LETTER_TOPIC_CONFIG } from '../../common/config-names/queues.ts';
+import type { LeaderCounts } from '../../common/protocol/apis/sluice-describe-queues.ts';
 import { unlessAborted } from '../abort.ts';
 import type { Cluster } from '../cluster.ts';
 import type { QueueOptions, RateLimit } from '../queue/queue.ts';

@@ -1,12 +1,12 @@
 /** The controllers of a cluster without ZooKeeper: which one leads, and how far the others are. */
-import { messageOf } from '../../base/errors.ts';
-import { sleep } from '../../base/scheduling/waiting.ts';
-import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
+import { messageOf } from '../../common/base/errors.ts';
+import { sleep } from '../../common/base/scheduling/waiting.ts';
+import type { BrokerId, LeaderEpoch, Offset } from '../../common/base/units.ts';
 import {
   type DescribeQuorumResponse,
   describeQuorum as describeQuorumApi,
-} from '../../protocol/apis/describe-quorum.ts';
-import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts';
+} from '../../common/protocol/apis/describe-quorum.ts';
+import { ErrorCode, errorMessage } from '../../common/protocol/error-codes.ts';
 import type { Cluster, Destination } from '../cluster.ts';
 
 /**

@@ -1,8 +1,8 @@
 /** Shows and changes the quotas of users, client ids and IP addresses. */
-import { alterClientQuotas } from '../../protocol/apis/alter-client-quotas.ts';
-import { describeClientQuotas } from '../../protocol/apis/describe-client-quotas.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import { EntityType } from '../../security/quotas/quota-names.ts';
+import { alterClientQuotas } from '../../common/protocol/apis/alter-client-quotas.ts';
+import { describeClientQuotas } from '../../common/protocol/apis/describe-client-quotas.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { EntityType } from '../../common/security/quotas/quota-names.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { type Outcome, throwIfNotController, toOutcome } from './outcome.ts';

@@ -1,10 +1,10 @@
 /** Reassignments of replicas, leader elections and the removal of brokers. */
-import type { BrokerId, TopicPartition } from '../../base/units.ts';
-import { alterPartitionReassignments as alterApi } from '../../protocol/apis/alter-partition-reassignments.ts';
-import { electLeaders as electApi } from '../../protocol/apis/elect-leaders.ts';
-import { listPartitionReassignments as listApi } from '../../protocol/apis/list-partition-reassignments.ts';
-import { unregisterBroker as unregisterApi } from '../../protocol/apis/unregister-broker.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { BrokerId, TopicPartition } from '../../common/base/units.ts';
+import { alterPartitionReassignments as alterApi } from '../../common/protocol/apis/alter-partition-reassignments.ts';
+import { electLeaders as electApi } from '../../common/protocol/apis/elect-leaders.ts';
+import { listPartitionReassignments as listApi } from '../../common/protocol/apis/list-partition-reassignments.ts';
+import { unregisterBroker as unregisterApi } from '../../common/protocol/apis/unregister-broker.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { groupByTopic, indexesByTopic } from '../group-by-topic.ts';

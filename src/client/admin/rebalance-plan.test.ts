@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth, fc } from '../../base/random-tests.test-support.ts';
+import { atDepth, fc } from '../../common/base/random-tests.test-support.ts';
 import {
   type PlannedBroker,
   type PlannedPartition,

@@ -8,9 +8,8 @@
  *
  * After the plan was executed, a new plan is empty.
  */
-
-import { getOrCreate } from '../../base/collections/maps.ts';
-import type { BrokerId, TopicPartition } from '../../base/units.ts';
+import { getOrCreate } from '../../common/base/collections/maps.ts';
+import type { BrokerId, TopicPartition } from '../../common/base/units.ts';
 
 export interface PlannedBroker {
   readonly id: BrokerId;

@@ -3,10 +3,9 @@
  * where the next call for all dead letters begins, and the metadata lists later ones that were sent alone, and the page that is
  * being sent. The leader epoch tells whether the log has lost its end since then.
  */
-
-import { SluiceError } from '../../base/errors.ts';
-import type { LeaderEpoch, Offset, Timestamp, TopicPartition } from '../../base/units.ts';
-import { REDRIVE_SUFFIX } from '../../config/queues.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import type { LeaderEpoch, Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
+import { REDRIVE_SUFFIX } from '../../common/config-names/queues.ts';
 import type { Cluster } from '../cluster.ts';
 import { commitGroupOffsets, type GroupOffset, groupOffsets } from './groups.ts';
 import { allOrThrow } from './outcome.ts';

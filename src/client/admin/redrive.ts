@@ -1,12 +1,12 @@
 /** Sends the dead letters of a share group again, to the partitions that their records came from. */
 
-import { BoundedMap } from '../../base/collections/bounded-map.ts';
-import { getOrCreate } from '../../base/collections/maps.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { exactTimestampOf } from '../../base/exact-values.ts';
-import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
-import { type DeadLetter, isKeptHeader, parseDeadLetter } from '../../records/dead-letter.ts';
-import type { RecordView } from '../../records/reader.ts';
+import { BoundedMap } from '../../common/base/collections/bounded-map.ts';
+import { getOrCreate } from '../../common/base/collections/maps.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { exactTimestampOf } from '../../common/base/exact-values.ts';
+import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../common/base/units.ts';
+import { type DeadLetter, isKeptHeader, parseDeadLetter } from '../../common/records/dead-letter.ts';
+import type { RecordView } from '../../common/records/reader.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { PartitionReader } from '../consumer/reader.ts';

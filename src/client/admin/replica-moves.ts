@@ -1,5 +1,5 @@
 /** Carries out a plan that moves replicas, and limits the bandwidth that the moves use (KIP-73). */
-import type { BrokerId, TopicPartition } from '../../base/units.ts';
+import type { BrokerId, TopicPartition } from '../../common/base/units.ts';
 import type { Admin } from './admin.ts';
 import type { ReplicaMove } from './brokers.ts';
 import type { ConfigChange } from './configs.ts';

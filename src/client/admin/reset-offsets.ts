@@ -1,7 +1,7 @@
 /** Plans new offsets for a group, and commits them. */
-import { type Int64, wrapInt64 } from '../../base/bytes/int64.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
+import { type Int64, wrapInt64 } from '../../common/base/bytes/int64.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../common/base/units.ts';
 import type { Cluster } from '../cluster.ts';
 import { listOffsetsAt } from '../list-offsets.ts';
 import { describeGroup, type GroupDescription } from './describe-groups.ts';

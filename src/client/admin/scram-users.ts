@@ -1,15 +1,15 @@
 /** Lists, creates and deletes users that log in with SCRAM. Passwords never leave the client. */
-import { systemRandom } from '../../base/random.ts';
-import { alterUserScramCredentials } from '../../protocol/apis/alter-user-scram-credentials.ts';
-import { describeUserScramCredentials } from '../../protocol/apis/describe-user-scram-credentials.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { systemRandom } from '../../common/base/random.ts';
+import { alterUserScramCredentials } from '../../common/protocol/apis/alter-user-scram-credentials.ts';
+import { describeUserScramCredentials } from '../../common/protocol/apis/describe-user-scram-credentials.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import {
   MIN_ITERATIONS,
   type ScramMechanism,
   saltPassword,
   scramCode,
   scramMechanismOf,
-} from '../../security/sasl/scram-keys.ts';
+} from '../../common/security/sasl/scram-keys.ts';
 import type { RequestBody } from '../api-types.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';

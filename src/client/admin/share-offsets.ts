@@ -1,8 +1,8 @@
 /** Changes where a share group without members starts. */
-import type { Offset, TopicPartition } from '../../base/units.ts';
-import { alterShareGroupOffsets } from '../../protocol/apis/alter-share-group-offsets.ts';
-import { deleteShareGroupOffsets as deleteApi } from '../../protocol/apis/delete-share-group-offsets.ts';
-import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
+import type { Offset, TopicPartition } from '../../common/base/units.ts';
+import { alterShareGroupOffsets } from '../../common/protocol/apis/alter-share-group-offsets.ts';
+import { deleteShareGroupOffsets as deleteApi } from '../../common/protocol/apis/delete-share-group-offsets.ts';
+import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { groupByTopic } from '../group-by-topic.ts';

@@ -1,7 +1,7 @@
 /** Reads what the brokers keep in object storage, and what waits for upload. Only brokers of Sluice report it. */
-import type { BrokerId, TopicPartition } from '../../base/units.ts';
-import { sluiceQuery, type TierReport } from '../../protocol/apis/sluice-query.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { BrokerId, TopicPartition } from '../../common/base/units.ts';
+import { sluiceQuery, type TierReport } from '../../common/protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { isOutage, unlessSilent } from '../silent-brokers.ts';

@@ -1,11 +1,11 @@
 /** Creates, deletes, lists and describes topics. */
-import type { BrokerId } from '../../base/units.ts';
-import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { createPartitions as createPartitionsApi } from '../../protocol/apis/create-partitions.ts';
-import { createTopics as createTopicsApi } from '../../protocol/apis/create-topics.ts';
-import { deleteTopics as deleteTopicsApi } from '../../protocol/apis/delete-topics.ts';
-import { describeTopicPartitions as describeApi } from '../../protocol/apis/describe-topic-partitions.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { BrokerId } from '../../common/base/units.ts';
+import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
+import { createPartitions as createPartitionsApi } from '../../common/protocol/apis/create-partitions.ts';
+import { createTopics as createTopicsApi } from '../../common/protocol/apis/create-topics.ts';
+import { deleteTopics as deleteTopicsApi } from '../../common/protocol/apis/delete-topics.ts';
+import { describeTopicPartitions as describeApi } from '../../common/protocol/apis/describe-topic-partitions.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { ResponseBody } from '../api-types.ts';
 import type { Cluster } from '../cluster.ts';
 import { permanentBrokerError } from '../errors.ts';

@@ -1,12 +1,12 @@
 /** Lists, describes and aborts transactions, and finds those that no coordinator will end. */
 
-import { SluiceError } from '../../base/errors.ts';
-import type { BrokerId, Offset, ProducerId, Timestamp, TopicPartition } from '../../base/units.ts';
-import { describeTransactions as describeTransactionsApi } from '../../protocol/apis/describe-transactions.ts';
-import { initProducerId } from '../../protocol/apis/init-producer-id.ts';
-import { listTransactions as listTransactionsApi } from '../../protocol/apis/list-transactions.ts';
-import { writeTxnMarkers } from '../../protocol/apis/write-txn-markers.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import type { BrokerId, Offset, ProducerId, Timestamp, TopicPartition } from '../../common/base/units.ts';
+import { describeTransactions as describeTransactionsApi } from '../../common/protocol/apis/describe-transactions.ts';
+import { initProducerId } from '../../common/protocol/apis/init-producer-id.ts';
+import { listTransactions as listTransactionsApi } from '../../common/protocol/apis/list-transactions.ts';
+import { writeTxnMarkers } from '../../common/protocol/apis/write-txn-markers.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { findCoordinator } from '../find-coordinator.ts';

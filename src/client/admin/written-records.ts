@@ -3,10 +3,10 @@
  * so a job needs no extra header, and the user no right to use transactions.
  */
 import { createHash } from 'node:crypto';
-import { getOrCreate } from '../../base/collections/maps.ts';
-import { partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
-import { isKeptHeader } from '../../records/dead-letter.ts';
-import type { RecordView } from '../../records/reader.ts';
+import { getOrCreate } from '../../common/base/collections/maps.ts';
+import { partitionName, type Timestamp, type TopicPartition } from '../../common/base/units.ts';
+import { isKeptHeader } from '../../common/records/dead-letter.ts';
+import type { RecordView } from '../../common/records/reader.ts';
 import type { Cluster } from '../cluster.ts';
 import { PartitionReader } from '../consumer/reader.ts';
 

@@ -2,7 +2,7 @@
  * The assigned partitions and four offsets for each: the next one to fetch (`position.next`), to deliver
  * (`delivered`), to process (`processed`), and the committed one. This file does no I/O.
  */
-import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
+import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
 import type { FetchedBatch } from './fetched-batch.ts';
 import type { Reset } from './fetcher.ts';
 import type { OffsetToCommit } from './group/committed-offsets.ts';

@@ -2,11 +2,10 @@
  * Applies changes to the assignment, one after the other: stops delivery, waits for the program, commits its offsets
  * and calls the rebalance callbacks. The group membership, or the program itself, decides about the assignment.
  */
-
-import type { Timer } from '../../base/clock.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
-import type { Offset, TopicPartition } from '../../base/units.ts';
+import type { Timer } from '../../common/base/clock.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { backoffMs, sleep } from '../../common/base/scheduling/waiting.ts';
+import type { Offset, TopicPartition } from '../../common/base/units.ts';
 import type { Cluster } from '../cluster.ts';
 import { asSluiceError, isUnknownTopic, mayRetry } from '../errors.ts';
 import {

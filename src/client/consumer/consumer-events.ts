@@ -1,7 +1,7 @@
 /** Events of consumers, published through `node:diagnostics_channel`. They cost nothing without subscribers. */
 import { channel } from 'node:diagnostics_channel';
-import type { SluiceError } from '../../base/errors.ts';
-import type { Offset, TopicPartition } from '../../base/units.ts';
+import type { SluiceError } from '../../common/base/errors.ts';
+import type { Offset, TopicPartition } from '../../common/base/units.ts';
 import type { CommitPoint, OffsetToCommit } from './group/committed-offsets.ts';
 
 interface GroupEvent {

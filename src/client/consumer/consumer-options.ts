@@ -1,6 +1,6 @@
 /** Options of a consumer. Names and defaults follow Kafka's Java client. */
 
-import type { TopicPartition } from '../../base/units.ts';
+import type { TopicPartition } from '../../common/base/units.ts';
 import {
   abortSignal,
   anObject,

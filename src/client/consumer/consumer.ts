@@ -5,14 +5,13 @@
  * A record counts as processed when the program asks for the next one, and only processed records are committed
  * automatically. While the program processes a record, heartbeats continue and a rebalance waits for it.
  */
-
-import type { Timer } from '../../base/clock.ts';
-import type { SluiceErrorCode } from '../../base/error-codes.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { onAbort } from '../../base/scheduling/waiting.ts';
-import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
-import { partitionName } from '../../base/units.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { Timer } from '../../common/base/clock.ts';
+import type { SluiceErrorCode } from '../../common/base/error-codes.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { onAbort } from '../../common/base/scheduling/waiting.ts';
+import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
+import { partitionName } from '../../common/base/units.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { CoordinatorLink } from '../coordinator-link.ts';
 import { aborted, asSluiceError, PartitionError, permanentBrokerError } from '../errors.ts';

@@ -1,9 +1,9 @@
 /** Builds fetch requests from the fields of a fetch session, and finds the partitions in a response. */
 
-import { getOrCreate } from '../../base/collections/maps.ts';
-import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { fetch } from '../../protocol/apis/fetch.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { getOrCreate } from '../../common/base/collections/maps.ts';
+import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
+import { fetch } from '../../common/protocol/apis/fetch.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { RequestBody, ResponseBody } from '../api-types.ts';
 import { ISOLATION_LEVELS } from '../list-offsets.ts';
 import type { TopicInfo } from '../metadata-cache.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type BatchSpec, buildBatch } from '../../records/builder.ts';
-import { ControlType, controlKey, endTransactionValue } from '../../records/control.ts';
+import { type BatchSpec, buildBatch } from '../../common/records/builder.ts';
+import { ControlType, controlKey, endTransactionValue } from '../../common/records/control.ts';
 import { type AbortedTransaction, splitFetch } from './fetched-batch.ts';
 
 const EVERYTHING = { from: 0, before: Infinity };

@@ -3,15 +3,20 @@
  * there that have space in the buffer. Every change that may allow another request calls `wakeUp`, and
  * one pass at the end of the event-loop turn sends all requests that are due.
  */
-
-import type { Timer } from '../../base/clock.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { backoffMs, withTimeout } from '../../base/scheduling/waiting.ts';
-import { type BrokerId, type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
-import type { Uuid } from '../../base/uuid.ts';
-import { fetch } from '../../protocol/apis/fetch.ts';
-import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
-import type { CorruptRecords } from '../../records/corrupt-records.ts';
+import type { Timer } from '../../common/base/clock.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { backoffMs, withTimeout } from '../../common/base/scheduling/waiting.ts';
+import {
+  type BrokerId,
+  type LeaderEpoch,
+  type Offset,
+  partitionName,
+  type TopicPartition,
+} from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import { fetch } from '../../common/protocol/apis/fetch.ts';
+import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
+import type { CorruptRecords } from '../../common/records/corrupt-records.ts';
 import type { Cluster } from '../cluster.ts';
 import { asSluiceError, brokerError, clientClosed, isUnknownTopic, mayRetry, PartitionError } from '../errors.ts';
 import { listOffsets } from '../list-offsets.ts';

@@ -4,11 +4,11 @@
  * producers write before the consumer notices the partition. If the id of a topic has changed, the topic was
  * deleted and created again.
  */
-import { SluiceError } from '../../base/errors.ts';
-import { retry } from '../../base/scheduling/retry.ts';
-import type { TopicPartition } from '../../base/units.ts';
-import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { retry } from '../../common/base/scheduling/retry.ts';
+import type { TopicPartition } from '../../common/base/units.ts';
+import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { aborted, brokerError, mayRetry } from '../errors.ts';
 import type { MetadataResponse } from '../metadata-cache.ts';

@@ -1,6 +1,6 @@
 /** Joins the batches of one partition in a fetch response, for programs that expect one batch per response. */
-import type { LeaderEpoch, Offset, TopicPartition } from '../../base/units.ts';
-import * as batch from '../../records/batch.ts';
+import type { LeaderEpoch, Offset, TopicPartition } from '../../common/base/units.ts';
+import * as batch from '../../common/records/batch.ts';
 import { type ConsumedRecord, FetchedBatch, type FetchedBytes, type SplitFetch } from './fetched-batch.ts';
 
 /** Limits the memory for the records of a joined batch, whose size is unknown before decompression. */

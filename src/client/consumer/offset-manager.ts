@@ -1,9 +1,9 @@
 /** Commits offsets, and finds the offsets at which partitions start. */
 
-import type { Timer } from '../../base/clock.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { Timer } from '../../common/base/clock.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import type { CoordinatorLink } from '../coordinator-link.ts';
 import { asSluiceError, brokerError, isUnknownTopic, mayRetry, permanentBrokerError } from '../errors.ts';

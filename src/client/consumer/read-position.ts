@@ -1,5 +1,5 @@
-import type { BrokerId, LeaderEpoch, Offset, TopicPartition } from '../../base/units.ts';
-import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import type { BrokerId, LeaderEpoch, Offset, TopicPartition } from '../../common/base/units.ts';
+import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 
 /** How far a partition has been fetched. Only the fetcher changes it, except for `paused` and `isHeld`. */

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { test } from 'node:test';
-import { SluiceError } from '../../base/errors.ts';
-import { fetch } from '../../protocol/apis/fetch.ts';
-import { listOffsets } from '../../protocol/apis/list-offsets.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import { buildBatch } from '../../records/builder.ts';
-import { CODECS } from '../../records/compression/codecs.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { fetch } from '../../common/protocol/apis/fetch.ts';
+import { listOffsets } from '../../common/protocol/apis/list-offsets.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { buildBatch } from '../../common/records/builder.ts';
+import { CODECS } from '../../common/records/compression/codecs.ts';
 import { Cluster } from '../cluster.ts';
 import { ScriptedBroker } from '../scripted-broker.test-support.ts';
 import type { ReaderOptions } from './options.ts';

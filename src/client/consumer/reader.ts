@@ -2,10 +2,10 @@
  * Reads partitions without a group and without commits. Iterate once, either over records or over batches, which is
  * faster.
  */
-import { SluiceError } from '../../base/errors.ts';
-import { onAbort } from '../../base/scheduling/waiting.ts';
-import type { Offset, TopicPartition } from '../../base/units.ts';
-import { CorruptRecords } from '../../records/corrupt-records.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { onAbort } from '../../common/base/scheduling/waiting.ts';
+import type { Offset, TopicPartition } from '../../common/base/units.ts';
+import { CorruptRecords } from '../../common/records/corrupt-records.ts';
 import type { Cluster } from '../cluster.ts';
 import { aborted } from '../errors.ts';
 import type { ConsumedRecord, FetchedBatch } from './fetched-batch.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
+import { SimulatedClock } from '../../common/base/simulated-clock.test-support.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import type { Fetcher } from './fetcher.ts';
 import { RecordDelivery } from './record-delivery.ts';

@@ -2,10 +2,10 @@
  * Delivers fetched batches to the program, whole or record by record. Tracks what the program is processing, and
  * since when.
  */
-import type { Clock } from '../../base/clock.ts';
-import type { Offset } from '../../base/units.ts';
-import { CorruptRecords } from '../../records/corrupt-records.ts';
-import type { RecordCursor } from '../../records/record-cursor.ts';
+import type { Clock } from '../../common/base/clock.ts';
+import type { Offset } from '../../common/base/units.ts';
+import { CorruptRecords } from '../../common/records/corrupt-records.ts';
+import type { RecordCursor } from '../../common/records/record-cursor.ts';
 import {
   type AssignedPartition,
   type AssignedPartitions,

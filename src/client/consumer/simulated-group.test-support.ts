@@ -1,17 +1,17 @@
 /** Simulates partition logs and one group coordinator, as far as tests of the consumer need them. */
-import { consumerGroupHeartbeat } from '../../protocol/apis/consumer-group-heartbeat.ts';
-import { type FetchRequest, fetch } from '../../protocol/apis/fetch.ts';
-import { heartbeat } from '../../protocol/apis/heartbeat.ts';
-import { joinGroup } from '../../protocol/apis/join-group.ts';
-import { leaveGroup } from '../../protocol/apis/leave-group.ts';
-import { listOffsets } from '../../protocol/apis/list-offsets.ts';
-import { offsetCommit } from '../../protocol/apis/offset-commit.ts';
-import { offsetFetch } from '../../protocol/apis/offset-fetch.ts';
-import { offsetForLeaderEpoch } from '../../protocol/apis/offset-for-leader-epoch.ts';
-import { syncGroup } from '../../protocol/apis/sync-group.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import * as batch from '../../records/batch.ts';
-import { buildBatch } from '../../records/builder.ts';
+import { consumerGroupHeartbeat } from '../../common/protocol/apis/consumer-group-heartbeat.ts';
+import { type FetchRequest, fetch } from '../../common/protocol/apis/fetch.ts';
+import { heartbeat } from '../../common/protocol/apis/heartbeat.ts';
+import { joinGroup } from '../../common/protocol/apis/join-group.ts';
+import { leaveGroup } from '../../common/protocol/apis/leave-group.ts';
+import { listOffsets } from '../../common/protocol/apis/list-offsets.ts';
+import { offsetCommit } from '../../common/protocol/apis/offset-commit.ts';
+import { offsetFetch } from '../../common/protocol/apis/offset-fetch.ts';
+import { offsetForLeaderEpoch } from '../../common/protocol/apis/offset-for-leader-epoch.ts';
+import { syncGroup } from '../../common/protocol/apis/sync-group.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import * as batch from '../../common/records/batch.ts';
+import { buildBatch } from '../../common/records/builder.ts';
 import type { SimulatedBrokers } from '../simulated-brokers.test-support.ts';
 
 const POLL_MS = 500;

@@ -1,5 +1,5 @@
 /** Start positions and reset policies, and the offsets that they stand for at the moment. */
-import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
+import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
 import type { Cluster } from '../cluster.ts';
 import { type ListOffsetsSettings, listOffsets, listOffsetsAt } from '../list-offsets.ts';
 

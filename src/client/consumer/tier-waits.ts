@@ -2,10 +2,10 @@
  * Tells records that are gone from records that are in tiered storage. A broker responds without records both if compaction has
  * removed the last ones and if its object store is slow or away.
  */
-import { SluiceError } from '../../base/errors.ts';
-import { type BrokerId, type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
-import { listOffsets } from '../../protocol/apis/list-offsets.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { type BrokerId, type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import { listOffsets } from '../../common/protocol/apis/list-offsets.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { PartitionError } from '../errors.ts';
 import { groupByTopic } from '../group-by-topic.ts';

@@ -3,9 +3,9 @@
  * The new leader returns where the epoch of these records ends in its log. One request per broker covers all
  * partitions.
  */
-import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
-import { offsetForLeaderEpoch } from '../../protocol/apis/offset-for-leader-epoch.ts';
-import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
+import type { BrokerId, LeaderEpoch, Offset } from '../../common/base/units.ts';
+import { offsetForLeaderEpoch } from '../../common/protocol/apis/offset-for-leader-epoch.ts';
+import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { mayRetry } from '../errors.ts';
 import type { FetchTarget } from './fetch-request.ts';

@@ -1,13 +1,13 @@
 /** Timeouts of records that cannot be delivered, on simulated time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SluiceError } from '../../base/errors.ts';
-import { initProducerId } from '../../protocol/apis/init-producer-id.ts';
-import { metadata } from '../../protocol/apis/metadata.ts';
-import { produce } from '../../protocol/apis/produce.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import * as batch from '../../records/batch.ts';
-import { readRecords } from '../../records/reader.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { initProducerId } from '../../common/protocol/apis/init-producer-id.ts';
+import { metadata } from '../../common/protocol/apis/metadata.ts';
+import { produce } from '../../common/protocol/apis/produce.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import * as batch from '../../common/records/batch.ts';
+import { readRecords } from '../../common/records/reader.ts';
 import { Cluster } from '../cluster.ts';
 import type { ClusterOptions } from '../options.ts';
 import { type Failure, SimulatedBrokers } from '../simulated-brokers.test-support.ts';

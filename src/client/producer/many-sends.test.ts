@@ -1,9 +1,9 @@
 /** A program that sends many records without waiting for any. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth } from '../../base/random-tests.test-support.ts';
-import { initProducerId } from '../../protocol/apis/init-producer-id.ts';
-import { produce } from '../../protocol/apis/produce.ts';
+import { atDepth } from '../../common/base/random-tests.test-support.ts';
+import { initProducerId } from '../../common/protocol/apis/init-producer-id.ts';
+import { produce } from '../../common/protocol/apis/produce.ts';
 import { Cluster } from '../cluster.ts';
 import { SimulatedBrokers } from '../simulated-brokers.test-support.ts';
 import { Producer } from './producer.ts';

@@ -2,9 +2,9 @@
  * The batches of one partition in the order of their records. A batch that has to be sent again returns to its place, so that
  * no later batch is sent before it.
  */
-import type { SluiceError } from '../../base/errors.ts';
-import type { BrokerId } from '../../base/units.ts';
-import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
+import type { SluiceError } from '../../common/base/errors.ts';
+import type { BrokerId } from '../../common/base/units.ts';
+import { BATCH_HEADER_BYTES } from '../../common/records/batch.ts';
 import type { BatchBuffers } from './batch-buffers.ts';
 import type { ResolvedProducerOptions } from './options.ts';
 import { NO_SEQUENCE, PendingBatch, type ProducerIdentity } from './pending-batch.ts';

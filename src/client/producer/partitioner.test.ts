@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../base/random.ts';
-import { murmur2, partitionOfKey } from '../../records/murmur2.ts';
+import { seededRandom } from '../../common/base/random.ts';
+import { murmur2, partitionOfKey } from '../../common/records/murmur2.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import { choosePartitioner, defaultPartitioner, roundRobinPartitioner } from './partitioner.ts';
 

@@ -1,7 +1,7 @@
 /** Partitioners choose the partition of records that name none. */
 import { crc32 } from 'node:zlib';
-import type { Random } from '../../base/random.ts';
-import { partitionOfKey } from '../../records/murmur2.ts';
+import type { Random } from '../../common/base/random.ts';
+import { partitionOfKey } from '../../common/records/murmur2.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 
 /** Returns the number of a partition of the topic. Called for every record that names no partition. */

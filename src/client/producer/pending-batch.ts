@@ -1,12 +1,12 @@
 /** A batch of records for one partition. It is open for records at first, then closed and sent, then settled. */
 
-import { assert } from '../../base/assert.ts';
-import type { Int64 } from '../../base/bytes/int64.ts';
-import type { SluiceError } from '../../base/errors.ts';
-import type { Offset, ProducerId, Timestamp } from '../../base/units.ts';
-import { BatchWriter, type NewHeader } from '../../records/builder.ts';
-import { setProducer } from '../../records/patch-batch.ts';
-import { openRecords, viewRecord } from '../../records/reader.ts';
+import { assert } from '../../common/base/assert.ts';
+import type { Int64 } from '../../common/base/bytes/int64.ts';
+import type { SluiceError } from '../../common/base/errors.ts';
+import type { Offset, ProducerId, Timestamp } from '../../common/base/units.ts';
+import { BatchWriter, type NewHeader } from '../../common/records/builder.ts';
+import { setProducer } from '../../common/records/patch-batch.ts';
+import { openRecords, viewRecord } from '../../common/records/reader.ts';
 import type { ExternalCodec, FindCodec } from '../external-codec.ts';
 import type { BatchBuffers } from './batch-buffers.ts';
 import type { RecordUnit } from './producer-record.ts';

@@ -1,7 +1,7 @@
 /** Produce requests, and the interpretation of their responses. */
-import { ZERO_UUID } from '../../base/uuid.ts';
-import { produce } from '../../protocol/apis/produce.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { ZERO_UUID } from '../../common/base/uuid.ts';
+import { produce } from '../../common/protocol/apis/produce.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { RequestBody, ResponseBody } from '../api-types.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import type { ResolvedProducerOptions } from './options.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { initProducerId } from '../../protocol/apis/init-producer-id.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { initProducerId } from '../../common/protocol/apis/init-producer-id.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { Cluster } from '../cluster.ts';
 import { ScriptedBroker } from '../scripted-broker.test-support.ts';
 import { EPOCH_TRANSITIONS, type EpochEvent, type EpochState, ProducerEpoch } from './producer-epoch.ts';

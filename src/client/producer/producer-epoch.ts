@@ -3,10 +3,10 @@
  * start from 0 in each epoch. A producer without transactions increases its epoch itself (KIP-360). A transactional producer
  * gets each epoch from its coordinator.
  */
-import { assert } from '../../base/assert.ts';
-import type { SluiceError } from '../../base/errors.ts';
-import { initProducerId } from '../../protocol/apis/init-producer-id.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { assert } from '../../common/base/assert.ts';
+import type { SluiceError } from '../../common/base/errors.ts';
+import { initProducerId } from '../../common/protocol/apis/init-producer-id.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import type { ProducerIdentity } from './pending-batch.ts';

@@ -1,9 +1,9 @@
 /** Records to send. A record is checked and measured before the buffer accepts it. */
-import type { Int64 } from '../../base/bytes/int64.ts';
-import { SluiceError } from '../../base/errors.ts';
-import type { Timestamp } from '../../base/units.ts';
-import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
-import { maxRecordBytesOf, type NewHeader, type NewRecord } from '../../records/builder.ts';
+import type { Int64 } from '../../common/base/bytes/int64.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import type { Timestamp } from '../../common/base/units.ts';
+import { BATCH_HEADER_BYTES } from '../../common/records/batch.ts';
+import { maxRecordBytesOf, type NewHeader, type NewRecord } from '../../common/records/builder.ts';
 import { shown } from '../arguments.ts';
 
 /** A record to send. Strings are sent as UTF-8. */

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SluiceError } from '../../base/errors.ts';
-import { seededRandom } from '../../base/random.ts';
-import { atDepth, freshSeed } from '../../base/random-tests.test-support.ts';
-import { until } from '../../base/until.test-support.ts';
-import { produce } from '../../protocol/apis/produce.ts';
-import { CODECS } from '../../records/compression/codecs.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { seededRandom } from '../../common/base/random.ts';
+import { atDepth, freshSeed } from '../../common/base/random-tests.test-support.ts';
+import { until } from '../../common/base/until.test-support.ts';
+import { produce } from '../../common/protocol/apis/produce.ts';
+import { CODECS } from '../../common/records/compression/codecs.ts';
 import { Cluster } from '../cluster.ts';
 import { ScriptedBroker } from '../scripted-broker.test-support.ts';
 import type { ProducerOptions } from './options.ts';

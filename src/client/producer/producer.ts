@@ -2,13 +2,12 @@
  * Sends records. `send` returns a promise for each record. `write` is cheaper and returns none: it returns false when the buffer
  * is full, `drained` waits for space, and `flush` waits for all records and reports failures.
  */
-
-import type { Int64 } from '../../base/bytes/int64.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { onAbort } from '../../base/scheduling/waiting.ts';
-import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import { requireCodec } from '../../records/compression/codecs.ts';
+import type { Int64 } from '../../common/base/bytes/int64.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { onAbort } from '../../common/base/scheduling/waiting.ts';
+import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { requireCodec } from '../../common/records/compression/codecs.ts';
 import { shown } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { aborted, asSluiceError, clientClosed, mayRetry, permanentBrokerError } from '../errors.ts';

@@ -1,6 +1,6 @@
 /** The loop that processes the records of a consumer exactly once: each batch in a transaction, together with its offsets. */
-import { SluiceError } from '../../base/errors.ts';
-import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { backoffMs, sleep } from '../../common/base/scheduling/waiting.ts';
 import type { Cluster } from '../cluster.ts';
 import { aborted } from '../errors.ts';
 import type { TransactionalConsumer, Transactions } from './transactions.ts';

@@ -2,13 +2,13 @@
  * Partition logs for a scripted broker. They check sequence numbers like a real leader, and fail as a seed
  * determines.
  */
-import type { Random } from '../../base/random.ts';
-import { initProducerId } from '../../protocol/apis/init-producer-id.ts';
-import { produce } from '../../protocol/apis/produce.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import * as batch from '../../records/batch.ts';
-import { readRecords } from '../../records/reader.ts';
-import { validateBatches } from '../../records/validate.ts';
+import type { Random } from '../../common/base/random.ts';
+import { initProducerId } from '../../common/protocol/apis/init-producer-id.ts';
+import { produce } from '../../common/protocol/apis/produce.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import * as batch from '../../common/records/batch.ts';
+import { readRecords } from '../../common/records/reader.ts';
+import { validateBatches } from '../../common/records/validate.ts';
 import type { ScriptedBroker } from '../scripted-broker.test-support.ts';
 
 /**

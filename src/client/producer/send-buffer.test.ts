@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { SluiceError } from '../../base/errors.ts';
-import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
+import type { SluiceError } from '../../common/base/errors.ts';
+import { SimulatedClock } from '../../common/base/simulated-clock.test-support.ts';
 import { SendBuffer } from './send-buffer.ts';
 
 function setUp(limitBytes = 10) {

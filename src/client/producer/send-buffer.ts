@@ -2,9 +2,9 @@
  * Limits the memory of records that are not acknowledged yet. Callers wait for space in the order in which they came, each for a
  * limited time. This class only counts bytes.
  */
-import type { Clock, Timer } from '../../base/clock.ts';
-import { Fifo } from '../../base/collections/fifo.ts';
-import { SluiceError } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../common/base/clock.ts';
+import { Fifo } from '../../common/base/collections/fifo.ts';
+import { SluiceError } from '../../common/base/errors.ts';
 
 /** Called once, either with undefined when there is space, or with an error. */
 export type SpaceListener = (error: SluiceError | undefined) => void;

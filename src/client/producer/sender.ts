@@ -6,13 +6,12 @@
  * a batch fails permanently, its sequence numbers are missing on the broker. The producer then retries the batches that may have
  * been written until the broker has said whether they were, and continues with the next epoch of its producer id (KIP-360).
  */
-
-import type { Timer } from '../../base/clock.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { backoffMs } from '../../base/scheduling/waiting.ts';
-import type { BrokerId } from '../../base/units.ts';
-import { produce } from '../../protocol/apis/produce.ts';
-import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
+import type { Timer } from '../../common/base/clock.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { backoffMs } from '../../common/base/scheduling/waiting.ts';
+import type { BrokerId } from '../../common/base/units.ts';
+import { produce } from '../../common/protocol/apis/produce.ts';
+import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
 import { formatEndpoint } from '../bootstrap.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';

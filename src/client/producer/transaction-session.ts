@@ -5,18 +5,17 @@
  * With version 2 of the transaction protocol (KIP-890), brokers add partitions when the producer writes to them, and each
  * transaction has its own epoch. Clusters below Kafka 4.0 have neither.
  */
-
-import { SluiceError } from '../../base/errors.ts';
-import { exactOffsetOf } from '../../base/exact-values.ts';
-import { partitionName } from '../../base/units.ts';
-import { addOffsetsToTxn } from '../../protocol/apis/add-offsets-to-txn.ts';
-import { addPartitionsToTxn } from '../../protocol/apis/add-partitions-to-txn.ts';
-import { endTxn } from '../../protocol/apis/end-txn.ts';
-import { initProducerId } from '../../protocol/apis/init-producer-id.ts';
-import { produce } from '../../protocol/apis/produce.ts';
-import { txnOffsetCommit } from '../../protocol/apis/txn-offset-commit.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import type { Api, DecodedFields, EncodableFields, Fields } from '../../protocol/schema.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { exactOffsetOf } from '../../common/base/exact-values.ts';
+import { partitionName } from '../../common/base/units.ts';
+import { addOffsetsToTxn } from '../../common/protocol/apis/add-offsets-to-txn.ts';
+import { addPartitionsToTxn } from '../../common/protocol/apis/add-partitions-to-txn.ts';
+import { endTxn } from '../../common/protocol/apis/end-txn.ts';
+import { initProducerId } from '../../common/protocol/apis/init-producer-id.ts';
+import { produce } from '../../common/protocol/apis/produce.ts';
+import { txnOffsetCommit } from '../../common/protocol/apis/txn-offset-commit.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import type { Api, DecodedFields, EncodableFields, Fields } from '../../common/protocol/schema.ts';
 import type { BrokerConnection, RequestOptions } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import type { OffsetToCommit } from '../consumer/group/committed-offsets.ts';

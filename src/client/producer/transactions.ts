@@ -1,6 +1,6 @@
 /** Runs the transactions of a producer, one after the other. */
-import type { Clock } from '../../base/clock.ts';
-import { SluiceError } from '../../base/errors.ts';
+import type { Clock } from '../../common/base/clock.ts';
+import { SluiceError } from '../../common/base/errors.ts';
 import type { Cluster } from '../cluster.ts';
 import { aborted } from '../errors.ts';
 import type { Sender } from './sender.ts';

@@ -1,6 +1,6 @@
 /** The consumer as programs use it, with typed keys and values and `bigint` offsets. `consumer/consumer.ts` does the work. */
-import { SluiceError } from '../../base/errors.ts';
-import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
 import {
   callback as aFunction,
   anObject,

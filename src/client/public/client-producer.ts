@@ -1,8 +1,8 @@
 /** The producer as programs use it, with typed keys and values and `bigint` offsets. `producer/producer.ts` does the work. */
 
-import { SluiceError } from '../../base/errors.ts';
-import { exactTimestampOf } from '../../base/exact-values.ts';
-import type { Timestamp } from '../../base/units.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { exactTimestampOf } from '../../common/base/exact-values.ts';
+import type { Timestamp } from '../../common/base/units.ts';
 import {
   abortSignal,
   callback as aFunction,

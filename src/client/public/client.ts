@@ -2,7 +2,7 @@
  * The entry point: a program has one client per cluster. Producers, consumers and admin share its connections and metadata.
  * A connection is opened when it is first needed.
  */
-import { withTimeout } from '../../base/scheduling/waiting.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { Admin } from '../admin/admin.ts';
 import { anObject, atLeast, checked, fields, optional, text } from '../arguments.ts';
 import { Cluster } from '../cluster.ts';

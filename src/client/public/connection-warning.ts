@@ -1,6 +1,6 @@
 /** Consumers retry without end, so a program with a wrong address or without its login would wait in silence. */
-import type { Clock } from '../../base/clock.ts';
-import { messageOf } from '../../base/errors.ts';
+import type { Clock } from '../../common/base/clock.ts';
+import { messageOf } from '../../common/base/errors.ts';
 
 /** A broker that starts together with the program causes no warning. */
 const WARN_AFTER_MS = 5000;

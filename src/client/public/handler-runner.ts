@@ -6,12 +6,11 @@
  * `kafkajs/batch-runner.ts` is the loop for programs of kafkajs. Here the consumer tracks and commits the processed records;
  * there the handler gets whole batches and decides itself which offsets are processed.
  */
-
-import { assert } from '../../base/assert.ts';
-import { messageOf, SluiceError } from '../../base/errors.ts';
-import { exactTimestampOf } from '../../base/exact-values.ts';
-import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
-import type { Offset } from '../../base/units.ts';
+import { assert } from '../../common/base/assert.ts';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { exactTimestampOf } from '../../common/base/exact-values.ts';
+import { backoffMs, sleep } from '../../common/base/scheduling/waiting.ts';
+import type { Offset } from '../../common/base/units.ts';
 import { callback as aFunction, fields, text, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Consumer } from '../consumer/consumer.ts';

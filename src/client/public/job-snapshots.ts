@@ -2,7 +2,7 @@
  * A job waits for the code and the setup of its queue, and meanwhile the program may reuse its objects for the next job.
  * Invalid arguments pass unchanged, because the queue reports them.
  */
-import { isObject } from '../../base/collections/values.ts';
+import { isObject } from '../../common/base/collections/values.ts';
 import type { NewJob } from '../queue/queue.ts';
 import { copyValue } from '../schemas/copy-value.ts';
 import type { Serializer } from './serializers.ts';

@@ -1,6 +1,6 @@
 /** Batches as programs see them. */
-import { codecName } from '../../records/compression/codecs.ts';
-import { CorruptRecords } from '../../records/corrupt-records.ts';
+import { codecName } from '../../common/records/compression/codecs.ts';
+import { CorruptRecords } from '../../common/records/corrupt-records.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
 import { corruptBatchError } from '../consumer/fetcher.ts';
 import { type Deserializers, ReceivedRecord } from './received-record.ts';

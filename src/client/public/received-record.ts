@@ -2,10 +2,10 @@
  * Records as programs see them. Key, value and offset are own properties, because comparisons, spreading and cloning see no
  * others. A program's deserializer runs at the first access, and only then.
  */
-import { exactTimestampOf, timestampFields } from '../../base/exact-values.ts';
-import type { LeaderEpoch, Timestamp } from '../../base/units.ts';
-import { type RecordHeader, viewHeaders } from '../../records/reader.ts';
-import type { RecordCursor } from '../../records/record-cursor.ts';
+import { exactTimestampOf, timestampFields } from '../../common/base/exact-values.ts';
+import type { LeaderEpoch, Timestamp } from '../../common/base/units.ts';
+import { type RecordHeader, viewHeaders } from '../../common/records/reader.ts';
+import type { RecordCursor } from '../../common/records/record-cursor.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
 import { buffer, type Deserializer, deserialized, parseJson, string } from './serializers.ts';
 

@@ -1,8 +1,8 @@
 /** Serializers translate between the values of a program and the bytes of keys and values. Null stays null. */
 
-import type { SluiceErrorCode } from '../../base/error-codes.ts';
-import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { RecordHeader } from '../../records/reader.ts';
+import type { SluiceErrorCode } from '../../common/base/error-codes.ts';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import type { RecordHeader } from '../../common/records/reader.ts';
 import { callback, checked, fields } from '../arguments.ts';
 import { newJsonWriter } from './json-text.ts';
 

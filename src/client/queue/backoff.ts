@@ -1,6 +1,6 @@
 /** The defaults of the pauses between attempts, for a queue and for a single job. */
 
-import { DEFAULT_BACKOFF } from '../../config/queues.ts';
+import { DEFAULT_BACKOFF } from '../../common/config-names/queues.ts';
 import type { Backoff } from './queue.ts';
 
 export function completeBackoff(backoff: number | Backoff = DEFAULT_BACKOFF): Required<Backoff> {

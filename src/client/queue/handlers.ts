@@ -1,5 +1,5 @@
 /** Chooses the handler of a job by its name. */
-import { isObject } from '../../base/collections/values.ts';
+import { isObject } from '../../common/base/collections/values.ts';
 import { callback, checked, mapOf } from '../arguments.ts';
 import type { JobHandler } from './queue.ts';
 

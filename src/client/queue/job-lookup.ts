@@ -1,8 +1,8 @@
 /** Finds, lists and cancels the jobs of a queue. */
 
-import { MAX_JOBS_PER_REQUEST } from '../../protocol/apis/job-limits.ts';
-import { type DescribedJob, JobAction, JobState } from '../../protocol/apis/sluice-jobs.ts';
-import { jobHeadersOf, positionOf } from '../../records/job-headers.ts';
+import { MAX_JOBS_PER_REQUEST } from '../../common/protocol/apis/job-limits.ts';
+import { type DescribedJob, JobAction, JobState } from '../../common/protocol/apis/sluice-jobs.ts';
+import { jobHeadersOf, positionOf } from '../../common/records/job-headers.ts';
 import { anObject, checked, checkOptions, must, oneOf } from '../arguments.ts';
 import { FetchedBatch } from '../consumer/fetched-batch.ts';
 import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';

@@ -1,7 +1,7 @@
 /** The producer of a queue. It produces jobs without an id like any record, and gives the others to `UniqueJobs`. */
-import { Fifo } from '../../base/collections/fifo.ts';
-import { withTimeout } from '../../base/scheduling/waiting.ts';
-import { JOB_ID_HEADER } from '../../records/job-headers.ts';
+import { Fifo } from '../../common/base/collections/fifo.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
+import { JOB_ID_HEADER } from '../../common/records/job-headers.ts';
 import type { Cluster } from '../cluster.ts';
 import { type ProducerOptions, resolveProducerOptions } from '../producer/options.ts';
 import { type DeliveryCallback, Producer, type ProducerCloseOptions } from '../producer/producer.ts';

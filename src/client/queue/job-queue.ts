@@ -1,7 +1,7 @@
 /** A queue: a producer for its jobs, its workers, and the setup that both wait for. */
-import { SluiceError } from '../../base/errors.ts';
-import { onAbort, withTimeout } from '../../base/scheduling/waiting.ts';
-import type { Uuid } from '../../base/uuid.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { onAbort, withTimeout } from '../../common/base/scheduling/waiting.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
 import { unlessAborted } from '../abort.ts';
 import { abortSignal, anObject, atLeast, checked, checkOptions, fields, iterable, optional } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';

@@ -1,21 +1,21 @@
 /** Checks a new job, and turns its options into the headers of its record. */
-import type { Clock } from '../../base/clock.ts';
-import { parseDate } from '../../base/text/parse-date.ts';
-import type { Timestamp } from '../../base/units.ts';
-import { MAX_PAUSE_MS } from '../../protocol/apis/delivery-failure.ts';
+import type { Clock } from '../../common/base/clock.ts';
+import { parseDate } from '../../common/base/text/parse-date.ts';
+import type { Timestamp } from '../../common/base/units.ts';
+import { MAX_PAUSE_MS } from '../../common/protocol/apis/delivery-failure.ts';
 import {
   FIRST_PRIORITY,
   LAST_PRIORITY,
   MAX_ATTEMPTS,
   MAX_BACKOFF_MULTIPLIER,
   MAX_JOB_ID_BYTES,
-} from '../../protocol/apis/job-limits.ts';
+} from '../../common/protocol/apis/job-limits.ts';
 import {
   DELAYED_OFFSET_HEADER,
   DELAYED_UNTIL_HEADER,
   DELIVER_AT_HEADER,
   deliveryTimeProblem,
-} from '../../records/delivery-time.ts';
+} from '../../common/records/delivery-time.ts';
 import {
   formatBackoff,
   JOB_ADDED_HEADER,
@@ -26,7 +26,7 @@ import {
   JOB_NAME_HEADER,
   JOB_PRIORITY_HEADER,
   positionOf,
-} from '../../records/job-headers.ts';
+} from '../../common/records/job-headers.ts';
 import { anObject, type Check, checked, checkOptions, either, fields, must, text } from '../arguments.ts';
 import { invalidOption } from '../errors.ts';
 import type { ProducerRecord } from '../producer/producer-record.ts';

@@ -1,10 +1,10 @@
 /** Waits for jobs to finish. All calls for one partition share a request that waits, on a connection of its own. */
-import { getOrCreate } from '../../base/collections/maps.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { onAbort } from '../../base/scheduling/waiting.ts';
-import type { Offset } from '../../base/units.ts';
-import { MAX_JOBS_PER_REQUEST, MAX_RESULT_BYTES } from '../../protocol/apis/job-limits.ts';
-import { type DescribedJob, JobAction } from '../../protocol/apis/sluice-jobs.ts';
+import { getOrCreate } from '../../common/base/collections/maps.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { onAbort } from '../../common/base/scheduling/waiting.ts';
+import type { Offset } from '../../common/base/units.ts';
+import { MAX_JOBS_PER_REQUEST, MAX_RESULT_BYTES } from '../../common/protocol/apis/job-limits.ts';
+import { type DescribedJob, JobAction } from '../../common/protocol/apis/sluice-jobs.ts';
 import { unlessAborted } from '../abort.ts';
 import { type BrokerConnection, ping } from '../broker-connection.ts';
 import { aborted, clientClosed, mayRetry } from '../errors.ts';

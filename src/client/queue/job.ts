@@ -1,9 +1,9 @@
 /** A job as its handler sees it. */
-import type { Timestamp } from '../../base/units.ts';
-import { MAX_PROGRESS_BYTES } from '../../protocol/apis/job-limits.ts';
-import { DELAYED_OFFSET_HEADER, DELAYED_UNTIL_HEADER, DELIVER_AT_HEADER } from '../../records/delivery-time.ts';
-import { JOB_HEADER_PREFIX, type JobHeaders } from '../../records/job-headers.ts';
-import type { RecordHeader } from '../../records/reader.ts';
+import type { Timestamp } from '../../common/base/units.ts';
+import { MAX_PROGRESS_BYTES } from '../../common/protocol/apis/job-limits.ts';
+import { DELAYED_OFFSET_HEADER, DELAYED_UNTIL_HEADER, DELIVER_AT_HEADER } from '../../common/records/delivery-time.ts';
+import { JOB_HEADER_PREFIX, type JobHeaders } from '../../common/records/job-headers.ts';
+import type { RecordHeader } from '../../common/records/reader.ts';
 import { atLeast, checked, fields, must } from '../arguments.ts';
 import type { ReceivedRecord } from '../public/received-record.ts';
 import { needsSluice } from '../share/broker-support.ts';

@@ -3,10 +3,15 @@
  * What an option asks for is either done or an error. What is only a default is
  * done if the user has the right, and otherwise a warning.
  */
-import { SluiceError } from '../../base/errors.ts';
-import { withTimeout } from '../../base/scheduling/waiting.ts';
-import { DEAD_LETTER_TOPIC_CONFIG, isSameValue, QUEUE_CONFIG, TAKES_DEAD_LETTERS_CONFIG } from '../../config/queues.ts';
-import { describeConfigs as describeApi } from '../../protocol/apis/describe-configs.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
+import {
+  DEAD_LETTER_TOPIC_CONFIG,
+  isSameValue,
+  QUEUE_CONFIG,
+  TAKES_DEAD_LETTERS_CONFIG,
+} from '../../common/config-names/queues.ts';
+import { describeConfigs as describeApi } from '../../common/protocol/apis/describe-configs.ts';
 import {
   alterConfigs,
   type ConfigEntry,

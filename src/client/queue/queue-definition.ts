@@ -1,8 +1,8 @@
 /** Sends SluiceDefineQueue. */
-import { sleep, withTimeout } from '../../base/scheduling/waiting.ts';
-import { sluiceDefineQueue } from '../../protocol/apis/sluice-define-queue.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import type { Encodable } from '../../protocol/schema.ts';
+import { sleep, withTimeout } from '../../common/base/scheduling/waiting.ts';
+import { sluiceDefineQueue } from '../../common/protocol/apis/sluice-define-queue.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import type { Encodable } from '../../common/protocol/schema.ts';
 import { withController } from '../admin/with-controller.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';

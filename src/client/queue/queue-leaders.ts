@@ -1,7 +1,7 @@
 /** Requests to the leaders of a queue's partitions. */
-import { SluiceError } from '../../base/errors.ts';
-import { type SluiceJobsResponse, sluiceJobs } from '../../protocol/apis/sluice-jobs.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { type SluiceJobsResponse, sluiceJobs } from '../../common/protocol/apis/sluice-jobs.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { RequestBody } from '../api-types.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster, RetryingOptions } from '../cluster.ts';

@@ -1,6 +1,10 @@
 /** Checks the options of a queue, and translates them to configs. */
 
-import { DEAD_LETTER_TOPIC_CONFIG, DELIVERY_LIMIT_CONFIG, queueGroupDefaults } from '../../config/queues.ts';
+import {
+  DEAD_LETTER_TOPIC_CONFIG,
+  DELIVERY_LIMIT_CONFIG,
+  queueGroupDefaults,
+} from '../../common/config-names/queues.ts';
 import {
   abortSignal,
   anObject,

@@ -1,6 +1,6 @@
 /** Makes the topic a queue that the brokers know. If that is impossible, `PlainSetup` prepares a plain share group. */
-import { SluiceError } from '../../base/errors.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { mayReadTopic } from '../admin/queue-counts.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';

@@ -1,8 +1,8 @@
 /** Declares the schedules of a queue. The leader of its first partition keeps them, and adds their jobs. */
-import { SluiceError } from '../../base/errors.ts';
-import { MAX_SCHEDULE_BYTES, MIN_EVERY_MS } from '../../protocol/apis/job-limits.ts';
-import { JobAction } from '../../protocol/apis/sluice-jobs.ts';
-import { buildBatch } from '../../records/builder.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { MAX_SCHEDULE_BYTES, MIN_EVERY_MS } from '../../common/protocol/apis/job-limits.ts';
+import { JobAction } from '../../common/protocol/apis/sluice-jobs.ts';
+import { buildBatch } from '../../common/records/builder.ts';
 import { anObject, checked, checkOptions, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { invalidOption } from '../errors.ts';

@@ -1,6 +1,6 @@
-import { alterShareGroupOffsets } from '../../protocol/apis/alter-share-group-offsets.ts';
-import { describeShareGroupOffsets } from '../../protocol/apis/describe-share-group-offsets.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { alterShareGroupOffsets } from '../../common/protocol/apis/alter-share-group-offsets.ts';
+import { describeShareGroupOffsets } from '../../common/protocol/apis/describe-share-group-offsets.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { CoordinatorLink } from '../coordinator-link.ts';
 import { brokerError } from '../errors.ts';

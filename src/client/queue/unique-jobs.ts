@@ -3,17 +3,16 @@
  * The other partitions are asked first, because the id may be from a time when the topic had fewer. Leaders refuse a request
  * that counts other partitions than they do, so afterwards no client can add the id to its former partition.
  */
-
-import type { Timer } from '../../base/clock.ts';
-import { Fifo } from '../../base/collections/fifo.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { withTimeout } from '../../base/scheduling/waiting.ts';
-import { MAX_JOBS_PER_REQUEST } from '../../protocol/apis/job-limits.ts';
-import { type SluiceAddJobsResponse, sluiceAddJobs } from '../../protocol/apis/sluice-add-jobs.ts';
-import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
-import { BatchWriter, type NewRecord } from '../../records/builder.ts';
-import { DELIVER_AT_HEADER } from '../../records/delivery-time.ts';
-import { partitionOfKey } from '../../records/murmur2.ts';
+import type { Timer } from '../../common/base/clock.ts';
+import { Fifo } from '../../common/base/collections/fifo.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
+import { MAX_JOBS_PER_REQUEST } from '../../common/protocol/apis/job-limits.ts';
+import { type SluiceAddJobsResponse, sluiceAddJobs } from '../../common/protocol/apis/sluice-add-jobs.ts';
+import { BATCH_HEADER_BYTES } from '../../common/records/batch.ts';
+import { BatchWriter, type NewRecord } from '../../common/records/builder.ts';
+import { DELIVER_AT_HEADER } from '../../common/records/delivery-time.ts';
+import { partitionOfKey } from '../../common/records/murmur2.ts';
 import { asSluiceError, clientClosed, invalidOption, mayRetry } from '../errors.ts';
 import type { ResolvedProducerOptions } from '../producer/options.ts';
 import type { DeliveryCallback, Receipt } from '../producer/producer.ts';

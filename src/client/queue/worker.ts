@@ -1,9 +1,9 @@
 /** Runs the handler of a queue for the jobs that it acquires, and acknowledges each when the handler ends. */
-import type { Timer } from '../../base/clock.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { withTimeout } from '../../base/scheduling/waiting.ts';
-import { MAX_RESULT_BYTES } from '../../protocol/apis/job-limits.ts';
-import { jobHeadersOf } from '../../records/job-headers.ts';
+import type { Timer } from '../../common/base/clock.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
+import { MAX_RESULT_BYTES } from '../../common/protocol/apis/job-limits.ts';
+import { jobHeadersOf } from '../../common/records/job-headers.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';

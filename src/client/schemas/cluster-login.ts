@@ -1,6 +1,6 @@
 /** How a client logs in at the registry that its cluster runs itself. No other registry gets these credentials. */
-import { SluiceError } from '../../base/errors.ts';
-import { isLoopback } from '../../base/ip-address.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { isLoopback } from '../../common/base/ip-address.ts';
 import { tokenSource } from '../credentials.ts';
 import type { ClusterOptions } from '../options.ts';
 import type { RegistryAuth, RegistryOptions } from './registry-options.ts';

@@ -1,5 +1,5 @@
-import { withTimeout } from '../../base/scheduling/waiting.ts';
-import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
+import { sluiceQuery } from '../../common/protocol/apis/sluice-query.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 

@@ -1,10 +1,10 @@
 /** The generated code of protobuf-es and protobufjs in the options of `protobuf()`. */
-import { messageOf } from '../../base/errors.ts';
-import { loadPackage } from '../../base/process/load-package.ts';
-import type { ResolvedReference } from '../../schemas/format.ts';
-import { serializeDescriptor } from '../../schemas/protobuf/generated-code.ts';
-import { protobufFormat } from '../../schemas/protobuf/protobuf-format.ts';
-import { WELL_KNOWN_PATHS } from '../../schemas/protobuf/well-known.ts';
+import { messageOf } from '../../common/base/errors.ts';
+import { loadPackage } from '../../common/base/process/load-package.ts';
+import type { ResolvedReference } from '../../common/schemas/format.ts';
+import { serializeDescriptor } from '../../common/schemas/protobuf/generated-code.ts';
+import { protobufFormat } from '../../common/schemas/protobuf/protobuf-format.ts';
+import { WELL_KNOWN_PATHS } from '../../common/schemas/protobuf/well-known.ts';
 import { invalidOption } from '../errors.ts';
 import { isEsSchema, type ProtobufEsFile, type ProtobufEsSchema } from './protobuf-types.ts';
 import type { InlineReference, SerdeSettings } from './serdes.ts';

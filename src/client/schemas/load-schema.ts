@@ -1,7 +1,7 @@
 /** Parses schemas from a registry or from files, together with what they refer to. */
 
-import { BoundedMap } from '../../base/collections/bounded-map.ts';
-import { SluiceError } from '../../base/errors.ts';
+import { BoundedMap } from '../../common/base/collections/bounded-map.ts';
+import { SluiceError } from '../../common/base/errors.ts';
 import {
   type CodecOptions,
   checkSourceSize,
@@ -10,10 +10,10 @@ import {
   type ResolvedReference,
   type SchemaCodec,
   type SchemaSource,
-} from '../../schemas/format.ts';
-import { formatOf } from '../../schemas/formats.ts';
-import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
-import { rulesInUse } from '../../schemas/rules.ts';
+} from '../../common/schemas/format.ts';
+import { formatOf } from '../../common/schemas/formats.ts';
+import { DEFAULT_SCHEMA_LIMITS } from '../../common/schemas/limits.ts';
+import { rulesInUse } from '../../common/schemas/rules.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import type { SchemaFile, SchemaLookup, SchemaReference, SchemaText, SchemaTypeName } from './registry-types.ts';
 

@@ -1,5 +1,5 @@
 /** The registry that a cluster runs itself. */
-import { SluiceError } from '../../base/errors.ts';
+import { SluiceError } from '../../common/base/errors.ts';
 import type { Cluster } from '../cluster.ts';
 import { withClusterLogin } from './cluster-login.ts';
 import { findSchemaRegistry } from './find-registry.ts';

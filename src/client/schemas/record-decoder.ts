@@ -1,10 +1,10 @@
 /** Turns keys and values into JSON for people and filters, also those of internal topics. `sluice consume` and the console share it. */
-import { type Clock, systemClock } from '../../base/clock.ts';
-import { messageOf, type SluiceError } from '../../base/errors.ts';
-import type { RecordHeader } from '../../records/reader.ts';
-import { stringifyExactJson } from '../../schemas/exact-json.ts';
-import type { CodecOptions, SchemaCodec } from '../../schemas/format.ts';
-import { type Frame, payloadOf, readFrame, SCHEMA_ID_HEADERS } from '../../schemas/framing.ts';
+import { type Clock, systemClock } from '../../common/base/clock.ts';
+import { messageOf, type SluiceError } from '../../common/base/errors.ts';
+import type { RecordHeader } from '../../common/records/reader.ts';
+import { stringifyExactJson } from '../../common/schemas/exact-json.ts';
+import type { CodecOptions, SchemaCodec } from '../../common/schemas/format.ts';
+import { type Frame, payloadOf, readFrame, SCHEMA_ID_HEADERS } from '../../common/schemas/framing.ts';
 import { asSluiceError } from '../errors.ts';
 import { decodeInternalRecord, type InternalField } from './internal-topics/internal-topics.ts';
 import { type LoadedSchema, loadSchemaFiles } from './load-schema.ts';

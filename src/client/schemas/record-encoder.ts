@@ -1,9 +1,9 @@
 /** Turns JSON into keys and values. `sluice produce` and the console share it. */
-import { messageOf, SluiceError } from '../../base/errors.ts';
-import { type JsonValue, parseExactJson } from '../../schemas/exact-json.ts';
-import type { SchemaCodec } from '../../schemas/format.ts';
-import { SCHEMA_ID_HEADERS, type SchemaId, writeSchemaId } from '../../schemas/framing.ts';
-import { compileRules, type RuleCheck } from '../../schemas/rules.ts';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { type JsonValue, parseExactJson } from '../../common/schemas/exact-json.ts';
+import type { SchemaCodec } from '../../common/schemas/format.ts';
+import { SCHEMA_ID_HEADERS, type SchemaId, writeSchemaId } from '../../common/schemas/framing.ts';
+import { compileRules, type RuleCheck } from '../../common/schemas/rules.ts';
 import { type LoadedSchema, loadSchema, loadSchemaFiles } from './load-schema.ts';
 import type { FileSchema } from './record-decoder.ts';
 import type { SchemaLookup } from './registry-types.ts';

@@ -1,10 +1,10 @@
 /** Sends requests to a schema registry: tries its URLs in turn, logs in, and turns failures into errors. */
-import { type Clock, systemClock } from '../../base/clock.ts';
-import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
-import { HttpFailure, type HttpResponse, sharedHttpClient } from '../../base/http-client/http-client.ts';
-import { systemRandom } from '../../base/random.ts';
-import { retry } from '../../base/scheduling/retry.ts';
-import { onAbort, withTimeout } from '../../base/scheduling/waiting.ts';
+import { type Clock, systemClock } from '../../common/base/clock.ts';
+import { messageOf, SluiceError, systemErrorCode } from '../../common/base/errors.ts';
+import { HttpFailure, type HttpResponse, sharedHttpClient } from '../../common/base/http-client/http-client.ts';
+import { systemRandom } from '../../common/base/random.ts';
+import { retry } from '../../common/base/scheduling/retry.ts';
+import { onAbort, withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { unlessAborted } from '../abort.ts';
 import { aborted, mayRetry } from '../errors.ts';
 import { malformedResponse, responseError } from './registry-errors.ts';

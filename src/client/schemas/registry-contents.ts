@@ -1,6 +1,6 @@
 /** Reads everything that a registry has, with the requests that all registries know. */
 
-import { inParallel } from '../../base/scheduling/semaphore.ts';
+import { inParallel } from '../../common/base/scheduling/semaphore.ts';
 import type { RegistryClient } from './registry-client.ts';
 import { RegistryResponseError, unlessNotFound } from './registry-errors.ts';
 import type { RegistryConfig, SchemaVersion } from './registry-types.ts';

@@ -1,6 +1,6 @@
 /** The errors for what a schema registry answers. */
-import type { SluiceErrorCode } from '../../base/error-codes.ts';
-import { SluiceError, type SluiceErrorDetails } from '../../base/errors.ts';
+import type { SluiceErrorCode } from '../../common/base/error-codes.ts';
+import { SluiceError, type SluiceErrorDetails } from '../../common/base/errors.ts';
 
 /** A response with an error. */
 export class RegistryResponseError extends SluiceError {

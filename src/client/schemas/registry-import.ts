@@ -3,7 +3,7 @@
  * import that was interrupted continues where it stopped.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { messageOf, SluiceError } from '../../base/errors.ts';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import { asSluiceError } from '../errors.ts';
 import { contextPrefix, inContextOf } from './load-schema.ts';
 import type { RegistryClient } from './registry-client.ts';

@@ -1,8 +1,8 @@
 /** Where a schema registry is, and how to log in there. */
 
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
-import { percentDecoded } from '../../base/text/percent-decoded.ts';
-import { shownUrl } from '../../base/text/url-credentials.ts';
+import { percentDecoded } from '../../common/base/text/percent-decoded.ts';
+import { shownUrl } from '../../common/base/text/url-credentials.ts';
 import { anObject, atLeast, callback, checkOptions, either, fields, listOf, text } from '../arguments.ts';
 import { invalidOption } from '../errors.ts';
 

@@ -1,8 +1,8 @@
 /** The schemas that records name, each fetched and parsed once. */
-import { type Clock, systemClock } from '../../base/clock.ts';
-import { BoundedMap } from '../../base/collections/bounded-map.ts';
-import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { SchemaId } from '../../schemas/framing.ts';
+import { type Clock, systemClock } from '../../common/base/clock.ts';
+import { BoundedMap } from '../../common/base/collections/bounded-map.ts';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import type { SchemaId } from '../../common/schemas/framing.ts';
 import { asSluiceError } from '../errors.ts';
 import { contextPrefix, type LoadedSchema, loadSchema } from './load-schema.ts';
 import { isNotFound, unlessNotFound } from './registry-errors.ts';

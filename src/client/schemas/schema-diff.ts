@@ -1,7 +1,7 @@
 /** The difference between two schemas, line by line. The command line and the console share it. */
 import type * as Diff from 'diff';
-import { loadPackage } from '../../base/process/load-package.ts';
-import { ExactNumber, parseExactJson, stringifyExactJson } from '../../schemas/exact-json.ts';
+import { loadPackage } from '../../common/base/process/load-package.ts';
+import { ExactNumber, parseExactJson, stringifyExactJson } from '../../common/schemas/exact-json.ts';
 import type { SchemaText } from './registry-types.ts';
 
 export interface DiffLine {

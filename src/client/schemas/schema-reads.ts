@@ -2,11 +2,11 @@
  * Fetches the schemas of a batch before a consumer delivers its records, so that reading a key or a value never waits.
  * While the registry is away, the batch is held back: its records are neither skipped nor reported as invalid.
  */
-import type { SluiceError } from '../../base/errors.ts';
-import { retry } from '../../base/scheduling/retry.ts';
-import { CorruptRecords } from '../../records/corrupt-records.ts';
-import { type RecordHeader, viewHeaders } from '../../records/reader.ts';
-import { type Frame, idAt, readFrame, SCHEMA_ID_HEADERS, type SchemaId } from '../../schemas/framing.ts';
+import type { SluiceError } from '../../common/base/errors.ts';
+import { retry } from '../../common/base/scheduling/retry.ts';
+import { CorruptRecords } from '../../common/records/corrupt-records.ts';
+import { type RecordHeader, viewHeaders } from '../../common/records/reader.ts';
+import { type Frame, idAt, readFrame, SCHEMA_ID_HEADERS, type SchemaId } from '../../common/schemas/framing.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';

@@ -2,8 +2,8 @@
  * Holds back the records of a producer while the id of a schema is fetched. Later calls wait behind them, also those for
  * other topics, so that the order stays. Once the id for a topic is known, its records pass without waiting.
  */
-import { SluiceError } from '../../base/errors.ts';
-import { withTimeout } from '../../base/scheduling/waiting.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { checked, text } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { asSluiceError, clientClosed } from '../errors.ts';

@@ -1,12 +1,12 @@
 /** Finds the schemas for one serializer of one producer or consumer. */
 import { createHash, getFips } from 'node:crypto';
-import { messageOf, SluiceError } from '../../base/errors.ts';
-import { stringifyExactJson } from '../../schemas/exact-json.ts';
-import { invalidSchema, type ResolvedReference, type SchemaCodec } from '../../schemas/format.ts';
-import { type Frame, findPayload, formatGuid, type SchemaId } from '../../schemas/framing.ts';
-import { JsonSchema } from '../../schemas/json-schema/json-schema.ts';
-import type { ProtobufSchema } from '../../schemas/protobuf/protobuf-format.ts';
-import { compileRules, type RuleCheck } from '../../schemas/rules.ts';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { stringifyExactJson } from '../../common/schemas/exact-json.ts';
+import { invalidSchema, type ResolvedReference, type SchemaCodec } from '../../common/schemas/format.ts';
+import { type Frame, findPayload, formatGuid, type SchemaId } from '../../common/schemas/framing.ts';
+import { JsonSchema } from '../../common/schemas/json-schema/json-schema.ts';
+import type { ProtobufSchema } from '../../common/schemas/protobuf/protobuf-format.ts';
+import { compileRules, type RuleCheck } from '../../common/schemas/rules.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { invalidOption } from '../errors.ts';

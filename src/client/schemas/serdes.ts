@@ -2,7 +2,7 @@
  * `avro()`, `protobuf()` and `jsonSchema()`. They only describe what to do: producers and consumers fetch the schemas
  * before they convert records, and load the code for that on first use.
  */
-import { SluiceError } from '../../base/errors.ts';
+import { SluiceError } from '../../common/base/errors.ts';
 import {
   anObject,
   type Check,

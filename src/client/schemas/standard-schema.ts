@@ -1,6 +1,6 @@
 /** The schemas of zod, Valibot and other libraries that implement Standard Schema (https://standardschema.dev). */
-import { messageOf } from '../../base/errors.ts';
-import { loadPackage } from '../../base/process/load-package.ts';
+import { messageOf } from '../../common/base/errors.ts';
+import { loadPackage } from '../../common/base/process/load-package.ts';
 import { invalidOption } from '../errors.ts';
 
 const TARGET = 'draft-2020-12';

@@ -1,7 +1,7 @@
 /** Acknowledgements, and their form in requests. */
-import type { SluiceError } from '../../base/errors.ts';
-import type { Offset } from '../../base/units.ts';
-import type { JobDetails } from '../../protocol/apis/queue-tags.ts';
+import type { SluiceError } from '../../common/base/errors.ts';
+import type { Offset } from '../../common/base/units.ts';
+import type { JobDetails } from '../../common/protocol/apis/queue-tags.ts';
 
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const;
 export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeType];

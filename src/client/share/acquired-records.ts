@@ -1,7 +1,7 @@
 /** Picks the records that a member has acquired from the whole batches of a response. */
-import { type Offset, partitionName } from '../../base/units.ts';
-import { CorruptRecords } from '../../records/corrupt-records.ts';
-import type { RecordCursor } from '../../records/record-cursor.ts';
+import { type Offset, partitionName } from '../../common/base/units.ts';
+import { CorruptRecords } from '../../common/records/corrupt-records.ts';
+import type { RecordCursor } from '../../common/records/record-cursor.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { type FetchedBatch, splitFetch } from '../consumer/fetched-batch.ts';
 import { AcknowledgeType } from './acknowledgements.ts';

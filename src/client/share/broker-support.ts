@@ -1,7 +1,7 @@
 /** What a broker can do for share consumers, and the errors for what it cannot. */
-import { SluiceError } from '../../base/errors.ts';
-import { shareFetch } from '../../protocol/apis/share-fetch.ts';
-import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { shareFetch } from '../../common/protocol/apis/share-fetch.ts';
+import { sluiceQuery } from '../../common/protocol/apis/sluice-query.ts';
 import { formatEndpoint } from '../bootstrap.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 

@@ -2,11 +2,11 @@
  * The locks that a member holds in one partition at one broker, and its acknowledgements that are not confirmed yet.
  * Those of a queue outlast the session: the member claims them in the next one, also at another broker.
  */
-import type { SluiceError } from '../../base/errors.ts';
-import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
-import type { Uuid } from '../../base/uuid.ts';
-import type { QueueStatus } from '../../protocol/apis/queue-tags.ts';
-import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
+import type { SluiceError } from '../../common/base/errors.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import type { QueueStatus } from '../../common/protocol/apis/queue-tags.ts';
+import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
 import { brokerError } from '../errors.ts';
 import { type AcknowledgedRange, AcknowledgeType, type Failure, type OnAcknowledged } from './acknowledgements.ts';
 import type { LockOwner, RecordLock } from './record-lock.ts';

@@ -1,8 +1,8 @@
 /** The lock that a broker has given this member on one record. */
-import { SluiceError } from '../../base/errors.ts';
-import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
-import { MAX_REASON_LENGTH } from '../../protocol/apis/delivery-failure.ts';
-import type { JobDetails } from '../../protocol/apis/queue-tags.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import { MAX_REASON_LENGTH } from '../../common/protocol/apis/delivery-failure.ts';
+import type { JobDetails } from '../../common/protocol/apis/queue-tags.ts';
 import { AcknowledgeType, type Failure, type OnAcknowledged, UNATTEMPTED } from './acknowledgements.ts';
 
 /** The partition of a lock, at the broker that has given it. */

@@ -1,6 +1,6 @@
 /** A consumer in a share group, whose program acknowledges each record itself. */
-import type { SluiceError } from '../../base/errors.ts';
-import { onAbort } from '../../base/scheduling/waiting.ts';
+import type { SluiceError } from '../../common/base/errors.ts';
+import { onAbort } from '../../common/base/scheduling/waiting.ts';
 import {
   abortSignal,
   callback,

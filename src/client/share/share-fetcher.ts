@@ -3,15 +3,15 @@
  * that the program wants among the brokers. Like the consumer's fetcher it works in passes at the end of a turn, so that many
  * acknowledgements become one request.
  */
-import type { Timer } from '../../base/clock.ts';
-import { getOrCreate } from '../../base/collections/maps.ts';
-import type { SluiceError } from '../../base/errors.ts';
-import { backoffMs, sleep, withTimeout } from '../../base/scheduling/waiting.ts';
-import { type BrokerId, partitionName } from '../../base/units.ts';
-import { newUuid } from '../../base/uuid.ts';
-import { QueueLimit } from '../../protocol/apis/queue-tags.ts';
-import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
-import type { RecordCursor } from '../../records/record-cursor.ts';
+import type { Timer } from '../../common/base/clock.ts';
+import { getOrCreate } from '../../common/base/collections/maps.ts';
+import type { SluiceError } from '../../common/base/errors.ts';
+import { backoffMs, sleep, withTimeout } from '../../common/base/scheduling/waiting.ts';
+import { type BrokerId, partitionName } from '../../common/base/units.ts';
+import { newUuid } from '../../common/base/uuid.ts';
+import { QueueLimit } from '../../common/protocol/apis/queue-tags.ts';
+import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
+import type { RecordCursor } from '../../common/records/record-cursor.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';

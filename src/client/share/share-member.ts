@@ -2,10 +2,10 @@
  * A member of a share group. Its heartbeats carry the subscription, and the responses its partitions. Members share
  * partitions and locks do not depend on membership, so nothing is revoked or confirmed.
  */
-import { SluiceError } from '../../base/errors.ts';
-import { backoffMs, sleep, withTimeout } from '../../base/scheduling/waiting.ts';
-import { shareGroupHeartbeat } from '../../protocol/apis/share-group-heartbeat.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { backoffMs, sleep, withTimeout } from '../../common/base/scheduling/waiting.ts';
+import { shareGroupHeartbeat } from '../../common/protocol/apis/share-group-heartbeat.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { ResponseBody } from '../api-types.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';

@@ -1,6 +1,6 @@
 /** A record of a share consumer, with the methods that acknowledge it. */
-import { MAX_PAUSE_MS } from '../../protocol/apis/delivery-failure.ts';
-import type { RecordCursor } from '../../records/record-cursor.ts';
+import { MAX_PAUSE_MS } from '../../common/protocol/apis/delivery-failure.ts';
+import type { RecordCursor } from '../../common/records/record-cursor.ts';
 import { type Check, checked, fields, must, optional, text } from '../arguments.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
 import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';

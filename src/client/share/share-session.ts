@@ -8,16 +8,15 @@
  * Apache Kafka checks the epoch again when it responds to a fetch, and drops the records, still locked, if it has advanced. So
  * it gets one request at a time, and a fetch waits only briefly while there are locks to acknowledge.
  */
-
-import { getOrCreate } from '../../base/collections/maps.ts';
-import { SluiceError } from '../../base/errors.ts';
-import { backoffMs } from '../../base/scheduling/waiting.ts';
-import type { BrokerId } from '../../base/units.ts';
-import type { Uuid } from '../../base/uuid.ts';
-import type { QueueStatus } from '../../protocol/apis/queue-tags.ts';
-import { shareAcknowledge } from '../../protocol/apis/share-acknowledge.ts';
-import { shareFetch } from '../../protocol/apis/share-fetch.ts';
-import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
+import { getOrCreate } from '../../common/base/collections/maps.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { backoffMs } from '../../common/base/scheduling/waiting.ts';
+import type { BrokerId } from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import type { QueueStatus } from '../../common/protocol/apis/queue-tags.ts';
+import { shareAcknowledge } from '../../common/protocol/apis/share-acknowledge.ts';
+import { shareFetch } from '../../common/protocol/apis/share-fetch.ts';
+import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
 import type { ResponseBody } from '../api-types.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';

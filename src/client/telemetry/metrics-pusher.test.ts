@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../base/random.ts';
-import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
-import { ZERO_UUID } from '../../base/uuid.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
+import { seededRandom } from '../../common/base/random.ts';
+import { SimulatedClock } from '../../common/base/simulated-clock.test-support.ts';
+import { ZERO_UUID } from '../../common/base/uuid.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import { systemDependencies } from '../dependencies.ts';
 import { MetricsPusher } from './metrics-pusher.ts';

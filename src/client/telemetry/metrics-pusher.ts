@@ -2,14 +2,14 @@
  * Sends the metrics of one producer or consumer to a broker that asks for them (KIP-714). It must not affect the program:
  * it uses only connections that are open already, its timer does not keep the process alive, and it reports no error.
  */
-import type { Timer } from '../../base/clock.ts';
-import { type Backoff, backoffMs } from '../../base/scheduling/waiting.ts';
-import type { Timestamp } from '../../base/units.ts';
-import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { getTelemetrySubscriptions } from '../../protocol/apis/get-telemetry-subscriptions.ts';
-import { pushTelemetry } from '../../protocol/apis/push-telemetry.ts';
-import { ErrorCode } from '../../protocol/error-codes.ts';
-import { CODECS } from '../../records/compression/codec-numbers.ts';
+import type { Timer } from '../../common/base/clock.ts';
+import { type Backoff, backoffMs } from '../../common/base/scheduling/waiting.ts';
+import type { Timestamp } from '../../common/base/units.ts';
+import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
+import { getTelemetrySubscriptions } from '../../common/protocol/apis/get-telemetry-subscriptions.ts';
+import { pushTelemetry } from '../../common/protocol/apis/push-telemetry.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { CODECS } from '../../common/records/compression/codec-numbers.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { type Metric, writeMetrics } from './otlp-writer.ts';

@@ -5,7 +5,7 @@
  *     ResourceMetrics  2 ScopeMetrics         Gauge, Sum       1 NumberDataPoint; Sum: 2 temporality, 3 is monotonic
  *     ScopeMetrics     2 Metric*              NumberDataPoint  2 start time, 3 time, 4 double
  */
-import type { Timestamp } from '../../base/units.ts';
+import type { Timestamp } from '../../common/base/units.ts';
 
 export interface Metric {
   readonly name: string;

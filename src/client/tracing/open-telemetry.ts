@@ -2,7 +2,7 @@
  * The application's OpenTelemetry. Every copy of `@opentelemetry/api` 1.x registers the tracer provider, the context
  * manager and the propagator in one global object, so the client needs no package to use them.
  */
-import { messageOf, SluiceError } from '../../base/errors.ts';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import { SOFTWARE } from '../api-versions.ts';
 
 export type Attributes = Record<string, string | number | boolean | undefined>;

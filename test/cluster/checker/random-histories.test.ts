@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../../src/base/random.ts';
-import { freshSeed } from '../../../src/base/random-tests.test-support.ts';
+import { seededRandom } from '../../../src/common/base/random.ts';
+import { freshSeed } from '../../../src/common/base/random-tests.test-support.ts';
 import { type AnomalyKind, describeAnomalies } from './anomalies.ts';
 import { checkHistory, HistoryChecker } from './checker.ts';
 import type { HistoryLine, OperationLine, Poll, ReplicaLine } from './history.ts';

@@ -3,7 +3,7 @@
  * input, readers, a consumer group, leaders and replicas work on logs in memory. Some completions are late or missing,
  * and the lines of different processes are in any order.
  */
-import { type Random, seededRandom } from '../../../src/base/random.ts';
+import { type Random, seededRandom } from '../../../src/common/base/random.ts';
 import type { HistoryLine, OperationLine, Send } from './history.ts';
 
 export interface HistoryShape {

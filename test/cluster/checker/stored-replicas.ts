@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import * as batch from '../../../src/records/batch.ts';
+import * as batch from '../../../src/common/records/batch.ts';
 import type { BrokerEnvironment } from '../../harness/cluster/broker.ts';
 import { logDirectoriesOf } from '../../harness/cluster/log-directories.ts';
 import type { ReplicaLine, StoredBatch } from './history.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { electLeaders } from '../../../src/protocol/apis/elect-leaders.ts';
+import { electLeaders } from '../../../src/common/protocol/apis/elect-leaders.ts';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import { startCluster } from '../../harness/cluster/start-cluster.ts';
 import { aivenSettings } from '../../harness/kafka/aiven-plug-in.ts';

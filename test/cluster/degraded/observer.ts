@@ -1,7 +1,7 @@
 /** Sends the requests of probes to the broker that a client would ask, and records the responses and their timing. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ErrorCode, errorName } from '../../../src/protocol/error-codes.ts';
-import type { Api, DecodedFields, EncodableFields, Fields } from '../../../src/protocol/schema.ts';
+import { ErrorCode, errorName } from '../../../src/common/protocol/error-codes.ts';
+import type { Api, DecodedFields, EncodableFields, Fields } from '../../../src/common/protocol/schema.ts';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import { viewOf } from '../../harness/cluster/cluster-view.ts';
 import type { Comparable } from '../../harness/differential/compare.ts';

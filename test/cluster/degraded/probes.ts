@@ -1,24 +1,24 @@
 /** What clients do around every state. All probes run at the same time, each with a topic and a group of its own. */
-import { consumerGroupDescribe } from '../../../src/protocol/apis/consumer-group-describe.ts';
-import { consumerGroupHeartbeat } from '../../../src/protocol/apis/consumer-group-heartbeat.ts';
-import { deleteGroups } from '../../../src/protocol/apis/delete-groups.ts';
-import { deleteRecords } from '../../../src/protocol/apis/delete-records.ts';
-import { describeConfigs } from '../../../src/protocol/apis/describe-configs.ts';
-import { describeGroups } from '../../../src/protocol/apis/describe-groups.ts';
-import { describeShareGroupOffsets } from '../../../src/protocol/apis/describe-share-group-offsets.ts';
-import { describeTransactions } from '../../../src/protocol/apis/describe-transactions.ts';
-import { endTxn } from '../../../src/protocol/apis/end-txn.ts';
-import { findCoordinator } from '../../../src/protocol/apis/find-coordinator.ts';
-import { initProducerId } from '../../../src/protocol/apis/init-producer-id.ts';
-import { joinGroup } from '../../../src/protocol/apis/join-group.ts';
-import { listGroups } from '../../../src/protocol/apis/list-groups.ts';
-import { listPartitionReassignments } from '../../../src/protocol/apis/list-partition-reassignments.ts';
-import { shareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts';
-import { shareFetch } from '../../../src/protocol/apis/share-fetch.ts';
-import { shareGroupDescribe } from '../../../src/protocol/apis/share-group-describe.ts';
-import { shareGroupHeartbeat } from '../../../src/protocol/apis/share-group-heartbeat.ts';
-import { syncGroup } from '../../../src/protocol/apis/sync-group.ts';
-import { txnOffsetCommit } from '../../../src/protocol/apis/txn-offset-commit.ts';
+import { consumerGroupDescribe } from '../../../src/common/protocol/apis/consumer-group-describe.ts';
+import { consumerGroupHeartbeat } from '../../../src/common/protocol/apis/consumer-group-heartbeat.ts';
+import { deleteGroups } from '../../../src/common/protocol/apis/delete-groups.ts';
+import { deleteRecords } from '../../../src/common/protocol/apis/delete-records.ts';
+import { describeConfigs } from '../../../src/common/protocol/apis/describe-configs.ts';
+import { describeGroups } from '../../../src/common/protocol/apis/describe-groups.ts';
+import { describeShareGroupOffsets } from '../../../src/common/protocol/apis/describe-share-group-offsets.ts';
+import { describeTransactions } from '../../../src/common/protocol/apis/describe-transactions.ts';
+import { endTxn } from '../../../src/common/protocol/apis/end-txn.ts';
+import { findCoordinator } from '../../../src/common/protocol/apis/find-coordinator.ts';
+import { initProducerId } from '../../../src/common/protocol/apis/init-producer-id.ts';
+import { joinGroup } from '../../../src/common/protocol/apis/join-group.ts';
+import { listGroups } from '../../../src/common/protocol/apis/list-groups.ts';
+import { listPartitionReassignments } from '../../../src/common/protocol/apis/list-partition-reassignments.ts';
+import { shareAcknowledge } from '../../../src/common/protocol/apis/share-acknowledge.ts';
+import { shareFetch } from '../../../src/common/protocol/apis/share-fetch.ts';
+import { shareGroupDescribe } from '../../../src/common/protocol/apis/share-group-describe.ts';
+import { shareGroupHeartbeat } from '../../../src/common/protocol/apis/share-group-heartbeat.ts';
+import { syncGroup } from '../../../src/common/protocol/apis/sync-group.ts';
+import { txnOffsetCommit } from '../../../src/common/protocol/apis/txn-offset-commit.ts';
 import { EXPIRY_MS, errorsIn, type Observer, request, TIMEOUT_MS as timeoutMs } from './observer.ts';
 import {
   commit,

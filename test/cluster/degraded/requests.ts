@@ -1,14 +1,14 @@
 /** The requests that several probes and states send. Their topics have one partition. */
-import { alterPartitionReassignments } from '../../../src/protocol/apis/alter-partition-reassignments.ts';
-import { createTopics } from '../../../src/protocol/apis/create-topics.ts';
-import { deleteTopics } from '../../../src/protocol/apis/delete-topics.ts';
-import { fetch } from '../../../src/protocol/apis/fetch.ts';
-import { incrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts';
-import { listOffsets } from '../../../src/protocol/apis/list-offsets.ts';
-import { metadata } from '../../../src/protocol/apis/metadata.ts';
-import { offsetCommit } from '../../../src/protocol/apis/offset-commit.ts';
-import { offsetFetch } from '../../../src/protocol/apis/offset-fetch.ts';
-import { produce } from '../../../src/protocol/apis/produce.ts';
+import { alterPartitionReassignments } from '../../../src/common/protocol/apis/alter-partition-reassignments.ts';
+import { createTopics } from '../../../src/common/protocol/apis/create-topics.ts';
+import { deleteTopics } from '../../../src/common/protocol/apis/delete-topics.ts';
+import { fetch } from '../../../src/common/protocol/apis/fetch.ts';
+import { incrementalAlterConfigs } from '../../../src/common/protocol/apis/incremental-alter-configs.ts';
+import { listOffsets } from '../../../src/common/protocol/apis/list-offsets.ts';
+import { metadata } from '../../../src/common/protocol/apis/metadata.ts';
+import { offsetCommit } from '../../../src/common/protocol/apis/offset-commit.ts';
+import { offsetFetch } from '../../../src/common/protocol/apis/offset-fetch.ts';
+import { produce } from '../../../src/common/protocol/apis/produce.ts';
 import { batchOf } from '../../harness/protocol/partition-io.ts';
 import { request, TIMEOUT_MS as timeoutMs } from './observer.ts';
 

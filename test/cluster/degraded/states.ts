@@ -2,7 +2,7 @@
 
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fetch } from '../../../src/protocol/apis/fetch.ts';
+import { fetch } from '../../../src/common/protocol/apis/fetch.ts';
 import type { Broker } from '../../harness/cluster/broker.ts';
 import { CONTROLLER, FOLLOWER, LEADER, type Observer, request, TIMEOUT_MS } from './observer.ts';
 import type { Probe } from './probes.ts';

@@ -1,5 +1,5 @@
 /** All faults, and the choice of those that a cluster supports. */
-import type { Random } from '../../../src/base/random.ts';
+import type { Random } from '../../../src/common/base/random.ts';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import { ADMIN_FAULTS } from './admin-faults.ts';
 import { CLIENT_FAULTS } from './client-faults.ts';

@@ -1,5 +1,5 @@
 /** The interface of a fault, which can be injected into a cluster and healed again. All choices come from a seed. */
-import type { Random } from '../../../src/base/random.ts';
+import type { Random } from '../../../src/common/base/random.ts';
 import type { Broker } from '../../harness/cluster/broker.ts';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import type { ClusterView } from '../../harness/cluster/cluster-view.ts';

@@ -4,7 +4,7 @@
  * recover again.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Random, seededRandom } from '../../../src/base/random.ts';
+import { type Random, seededRandom } from '../../../src/common/base/random.ts';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import type { Workload } from '../workload/workload.ts';
 import { finishReassignments } from './admin-faults.ts';

@@ -3,11 +3,10 @@
  * removes data needs a cluster with all replicas in sync, because Kafka does not promise to survive the loss of the
  * last one.
  */
-
 import { existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Random } from '../../../src/base/random.ts';
+import type { Random } from '../../../src/common/base/random.ts';
 import type { Broker, BrokerEnvironment } from '../../harness/cluster/broker.ts';
 import { viewOf } from '../../harness/cluster/cluster-view.ts';
 import { logDirectoriesOf } from '../../harness/cluster/log-directories.ts';

@@ -1,12 +1,12 @@
 /** Two queues on a cluster of real processes, one of them with order per key. Their clients run in this process. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { systemClock } from '../../../src/base/clock.ts';
-import { seededRandom } from '../../../src/base/random.ts';
 import { Cluster as ClientCluster } from '../../../src/client/cluster.ts';
-import { SHARE_VERSION_FEATURE } from '../../../src/metadata/records.ts';
-import { updateFeatures } from '../../../src/protocol/apis/update-features.ts';
-import { ErrorCode } from '../../../src/protocol/error-codes.ts';
+import { systemClock } from '../../../src/common/base/clock.ts';
+import { seededRandom } from '../../../src/common/base/random.ts';
+import { updateFeatures } from '../../../src/common/protocol/apis/update-features.ts';
+import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
+import { SHARE_VERSION_FEATURE } from '../../../src/server/metadata/records.ts';
 import type { Broker } from '../../harness/cluster/broker.ts';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import { viewOf } from '../../harness/cluster/cluster-view.ts';

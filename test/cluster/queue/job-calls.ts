@@ -1,7 +1,7 @@
 /** What only a queue can do: jobs with ids that are added several times, cancelling, and a schedule that is declared often. */
-import { sleep } from '../../../src/base/scheduling/waiting.ts';
 import { JobQueue } from '../../../src/client/queue/job-queue.ts';
 import type { JobInfo, JobStateName } from '../../../src/client/queue/queue.ts';
+import { sleep } from '../../../src/common/base/scheduling/waiting.ts';
 import { ignoreClientError, type JobProducerOptions, type NewJob } from './job-producer.ts';
 import { type EndLine, SCHEDULE_MS } from './queue-history.ts';
 import type { PlannedJob } from './queue-workers.ts';

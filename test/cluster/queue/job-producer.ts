@@ -1,11 +1,11 @@
 /** Adds random jobs to a queue: at once or for later, alone or in transactions, of which some are aborted. */
-import { SluiceError } from '../../../src/base/errors.ts';
-import type { Random } from '../../../src/base/random.ts';
-import { sleep } from '../../../src/base/scheduling/waiting.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { ClientProducer, type OutgoingRecord } from '../../../src/client/public/client-producer.ts';
 import { json, string } from '../../../src/client/public/serializers.ts';
-import { DELIVER_AT_HEADER } from '../../../src/records/delivery-time.ts';
+import { SluiceError } from '../../../src/common/base/errors.ts';
+import type { Random } from '../../../src/common/base/random.ts';
+import { sleep } from '../../../src/common/base/scheduling/waiting.ts';
+import { DELIVER_AT_HEADER } from '../../../src/common/records/delivery-time.ts';
 import type { QueueLine, QueueRules } from './queue-history.ts';
 import type { PlannedJob } from './queue-workers.ts';
 

@@ -1,10 +1,10 @@
 /** Two kinds of workers, which do to each job what its plan says. */
-import { sleep } from '../../../src/base/scheduling/waiting.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { json } from '../../../src/client/public/serializers.ts';
 import { JobQueue } from '../../../src/client/queue/job-queue.ts';
 import { SharingConsumer } from '../../../src/client/share/share-consumer.ts';
 import type { ShareRecord } from '../../../src/client/share/share-record.ts';
+import { sleep } from '../../../src/common/base/scheduling/waiting.ts';
 
 export interface PlannedJob {
   readonly id: number;

@@ -1,18 +1,18 @@
 /** One queue with its producer and workers, on a real or a simulated cluster. A worker that dies is replaced. */
-import type { Clock } from '../../../src/base/clock.ts';
-import { SluiceError } from '../../../src/base/errors.ts';
-import type { Random } from '../../../src/base/random.ts';
-import { sleep } from '../../../src/base/scheduling/waiting.ts';
 import { shareGroupOffsets } from '../../../src/client/admin/groups.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { PartitionReader } from '../../../src/client/consumer/reader.ts';
 import { resolveBounds } from '../../../src/client/consumer/start-position.ts';
 import { PlainSetup } from '../../../src/client/queue/plain-setup.ts';
 import { QueueSetup } from '../../../src/client/queue/queue-setup.ts';
-import { parseDeadLetter } from '../../../src/records/dead-letter.ts';
-import { DELAYED_OFFSET_HEADER, DELIVER_AT_HEADER } from '../../../src/records/delivery-time.ts';
-import { JOB_SCHEDULED_HEADER } from '../../../src/records/job-headers.ts';
-import type { RecordHeader } from '../../../src/records/reader.ts';
+import type { Clock } from '../../../src/common/base/clock.ts';
+import { SluiceError } from '../../../src/common/base/errors.ts';
+import type { Random } from '../../../src/common/base/random.ts';
+import { sleep } from '../../../src/common/base/scheduling/waiting.ts';
+import { parseDeadLetter } from '../../../src/common/records/dead-letter.ts';
+import { DELAYED_OFFSET_HEADER, DELIVER_AT_HEADER } from '../../../src/common/records/delivery-time.ts';
+import { JOB_SCHEDULED_HEADER } from '../../../src/common/records/job-headers.ts';
+import type { RecordHeader } from '../../../src/common/records/reader.ts';
 import { JobCalls } from './job-calls.ts';
 import { ignoreClientError, JobProducer } from './job-producer.ts';
 import { checkQueueHistory, type QueueReport } from './queue-checker.ts';

@@ -5,9 +5,9 @@
 import type { ResponseBody } from '../../../src/client/api-types.ts';
 import type { BrokerConnection } from '../../../src/client/broker-connection.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { shareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts';
-import { type ShareFetchRequest, shareFetch } from '../../../src/protocol/apis/share-fetch.ts';
-import { ErrorCode } from '../../../src/protocol/error-codes.ts';
+import { shareAcknowledge } from '../../../src/common/protocol/apis/share-acknowledge.ts';
+import { type ShareFetchRequest, shareFetch } from '../../../src/common/protocol/apis/share-fetch.ts';
+import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
 import type { Link, QueueLine, Verdict } from './queue-history.ts';
 
 export interface TapOptions {

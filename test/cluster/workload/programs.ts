@@ -1,7 +1,6 @@
 /**
  * Finds the workload program of each client library. Those for franz-go and Java are built once and kept in the cache.
  */
-
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';

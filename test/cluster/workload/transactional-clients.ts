@@ -2,15 +2,15 @@
  * Transactional producers and processors with Sluice's own client, for real and simulated clusters. They record their
  * transactions in the format of checker/history.ts.
  */
-import { messageOf, SluiceError } from '../../../src/base/errors.ts';
-import type { Random } from '../../../src/base/random.ts';
-import type { TopicPartition } from '../../../src/base/units.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import type { ConsumerOptions } from '../../../src/client/consumer/consumer-options.ts';
 import type { ProducerOptions } from '../../../src/client/producer/options.ts';
 import { ClientConsumer } from '../../../src/client/public/client-consumer.ts';
 import { ClientProducer } from '../../../src/client/public/client-producer.ts';
 import { buffer, unchanged } from '../../../src/client/public/serializers.ts';
+import { messageOf, SluiceError } from '../../../src/common/base/errors.ts';
+import type { Random } from '../../../src/common/base/random.ts';
+import type { TopicPartition } from '../../../src/common/base/units.ts';
 import type { HistoryLine, OperationLine, Partition } from '../checker/history.ts';
 
 /** Processors write an output for each value with this text after its number. */

@@ -1,12 +1,12 @@
 /** Requests about the cluster: ApiVersions, Metadata, DescribeCluster, DescribeTopicPartitions and DescribeLogDirs. */
-import { apiVersions } from '../../../src/protocol/apis/api-versions.ts';
-import { describeCluster } from '../../../src/protocol/apis/describe-cluster.ts';
-import { describeLogDirs } from '../../../src/protocol/apis/describe-log-dirs.ts';
-import { describeTopicPartitions } from '../../../src/protocol/apis/describe-topic-partitions.ts';
-import { getTelemetrySubscriptions } from '../../../src/protocol/apis/get-telemetry-subscriptions.ts';
-import { metadata } from '../../../src/protocol/apis/metadata.ts';
-import { pushTelemetry } from '../../../src/protocol/apis/push-telemetry.ts';
-import { decodeResponseFrame } from '../../../src/protocol/frames.ts';
+import { apiVersions } from '../../../src/common/protocol/apis/api-versions.ts';
+import { describeCluster } from '../../../src/common/protocol/apis/describe-cluster.ts';
+import { describeLogDirs } from '../../../src/common/protocol/apis/describe-log-dirs.ts';
+import { describeTopicPartitions } from '../../../src/common/protocol/apis/describe-topic-partitions.ts';
+import { getTelemetrySubscriptions } from '../../../src/common/protocol/apis/get-telemetry-subscriptions.ts';
+import { metadata } from '../../../src/common/protocol/apis/metadata.ts';
+import { pushTelemetry } from '../../../src/common/protocol/apis/push-telemetry.ts';
+import { decodeResponseFrame } from '../../../src/common/protocol/frames.ts';
 import type { BrokerClient, BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Comparable } from '../../harness/differential/compare.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';

@@ -1,8 +1,8 @@
 /** DescribeConfigs, AlterConfigs, IncrementalAlterConfigs and ListConfigResources. */
-import { alterConfigs } from '../../../src/protocol/apis/alter-configs.ts';
-import { describeConfigs } from '../../../src/protocol/apis/describe-configs.ts';
-import { incrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts';
-import { listConfigResources } from '../../../src/protocol/apis/list-config-resources.ts';
+import { alterConfigs } from '../../../src/common/protocol/apis/alter-configs.ts';
+import { describeConfigs } from '../../../src/common/protocol/apis/describe-configs.ts';
+import { incrementalAlterConfigs } from '../../../src/common/protocol/apis/incremental-alter-configs.ts';
+import { listConfigResources } from '../../../src/common/protocol/apis/list-config-resources.ts';
 import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

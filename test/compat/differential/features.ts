@@ -1,8 +1,8 @@
 /** UpdateFeatures, and the consumer group protocol of KIP-848 at each level of `group.version`. */
-import { METADATA_VERSION_LEVEL } from '../../../src/metadata/records.ts';
-import { apiVersions } from '../../../src/protocol/apis/api-versions.ts';
-import { consumerGroupHeartbeat } from '../../../src/protocol/apis/consumer-group-heartbeat.ts';
-import { updateFeatures } from '../../../src/protocol/apis/update-features.ts';
+import { apiVersions } from '../../../src/common/protocol/apis/api-versions.ts';
+import { consumerGroupHeartbeat } from '../../../src/common/protocol/apis/consumer-group-heartbeat.ts';
+import { updateFeatures } from '../../../src/common/protocol/apis/update-features.ts';
+import { METADATA_VERSION_LEVEL } from '../../../src/server/metadata/records.ts';
 import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

@@ -1,8 +1,8 @@
 /** Fetch: byte limits, waiting, leader epochs and sessions. */
-import { deleteRecords } from '../../../src/protocol/apis/delete-records.ts';
-import { fetch } from '../../../src/protocol/apis/fetch.ts';
-import { produce } from '../../../src/protocol/apis/produce.ts';
-import { buildBatch } from '../../../src/records/builder.ts';
+import { deleteRecords } from '../../../src/common/protocol/apis/delete-records.ts';
+import { fetch } from '../../../src/common/protocol/apis/fetch.ts';
+import { produce } from '../../../src/common/protocol/apis/produce.ts';
+import { buildBatch } from '../../../src/common/records/builder.ts';
 import type { BrokerClient, BrokerPair, Responses } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

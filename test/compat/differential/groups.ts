@@ -1,16 +1,16 @@
 /** Consumer groups of the classic protocol, and committed offsets, with all versions and with invalid requests. */
-import { deleteGroups } from '../../../src/protocol/apis/delete-groups.ts';
-import { describeGroups } from '../../../src/protocol/apis/describe-groups.ts';
-import { findCoordinator } from '../../../src/protocol/apis/find-coordinator.ts';
-import { heartbeat } from '../../../src/protocol/apis/heartbeat.ts';
-import { joinGroup } from '../../../src/protocol/apis/join-group.ts';
-import { leaveGroup } from '../../../src/protocol/apis/leave-group.ts';
-import { listGroups } from '../../../src/protocol/apis/list-groups.ts';
-import { offsetCommit } from '../../../src/protocol/apis/offset-commit.ts';
-import { offsetDelete } from '../../../src/protocol/apis/offset-delete.ts';
-import { offsetFetch } from '../../../src/protocol/apis/offset-fetch.ts';
-import { syncGroup } from '../../../src/protocol/apis/sync-group.ts';
-import type { Api } from '../../../src/protocol/schema.ts';
+import { deleteGroups } from '../../../src/common/protocol/apis/delete-groups.ts';
+import { describeGroups } from '../../../src/common/protocol/apis/describe-groups.ts';
+import { findCoordinator } from '../../../src/common/protocol/apis/find-coordinator.ts';
+import { heartbeat } from '../../../src/common/protocol/apis/heartbeat.ts';
+import { joinGroup } from '../../../src/common/protocol/apis/join-group.ts';
+import { leaveGroup } from '../../../src/common/protocol/apis/leave-group.ts';
+import { listGroups } from '../../../src/common/protocol/apis/list-groups.ts';
+import { offsetCommit } from '../../../src/common/protocol/apis/offset-commit.ts';
+import { offsetDelete } from '../../../src/common/protocol/apis/offset-delete.ts';
+import { offsetFetch } from '../../../src/common/protocol/apis/offset-fetch.ts';
+import { syncGroup } from '../../../src/common/protocol/apis/sync-group.ts';
+import type { Api } from '../../../src/common/protocol/schema.ts';
 import type { BodyOrFunction, BrokerClient, BrokerPair, Responses } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

@@ -1,9 +1,9 @@
 /** ListOffsets, OffsetForLeaderEpoch and DeleteRecords. */
-import { deleteRecords } from '../../../src/protocol/apis/delete-records.ts';
-import { listOffsets } from '../../../src/protocol/apis/list-offsets.ts';
-import { offsetForLeaderEpoch } from '../../../src/protocol/apis/offset-for-leader-epoch.ts';
-import { buildBatch } from '../../../src/records/builder.ts';
-import { CODECS } from '../../../src/records/compression/codecs.ts';
+import { deleteRecords } from '../../../src/common/protocol/apis/delete-records.ts';
+import { listOffsets } from '../../../src/common/protocol/apis/list-offsets.ts';
+import { offsetForLeaderEpoch } from '../../../src/common/protocol/apis/offset-for-leader-epoch.ts';
+import { buildBatch } from '../../../src/common/records/builder.ts';
+import { CODECS } from '../../../src/common/records/compression/codecs.ts';
 import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

@@ -1,9 +1,9 @@
 /** Produce, InitProducerId and DescribeProducers: which batches the brokers accept, and what they store. */
-import { describeProducers } from '../../../src/protocol/apis/describe-producers.ts';
-import { initProducerId } from '../../../src/protocol/apis/init-producer-id.ts';
-import { produce } from '../../../src/protocol/apis/produce.ts';
-import { buildBatch } from '../../../src/records/builder.ts';
-import { CODECS, type CodecName } from '../../../src/records/compression/codecs.ts';
+import { describeProducers } from '../../../src/common/protocol/apis/describe-producers.ts';
+import { initProducerId } from '../../../src/common/protocol/apis/init-producer-id.ts';
+import { produce } from '../../../src/common/protocol/apis/produce.ts';
+import { buildBatch } from '../../../src/common/records/builder.ts';
+import { CODECS, type CodecName } from '../../../src/common/records/compression/codecs.ts';
 import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

@@ -1,12 +1,12 @@
 /** Client quotas: what both brokers accept and return, and how long they let clients above a quota pause. */
-import { alterClientQuotas } from '../../../src/protocol/apis/alter-client-quotas.ts';
-import { createTopics } from '../../../src/protocol/apis/create-topics.ts';
-import { describeClientQuotas } from '../../../src/protocol/apis/describe-client-quotas.ts';
-import { fetch } from '../../../src/protocol/apis/fetch.ts';
-import { metadata } from '../../../src/protocol/apis/metadata.ts';
-import { produce } from '../../../src/protocol/apis/produce.ts';
-import type { Api } from '../../../src/protocol/schema.ts';
-import { buildBatch } from '../../../src/records/builder.ts';
+import { alterClientQuotas } from '../../../src/common/protocol/apis/alter-client-quotas.ts';
+import { createTopics } from '../../../src/common/protocol/apis/create-topics.ts';
+import { describeClientQuotas } from '../../../src/common/protocol/apis/describe-client-quotas.ts';
+import { fetch } from '../../../src/common/protocol/apis/fetch.ts';
+import { metadata } from '../../../src/common/protocol/apis/metadata.ts';
+import { produce } from '../../../src/common/protocol/apis/produce.ts';
+import type { Api } from '../../../src/common/protocol/schema.ts';
+import { buildBatch } from '../../../src/common/records/builder.ts';
 import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

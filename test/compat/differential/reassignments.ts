@@ -1,12 +1,12 @@
 /** ElectLeaders, AlterPartitionReassignments, ListPartitionReassignments, UnregisterBroker and UnregisterController. */
 import assert from 'node:assert/strict';
-import { alterPartitionReassignments } from '../../../src/protocol/apis/alter-partition-reassignments.ts';
-import { alterReplicaLogDirs } from '../../../src/protocol/apis/alter-replica-log-dirs.ts';
-import { describeLogDirs } from '../../../src/protocol/apis/describe-log-dirs.ts';
-import { electLeaders } from '../../../src/protocol/apis/elect-leaders.ts';
-import { listPartitionReassignments } from '../../../src/protocol/apis/list-partition-reassignments.ts';
-import { unregisterBroker } from '../../../src/protocol/apis/unregister-broker.ts';
-import { unregisterController } from '../../../src/protocol/apis/unregister-controller.ts';
+import { alterPartitionReassignments } from '../../../src/common/protocol/apis/alter-partition-reassignments.ts';
+import { alterReplicaLogDirs } from '../../../src/common/protocol/apis/alter-replica-log-dirs.ts';
+import { describeLogDirs } from '../../../src/common/protocol/apis/describe-log-dirs.ts';
+import { electLeaders } from '../../../src/common/protocol/apis/elect-leaders.ts';
+import { listPartitionReassignments } from '../../../src/common/protocol/apis/list-partition-reassignments.ts';
+import { unregisterBroker } from '../../../src/common/protocol/apis/unregister-broker.ts';
+import { unregisterController } from '../../../src/common/protocol/apis/unregister-controller.ts';
 import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

@@ -1,8 +1,8 @@
 /** Record batches and the bodies of Produce and Fetch requests for the differential test. */
-import { fetch } from '../../../src/protocol/apis/fetch.ts';
-import { produce } from '../../../src/protocol/apis/produce.ts';
-import { type BatchSpec, buildBatch, type NewRecord } from '../../../src/records/builder.ts';
-import { crc32c } from '../../../src/records/crc32c.ts';
+import { fetch } from '../../../src/common/protocol/apis/fetch.ts';
+import { produce } from '../../../src/common/protocol/apis/produce.ts';
+import { type BatchSpec, buildBatch, type NewRecord } from '../../../src/common/records/builder.ts';
+import { crc32c } from '../../../src/common/records/crc32c.ts';
 import type { BrokerClient, BrokerPair, CompareOptions, Responses } from '../../harness/differential/broker-pair.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';
 

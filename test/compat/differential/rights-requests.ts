@@ -2,7 +2,10 @@
  * The requests for the comparison of rights. Each names resources that a user may have a right for (`a-…`), and others (`b-…`).
  * They run in this order, because the last ones delete what others read.
  */
-import { streamsJoin, wordCountTopology } from '../../../src/coordinator/group/modern/streams/requests.test-support.ts';
+import {
+  streamsJoin,
+  wordCountTopology,
+} from '../../../src/server/coordinator/group/modern/streams/requests.test-support.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';
 import { batchOf } from './requests.ts';
 import { byTopicName, startOffsets } from './share-groups.ts';

@@ -2,8 +2,19 @@
  * One user for each right, and one for each denied right. A right applies to the resources whose names begin with `a-`, and to
  * the cluster. Users with a denied right may do everything else.
  */
-import { CLUSTER_NAME, PatternType, Permission, ResourceType, WILDCARD } from '../../../src/security/acl-types.ts';
-import { CLUSTER_OPERATIONS, GROUP_OPERATIONS, Operation, TOPIC_OPERATIONS } from '../../../src/security/operations.ts';
+import {
+  CLUSTER_NAME,
+  PatternType,
+  Permission,
+  ResourceType,
+  WILDCARD,
+} from '../../../src/common/security/acl-types.ts';
+import {
+  CLUSTER_OPERATIONS,
+  GROUP_OPERATIONS,
+  Operation,
+  TOPIC_OPERATIONS,
+} from '../../../src/common/security/operations.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';
 
 const OPERATIONS = {

@@ -1,16 +1,16 @@
 /** Requests for SASL, ACLs, quotas, SCRAM users, delegation tokens and transactions to brokers that have none. */
-import { createAcls } from '../../../src/protocol/apis/create-acls.ts';
-import { createDelegationToken } from '../../../src/protocol/apis/create-delegation-token.ts';
-import { deleteAcls } from '../../../src/protocol/apis/delete-acls.ts';
-import { describeAcls } from '../../../src/protocol/apis/describe-acls.ts';
-import { describeClientQuotas } from '../../../src/protocol/apis/describe-client-quotas.ts';
-import { describeDelegationToken } from '../../../src/protocol/apis/describe-delegation-token.ts';
-import { describeUserScramCredentials } from '../../../src/protocol/apis/describe-user-scram-credentials.ts';
-import { expireDelegationToken } from '../../../src/protocol/apis/expire-delegation-token.ts';
-import { listTransactions } from '../../../src/protocol/apis/list-transactions.ts';
-import { renewDelegationToken } from '../../../src/protocol/apis/renew-delegation-token.ts';
-import { saslAuthenticate } from '../../../src/protocol/apis/sasl-authenticate.ts';
-import { saslHandshake } from '../../../src/protocol/apis/sasl-handshake.ts';
+import { createAcls } from '../../../src/common/protocol/apis/create-acls.ts';
+import { createDelegationToken } from '../../../src/common/protocol/apis/create-delegation-token.ts';
+import { deleteAcls } from '../../../src/common/protocol/apis/delete-acls.ts';
+import { describeAcls } from '../../../src/common/protocol/apis/describe-acls.ts';
+import { describeClientQuotas } from '../../../src/common/protocol/apis/describe-client-quotas.ts';
+import { describeDelegationToken } from '../../../src/common/protocol/apis/describe-delegation-token.ts';
+import { describeUserScramCredentials } from '../../../src/common/protocol/apis/describe-user-scram-credentials.ts';
+import { expireDelegationToken } from '../../../src/common/protocol/apis/expire-delegation-token.ts';
+import { listTransactions } from '../../../src/common/protocol/apis/list-transactions.ts';
+import { renewDelegationToken } from '../../../src/common/protocol/apis/renew-delegation-token.ts';
+import { saslAuthenticate } from '../../../src/common/protocol/apis/sasl-authenticate.ts';
+import { saslHandshake } from '../../../src/common/protocol/apis/sasl-handshake.ts';
 import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

@@ -1,8 +1,8 @@
 /** How records pass between the members of a share group, with its configs and its lag. Leaders do not check membership. */
-import { alterShareGroupOffsets } from '../../../src/protocol/apis/alter-share-group-offsets.ts';
-import { describeShareGroupOffsets } from '../../../src/protocol/apis/describe-share-group-offsets.ts';
-import { shareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts';
-import { shareFetch } from '../../../src/protocol/apis/share-fetch.ts';
+import { alterShareGroupOffsets } from '../../../src/common/protocol/apis/alter-share-group-offsets.ts';
+import { describeShareGroupOffsets } from '../../../src/common/protocol/apis/describe-share-group-offsets.ts';
+import { shareAcknowledge } from '../../../src/common/protocol/apis/share-acknowledge.ts';
+import { shareFetch } from '../../../src/common/protocol/apis/share-fetch.ts';
 import type { BrokerClient, BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

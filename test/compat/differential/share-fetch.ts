@@ -1,10 +1,10 @@
 /** ShareFetch and ShareAcknowledge: sessions, acquisition in both modes, and acknowledgements, also invalid ones. */
-import { findCoordinator } from '../../../src/protocol/apis/find-coordinator.ts';
-import { initializeShareGroupState } from '../../../src/protocol/apis/initialize-share-group-state.ts';
-import { produce } from '../../../src/protocol/apis/produce.ts';
-import { shareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts';
-import { shareFetch } from '../../../src/protocol/apis/share-fetch.ts';
-import { buildBatch } from '../../../src/records/builder.ts';
+import { findCoordinator } from '../../../src/common/protocol/apis/find-coordinator.ts';
+import { initializeShareGroupState } from '../../../src/common/protocol/apis/initialize-share-group-state.ts';
+import { produce } from '../../../src/common/protocol/apis/produce.ts';
+import { shareAcknowledge } from '../../../src/common/protocol/apis/share-acknowledge.ts';
+import { shareFetch } from '../../../src/common/protocol/apis/share-fetch.ts';
+import { buildBatch } from '../../../src/common/records/builder.ts';
 import type { BrokerClient, BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import { produceBody } from '../../harness/protocol/partition-io.ts';

@@ -1,13 +1,13 @@
 /** The five APIs of the share coordinator, with all versions and with invalid requests. */
-import { seededRandom } from '../../../src/base/random.ts';
-import { deleteShareGroupState } from '../../../src/protocol/apis/delete-share-group-state.ts';
-import { findCoordinator } from '../../../src/protocol/apis/find-coordinator.ts';
-import { initializeShareGroupState } from '../../../src/protocol/apis/initialize-share-group-state.ts';
-import { readShareGroupState } from '../../../src/protocol/apis/read-share-group-state.ts';
-import { readShareGroupStateSummary } from '../../../src/protocol/apis/read-share-group-state-summary.ts';
-import { writeShareGroupState } from '../../../src/protocol/apis/write-share-group-state.ts';
-import { ErrorCode } from '../../../src/protocol/error-codes.ts';
-import type { Api } from '../../../src/protocol/schema.ts';
+import { seededRandom } from '../../../src/common/base/random.ts';
+import { deleteShareGroupState } from '../../../src/common/protocol/apis/delete-share-group-state.ts';
+import { findCoordinator } from '../../../src/common/protocol/apis/find-coordinator.ts';
+import { initializeShareGroupState } from '../../../src/common/protocol/apis/initialize-share-group-state.ts';
+import { readShareGroupState } from '../../../src/common/protocol/apis/read-share-group-state.ts';
+import { readShareGroupStateSummary } from '../../../src/common/protocol/apis/read-share-group-state-summary.ts';
+import { writeShareGroupState } from '../../../src/common/protocol/apis/write-share-group-state.ts';
+import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
+import type { Api } from '../../../src/common/protocol/schema.ts';
 import type { BrokerClient, BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

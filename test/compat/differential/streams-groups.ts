@@ -1,4 +1,16 @@
 /** Streams groups (KIP-1071). Kafka's assignor breaks ties by hash order, so these groups have only one best assignment. */
+import { consumerGroupHeartbeat } from '../../../src/common/protocol/apis/consumer-group-heartbeat.ts';
+import { deleteGroups } from '../../../src/common/protocol/apis/delete-groups.ts';
+import { describeConfigs } from '../../../src/common/protocol/apis/describe-configs.ts';
+import { findCoordinator } from '../../../src/common/protocol/apis/find-coordinator.ts';
+import { incrementalAlterConfigs } from '../../../src/common/protocol/apis/incremental-alter-configs.ts';
+import { listGroups } from '../../../src/common/protocol/apis/list-groups.ts';
+import { offsetCommit } from '../../../src/common/protocol/apis/offset-commit.ts';
+import { offsetDelete } from '../../../src/common/protocol/apis/offset-delete.ts';
+import { streamsGroupDescribe } from '../../../src/common/protocol/apis/streams-group-describe.ts';
+import { streamsGroupHeartbeat } from '../../../src/common/protocol/apis/streams-group-heartbeat.ts';
+import { streamsGroupTopologyDescriptionUpdate } from '../../../src/common/protocol/apis/streams-group-topology-description-update.ts';
+import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
 import {
   internalTopic,
   OWNS_NOTHING,
@@ -7,20 +19,8 @@ import {
   streamsJoin,
   subtopology,
   wordCountTopology,
-} from '../../../src/coordinator/group/modern/streams/requests.test-support.ts';
-import type { Subtopology } from '../../../src/coordinator/group/modern/streams/subtopology.ts';
-import { consumerGroupHeartbeat } from '../../../src/protocol/apis/consumer-group-heartbeat.ts';
-import { deleteGroups } from '../../../src/protocol/apis/delete-groups.ts';
-import { describeConfigs } from '../../../src/protocol/apis/describe-configs.ts';
-import { findCoordinator } from '../../../src/protocol/apis/find-coordinator.ts';
-import { incrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts';
-import { listGroups } from '../../../src/protocol/apis/list-groups.ts';
-import { offsetCommit } from '../../../src/protocol/apis/offset-commit.ts';
-import { offsetDelete } from '../../../src/protocol/apis/offset-delete.ts';
-import { streamsGroupDescribe } from '../../../src/protocol/apis/streams-group-describe.ts';
-import { streamsGroupHeartbeat } from '../../../src/protocol/apis/streams-group-heartbeat.ts';
-import { streamsGroupTopologyDescriptionUpdate } from '../../../src/protocol/apis/streams-group-topology-description-update.ts';
-import { ErrorCode } from '../../../src/protocol/error-codes.ts';
+} from '../../../src/server/coordinator/group/modern/streams/requests.test-support.ts';
+import type { Subtopology } from '../../../src/server/coordinator/group/modern/streams/subtopology.ts';
 import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

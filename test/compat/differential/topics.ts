@@ -1,8 +1,8 @@
 /** CreateTopics, CreatePartitions and DeleteTopics. */
-import { createPartitions } from '../../../src/protocol/apis/create-partitions.ts';
-import { createTopics } from '../../../src/protocol/apis/create-topics.ts';
-import { deleteTopics } from '../../../src/protocol/apis/delete-topics.ts';
-import { metadata } from '../../../src/protocol/apis/metadata.ts';
+import { createPartitions } from '../../../src/common/protocol/apis/create-partitions.ts';
+import { createTopics } from '../../../src/common/protocol/apis/create-topics.ts';
+import { deleteTopics } from '../../../src/common/protocol/apis/delete-topics.ts';
+import { metadata } from '../../../src/common/protocol/apis/metadata.ts';
 import type { BrokerClient, BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';

@@ -2,14 +2,14 @@
  * Transactions: every request in every state that lasts, from the current producer, one with an earlier or a later epoch, and
  * one with another id. Both versions of the transaction protocol are compared, and the state after each request.
  */
-import { addOffsetsToTxn } from '../../../src/protocol/apis/add-offsets-to-txn.ts';
-import { addPartitionsToTxn } from '../../../src/protocol/apis/add-partitions-to-txn.ts';
-import { describeTransactions } from '../../../src/protocol/apis/describe-transactions.ts';
-import { endTxn } from '../../../src/protocol/apis/end-txn.ts';
-import { findCoordinator } from '../../../src/protocol/apis/find-coordinator.ts';
-import { initProducerId } from '../../../src/protocol/apis/init-producer-id.ts';
-import { txnOffsetCommit } from '../../../src/protocol/apis/txn-offset-commit.ts';
-import type { Api } from '../../../src/protocol/schema.ts';
+import { addOffsetsToTxn } from '../../../src/common/protocol/apis/add-offsets-to-txn.ts';
+import { addPartitionsToTxn } from '../../../src/common/protocol/apis/add-partitions-to-txn.ts';
+import { describeTransactions } from '../../../src/common/protocol/apis/describe-transactions.ts';
+import { endTxn } from '../../../src/common/protocol/apis/end-txn.ts';
+import { findCoordinator } from '../../../src/common/protocol/apis/find-coordinator.ts';
+import { initProducerId } from '../../../src/common/protocol/apis/init-producer-id.ts';
+import { txnOffsetCommit } from '../../../src/common/protocol/apis/txn-offset-commit.ts';
+import type { Api } from '../../../src/common/protocol/schema.ts';
 import type { BrokerClient, BrokerPair } from '../../harness/differential/broker-pair.ts';
 import type { Scenarios } from '../../harness/differential/scenarios.ts';
 import type { Body, RequestResult } from '../../harness/protocol/test-connection.ts';

@@ -1,6 +1,6 @@
 /** The options and methods of `Kafka`, producers, transactions and consumers. */
-import { until } from '../../../src/base/until.test-support.ts';
-import type { Consumer, ConsumerRunConfig } from '../../../src/kafkajs/index.ts';
+import type { Consumer, ConsumerRunConfig } from '../../../src/client/kafkajs/index.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { type Call, type Loose, outcomeOf, type ProbeContext } from './probe.ts';
 
 export const QUICK_CONSUMER = { maxWaitTimeInMs: 50, retry: { retries: 1, restartOnFailure: async () => false } };

@@ -1,5 +1,5 @@
 /** A probe is a small program that runs with both libraries. What it observes is compared. */
-import type { Admin, Consumer, Kafka, KafkaConfig, Producer } from '../../../src/kafkajs/index.ts';
+import type { Admin, Consumer, Kafka, KafkaConfig, Producer } from '../../../src/client/kafkajs/index.ts';
 import type { KafkaJS } from '../kafkajs-scenarios/scenario.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: probes pass values of wrong types on purpose

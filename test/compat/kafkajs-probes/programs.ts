@@ -1,6 +1,6 @@
 /** Programs that observe results, events, errors and logs with valid arguments. */
-import { until } from '../../../src/base/until.test-support.ts';
-import type { Admin, Consumer, LogEntry, Producer } from '../../../src/kafkajs/index.ts';
+import type { Admin, Consumer, LogEntry, Producer } from '../../../src/client/kafkajs/index.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { unusedPorts } from '../../harness/system/ports.ts';
 import { committed, consume, newConsumer, QUICK_CONSUMER, subscribed } from './client-calls.ts';
 import { type Loose, outcomeOf, type ProbeContext, type Program } from './probe.ts';

@@ -1,5 +1,5 @@
 /** The results and errors of an admin client. */
-import type { AclFilter, Admin } from '../../../src/kafkajs/index.ts';
+import type { AclFilter, Admin } from '../../../src/client/kafkajs/index.ts';
 import { failureOf } from './failures.ts';
 import { createTopic, type Scenario, type ScenarioContext, type Scenarios, sleep } from './scenario.ts';
 

@@ -1,8 +1,8 @@
 /** Custom partition assigners and `AssignerProtocol`. */
 
 import assert from 'node:assert/strict';
-import { until } from '../../../src/base/until.test-support.ts';
-import type { Assigner, PartitionAssigner } from '../../../src/kafkajs/index.ts';
+import type { Assigner, PartitionAssigner } from '../../../src/client/kafkajs/index.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import type { Scenario, Scenarios } from './scenario.ts';
 
 const encodeAndDecode: Scenario = async ({ AssignerProtocol: { MemberMetadata, MemberAssignment } }) => {

@@ -1,5 +1,5 @@
 /** Errors from the broker, for example for topics, partitions and groups that do not exist. */
-import type { Admin } from '../../../src/kafkajs/index.ts';
+import type { Admin } from '../../../src/client/kafkajs/index.ts';
 import { failureOf } from './failures.ts';
 import type { Scenario, Scenarios } from './scenario.ts';
 

@@ -1,8 +1,8 @@
 /** How a client finds its brokers and opens connections: `brokers` as a function, `socketFactory`, and timeouts. */
 
 import { connect, Socket } from 'node:net';
-import { until } from '../../../src/base/until.test-support.ts';
-import type { ISocketFactory, KafkaConfig } from '../../../src/kafkajs/index.ts';
+import type { ISocketFactory, KafkaConfig } from '../../../src/client/kafkajs/index.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { failureOf } from './failures.ts';
 import { type KafkaJS, type Scenario, type Scenarios, sleep } from './scenario.ts';
 

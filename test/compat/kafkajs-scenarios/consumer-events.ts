@@ -1,6 +1,6 @@
 /** The order and the payloads of a consumer's events. */
-import { until } from '../../../src/base/until.test-support.ts';
-import type { Consumer } from '../../../src/kafkajs/index.ts';
+import type { Consumer } from '../../../src/client/kafkajs/index.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import type { Scenario, Scenarios } from './scenario.ts';
 
 /** Fields whose value differs between runs. */

@@ -1,14 +1,14 @@
 /** Programs that use kafkajs as its documentation shows. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { until } from '../../../src/base/until.test-support.ts';
 import type {
   EachBatchPayload,
   KafkaConfig,
   LogEntry,
   OffsetsByTopicPartition,
   PartitionAssigner,
-} from '../../../src/kafkajs/index.ts';
+} from '../../../src/client/kafkajs/index.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { failureOf } from './failures.ts';
 import { committedOffset, createTopic, type Scenario, type Scenarios, sleep } from './scenario.ts';
 

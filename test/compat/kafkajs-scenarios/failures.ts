@@ -1,5 +1,5 @@
 /** Describes errors so that they can be compared. */
-import type { KafkaJSError } from '../../../src/kafkajs/index.ts';
+import type { KafkaJSError } from '../../../src/client/kafkajs/index.ts';
 
 /** The properties of an error of kafkajs and of its causes. Causes of other types are left out, because kafkajs has none. */
 function describeError(error: unknown): unknown {

@@ -1,8 +1,8 @@
 /** The events that clients emit for their requests. */
 
 import { connect, type Socket } from 'node:net';
-import { until } from '../../../src/base/until.test-support.ts';
-import type { InstrumentationEvent, Kafka, RequestTimeoutEvent } from '../../../src/kafkajs/index.ts';
+import type { InstrumentationEvent, Kafka, RequestTimeoutEvent } from '../../../src/client/kafkajs/index.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { failureOf } from './failures.ts';
 import type { KafkaJS, Scenario, ScenarioContext, Scenarios } from './scenario.ts';
 

@@ -1,5 +1,5 @@
 /** The results, events and errors of a producer, and the arguments of a custom partitioner. */
-import type { Message, Producer, ProducerConfig, RecordMetadata } from '../../../src/kafkajs/index.ts';
+import type { Message, Producer, ProducerConfig, RecordMetadata } from '../../../src/client/kafkajs/index.ts';
 import { startTarget } from '../../harness/clients/target.ts';
 import { failureOf } from './failures.ts';
 import type { KafkaJS, Scenario, ScenarioContext, Scenarios } from './scenario.ts';

@@ -1,6 +1,6 @@
 /** The types of the scenarios, and functions that many scenarios use. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type * as sluiceKafkajs from '../../../src/kafkajs/index.ts';
+import type * as sluiceKafkajs from '../../../src/client/kafkajs/index.ts';
 
 export type KafkaJS = typeof sluiceKafkajs;
 

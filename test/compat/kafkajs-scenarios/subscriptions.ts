@@ -1,6 +1,6 @@
 /** Subscriptions: the start position, patterns, and topics that do not exist. */
-import { until } from '../../../src/base/until.test-support.ts';
-import type { PartitionAssigner } from '../../../src/kafkajs/index.ts';
+import type { PartitionAssigner } from '../../../src/client/kafkajs/index.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { type KafkaJS, type Scenario, type Scenarios, sleep } from './scenario.ts';
 
 const POLL_MS = 100;

@@ -1,6 +1,6 @@
 /** Transactions of a producer: what consumers read, committed offsets, and errors. */
-import { until } from '../../../src/base/until.test-support.ts';
-import { type Consumer, Kafka, logLevel } from '../../../src/kafkajs/index.ts';
+import { type Consumer, Kafka, logLevel } from '../../../src/client/kafkajs/index.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { failureOf } from './failures.ts';
 import { committedOffset, type Scenario, type Scenarios, sleep } from './scenario.ts';
 

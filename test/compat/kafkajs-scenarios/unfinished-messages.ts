@@ -1,6 +1,6 @@
 /** Messages that a handler is still processing when the consumer disconnects, the group rebalances or the handler throws. */
-import { until } from '../../../src/base/until.test-support.ts';
-import type { Consumer, ConsumerRunConfig, Kafka } from '../../../src/kafkajs/index.ts';
+import type { Consumer, ConsumerRunConfig, Kafka } from '../../../src/client/kafkajs/index.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { committedOffset, type Scenario, type Scenarios, sleep } from './scenario.ts';
 
 const VALUES = ['0', '1', '2', '3', '4'];

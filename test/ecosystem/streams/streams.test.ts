@@ -5,13 +5,12 @@
  * - SLUICE_STREAMS_KILLS is the number of processes to kill (8).
  * - SLUICE_SEED=n repeats the choice of what is killed.
  */
-
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { seededRandom } from '../../../src/base/random.ts';
-import { freshSeed } from '../../../src/base/random-tests.test-support.ts';
 import { Client } from '../../../src/client/public/client.ts';
+import { seededRandom } from '../../../src/common/base/random.ts';
+import { freshSeed } from '../../../src/common/base/random-tests.test-support.ts';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import { clusterUnderTest } from '../../harness/cluster/drawn-cluster.ts';
 import { startCluster } from '../../harness/cluster/start-cluster.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as batch from '../../../src/records/batch.ts';
-import { matchesChecksum, wholeBatchBytes } from '../../../src/records/bounds.ts';
-import { buildBatch, type NewRecord } from '../../../src/records/builder.ts';
-import { CODECS, type CodecName } from '../../../src/records/compression/codecs.ts';
+import * as batch from '../../../src/common/records/batch.ts';
+import { matchesChecksum, wholeBatchBytes } from '../../../src/common/records/bounds.ts';
+import { buildBatch, type NewRecord } from '../../../src/common/records/builder.ts';
+import { CODECS, type CodecName } from '../../../src/common/records/compression/codecs.ts';
 import {
   ControlType,
   controlKey,
@@ -12,8 +12,8 @@ import {
   endTransactionValue,
   quorumControlValue,
   readQuorumControl,
-} from '../../../src/records/control.ts';
-import { type RecordView, readRecords } from '../../../src/records/reader.ts';
+} from '../../../src/common/records/control.ts';
+import { type RecordView, readRecords } from '../../../src/common/records/reader.ts';
 import { type GoldenBatch, JAVA_BATCHES } from './java-client.ts';
 
 function golden(name: string): GoldenBatch {

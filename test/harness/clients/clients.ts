@@ -1,7 +1,6 @@
 /**
  * The Kafka clients under test, with the features of each. `findClient` may download or build a client.
  */
-
 import { pathToFileURL } from 'node:url';
 import zlib from 'node:zlib';
 import { kafkaClassPath } from '../kafka/kafka-jars.ts';
@@ -163,7 +162,7 @@ function sluiceProgram(): Invocation {
 async function findSluiceKafkajsProgram(): Promise<Available<Invocation>> {
   const { value, reason } = await findNodeClient('kafkajs');
   if (value === undefined) return { reason };
-  const url = pathToFileURL(codePath('src/kafkajs/index.ts')).href;
+  const url = pathToFileURL(codePath('src/client/kafkajs/index.ts')).href;
   const hook = `export const resolve = (specifier, context, next) =>
     specifier === 'kafkajs' ? { url: '${url}', shortCircuit: true } : next(specifier, context);`;
   const register = `import { register } from 'node:module'; register(${JSON.stringify(dataUrl(hook))});`;

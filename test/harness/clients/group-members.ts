@@ -2,7 +2,6 @@
  * Runs the members of a consumer group as processes of different clients. Each process prints its assignments, revocations,
  * reads and commits. From these reports tests find out whether two members ever owned the same partition.
  */
-
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';

@@ -2,10 +2,10 @@
  * Polls the committed offsets and the assignment of a consumer group. Reports committed offsets that decrease, and partitions
  * that are assigned to two members at once. It continues after a restart of the broker.
  */
-import { consumerGroupDescribe } from '../../../src/protocol/apis/consumer-group-describe.ts';
-import { type DescribeGroupsResponse, describeGroups } from '../../../src/protocol/apis/describe-groups.ts';
-import { offsetFetch } from '../../../src/protocol/apis/offset-fetch.ts';
-import { readAssignment } from '../../../src/protocol/consumer-protocol.ts';
+import { consumerGroupDescribe } from '../../../src/common/protocol/apis/consumer-group-describe.ts';
+import { type DescribeGroupsResponse, describeGroups } from '../../../src/common/protocol/apis/describe-groups.ts';
+import { offsetFetch } from '../../../src/common/protocol/apis/offset-fetch.ts';
+import { readAssignment } from '../../../src/common/protocol/consumer-protocol.ts';
 import { TestConnection } from '../protocol/test-connection.ts';
 import type { GroupProtocol } from './group-members.ts';
 

@@ -1,8 +1,8 @@
 /** A group member with Sluice's own consumer. Arguments and output are those of clients/python/group_member.py. */
 
-import type { TopicPartition } from '../../../src/base/units.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { Consumer } from '../../../src/client/consumer/consumer.ts';
+import type { TopicPartition } from '../../../src/common/base/units.ts';
 import { wallMs } from './wall-time.ts';
 
 const [bootstrap, groupId, topic, groupProtocol] = process.argv.slice(2) as [string, string, string, string];

@@ -1,8 +1,8 @@
 /** A tiered topic with one partition that moves between brokers, and the checks that its leader has lost nothing. */
 import assert from 'node:assert/strict';
-import { eventually } from '../../../src/base/until.test-support.ts';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
+import { listOffsets } from '../../../src/common/protocol/apis/list-offsets.ts';
 import type { Client } from '../../../src/index.ts';
-import { listOffsets } from '../../../src/protocol/apis/list-offsets.ts';
 import { batchOf, produceTo } from '../protocol/partition-io.ts';
 import type { TestConnection } from '../protocol/test-connection.ts';
 

@@ -2,12 +2,12 @@
  * Secures a test cluster: controllers, brokers and clients use TLS and SASL, and each client library has a user with a mechanism of its own
  * that may only read and write. The harness observes the cluster through a plain listener, whose clients may do everything.
  */
-import { systemRandom } from '../../../src/base/random.ts';
-import { alterUserScramCredentials } from '../../../src/protocol/apis/alter-user-scram-credentials.ts';
-import { createAcls } from '../../../src/protocol/apis/create-acls.ts';
-import { PatternType, Permission, ResourceType, WILDCARD } from '../../../src/security/acl-types.ts';
-import { Operation } from '../../../src/security/operations.ts';
-import { SCRAM_MECHANISMS, saltPassword, scramCode } from '../../../src/security/sasl/scram-keys.ts';
+import { systemRandom } from '../../../src/common/base/random.ts';
+import { alterUserScramCredentials } from '../../../src/common/protocol/apis/alter-user-scram-credentials.ts';
+import { createAcls } from '../../../src/common/protocol/apis/create-acls.ts';
+import { PatternType, Permission, ResourceType, WILDCARD } from '../../../src/common/security/acl-types.ts';
+import { Operation } from '../../../src/common/security/operations.ts';
+import { SCRAM_MECHANISMS, saltPassword, scramCode } from '../../../src/common/security/sasl/scram-keys.ts';
 import type { Body, TestConnection } from '../protocol/test-connection.ts';
 import { TestAuthority } from '../security/certificates.ts';
 import type { BrokerEnvironment } from './broker.ts';

@@ -1,9 +1,9 @@
 /** The state of the cluster as its brokers report it: live brokers, leaders and in-sync replicas. */
-import { systemClock } from '../../../src/base/clock.ts';
-import { withTimeout } from '../../../src/base/scheduling/waiting.ts';
-import { createTopics } from '../../../src/protocol/apis/create-topics.ts';
-import { findCoordinator } from '../../../src/protocol/apis/find-coordinator.ts';
-import { metadata } from '../../../src/protocol/apis/metadata.ts';
+import { systemClock } from '../../../src/common/base/clock.ts';
+import { withTimeout } from '../../../src/common/base/scheduling/waiting.ts';
+import { createTopics } from '../../../src/common/protocol/apis/create-topics.ts';
+import { findCoordinator } from '../../../src/common/protocol/apis/find-coordinator.ts';
+import { metadata } from '../../../src/common/protocol/apis/metadata.ts';
 import type { TestConnection } from '../protocol/test-connection.ts';
 
 const RESPONSE_TIMEOUT_MS = 2000;

@@ -2,8 +2,8 @@
 
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemRandom } from '../../../src/base/random.ts';
-import { newUuid } from '../../../src/base/uuid.ts';
+import { systemRandom } from '../../../src/common/base/random.ts';
+import { newUuid } from '../../../src/common/base/uuid.ts';
 import { JVM_FLAGS } from '../kafka/apache-kafka.ts';
 import { archiveFlags } from '../kafka/class-archives.ts';
 import { KAFKA_VERSION, kafkaClassPath } from '../kafka/kafka-jars.ts';

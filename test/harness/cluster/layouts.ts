@@ -2,7 +2,7 @@
  * The ways in which a cluster can be set up, and a drawing of them from a seed. Most faults need only two circumstances, so
  * a few consecutive seeds have every pair of values.
  */
-import { type Random, seededRandom } from '../../../src/base/random.ts';
+import { type Random, seededRandom } from '../../../src/common/base/random.ts';
 
 export const DIMENSIONS = {
   nodes: [

@@ -1,5 +1,5 @@
 /** Asks for the state of a Raft quorum with DescribeQuorum, because Metadata responses name any broker as the controller. */
-import { describeQuorum } from '../../../src/protocol/apis/describe-quorum.ts';
+import { describeQuorum } from '../../../src/common/protocol/apis/describe-quorum.ts';
 import type { TestConnection } from '../protocol/test-connection.ts';
 import { sendRequest } from './cluster-view.ts';
 

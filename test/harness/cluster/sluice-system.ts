@@ -1,6 +1,6 @@
 /** Runs the nodes of a layout with `sluice start --config FILE`, as users do. `origins.ts` takes them through their stages. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { availableCores } from '../../../src/base/process/cores.ts';
+import { availableCores } from '../../../src/server/system/process/cores.ts';
 import { type Ensemble, startEnsemble } from '../kafka/zookeeper.ts';
 import type { TestConnection } from '../protocol/test-connection.ts';
 import { MAIN } from '../sluice/sluice-process.ts';

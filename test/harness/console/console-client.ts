@@ -2,16 +2,16 @@
 
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
-import { type Clock, systemClock } from '../../../src/base/clock.ts';
-import { disk } from '../../../src/base/files/disk.ts';
-import { silentLogger } from '../../../src/base/logging/logger.ts';
 import { systemDependencies } from '../../../src/client/dependencies.ts';
 import type { ClusterOptions } from '../../../src/client/options.ts';
-import { WebConsole, type WebConsoleOptions } from '../../../src/console/web-console.ts';
-import { findAccess } from '../../../src/http/login/access.ts';
-import type { HttpRoute } from '../../../src/http/routes.ts';
-import { BrokerStatus } from '../../../src/node/http/broker-status.ts';
-import { openHttpListener } from '../../../src/node/http/routes.ts';
+import { type Clock, systemClock } from '../../../src/common/base/clock.ts';
+import { silentLogger } from '../../../src/common/base/logging/logger.ts';
+import { findAccess } from '../../../src/server/http/login/access.ts';
+import type { HttpRoute } from '../../../src/server/http/routes.ts';
+import { BrokerStatus } from '../../../src/server/node/http/broker-status.ts';
+import { openHttpListener } from '../../../src/server/node/http/routes.ts';
+import { disk } from '../../../src/server/system/files/disk.ts';
+import { WebConsole, type WebConsoleOptions } from '../../../src/tools/console/web-console.ts';
 
 export interface Answer {
   readonly status: number;

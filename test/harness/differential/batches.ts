@@ -1,7 +1,7 @@
 /** Describes the record batches of a Fetch response, so that those of two brokers can be compared. */
-import * as batch from '../../../src/records/batch.ts';
-import { crc32c } from '../../../src/records/crc32c.ts';
-import { readRecords } from '../../../src/records/reader.ts';
+import * as batch from '../../../src/common/records/batch.ts';
+import { crc32c } from '../../../src/common/records/crc32c.ts';
+import { readRecords } from '../../../src/common/records/reader.ts';
 import type { Comparable } from './compare.ts';
 
 /** A timestamp from this period before now was set by the broker. */

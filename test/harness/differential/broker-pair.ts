@@ -2,14 +2,14 @@
  * Runs Apache Kafka and Sluice side by side. Sends both the same requests, compares their responses field by field after
  * normalisation, and collects the differences. known-differences.ts lists the deliberate ones.
  */
-import { ZERO_UUID } from '../../../src/base/uuid.ts';
+import { ZERO_UUID } from '../../../src/common/base/uuid.ts';
+import { createTopics } from '../../../src/common/protocol/apis/create-topics.ts';
+import { listOffsets } from '../../../src/common/protocol/apis/list-offsets.ts';
+import { metadata } from '../../../src/common/protocol/apis/metadata.ts';
+import { saslAuthenticate } from '../../../src/common/protocol/apis/sasl-authenticate.ts';
+import { saslHandshake } from '../../../src/common/protocol/apis/sasl-handshake.ts';
+import type { Api } from '../../../src/common/protocol/schema.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
-import { createTopics } from '../../../src/protocol/apis/create-topics.ts';
-import { listOffsets } from '../../../src/protocol/apis/list-offsets.ts';
-import { metadata } from '../../../src/protocol/apis/metadata.ts';
-import { saslAuthenticate } from '../../../src/protocol/apis/sasl-authenticate.ts';
-import { saslHandshake } from '../../../src/protocol/apis/sasl-handshake.ts';
-import type { Api } from '../../../src/protocol/schema.ts';
 import { startApacheKafka } from '../kafka/apache-kafka.ts';
 import { type Body, type RequestResult, TestConnection } from '../protocol/test-connection.ts';
 import type { RunningBroker } from '../system/running-broker.ts';

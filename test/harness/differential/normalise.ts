@@ -2,7 +2,7 @@
  * Replaces the values in a response that differ between any two brokers: ports, generated ids, times, directories and the texts
  * of messages. All other values are compared.
  */
-import { ZERO_UUID } from '../../../src/base/uuid.ts';
+import { ZERO_UUID } from '../../../src/common/base/uuid.ts';
 import { type BatchView, describeBatches } from './batches.ts';
 import type { Comparable } from './compare.ts';
 

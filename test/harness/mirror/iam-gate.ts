@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { createServer, type TlsOptions } from 'node:tls';
-import { saslAuthenticate } from '../../../src/protocol/apis/sasl-authenticate.ts';
-import { saslHandshake } from '../../../src/protocol/apis/sasl-handshake.ts';
+import { saslAuthenticate } from '../../../src/common/protocol/apis/sasl-authenticate.ts';
+import { saslHandshake } from '../../../src/common/protocol/apis/sasl-handshake.ts';
 
 const HOST = '127.0.0.1';
 /** Successful responses after their correlation ids, in version 1. */

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { disk } from '../../../src/base/files/disk.ts';
-import type { FileHandle } from '../../../src/base/files/file-system.ts';
-import { makeTemporaryDirectory } from '../../../src/base/files/temporary-directory.ts';
-import { listFolders, listObjects, type ObjectStore } from '../../../src/object-store/object-store.ts';
+import type { FileHandle } from '../../../src/common/base/files/file-system.ts';
+import { listFolders, listObjects, type ObjectStore } from '../../../src/server/object-store/object-store.ts';
+import { disk } from '../../../src/server/system/files/disk.ts';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 
 const ODD_KEYS = ['odd/a b+c', 'odd/100%25', 'odd/&<>\'"=?#', 'odd/(x)*!~;,:@$', 'odd/grüße-日本'];
 

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { makeTemporaryDirectory } from '../../../src/base/files/temporary-directory.ts';
-import { eventually, until } from '../../../src/base/until.test-support.ts';
-import type { BrokerServices } from '../../../src/broker/services.ts';
+import { eventually, until } from '../../../src/common/base/until.test-support.ts';
 import { Client } from '../../../src/index.ts';
-import { Findings } from '../../../src/inspect/checks/findings.ts';
-import { judgeTier } from '../../../src/inspect/checks/tier-checks.ts';
+import type { BrokerServices } from '../../../src/server/broker/services.ts';
+import { Findings } from '../../../src/server/inspect/checks/findings.ts';
+import { judgeTier } from '../../../src/server/inspect/checks/tier-checks.ts';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { startTestBroker, type TestBrokerOptions } from '../sluice/test-broker.ts';
 
 export const TASK_INTERVAL_MS = 13;

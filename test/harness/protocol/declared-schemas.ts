@@ -2,12 +2,11 @@
  * Finds every API, message and stored record that the project declares by importing all files of the schema folders. Tests
  * and scripts use this to miss none; the broker itself lists the APIs that it serves.
  */
-
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, extname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { requestHeader, responseHeader } from '../../../src/protocol/frames.ts';
-import type { Api, MessageSchema, StoredRecord } from '../../../src/protocol/schema.ts';
+import { requestHeader, responseHeader } from '../../../src/common/protocol/frames.ts';
+import type { Api, MessageSchema, StoredRecord } from '../../../src/common/protocol/schema.ts';
 import { codePath, isSource, projectRoot } from '../system/paths.ts';
 
 const extension = extname(import.meta.filename);
@@ -22,8 +21,8 @@ export interface Declared {
 }
 
 export async function declaredSchemas(): Promise<Declared> {
-  const apiExports = await exportsOf('src/protocol/apis');
-  const stateExports = await exportsOf('src/protocol/state');
+  const apiExports = await exportsOf('src/common/protocol/apis');
+  const stateExports = await exportsOf('src/common/protocol/state');
   const apis = apiExports.values.filter(isApi).sort((left, right) => left.key - right.key);
   const stored = stateExports.values.filter(isMessage);
   const messages = [

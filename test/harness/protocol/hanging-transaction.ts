@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Cluster } from '../../../src/client/cluster.ts';
-import { produce } from '../../../src/protocol/apis/produce.ts';
-import { buildBatch } from '../../../src/records/builder.ts';
+import { produce } from '../../../src/common/protocol/apis/produce.ts';
+import { buildBatch } from '../../../src/common/records/builder.ts';
 
 /** Before version 12, a broker that does not verify transactions accepts those that no coordinator has begun. */
 const VERSION_WITHOUT_COORDINATOR = 11;

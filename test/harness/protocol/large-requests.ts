@@ -1,7 +1,7 @@
 /** For each array in the request of an API: requests in which that array is long. All other values name things that exist. */
-import { type Uuid, uuidFromBytes } from '../../../src/base/uuid.ts';
-import type { Api, Field, Fields } from '../../../src/protocol/schema.ts';
-import { includesVersion } from '../../../src/protocol/versions.ts';
+import { type Uuid, uuidFromBytes } from '../../../src/common/base/uuid.ts';
+import type { Api, Field, Fields } from '../../../src/common/protocol/schema.ts';
+import { includesVersion } from '../../../src/common/protocol/versions.ts';
 import type { Body } from './test-connection.ts';
 
 /** `long names`: distinct elements, and every text outside of them is as long as the protocol allows. */

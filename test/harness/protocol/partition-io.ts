@@ -1,9 +1,9 @@
 /** Produces to and fetches from one partition with plain requests, without retries or a client's other logic. */
-import { fetch } from '../../../src/protocol/apis/fetch.ts';
-import { produce } from '../../../src/protocol/apis/produce.ts';
-import * as batch from '../../../src/records/batch.ts';
-import { type BatchSpec, buildBatch } from '../../../src/records/builder.ts';
-import { readRecords } from '../../../src/records/reader.ts';
+import { fetch } from '../../../src/common/protocol/apis/fetch.ts';
+import { produce } from '../../../src/common/protocol/apis/produce.ts';
+import * as batch from '../../../src/common/records/batch.ts';
+import { type BatchSpec, buildBatch } from '../../../src/common/records/builder.ts';
+import { readRecords } from '../../../src/common/records/reader.ts';
 import type { Body, TestConnection } from './test-connection.ts';
 
 export const PRODUCE_VERSION_WITH_NAMES = 9;

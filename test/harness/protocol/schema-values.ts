@@ -1,9 +1,9 @@
 /** Random valid values for a message schema, with many edge cases. */
-import type { Random } from '../../../src/base/random.ts';
-import { ZERO_UUID } from '../../../src/base/uuid.ts';
-import { defaultOf } from '../../../src/protocol/codec/interpret.ts';
-import { type Field, type Fields, INT64_MAX, type MessageSchema } from '../../../src/protocol/schema.ts';
-import { includesVersion } from '../../../src/protocol/versions.ts';
+import type { Random } from '../../../src/common/base/random.ts';
+import { ZERO_UUID } from '../../../src/common/base/uuid.ts';
+import { defaultOf } from '../../../src/common/protocol/codec/interpret.ts';
+import { type Field, type Fields, INT64_MAX, type MessageSchema } from '../../../src/common/protocol/schema.ts';
+import { includesVersion } from '../../../src/common/protocol/versions.ts';
 
 const MAX_ARRAY_LENGTH = 3;
 const TEXTS = ['', 'a', 'orders', 'grüße', '主题', '😀', 'x'.repeat(65), 'é'.repeat(40), 'long '.repeat(60)];

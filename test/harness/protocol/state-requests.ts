@@ -1,16 +1,16 @@
 /** Requests that leave state in a broker. Those that can be refused resolve with their error code. */
-import { until } from '../../../src/base/until.test-support.ts';
-import { ZERO_UUID } from '../../../src/base/uuid.ts';
-import { consumerGroupHeartbeat } from '../../../src/protocol/apis/consumer-group-heartbeat.ts';
-import { fetch } from '../../../src/protocol/apis/fetch.ts';
-import { findCoordinator } from '../../../src/protocol/apis/find-coordinator.ts';
-import { getTelemetrySubscriptions } from '../../../src/protocol/apis/get-telemetry-subscriptions.ts';
-import { initProducerId } from '../../../src/protocol/apis/init-producer-id.ts';
-import { joinGroup } from '../../../src/protocol/apis/join-group.ts';
-import { offsetCommit } from '../../../src/protocol/apis/offset-commit.ts';
-import { produce } from '../../../src/protocol/apis/produce.ts';
-import { shareFetch } from '../../../src/protocol/apis/share-fetch.ts';
-import { BatchWriter } from '../../../src/records/builder.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
+import { ZERO_UUID } from '../../../src/common/base/uuid.ts';
+import { consumerGroupHeartbeat } from '../../../src/common/protocol/apis/consumer-group-heartbeat.ts';
+import { fetch } from '../../../src/common/protocol/apis/fetch.ts';
+import { findCoordinator } from '../../../src/common/protocol/apis/find-coordinator.ts';
+import { getTelemetrySubscriptions } from '../../../src/common/protocol/apis/get-telemetry-subscriptions.ts';
+import { initProducerId } from '../../../src/common/protocol/apis/init-producer-id.ts';
+import { joinGroup } from '../../../src/common/protocol/apis/join-group.ts';
+import { offsetCommit } from '../../../src/common/protocol/apis/offset-commit.ts';
+import { produce } from '../../../src/common/protocol/apis/produce.ts';
+import { shareFetch } from '../../../src/common/protocol/apis/share-fetch.ts';
+import { BatchWriter } from '../../../src/common/records/builder.ts';
 import { makeTopic } from '../sluice/test-broker.ts';
 import type { Body, TestConnection } from './test-connection.ts';
 

@@ -3,9 +3,9 @@
  * it reports a closed connection or a timeout as a result instead of an error.
  */
 import { connect, type Socket } from 'node:net';
-import { decodeResponseFrame, encodeRequestFrame } from '../../../src/protocol/frames.ts';
-import type { Api, Field, Fields } from '../../../src/protocol/schema.ts';
-import { includesVersion } from '../../../src/protocol/versions.ts';
+import { decodeResponseFrame, encodeRequestFrame } from '../../../src/common/protocol/frames.ts';
+import type { Api, Field, Fields } from '../../../src/common/protocol/schema.ts';
+import { includesVersion } from '../../../src/common/protocol/versions.ts';
 
 /** A decoded message or a part of one. */
 export type Body = Record<string, unknown>;

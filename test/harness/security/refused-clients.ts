@@ -5,7 +5,7 @@ import { parseBootstrapServers } from '../../../src/client/bootstrap.ts';
 import { BrokerConnection } from '../../../src/client/broker-connection.ts';
 import { systemDependencies } from '../../../src/client/dependencies.ts';
 import { type ClusterOptions, resolveClusterOptions } from '../../../src/client/options.ts';
-import { describeCluster } from '../../../src/protocol/apis/describe-cluster.ts';
+import { describeCluster } from '../../../src/common/protocol/apis/describe-cluster.ts';
 import { isFree } from '../system/ports.ts';
 
 export function connectTo(address: string, security: Pick<ClusterOptions, 'tls' | 'sasl'>): Promise<BrokerConnection> {

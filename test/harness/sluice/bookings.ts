@@ -1,7 +1,7 @@
 /** A load that shows a torn transaction: each reads one record, writes it to all partitions of a topic, and commits its offset. */
 import assert from 'node:assert/strict';
 import type { Client } from 'sluice';
-import { until } from '../../../src/base/until.test-support.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 
 const CLERKS = [0, 1, 2];
 const RECEIPTS = 20_000;

@@ -1,11 +1,11 @@
 /** A broker in this process that holds requests back, so that a test can look at an operation while it is in progress. */
 
 import { rmSync } from 'node:fs';
-import { makeTemporaryDirectory } from '../../../src/base/files/temporary-directory.ts';
-import { silentLogger } from '../../../src/base/logging/logger.ts';
-import { until } from '../../../src/base/until.test-support.ts';
-import { loadBrokerConfig } from '../../../src/config/load-broker-config.ts';
-import { startNode } from '../../../src/node/node.ts';
+import { silentLogger } from '../../../src/common/base/logging/logger.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
+import { loadBrokerConfig } from '../../../src/server/config/load-broker-config.ts';
+import { startNode } from '../../../src/server/node/node.ts';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 
 export interface HeldBroker extends AsyncDisposable {
   readonly address: string;

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
-import { makeTemporaryDirectory } from '../../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { projectRoot } from '../system/paths.ts';
 import { unusedPorts } from '../system/ports.ts';
 import { SluiceCommand } from './sluice-command.ts';

@@ -1,7 +1,7 @@
 /** A broker configuration that reports each option that the broker reads. */
-import type { BrokerConfig } from '../../../src/config/broker-config.ts';
-import type { BrokerOptionName } from '../../../src/config/broker-options.ts';
-import type { OptionValue } from '../../../src/config/option.ts';
+import type { BrokerConfig } from '../../../src/server/config/broker-config.ts';
+import type { BrokerOptionName } from '../../../src/server/config/broker-options.ts';
+import type { OptionValue } from '../../../src/server/config/option.ts';
 
 export type OptionReadListener = (name: BrokerOptionName, value: OptionValue) => void;
 

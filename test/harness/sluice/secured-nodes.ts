@@ -1,7 +1,7 @@
 /** Three brokers with TLS, SASL and ACLs on free ports. The user admin may do everything, and the user shop nothing yet. */
 import { rmSync } from 'node:fs';
 import type { TestContext } from 'node:test';
-import { makeTemporaryDirectory } from '../../../src/base/files/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { TestAuthority } from '../security/certificates.ts';
 import { NodeProcesses } from './node-processes.ts';
 

@@ -13,7 +13,7 @@ import { type RunningBroker, waitUntilServing } from '../system/running-broker.t
 /** The program `sluice`. Coverage cannot see into the bundle. `SLUICE_COMPAT_MAIN` selects another build. */
 export const MAIN: string =
   process.env['SLUICE_COMPAT_MAIN'] ??
-  (isSource || process.env['NODE_V8_COVERAGE'] ? codePath('src/cli/main.ts') : builtPath('bundle/cli/main.js'));
+  (isSource || process.env['NODE_V8_COVERAGE'] ? codePath('src/tools/cli/main.ts') : builtPath('bundle/cli/main.js'));
 
 const START_TIMEOUT_MS = 60_000;
 const STOP_GRACE_MS = 10_000;

@@ -2,16 +2,16 @@
  * A broker in this process, on a free port. Tests can read its log messages and replace its file system and clock.
  */
 import { rmSync } from 'node:fs';
-import type { Clock } from '../../../src/base/clock.ts';
-import type { FileSystem } from '../../../src/base/files/file-system.ts';
-import { makeTemporaryDirectory } from '../../../src/base/files/temporary-directory.ts';
-import type { LogFields, Logger } from '../../../src/base/logging/logger.ts';
-import type { BrokerServices } from '../../../src/broker/services.ts';
-import { loadBrokerConfig } from '../../../src/config/load-broker-config.ts';
-import type { Transport } from '../../../src/network/transport.ts';
-import { type NodeDependencies, startNode } from '../../../src/node/node.ts';
-import { createTopics } from '../../../src/protocol/apis/create-topics.ts';
-import { metadata } from '../../../src/protocol/apis/metadata.ts';
+import type { Clock } from '../../../src/common/base/clock.ts';
+import type { FileSystem } from '../../../src/common/base/files/file-system.ts';
+import type { LogFields, Logger } from '../../../src/common/base/logging/logger.ts';
+import type { Transport } from '../../../src/common/network/transport.ts';
+import { createTopics } from '../../../src/common/protocol/apis/create-topics.ts';
+import { metadata } from '../../../src/common/protocol/apis/metadata.ts';
+import type { BrokerServices } from '../../../src/server/broker/services.ts';
+import { loadBrokerConfig } from '../../../src/server/config/load-broker-config.ts';
+import { type NodeDependencies, startNode } from '../../../src/server/node/node.ts';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { type Body, TestConnection } from '../protocol/test-connection.ts';
 import { type OptionReadListener, recordReads } from './recorded-config.ts';
 

@@ -2,11 +2,10 @@
  * A broker under test, Sluice or Apache Kafka, as tests see it: a process, a port and a data directory. The broker is ready
  * when it answers an ApiVersions request.
  */
-
 import type { ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
-import { until } from '../../../src/base/until.test-support.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 
 export interface RunningBroker {
   readonly name: 'sluice' | 'kafka';

@@ -6,11 +6,10 @@
  * Before the damage, `orders` has four partitions in `d1` and `d2` with the records `0a`, `0b`, `1a`, ... `3b`, and the group
  * `readers` has read them all.
  */
-
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeTemporaryDirectory } from '../../../src/base/files/temporary-directory.ts';
 import { Client } from '../../../src/index.ts';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { startBrokerProcess } from '../../harness/sluice/sluice-process.ts';
 import { projectRoot } from '../../harness/system/paths.ts';
 import { saveTree } from '../../released/file-tree.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually, poll } from '../../../src/base/until.test-support.ts';
+import { eventually, poll } from '../../../src/common/base/until.test-support.ts';
 import { SINGLE } from '../layout.ts';
 import type { Shop } from '../shop.ts';
 import { copyDirectory, type Site } from '../site.ts';

@@ -1,7 +1,7 @@
 /** Mistakes with tiered topics, and the remedies that brokers print for them. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { eventually } from '../../../src/base/until.test-support.ts';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { SINGLE } from '../layout.ts';
 import type { Shop } from '../shop.ts';
 import { copyDirectory, type Site } from '../site.ts';

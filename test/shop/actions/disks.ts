@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, renameSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { until } from '../../../src/base/until.test-support.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { buildFaultyMachine, createFaultyMachine } from '../../harness/cluster/faulty-machine.ts';
 import { mountSmallDisk, type SmallDisk } from '../../harness/cluster/small-disk.ts';
 import { REPLICATED, SINGLE } from '../layout.ts';

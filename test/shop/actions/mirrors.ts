@@ -1,7 +1,7 @@
 /** The shop moves to a second cluster that has mirrored it, and comes back. */
 import assert from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
-import { eventually } from '../../../src/base/until.test-support.ts';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { propertiesFile } from '../../harness/cluster/system.ts';
 import { REPLICATED } from '../layout.ts';
 import { copyLedger, type Shop } from '../shop.ts';

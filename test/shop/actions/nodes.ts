@@ -1,10 +1,10 @@
 /** Nodes start, stop, move and change their options. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually } from '../../../src/base/until.test-support.ts';
-import { addRaftVoter } from '../../../src/protocol/apis/add-raft-voter.ts';
-import { describeQuorum } from '../../../src/protocol/apis/describe-quorum.ts';
-import { removeRaftVoter } from '../../../src/protocol/apis/remove-raft-voter.ts';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
+import { addRaftVoter } from '../../../src/common/protocol/apis/add-raft-voter.ts';
+import { describeQuorum } from '../../../src/common/protocol/apis/describe-quorum.ts';
+import { removeRaftVoter } from '../../../src/common/protocol/apis/remove-raft-voter.ts';
 import { commandsIn } from '../../harness/sluice/node-processes.ts';
 import { unusedPorts } from '../../harness/system/ports.ts';
 import { REPLICATED, SINGLE } from '../layout.ts';

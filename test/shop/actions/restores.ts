@@ -1,7 +1,7 @@
 /** Restores of a part of the shop, of an earlier time, and from two sources. */
 import assert from 'node:assert/strict';
 import { avro } from 'sluice';
-import { eventually } from '../../../src/base/until.test-support.ts';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { copyLedger } from '../shop.ts';
 import { reports } from '../state/jobs.ts';
 import { emails, invoices } from '../state/queues.ts';

@@ -1,5 +1,5 @@
 /** Days pass while the shop is closed. */
-import { until } from '../../../src/base/until.test-support.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import type { Shop } from '../shop.ts';
 import { DELAY_MS } from '../state/queues.ts';
 import { unique } from '../state/records.ts';

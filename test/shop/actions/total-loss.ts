@@ -1,7 +1,7 @@
 /** All disks are destroyed while the shop is busy, and a new cluster takes over. */
 import { rmSync } from 'node:fs';
-import { timeOfBackup } from '../../../src/backup/manifest.ts';
-import { until } from '../../../src/base/until.test-support.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
+import { timeOfBackup } from '../../../src/server/backup/manifest.ts';
 import { assertBookings, startBookings } from '../../harness/sluice/bookings.ts';
 import { REPLICATED } from '../layout.ts';
 import type { Shop } from '../shop.ts';

@@ -5,7 +5,7 @@ import { cpSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { until } from '../../../src/base/until.test-support.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { aivenSettings, findAivenPlugIn } from '../../harness/kafka/aiven-plug-in.ts';
 import { archiveFlags } from '../../harness/kafka/class-archives.ts';
 import { kafkaClassPath } from '../../harness/kafka/kafka-jars.ts';

@@ -1,13 +1,13 @@
 /** Each kind of group is in the middle of a topic with its name, and continues there. */
 import assert from 'node:assert/strict';
-import { eventually } from '../../../src/base/until.test-support.ts';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
+import { streamsGroupHeartbeat } from '../../../src/common/protocol/apis/streams-group-heartbeat.ts';
 import {
   OWNS_NOTHING,
   type StreamsBeat,
   streamsBeat,
   subtopology,
-} from '../../../src/coordinator/group/modern/streams/requests.test-support.ts';
-import { streamsGroupHeartbeat } from '../../../src/protocol/apis/streams-group-heartbeat.ts';
+} from '../../../src/server/coordinator/group/modern/streams/requests.test-support.ts';
 import { succeeded } from '../site.ts';
 import { createTopic, unique, write } from './records.ts';
 import { allow, type State, topicRights, type Visit } from './state.ts';

@@ -1,7 +1,7 @@
 /** Unfinished jobs run when they are due, finished ones do not, and dead ones are kept. */
 import assert from 'node:assert/strict';
 import type { Client, Job } from 'sluice';
-import { eventually, poll } from '../../../src/base/until.test-support.ts';
+import { eventually, poll } from '../../../src/common/base/until.test-support.ts';
 import { succeeded } from '../site.ts';
 import { assertSame, read, unique } from './records.ts';
 import { allow, DAY_MS, type State, topicRights, type Visit } from './state.ts';

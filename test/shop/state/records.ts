@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { type Isolation, json, type Producer, type Serde, string } from 'sluice';
-import { eventually } from '../../../src/base/until.test-support.ts';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
 import type { Visit } from './state.ts';
 
 export interface Noted {

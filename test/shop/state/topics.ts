@@ -1,6 +1,6 @@
 /** Topics: each record that should remain is at its offset, no other is there, and new ones follow. */
 import assert from 'node:assert/strict';
-import { eventually, until } from '../../../src/base/until.test-support.ts';
+import { eventually, until } from '../../../src/common/base/until.test-support.ts';
 import { succeeded } from '../site.ts';
 import { assertRecords, createTopic, type Noted, read, write } from './records.ts';
 import { DAY_MS, type State, topicRights, type Visit } from './state.ts';

@@ -1,7 +1,7 @@
 /** Transactions over two partitions: consumers with `read_committed` see the committed ones and nothing else. */
 import assert from 'node:assert/strict';
 import { type Client, json, string } from 'sluice';
-import { eventually } from '../../../src/base/until.test-support.ts';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { assertRecords, createTopic, type Noted, read, send, write } from './records.ts';
 import { allow, DAY_MS, type State, topicRights, type Visit } from './state.ts';
 import { trim } from './topics.ts';

@@ -2,8 +2,8 @@
  * Assignors of the classic protocol. The leader of a group uses one to assign partitions to all members. The same
  * members and topics always result in the same assignment.
  */
-import { compareText } from '../../../base/text/compare-text.ts';
-import type { TopicPartition } from '../../../base/units.ts';
+import { compareText } from '../../../common/base/text/compare-text.ts';
+import type { TopicPartition } from '../../../common/base/units.ts';
 
 /** A member with the subscription that it sent when it joined. */
 export interface JoinedMember {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fc } from '../../../base/random-tests.test-support.ts';
-import { partitionName, type TopicPartition } from '../../../base/units.ts';
+import { fc } from '../../../common/base/random-tests.test-support.ts';
+import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import type { ClassicAssignment, ClassicAssignor, JoinedMember } from './assignor.ts';
 import { rangeAssignor } from './range.ts';
 import { roundRobinAssignor } from './round-robin.ts';

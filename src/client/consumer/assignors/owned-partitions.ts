@@ -2,7 +2,7 @@
  * The partitions that members owned before a rebalance, which sticky assignors start from. Resolves conflicting
  * claims.
  */
-import { partitionName, type TopicPartition } from '../../../base/units.ts';
+import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import type { JoinedMember, PartitionCounts, PreviousAssignment } from './assignor.ts';
 
 export interface OwnedPartitions {

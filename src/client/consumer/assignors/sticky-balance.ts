@@ -3,8 +3,8 @@
  * members subscribe to the same topics, their numbers of partitions differ by at most one. Otherwise no single move
  * would improve the balance.
  */
-import { compareText } from '../../../base/text/compare-text.ts';
-import { partitionName, type TopicPartition } from '../../../base/units.ts';
+import { compareText } from '../../../common/base/text/compare-text.ts';
+import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import {
   type ClassicAssignment,
   isNear,

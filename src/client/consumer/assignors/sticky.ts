@@ -5,7 +5,7 @@
  *   sticky              partitions by topic (array of: string, array of int32), then the generation (int32)
  *   cooperative-sticky  the generation (int32); the partitions and, since KIP-792, also the generation are in the subscription
  */
-import { partitionName, type TopicPartition } from '../../../base/units.ts';
+import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import type {
   ClassicAssignment,
   ClassicAssignor,

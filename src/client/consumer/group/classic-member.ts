@@ -5,18 +5,17 @@
  * One task runs from rebalance to rebalance. Heartbeats have their own timer and connection, so that they continue
  * while the task waits. The member decides when the assignment changes; its host, the consumer, applies the change.
  */
-
-import type { Timer } from '../../../base/clock.ts';
-import { SluiceError } from '../../../base/errors.ts';
-import { backoffMs, sleep } from '../../../base/scheduling/waiting.ts';
-import type { TopicPartition } from '../../../base/units.ts';
-import { heartbeat } from '../../../protocol/apis/heartbeat.ts';
-import { joinGroup } from '../../../protocol/apis/join-group.ts';
-import { leaveGroup } from '../../../protocol/apis/leave-group.ts';
-import { syncGroup } from '../../../protocol/apis/sync-group.ts';
-import { readAssignment } from '../../../protocol/consumer-protocol.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
-import { CONSUMER_PROTOCOL_TYPE } from '../../../protocol/state/consumer-protocol.ts';
+import type { Timer } from '../../../common/base/clock.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { backoffMs, sleep } from '../../../common/base/scheduling/waiting.ts';
+import type { TopicPartition } from '../../../common/base/units.ts';
+import { heartbeat } from '../../../common/protocol/apis/heartbeat.ts';
+import { joinGroup } from '../../../common/protocol/apis/join-group.ts';
+import { leaveGroup } from '../../../common/protocol/apis/leave-group.ts';
+import { syncGroup } from '../../../common/protocol/apis/sync-group.ts';
+import { readAssignment } from '../../../common/protocol/consumer-protocol.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { CONSUMER_PROTOCOL_TYPE } from '../../../common/protocol/state/consumer-protocol.ts';
 import { unlessAborted } from '../../abort.ts';
 import type { ResponseBody } from '../../api-types.ts';
 import type { Cluster } from '../../cluster.ts';

@@ -1,13 +1,13 @@
 /** The subscriptions and assignments that members of the classic protocol exchange through the coordinator. */
-import { SluiceError } from '../../../base/errors.ts';
-import type { TopicPartition } from '../../../base/units.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { TopicPartition } from '../../../common/base/units.ts';
 import {
   consumerProtocolVersion,
   readSubscription,
   subscribedTopicsIn,
   writeAssignment,
   writeSubscription,
-} from '../../../protocol/consumer-protocol.ts';
+} from '../../../common/protocol/consumer-protocol.ts';
 import type { JoinedMember, PartitionCounts, PartitionRacks, PreviousAssignment } from '../assignors/assignor.ts';
 import type { GroupSettings } from './group-settings.ts';
 import { byTopic } from './partition-sets.ts';

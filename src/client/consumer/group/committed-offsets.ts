@@ -1,10 +1,10 @@
 /** Commits and fetches the offsets of a group, with or without a member id. Does not retry. */
-import { exactOffsetOf, offsetFields } from '../../../base/exact-values.ts';
-import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../../base/units.ts';
-import { ZERO_UUID } from '../../../base/uuid.ts';
-import { offsetCommit } from '../../../protocol/apis/offset-commit.ts';
-import { offsetFetch } from '../../../protocol/apis/offset-fetch.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
+import { exactOffsetOf, offsetFields } from '../../../common/base/exact-values.ts';
+import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
+import { offsetCommit } from '../../../common/protocol/apis/offset-commit.ts';
+import { offsetFetch } from '../../../common/protocol/apis/offset-fetch.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { CoordinatorLink } from '../../coordinator-link.ts';
 import { brokerError } from '../../errors.ts';
 import { groupByTopic, indexesByTopic } from '../../group-by-topic.ts';

@@ -6,14 +6,13 @@
  * Only one heartbeat is in flight at a time. Heartbeats have their own timer and connection, so that they continue
  * while a change of the assignment waits for the program.
  */
-
-import type { Timer } from '../../../base/clock.ts';
-import { SluiceError } from '../../../base/errors.ts';
-import { backoffMs, sleep } from '../../../base/scheduling/waiting.ts';
-import type { TopicPartition } from '../../../base/units.ts';
-import { newUuid, type Uuid } from '../../../base/uuid.ts';
-import { consumerGroupHeartbeat } from '../../../protocol/apis/consumer-group-heartbeat.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
+import type { Timer } from '../../../common/base/clock.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { backoffMs, sleep } from '../../../common/base/scheduling/waiting.ts';
+import type { TopicPartition } from '../../../common/base/units.ts';
+import { newUuid, type Uuid } from '../../../common/base/uuid.ts';
+import { consumerGroupHeartbeat } from '../../../common/protocol/apis/consumer-group-heartbeat.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { RequestBody, ResponseBody } from '../../api-types.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { CoordinatorLink } from '../../coordinator-link.ts';

@@ -1,5 +1,5 @@
 /** The options that concern the membership in a group. */
-import type { TopicPartition } from '../../../base/units.ts';
+import type { TopicPartition } from '../../../common/base/units.ts';
 import type { ClassicAssignor } from '../assignors/assignor.ts';
 
 /** What a member of the classic protocol knows after a rebalance. */

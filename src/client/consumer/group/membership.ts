@@ -1,7 +1,7 @@
 /** The interfaces between a consumer and its group membership, for both group protocols, and the states of a member. */
-import { assert } from '../../../base/assert.ts';
-import type { SluiceError } from '../../../base/errors.ts';
-import type { TopicPartition } from '../../../base/units.ts';
+import { assert } from '../../../common/base/assert.ts';
+import type { SluiceError } from '../../../common/base/errors.ts';
+import type { TopicPartition } from '../../../common/base/units.ts';
 
 /** Topics by name, or all topics whose name matches. Brokers can match patterns but not functions. */
 export type Subscription =

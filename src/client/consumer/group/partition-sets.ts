@@ -1,4 +1,4 @@
-import { partitionName, type TopicPartition } from '../../../base/units.ts';
+import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { groupByTopic } from '../../group-by-topic.ts';
 
 /** The partitions of the first list that are not in the second. */

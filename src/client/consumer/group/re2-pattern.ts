@@ -2,7 +2,7 @@
  * Translates JavaScript patterns to RE2, which brokers use with the protocol of KIP-848. RE2 has flags at the start
  * of the pattern.
  */
-import { SluiceError } from '../../../base/errors.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
 
 /** Flags that mean the same in RE2. */
 const SHARED_FLAGS = 'ims';

@@ -1,5 +1,5 @@
 /** What a member does after each error code of the coordinator. */
-import { ErrorCode, isRetriable } from '../../../protocol/error-codes.ts';
+import { ErrorCode, isRetriable } from '../../../common/protocol/error-codes.ts';
 
 /**
  * - `none`: no error, or one without consequences

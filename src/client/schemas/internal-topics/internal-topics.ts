@@ -1,16 +1,16 @@
 /** Decodes the records of Kafka's internal topics to JSON for people. */
-import { decodeWhole, MalformedMessage } from '../../../protocol/codec.ts';
-import { readAssignment, readSubscription } from '../../../protocol/consumer-protocol.ts';
-import type { Field, Fields, StoredRecord } from '../../../protocol/schema.ts';
-import { CONSUMER_PROTOCOL_TYPE } from '../../../protocol/state/consumer-protocol.ts';
-import * as groups from '../../../protocol/state/group-records.ts';
-import * as remoteLog from '../../../protocol/state/remote-log-records.ts';
-import * as shareGroups from '../../../protocol/state/share-group-records.ts';
-import * as shareState from '../../../protocol/state/share-state-records.ts';
-import * as streamsGroups from '../../../protocol/state/streams-group-records.ts';
-import * as transactions from '../../../protocol/state/transaction-records.ts';
-import { includesVersion } from '../../../protocol/versions.ts';
-import { stringifyExactJson } from '../../../schemas/exact-json.ts';
+import { decodeWhole, MalformedMessage } from '../../../common/protocol/codec.ts';
+import { readAssignment, readSubscription } from '../../../common/protocol/consumer-protocol.ts';
+import type { Field, Fields, StoredRecord } from '../../../common/protocol/schema.ts';
+import { CONSUMER_PROTOCOL_TYPE } from '../../../common/protocol/state/consumer-protocol.ts';
+import * as groups from '../../../common/protocol/state/group-records.ts';
+import * as remoteLog from '../../../common/protocol/state/remote-log-records.ts';
+import * as shareGroups from '../../../common/protocol/state/share-group-records.ts';
+import * as shareState from '../../../common/protocol/state/share-state-records.ts';
+import * as streamsGroups from '../../../common/protocol/state/streams-group-records.ts';
+import * as transactions from '../../../common/protocol/state/transaction-records.ts';
+import { includesVersion } from '../../../common/protocol/versions.ts';
+import { stringifyExactJson } from '../../../common/schemas/exact-json.ts';
 
 /** Null if the record has no key, or is a tombstone. A caller shows a problem together with the bytes. */
 export type InternalField = { readonly json: string } | { readonly problem: string } | null;

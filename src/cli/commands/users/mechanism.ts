@@ -1,9 +1,0 @@
-import { isScramMechanism, SCRAM_MECHANISMS, type ScramMechanism } from '../../../security/sasl/scram-keys.ts';
-import { invalidArgument } from '../../input/arguments.ts';
-
-/** Ignores case. */
-export function scramMechanism(text: string): ScramMechanism {
-  const name = text.toUpperCase();
-  if (isScramMechanism(name)) return name;
-  throw invalidArgument('--mechanism', text, `give ${SCRAM_MECHANISMS.join(' or ')}`);
-}

@@ -1,6 +1,0 @@
-#!/usr/bin/env node
-/** The first file of the installed command. It runs `main.ts`, which scripts/bundle-cli.ts has bundled and compiled. */
-import { join } from 'node:path';
-import { runWithCodeCache } from '../base/process/code-cache.ts';
-
-runWithCodeCache(join(import.meta.dirname, 'program.js'));

@@ -1,0 +1,99 @@
+/** Batches in the form in which kafkajs passes them to handlers. */
+
+import type { Offset } from '../../common/base/units.ts';
+import { CorruptRecords } from '../../common/records/corrupt-records.ts';
+import type { ConsumedRecord, FetchedBatch } from '../consumer/fetched-batch.ts';
+import { corruptBatchError } from '../consumer/fetcher.ts';
+import { JoinedBatch } from '../consumer/joined-batch.ts';
+import { findRegisteredCodec } from './kafkajs-codecs.ts';
+import type { Batch, IHeaders, KafkaMessage } from './kafkajs-types.ts';
+import { toKafkaJSError } from './to-kafkajs-error.ts';
+
+export interface HandlerBatch extends Batch {
+  /** Offset after the last record of the batch. */
+  readonly next: Offset;
+}
+
+/**
+ * New messages for each call, because handlers change them and their array. A retry leaves out those before `retryFrom`.
+ * Throws a KafkaJSNonRetriableError if the records are corrupt.
+ */
+export function toHandlerBatch(fetched: FetchedBatch, retryFrom?: Offset): HandlerBatch {
+  const messages: KafkaMessage[] = [];
+  const parts = partsOf(fetched);
+  for (const part of parts) {
+    try {
+      for (const record of part.records()) messages.push(kafkaMessage(record));
+    } catch (error) {
+      throw toKafkaJSError(error instanceof CorruptRecords ? corruptBatchError(part, error) : error);
+    }
+  }
+  if (retryFrom !== undefined) {
+    const unresolved = messages.filter(({ offset }) => Number(offset) >= retryFrom);
+    return handlerBatch(fetched, unresolved);
+  }
+  // As in kafkajs, a transaction marker or an aborted record can be the first offset.
+  const beginsHidden = fetched.baseOffset < (parts[0]?.baseOffset ?? Infinity);
+  return handlerBatch(fetched, messages, beginsHidden ? fetched.baseOffset : undefined);
+}
+
+function partsOf(fetched: FetchedBatch): readonly FetchedBatch[] {
+  return fetched instanceof JoinedBatch ? fetched.parts : [fetched];
+}
+
+export function needsRegisteredCodec(fetched: FetchedBatch): boolean {
+  return partsOf(fetched).some(({ codec }) => findRegisteredCodec(codec) !== undefined);
+}
+
+/** The same batch after the codecs of the program have decompressed its parts. */
+export async function withRegisteredCodecs(fetched: FetchedBatch): Promise<FetchedBatch> {
+  const parts: FetchedBatch[] = [];
+  for (const part of partsOf(fetched)) {
+    const codec = findRegisteredCodec(part.codec);
+    parts.push(codec === undefined ? part : await part.decompressedBy(codec));
+  }
+  return fetched instanceof JoinedBatch ? fetched.withParts(parts) : parts[0]!;
+}
+
+function handlerBatch(fetched: FetchedBatch, messages: KafkaMessage[], hiddenOffset?: Offset): HandlerBatch {
+  const firstOffset = hiddenOffset === undefined ? (messages[0]?.offset ?? null) : String(hiddenOffset);
+  const { topic, partition, lastOffset, highWatermark } = fetched;
+  const lagBehind = (offset: number): string => String(Math.max(0, highWatermark - 1 - offset));
+  return {
+    topic,
+    partition,
+    highWatermark: String(highWatermark),
+    messages,
+    next: lastOffset + 1,
+    isEmpty: () => messages.length === 0,
+    firstOffset: () => firstOffset,
+    lastOffset: () => String(lastOffset),
+    offsetLag: () => lagBehind(lastOffset),
+    offsetLagLow: () => (firstOffset === null ? '0' : lagBehind(Number(firstOffset))),
+  };
+}
+
+function kafkaMessage({ key, value, timestamp, exactTimestamp, offset, headers }: ConsumedRecord): KafkaMessage {
+  return {
+    key,
+    value,
+    timestamp: String(exactTimestamp ?? timestamp),
+    attributes: 0,
+    offset: String(offset),
+    headers: headers.length === 0 ? {} : headersByName(headers),
+  };
+}
+
+/** A header name that occurs several times gets a list of values. */
+function headersByName(list: ConsumedRecord['headers']): IHeaders {
+  // In an object, names such as `constructor` and `__proto__` have a value already.
+  const headers = new Map<string, IHeaders[string]>();
+  for (const { key, value } of list) {
+    const known = headers.get(key);
+    // A header without a value is null, although the type of kafkajs says otherwise.
+    const each = value!;
+    if (known === undefined) headers.set(key, each);
+    else headers.set(key, [...(Array.isArray(known) ? known : [known]), each]);
+  }
+  return Object.fromEntries(headers);
+}

@@ -1,0 +1,42 @@
+import type { SluiceError } from '../../common/base/errors.ts';
+import { Cluster, type RetryingOptions } from '../cluster.ts';
+import type { ClientDependencies } from '../dependencies.ts';
+import { mayRetry, permanent } from '../errors.ts';
+import type { ClusterOptions } from '../options.ts';
+import { isUnreachable } from '../unreachable.ts';
+
+/** A cluster that limits the number of retries, as kafkajs does, so that each attempt may take the whole request timeout. */
+export class KafkaJSCluster extends Cluster {
+  readonly #retries: number;
+
+  constructor(options: ClusterOptions, dependencies: ClientDependencies, retries: number) {
+    super(options, dependencies);
+    this.#retries = retries;
+  }
+
+  /** Whether `connectRetries` limits the retries after this error. */
+  #countsConnections(error: unknown): boolean {
+    return Number.isFinite(this.options.connectRetries) && isUnreachable(error);
+  }
+
+  override async retrying<T>(
+    options: RetryingOptions | AbortSignal | undefined,
+    attempt: (failures: number) => Promise<T>,
+  ): Promise<T> {
+    let lastFailure: unknown;
+    const limited = async (failures: number): Promise<T> => {
+      try {
+        return await attempt(failures);
+      } catch (error) {
+        if (failures < this.#retries || !mayRetry(error) || this.#countsConnections(error)) throw error;
+        lastFailure = error;
+        throw permanent(error as SluiceError);
+      }
+    };
+    try {
+      return await super.retrying(options, limited);
+    } catch (error) {
+      throw lastFailure ?? error;
+    }
+  }
+}

@@ -1,0 +1,580 @@
+/**
+ * The consumer of kafkajs. This file keeps subscriptions, seeks and pauses; `batch-runner.ts` runs the handlers. Unlike kafkajs,
+ * it sends heartbeats while a handler runs.
+ */
+import type { Timer } from '../../common/base/clock.ts';
+import { systemClock } from '../../common/base/clock.ts';
+import { formatEndpoint } from '../../common/base/endpoint.ts';
+import { sleep } from '../../common/base/scheduling/waiting.ts';
+import type { Offset, TopicPartition } from '../../common/base/units.ts';
+import { partitionName } from '../../common/base/units.ts';
+import { listTopics } from '../admin/topics.ts';
+import { listOf } from '../arguments.ts';
+import type { ClassicAssignor } from '../consumer/assignors/assignor.ts';
+import { Consumer } from '../consumer/consumer.ts';
+import type { ObservedConsumerOptions } from '../consumer/consumer-options.ts';
+import type { JoinedGroup } from '../consumer/group/group-settings.ts';
+import { groupByTopic } from '../group-by-topic.ts';
+import type { Isolation } from '../list-offsets.ts';
+import { BatchRunner, type ConsumerEventPayloads, type GroupMember } from './batch-runner.ts';
+import {
+  anObject,
+  checkEventName,
+  checkPausedTopics,
+  checkSubscribedTopic,
+  type PausedTopic,
+  valid,
+  validOffset,
+  validSeekOffset,
+  validTopicPartition,
+} from './kafkajs-arguments.ts';
+import { createAssignors, PartitionAssigners } from './kafkajs-assigners.ts';
+import { KafkaJSNonRetriableError, type KafkaJSNumberOfRetriesExceeded } from './kafkajs-errors.ts';
+import type { ConsumerEvents, RequestEvent } from './kafkajs-event-types.ts';
+import { Instrumentation, type InstrumentationEvent } from './kafkajs-events.ts';
+import { groupDescription } from './kafkajs-groups.ts';
+import type { Logger } from './kafkajs-logger.ts';
+import type { ReportNetworkEvent } from './kafkajs-network-events.ts';
+import type {
+  ConsumerConfig,
+  ConsumerRunConfig,
+  ConsumerSubscribeTopic,
+  ConsumerSubscribeTopics,
+  GroupDescription,
+  TopicPartitionOffset,
+  TopicPartitionOffsetAndMetadata,
+  TopicPartitions,
+} from './kafkajs-types.ts';
+import type { LazyCluster } from './lazy-cluster.ts';
+import { amountOr, isOn, limitOr } from './loose-values.ts';
+import { PausedTopics } from './paused-topics.ts';
+import { toKafkaJSError, withKafkaJSErrors } from './to-kafkajs-error.ts';
+import { TransactionOffsets } from './transaction-offsets.ts';
+
+/** In the order of kafkajs, because an error message lists them. */
+export const CONSUMER_EVENTS: ConsumerEvents = {
+  HEARTBEAT: 'consumer.heartbeat',
+  COMMIT_OFFSETS: 'consumer.commit_offsets',
+  GROUP_JOIN: 'consumer.group_join',
+  FETCH: 'consumer.fetch',
+  FETCH_START: 'consumer.fetch_start',
+  START_BATCH_PROCESS: 'consumer.start_batch_process',
+  END_BATCH_PROCESS: 'consumer.end_batch_process',
+  CONNECT: 'consumer.connect',
+  DISCONNECT: 'consumer.disconnect',
+  STOP: 'consumer.stop',
+  CRASH: 'consumer.crash',
+  REBALANCING: 'consumer.rebalancing',
+  RECEIVED_UNSUBSCRIBED_TOPICS: 'consumer.received_unsubscribed_topics',
+  REQUEST: 'consumer.network.request',
+  REQUEST_TIMEOUT: 'consumer.network.request_timeout',
+  REQUEST_QUEUE_SIZE: 'consumer.network.request_queue_size',
+};
+
+const LATEST = -1;
+const EARLIEST = -2;
+const MAX_BYTES = 10 * 1024 * 1024;
+const RESTART_PAUSE_MS = 300;
+
+const SESSION_TIMEOUT_MS = 30_000;
+const HEARTBEAT_INTERVAL_MS = 3000;
+const REBALANCE_TIMEOUT_MS = 60_000;
+const PARTITION_MAX_BYTES = 1024 * 1024;
+const MAX_WAIT_MS = 5000;
+/** An interval of 0 means as often as possible. This limit keeps an idle consumer from using a whole processor. */
+const MIN_INTERVAL_MS = 10;
+
+interface Position extends TopicPartition {
+  /** Or -1 for the end of the log, -2 for its start. */
+  readonly offset: Offset;
+}
+
+/** With the flags g and y, `test` would start where the last match ended. */
+function withoutPosition({ source, flags }: RegExp): RegExp {
+  return new RegExp(source, flags.replace(/[gy]/g, ''));
+}
+
+/** The ids of brokers in events are text, although the types of kafkajs say otherwise. */
+function asText(nodeId: number): number {
+  return String(nodeId) as unknown as number;
+}
+
+export class KafkaJSConsumer {
+  readonly events = CONSUMER_EVENTS;
+  readonly #lazyCluster: LazyCluster;
+  readonly #config: ConsumerConfig;
+  readonly #logger: Logger;
+  readonly #groupLogger: Logger;
+  readonly #runnerLogger: Logger;
+  readonly #transactionOffsets: TransactionOffsets;
+  #stopListening: (() => void) | undefined;
+  #idleTimer: Timer | undefined;
+  /** Whether a Fetch request was sent since the idle timer last fired. */
+  #hasFetched = false;
+  #stopping: Promise<void> | undefined;
+  readonly #instrumentation: Instrumentation<ConsumerEventPayloads>;
+  readonly #assignors: readonly ClassicAssignor[];
+  /** The subscribed topics, and whether each is read from the beginning. */
+  readonly #topics = new Map<string, boolean>();
+  /** Whether `run` was called. The consumer may not be connected yet. */
+  #isStarted = false;
+  #joined: JoinedGroup | undefined;
+  /** Aborts a start, or the restart after a crash. */
+  #starting: AbortController | undefined;
+  #consumer: Consumer | undefined;
+  #runner: BatchRunner | undefined;
+  #runConfig: ConsumerRunConfig | undefined;
+  #resolveRun: () => void = () => undefined;
+  /** Seeks in partitions that are not assigned yet, by the name of the partition. */
+  readonly #seeks = new Map<string, Position>();
+  /** What the program paused: whole topics, or partitions of them. */
+  readonly #paused = new PausedTopics();
+
+  constructor(
+    lazyCluster: LazyCluster,
+    config: ConsumerConfig,
+    logger: Logger,
+    transactionOffsets = new TransactionOffsets(),
+  ) {
+    if (!config.groupId || typeof config.groupId !== 'string')
+      throw new KafkaJSNonRetriableError('Consumer groupId must be a non-empty string.');
+    const { groupId, sessionTimeout = SESSION_TIMEOUT_MS, heartbeatInterval = HEARTBEAT_INTERVAL_MS } = config;
+    if (Number(heartbeatInterval) >= Number(sessionTimeout)) {
+      throw new KafkaJSNonRetriableError(
+        `Consumer heartbeatInterval (${heartbeatInterval}) must be lower than sessionTimeout (${sessionTimeout}). It is recommended to set heartbeatInterval to approximately a third of the sessionTimeout.`,
+      );
+    }
+    this.#lazyCluster = lazyCluster;
+    this.#config = config;
+    this.#logger = logger.namespace('Consumer');
+    this.#groupLogger = logger.namespace('ConsumerGroup');
+    this.#runnerLogger = logger.namespace('Runner');
+    this.#transactionOffsets = transactionOffsets;
+    this.#instrumentation = new Instrumentation(systemClock, this.#logger);
+    lazyCluster.networkEvents = {
+      hasListeners: () => this.#instrumentation.hasListeners,
+      report: (name, payload) => this.#onNetworkEvent(name, payload),
+    };
+    const assigners = config.partitionAssigners ?? [PartitionAssigners.roundRobin];
+    this.#assignors = createAssignors(
+      assigners,
+      { lazyCluster, groupId, logger: this.#logger, isolation: this.#isolation },
+      (topics) => this.#inSubscriptionOrder(topics),
+    );
+  }
+
+  get #isolation(): Isolation {
+    return this.#config.readUncommitted ? 'read_uncommitted' : 'read_committed';
+  }
+
+  #inSubscriptionOrder(topics: readonly string[]): string[] {
+    const order = [...this.#topics.keys()];
+    return [...topics].sort((left, right) => order.indexOf(left) - order.indexOf(right));
+  }
+
+  async connect(): Promise<void> {
+    await this.#lazyCluster.connect();
+    this.#instrumentation.emit('consumer.connect', undefined);
+  }
+
+  async disconnect(): Promise<void> {
+    try {
+      await this.stop();
+    } finally {
+      await this.#lazyCluster.close();
+    }
+    this.#instrumentation.emit('consumer.disconnect', undefined);
+  }
+
+  /**
+   * Adds topics to the subscription. `fromBeginning` holds for the topics of this call. As in kafkajs, a pattern stands
+   * for the topics that exist now, and matches anywhere in a name.
+   */
+  async subscribe(subscription: ConsumerSubscribeTopics | ConsumerSubscribeTopic): Promise<void> {
+    if (this.#isStarted) throw new KafkaJSNonRetriableError('Cannot subscribe to topic while consumer is running');
+    const { fromBeginning = false } = valid(subscription, anObject);
+    const { topic: single, topics: several } = subscription as Partial<
+      ConsumerSubscribeTopic & ConsumerSubscribeTopics
+    >;
+    if (!single && !several) throw new KafkaJSNonRetriableError('Missing required argument "topics"');
+    if (several != null && !Array.isArray(several)) {
+      throw new KafkaJSNonRetriableError('Argument "topics" must be an array');
+    }
+    const topics = several || [single!];
+    for (const topic of topics) checkSubscribedTopic(topic);
+    const patterns = topics.filter((topic) => typeof topic !== 'string').map(withoutPosition);
+    const existing = patterns.length === 0 ? [] : await withKafkaJSErrors(listTopics(this.#lazyCluster.current));
+    const matching = existing.filter(
+      ({ name, internal }) => !internal && patterns.some((pattern) => pattern.test(name)),
+    );
+    const names = topics.filter((topic) => typeof topic === 'string');
+    for (const name of [...names, ...matching.map(({ name }) => name)]) this.#topics.set(name, Boolean(fromBeginning));
+    await this.#findTopics(names);
+  }
+
+  /** Creates missing topics if `allowAutoTopicCreation` is not false, and rejects if one does not exist. */
+  async #findTopics(names: readonly string[]): Promise<void> {
+    const { current } = this.#lazyCluster;
+    const create = isOn(this.#config.allowAutoTopicCreation);
+    await withKafkaJSErrors(Promise.all(names.map((name) => current.topic(name, { create }))));
+  }
+
+  /** Resolves when the consumer has joined its group. Does nothing if the consumer is running. */
+  async run(config: ConsumerRunConfig = {}): Promise<void> {
+    valid(config, anObject);
+    if (this.#isStarted) {
+      this.#logger.warn('consumer#run was called, but the consumer is already running', {
+        groupId: this.#config.groupId,
+      });
+      return;
+    }
+    this.#runConfig = config;
+    await this.#start(config);
+  }
+
+  /** Resolves when the consumer has joined its group, or has failed. */
+  async #start(config: ConsumerRunConfig): Promise<void> {
+    const starting = new AbortController();
+    this.#starting = starting;
+    this.#isStarted = true;
+    // Pauses and seeks of the program apply until the consumer stops.
+    this.#paused.clear();
+    this.#seeks.clear();
+    const { signal } = starting;
+    this.#logger.info('Starting', { groupId: this.#config.groupId });
+    try {
+      await this.connect();
+    } catch (error) {
+      return signal.aborted ? undefined : this.#crashed(toKafkaJSError(error), false);
+    }
+    if (signal.aborted || this.#consumer !== undefined) return;
+    const consumer = this.#makeConsumer();
+    this.#consumer = consumer;
+    const { groupId, retry } = this.#config;
+    const { clock, random } = this.#lazyCluster.current.dependencies;
+    const about = { groupId, member: () => this.#member, logger: this.#runnerLogger, events: this.#instrumentation };
+    const runner = new BatchRunner(
+      config,
+      { ...about, consumer, clock, random, retry },
+      {
+        isPaused: (topicPartition) => this.#isPaused(topicPartition),
+        pause: (topicPartition) => this.#pausePartition(topicPartition),
+        resume: (topicPartition) =>
+          this.resume([{ topic: topicPartition.topic, partitions: [topicPartition.partition] }]),
+      },
+    );
+    this.#runner = runner;
+    this.#stopListening = this.#transactionOffsets.listen((group, offsets) => {
+      if (group === groupId) runner.markCommitted(offsets);
+    });
+    const idleMs = amountOr(this.#config.maxWaitTimeInMs, MAX_WAIT_MS, MIN_INTERVAL_MS);
+    this.#idleTimer = clock.every(idleMs, () => this.#reportIdleFetches(idleMs));
+    consumer.subscribe([...this.#topics.keys()]);
+    await new Promise<void>((resolve) => {
+      this.#resolveRun = resolve;
+      void runner
+        .run()
+        .then((crash) => (crash === undefined ? undefined : this.#crashed(crash.error, crash.isFinal)))
+        .finally(resolve);
+    });
+  }
+
+  /** kafkajs emits the events of fetches also while it has nothing to fetch, and health checks wait for them. */
+  #reportIdleFetches(duration: number): void {
+    const hasFetched = this.#hasFetched;
+    this.#hasFetched = false;
+    if (hasFetched || this.#joined === undefined || !this.#runner?.isIdle) return;
+    if (this.#consumer!.assignment.some((each) => !this.#isPaused(each))) return;
+    for (const { id } of this.#lazyCluster.current.brokers) {
+      this.#instrumentation.emit('consumer.fetch_start', { nodeId: asText(id) });
+      this.#instrumentation.emit('consumer.fetch', { numberOfBatches: 0, duration, nodeId: asText(id) });
+    }
+  }
+
+  #makeConsumer(): Consumer {
+    const config = this.#config;
+    const sessionTimeout = limitOr(config.sessionTimeout, SESSION_TIMEOUT_MS);
+    const heartbeatInterval = amountOr(config.heartbeatInterval, HEARTBEAT_INTERVAL_MS, MIN_INTERVAL_MS);
+    // A broker returns at least one batch, however low the limits are.
+    const maxBytes = amountOr(config.maxBytes, MAX_BYTES, 1);
+    const options: ObservedConsumerOptions = {
+      groupId: config.groupId,
+      groupProtocol: 'classic',
+      assignors: this.#assignors,
+      groupObserver: { onJoined: (joined) => this.#onJoined(joined), onHeartbeat: () => this.#onHeartbeat() },
+      sessionTimeoutMs: sessionTimeout,
+      heartbeatIntervalMs: Math.max(1, Math.min(heartbeatInterval, sessionTimeout / 3)),
+      maxPollIntervalMs: limitOr(config.rebalanceTimeout, REBALANCE_TIMEOUT_MS),
+      joinsBatches: true,
+      autoCommit: false,
+      createTopics: isOn(config.allowAutoTopicCreation),
+      offsetReset: [...this.#topics.values()].includes(true) ? 'earliest' : 'latest',
+      isolation: this.#isolation,
+      maxWaitMs: amountOr(config.maxWaitTimeInMs, MAX_WAIT_MS),
+      minBytes: amountOr(config.minBytes, 1),
+      maxBytes,
+      partitionMaxBytes: amountOr(config.maxBytesPerPartition, PARTITION_MAX_BYTES, 1),
+      prefetchBytes: maxBytes,
+      rack: String(config.rackId ?? ''),
+      onAssigned: (partitions) => this.#onAssigned(partitions),
+      onRevoked: async (partitions) => {
+        if (this.#runner?.isRunning === true) {
+          const about = { groupId: config.groupId, memberId: this.#memberId };
+          this.#runnerLogger.warn('The group is rebalancing, re-joining', about);
+          this.#instrumentation.emit('consumer.rebalancing', about);
+        }
+        await this.#runner?.revoke(partitions);
+      },
+      onLost: (partitions) => this.#runner?.lose(partitions),
+      onReset: (message) => this.#groupLogger.warn(message, { groupId: config.groupId, memberId: this.#memberId }),
+    };
+    return new Consumer(this.#lazyCluster.current, options);
+  }
+
+  get #member(): GroupMember {
+    const { groupId } = this.#config;
+    return { groupId, memberId: this.#memberId, groupGenerationId: this.#joined?.generation ?? -1 };
+  }
+
+  #onHeartbeat(): void {
+    this.#instrumentation.emit('consumer.heartbeat', this.#member);
+  }
+
+  /** Leaves out topics that the consumer does not subscribe to, which a leader of another version may assign. */
+  #onJoined(joined: JoinedGroup): readonly TopicPartition[] {
+    this.#joined = joined;
+    const { memberId, generation: generationId, partitions, topics } = joined;
+    const assignedTopics = [...new Set(partitions.map(({ topic }) => topic))];
+    const topicsNotSubscribed = assignedTopics.filter((topic) => !topics.includes(topic));
+    if (topicsNotSubscribed.length === 0) return partitions;
+    const { groupId } = this.#config;
+    const topicsSubscribed = this.#inSubscriptionOrder(topics);
+    const about = { groupId, generationId, memberId, assignedTopics, topicsSubscribed, topicsNotSubscribed };
+    this.#instrumentation.emit('consumer.received_unsubscribed_topics', about);
+    this.#groupLogger.warn('Consumer group received unsubscribed topics', about);
+    return partitions.filter(({ topic }) => topics.includes(topic));
+  }
+
+  #onNetworkEvent: ReportNetworkEvent = (name, payload) => {
+    const { apiName, broker } = payload as RequestEvent['payload'];
+    const isRequest = name === 'network.request';
+    if (apiName === 'Fetch' && (isRequest || name === 'network.request_sent')) {
+      this.#hasFetched = true;
+      const nodeId = asText(
+        this.#lazyCluster.current.brokers.find((each) => formatEndpoint(each) === broker)?.id ?? -1,
+      );
+      const { duration } = payload as RequestEvent['payload'];
+      if (isRequest) this.#instrumentation.emit('consumer.fetch', { numberOfBatches: 0, duration, nodeId });
+      else this.#instrumentation.emit('consumer.fetch_start', { nodeId });
+    }
+    this.#instrumentation.emit(`consumer.${name}`, payload as never);
+  };
+
+  get #memberId(): string {
+    return this.#consumer?.memberId ?? '';
+  }
+
+  async #onAssigned(partitions: readonly TopicPartition[]): Promise<void> {
+    const consumer = this.#consumer!;
+    const memberAssignment: Record<string, number[]> = {};
+    const withoutSeek: TopicPartition[] = [];
+    for (const topicPartition of partitions) {
+      memberAssignment[topicPartition.topic] = [
+        ...(memberAssignment[topicPartition.topic] ?? []),
+        topicPartition.partition,
+      ];
+      if (this.#isPaused(topicPartition)) consumer.pause([topicPartition]);
+      const seek = this.#seeks.get(partitionName(topicPartition.topic, topicPartition.partition));
+      if (seek !== undefined) this.#seekNow(consumer, seek);
+      else withoutSeek.push(topicPartition);
+    }
+    await this.#skipOldRecords(consumer, withoutSeek);
+    const { leaderId = '', assignor: groupProtocol = '', durationMs = 0 } = this.#joined ?? {};
+    const { groupId } = this.#config;
+    const memberId = this.#memberId;
+    const about = { groupId, memberId, leaderId, isLeader: leaderId === memberId, memberAssignment, groupProtocol };
+    const joined = { ...about, duration: Math.round(durationMs) };
+    this.#groupLogger.info('Consumer has joined the group', joined);
+    this.#instrumentation.emit('consumer.group_join', joined);
+    this.#resolveRun();
+  }
+
+  /** If only some topics are read from the beginning, the others start at their end here, because `offsetReset` holds for all. */
+  async #skipOldRecords(consumer: Consumer, partitions: readonly TopicPartition[]): Promise<void> {
+    if (![...this.#topics.values()].includes(true)) return;
+    const fromEnd = partitions.filter(({ topic }) => this.#topics.get(topic) !== true);
+    if (fromEnd.length === 0) return;
+    const committed = await consumer.committed(fromEnd);
+    const fresh = fromEnd.filter((_, index) => committed[index]!.offset < 0);
+    if (fresh.length > 0) await consumer.seekToEnd(fresh);
+  }
+
+  /** Restarts the consumer if the error is retriable, unless `restartOnFailure` forbids it. */
+  async #crashed(error: Error, isFinal: boolean): Promise<void> {
+    const { groupId, retry } = this.#config;
+    const { name, message, stack } = error;
+    const { retryCount, retryTime } = error as Partial<KafkaJSNumberOfRetriesExceeded>;
+    this.#logger.error(`Crash: ${name}: ${message}`, { groupId, retryCount, stack });
+    await this.disconnect().catch((failure: unknown) =>
+      this.#logger.error(`Stopping failed: ${toKafkaJSError(failure).message}`),
+    );
+    const pending = new AbortController();
+    this.#starting = pending;
+    const restart = !isFinal && (await this.#mayRestart(error));
+    this.#instrumentation.emit('consumer.crash', { error, groupId, restart });
+    if (!restart || this.#runConfig === undefined) return;
+    const pauseMs = retryTime ?? retry?.initialRetryTime ?? RESTART_PAUSE_MS;
+    this.#logger.error(`Restarting the consumer in ${pauseMs}ms`, { retryCount, retryTime: pauseMs, groupId });
+    void sleep(systemClock, pauseMs, { signals: [pending.signal] }).then(() =>
+      pending.signal.aborted ? undefined : this.#start(this.#runConfig!),
+    );
+  }
+
+  async #mayRestart(error: Error): Promise<boolean> {
+    try {
+      return (await this.#config.retry?.restartOnFailure?.(error)) ?? true;
+    } catch (failure) {
+      this.#logger.error(`restartOnFailure failed: ${toKafkaJSError(failure).message}`, {
+        groupId: this.#config.groupId,
+      });
+      return true;
+    }
+  }
+
+  /** Finishes the current message, commits, and leaves the group. `run` starts the consumer again. */
+  async stop(): Promise<void> {
+    this.#starting?.abort();
+    this.#stopping ??= this.#stop()
+      .then(() => this.#logger.info('Stopped', { groupId: this.#config.groupId }))
+      .finally(() => {
+        this.#stopping = undefined;
+      });
+    await this.#stopping;
+  }
+
+  async #stop(): Promise<void> {
+    this.#idleTimer?.cancel();
+    const consumer = this.#consumer;
+    if (consumer === undefined) {
+      this.#isStarted = false;
+      return;
+    }
+    this.#resolveRun();
+    await this.#runner?.stop();
+    this.#stopListening?.();
+    await withKafkaJSErrors(consumer.close());
+    if (this.#consumer !== consumer) return;
+    this.#consumer = undefined;
+    this.#runner = undefined;
+    this.#joined = undefined;
+    this.#isStarted = false;
+    this.#instrumentation.emit('consumer.stop', undefined);
+  }
+
+  /** As in kafkajs, does nothing before the consumer has joined its group. */
+  async commitOffsets(list: readonly TopicPartitionOffsetAndMetadata[] = []): Promise<void> {
+    const offsets = valid(list, listOf(anObject)).map(({ offset, metadata = null, ...topicPartition }) => {
+      const position = { ...validTopicPartition(topicPartition), ...validOffset(offset) };
+      if (metadata === null || typeof metadata === 'string') return { ...position, metadata: metadata ?? undefined };
+      throw new KafkaJSNonRetriableError(`Invalid offset metadata, expected string or null, received ${metadata}`);
+    });
+    this.#checkStarted();
+    if (this.#joined === undefined) return;
+    const topics = groupByTopic(offsets, ({ partition, offset, exactOffset, metadata = null }) => {
+      return { partition, offset: exactOffset ?? String(offset), metadata };
+    }).map(({ name: topic, partitions }) => ({ topic, partitions }));
+    await this.#runner!.commitOffsets(offsets, topics).catch((cause: unknown) => {
+      const error = toKafkaJSError(cause);
+      throw error.retriable
+        ? this.#lazyCluster.retriesExceeded(error)
+        : new KafkaJSNonRetriableError(error, { cause: error });
+    });
+  }
+
+  /** -1 is the end of the log, -2 its start. In partitions that are not assigned yet, the seek takes effect when they are. */
+  seek(target: TopicPartitionOffset): void {
+    const { offset, ...topicPartition } = valid(target, anObject);
+    const position = { ...validTopicPartition(topicPartition), offset: validSeekOffset(offset, EARLIEST) };
+    this.#checkStarted();
+    // As in kafkajs, null is not partition 0.
+    if (target.partition === null) return;
+    if (this.#consumer?.holds(position) === true) this.#seekNow(this.#consumer, position);
+    else this.#seeks.set(partitionName(position.topic, position.partition), position);
+  }
+
+  #seekNow(consumer: Consumer, { topic, partition, offset }: Position): void {
+    const topicPartition = { topic, partition };
+    this.#seeks.delete(partitionName(topic, partition));
+    this.#runner?.seekTo(topicPartition, offset);
+    if (offset < 0) {
+      const seeking =
+        offset === LATEST ? consumer.seekToEnd([topicPartition]) : consumer.seekToBeginning([topicPartition]);
+      seeking.catch((error: unknown) =>
+        this.#logger.error(`Seek failed: ${toKafkaJSError(error).message}`, topicPartition),
+      );
+    } else consumer.seek(topicPartition, offset);
+  }
+
+  async describeGroup(): Promise<GroupDescription> {
+    return withKafkaJSErrors(groupDescription(this.#lazyCluster.current, this.#config.groupId));
+  }
+
+  pause(topics: readonly PausedTopic[] = []): void {
+    checkPausedTopics('pause', topics);
+    this.#checkStarted();
+    this.#groupLogger.info(`Pausing fetching from ${topics.length} topics`, { topicPartitions: topics });
+    for (const each of topics) this.#paused.pause(each);
+    const consumer = this.#consumer;
+    consumer?.pause(
+      consumer.assignment.filter((topicPartition) => consumer.holds(topicPartition) && this.#isPaused(topicPartition)),
+    );
+  }
+
+  #pausePartition({ topic, partition }: TopicPartition): void {
+    this.pause([{ topic, partitions: [partition] }]);
+  }
+
+  resume(topics: readonly PausedTopic[] = []): void {
+    checkPausedTopics('resume', topics);
+    this.#checkStarted();
+    const consumer = this.#consumer;
+    const assignment = consumer?.assignment ?? [];
+    this.#groupLogger.info(`Resuming fetching from ${topics.length} topics`, { topicPartitions: topics });
+    for (const each of topics) this.#paused.resume(each);
+    const mayResume = (topicPartition: TopicPartition): boolean =>
+      !this.#isPaused(topicPartition) && this.#runner?.isProcessing(topicPartition) !== true;
+    consumer?.resume(
+      assignment.filter((topicPartition) => consumer.holds(topicPartition) && mayResume(topicPartition)),
+    );
+  }
+
+  paused(): TopicPartitions[] {
+    const paused = new Map<string, number[]>();
+    for (const topicPartition of this.#consumer?.assignment ?? []) {
+      if (this.#isPaused(topicPartition))
+        paused.set(topicPartition.topic, [...(paused.get(topicPartition.topic) ?? []), topicPartition.partition]);
+    }
+    return [...paused].map(([topic, partitions]) => ({ topic, partitions }));
+  }
+
+  #isPaused(topicPartition: TopicPartition): boolean {
+    return this.#paused.includes(topicPartition);
+  }
+
+  on<Name extends keyof ConsumerEventPayloads>(
+    name: Name,
+    listener: (event: InstrumentationEvent<ConsumerEventPayloads[Name]>) => void,
+  ): () => void {
+    checkEventName('consumer', CONSUMER_EVENTS, name);
+    return this.#instrumentation.on(name, listener);
+  }
+
+  logger(): Logger {
+    return this.#logger;
+  }
+
+  #checkStarted(): void {
+    if (this.#isStarted) return;
+    throw new KafkaJSNonRetriableError('Consumer group was not initialized, consumer#run must be called first');
+  }
+}

@@ -1,0 +1,395 @@
+/** The producer of kafkajs. Each call sends its records without lingering, with its own codec and acks. */
+
+import { type Int64, parseInt64 } from '../../common/base/bytes/int64.ts';
+import { systemClock } from '../../common/base/clock.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { CODECS, type CodecName, requireCodec } from '../../common/records/compression/codecs.ts';
+import { shown } from '../arguments.ts';
+import { brokerError } from '../errors.ts';
+import type { TopicInfo } from '../metadata-cache.ts';
+import type { ProducerOptions } from '../producer/options.ts';
+import type { AcknowledgedBatch } from '../producer/pending-batch.ts';
+import { type DeliveryCallback, Producer, type Receipt } from '../producer/producer.ts';
+import type { ProducerRecord as InnerRecord, RecordUnit } from '../producer/producer-record.ts';
+import { anObject, checkEventName, valid } from './kafkajs-arguments.ts';
+import type { Producer as KafkaJSProducerInterface, Transaction } from './kafkajs-client-types.ts';
+import { findRegisteredCodec } from './kafkajs-codecs.ts';
+import {
+  KafkaJSConnectionError,
+  KafkaJSError,
+  KafkaJSNonRetriableError,
+  KafkaJSNotImplemented,
+} from './kafkajs-errors.ts';
+import type { ListenToProducer, ProducerEvents } from './kafkajs-event-types.ts';
+import { Instrumentation, type InstrumentationEvent } from './kafkajs-events.ts';
+import type { Logger } from './kafkajs-logger.ts';
+import { DefaultPartitioner, partitionMetadata } from './kafkajs-partitioners.ts';
+import { beginTransaction } from './kafkajs-transaction.ts';
+import {
+  DEFAULT_RETRY,
+  type ICustomPartitioner,
+  type IHeaders,
+  type Message,
+  type ProducerBatch,
+  type ProducerConfig,
+  type ProducerRecord,
+  type RecordMetadata,
+  type TopicMessages,
+} from './kafkajs-types.ts';
+import type { LazyCluster } from './lazy-cluster.ts';
+import { amountOr, isOn, limitOr, numberOr } from './loose-values.ts';
+import { invalidTopicError, toKafkaJSError } from './to-kafkajs-error.ts';
+import type { TransactionOffsets } from './transaction-offsets.ts';
+
+const PRODUCER_EVENTS: ProducerEvents = {
+  CONNECT: 'producer.connect',
+  DISCONNECT: 'producer.disconnect',
+  REQUEST: 'producer.network.request',
+  REQUEST_TIMEOUT: 'producer.network.request_timeout',
+  REQUEST_QUEUE_SIZE: 'producer.network.request_queue_size',
+};
+
+const CODEC_NAMES = Object.keys(CODECS) as CodecName[];
+
+const ACK_TIMEOUT_MS = 30_000;
+const TRANSACTION_TIMEOUT_MS = 60_000;
+
+type SendSettings = Required<Pick<ProducerBatch, 'acks' | 'compression'>> & Pick<ProducerBatch, 'timeout'>;
+
+export class KafkaJSProducer implements KafkaJSProducerInterface {
+  readonly events = PRODUCER_EVENTS;
+  readonly #lazyCluster: LazyCluster;
+  readonly #config: ProducerConfig;
+  readonly #choosePartition: ReturnType<ICustomPartitioner>;
+  readonly #logger: Logger;
+  readonly #instrumentation: Instrumentation<Record<string, unknown>>;
+  /** By acks, timeout and codec, because a producer of this client has one setting of each. */
+  readonly #producers = new Map<string, Producer>();
+  /** Sends the records of transactions. */
+  #transactional: Producer | undefined;
+  readonly #transactionOffsets: TransactionOffsets;
+  /** The requests for metadata that calls wait for before they pass on their records. */
+  readonly #lookups = new Set<Promise<TopicInfo>>();
+  #isConnected = false;
+  #disconnecting: Promise<void> | undefined;
+
+  constructor(
+    lazyCluster: LazyCluster,
+    config: ProducerConfig,
+    logger: Logger,
+    transactionOffsets: TransactionOffsets,
+  ) {
+    this.#transactionOffsets = transactionOffsets;
+    if (config.idempotent && (config.retry?.retries ?? 1) < 1) {
+      throw new KafkaJSNonRetriableError('Idempotent producer must allow retries to protect against transient errors');
+    }
+    this.#lazyCluster = lazyCluster;
+    this.#config = config;
+    this.#choosePartition = (config.createPartitioner ?? DefaultPartitioner)();
+    this.#logger = logger.namespace('Producer');
+    this.#instrumentation = new Instrumentation(systemClock, this.#logger);
+    lazyCluster.networkEvents = {
+      hasListeners: () => this.#instrumentation.hasListeners,
+      report: (name, payload) => this.#instrumentation.emit(`producer.${name}`, payload),
+    };
+  }
+
+  async connect(): Promise<void> {
+    if (this.#disconnecting !== undefined) await this.#disconnecting.catch(() => undefined);
+    await this.#lazyCluster.connect();
+    this.#isConnected = true;
+    this.#instrumentation.emit('producer.connect', undefined);
+  }
+
+  async disconnect(): Promise<void> {
+    this.#disconnecting ??= this.#close().finally(() => {
+      this.#disconnecting = undefined;
+    });
+    await this.#disconnecting;
+    this.#instrumentation.emit('producer.disconnect', undefined);
+  }
+
+  async #close(): Promise<void> {
+    this.#isConnected = false;
+    // A call continues before this loop does, with its next topic or with its records.
+    while (this.#lookups.size > 0) await Promise.allSettled(this.#lookups);
+    const producers = [
+      ...this.#producers.values(),
+      ...(this.#transactional === undefined ? [] : [this.#transactional]),
+    ];
+    const closing = producers.map((producer) => producer.close());
+    this.#producers.clear();
+    this.#transactional = undefined;
+    try {
+      await this.#lazyCluster.settled(Promise.all(closing));
+    } finally {
+      await this.#lazyCluster.close();
+    }
+  }
+
+  isIdempotent(): boolean {
+    const { idempotent = false } = this.#config;
+    return idempotent;
+  }
+
+  /** Resolves with one entry for each partition that got records; with none if `acks` is 0. */
+  async send(record: ProducerRecord): Promise<RecordMetadata[]> {
+    return this.#sendBatch(toBatch(record));
+  }
+
+  async sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
+    return this.#sendBatch(batch);
+  }
+
+  async #sendBatch(batch: ProducerBatch, transactional?: Producer): Promise<RecordMetadata[]> {
+    const topicMessages = checkedTopicMessages(batch, this.isIdempotent() || transactional !== undefined);
+    if (this.#disconnecting !== undefined) {
+      throw new KafkaJSNonRetriableError(
+        "The producer is disconnecting; therefore, it can't safely accept messages anymore",
+      );
+    }
+    if (!this.#isConnected) throw new KafkaJSError('The producer is disconnected');
+    const settings = settingsOf(batch);
+    try {
+      const producer = transactional ?? this.#producerFor(settings);
+      if (findRegisteredCodec(settings.compression) === undefined) requireCodec(settings.compression);
+      // All calls of a transaction use one producer, so each brings its own codec.
+      const unit = { codec: transactional === undefined ? undefined : settings.compression || undefined };
+      const records: InnerRecord[] = [];
+      for (const { topic, messages } of topicMessages) {
+        // Does not wait if the metadata is known, so that `disconnect` finds the records of earlier calls.
+        const info = this.#lazyCluster.current.knownTopic(topic) ?? (await this.#findTopic(topic));
+        const partitionMetadata = partitionMetadataOf(info);
+        for (const message of messages) {
+          // As in kafkajs, the partitioner also gets the messages that name a partition.
+          const partition = this.#choosePartition({ topic, partitionMetadata, message });
+          records.push(toProducerRecord(topic, message, Number(partition), unit));
+        }
+      }
+      const results = await deliver(producer, records);
+      return settings.acks === 0 ? [] : results;
+    } catch (cause) {
+      const error = toKafkaJSError(cause);
+      this.#logger.error(error.retriable ? `Failed to send messages: ${error.message}` : error.message);
+      // An error of the program's partitioner stays as it is.
+      throw cause instanceof SluiceError || cause === error ? this.#afterRetries(error) : cause;
+    }
+  }
+
+  #findTopic(topic: string): Promise<TopicInfo> {
+    if (typeof topic !== 'string') failWithoutMetadata(invalidTopicError(topic));
+    const create = isOn(this.#config.allowAutoTopicCreation);
+    const lookup: Promise<TopicInfo> = this.#lazyCluster.current
+      .topic(topic, { create })
+      .catch(failWithoutMetadata)
+      .finally(() => this.#lookups.delete(lookup));
+    this.#lookups.add(lookup);
+    return lookup;
+  }
+
+  #afterRetries(error: KafkaJSError): KafkaJSError {
+    if (error instanceof KafkaJSConnectionError) return new KafkaJSNonRetriableError(error, { cause: error });
+    return error.retriable ? this.#lazyCluster.retriesExceeded(error) : error;
+  }
+
+  async transaction(): Promise<Transaction> {
+    const { transactionalId, transactionTimeout } = this.#config;
+    if (!transactionalId)
+      throw new KafkaJSNonRetriableError('Must provide transactional id for transactional producer');
+    const cluster = this.#lazyCluster.current;
+    this.#transactional ??= this.#createProducer(
+      { acks: -1, timeout: undefined, compression: 0 },
+      { transactionalId, transactionTimeoutMs: limitOr(transactionTimeout, TRANSACTION_TIMEOUT_MS) },
+    );
+    const producer = this.#transactional;
+    const sending = {
+      sendBatch: (batch: ProducerBatch) => this.#sendBatch(batch, producer),
+      send: (record: ProducerRecord) => this.#sendBatch(toBatch(record), producer),
+    };
+    return beginTransaction(cluster, producer, sending, this.#transactionOffsets);
+  }
+
+  on = ((name: string, listener: (event: InstrumentationEvent<unknown>) => void) => {
+    checkEventName('producer', PRODUCER_EVENTS, name);
+    return this.#instrumentation.on(name, listener);
+  }) as ListenToProducer;
+
+  logger(): Logger {
+    return this.#logger;
+  }
+
+  #producerFor({ acks, timeout, compression }: SendSettings): Producer {
+    const key = `${acks}/${timeout}/${compression}`;
+    const known = this.#producers.get(key);
+    if (known !== undefined) return known;
+    const producer = this.#createProducer({ acks, timeout, compression });
+    this.#producers.set(key, producer);
+    return producer;
+  }
+
+  #createProducer({ acks, timeout, compression }: SendSettings, transactional: ProducerOptions = {}): Producer {
+    const codec = CODEC_NAMES.find((name) => CODECS[name] === compression);
+    const { allowAutoTopicCreation, retry } = this.#config;
+    return new Producer(this.#lazyCluster.current, {
+      ...transactional,
+      acks: acks === 0 || acks === 1 ? acks : 'all',
+      compression: codec,
+      lingerMs: 0,
+      ackTimeoutMs: timeout,
+      retries: retry?.retries ?? DEFAULT_RETRY.retries,
+      createTopics: isOn(allowAutoTopicCreation),
+      batchBytes: BATCH_BYTES,
+      maxRequestBytes: REQUEST_BYTES,
+    });
+  }
+}
+
+/** Large limits, because kafkajs puts the records of a call for one partition into one batch of any size. */
+const BATCH_BYTES = 512 * 1024;
+const REQUEST_BYTES = 64 * 1024 * 1024;
+
+/** Resolves when the result of every record is known, so that none is still being sent when the call fails. */
+function deliver(producer: Producer, records: readonly InnerRecord[]): Promise<RecordMetadata[]> {
+  if (records.length === 0) return Promise.resolve([]);
+  return new Promise((resolve, reject) => {
+    const firstRecords = new Map<string, FirstRecord>();
+    const topics = [...new Set(records.map(({ topic }) => topic))];
+    let left = records.length;
+    let failure: Error | undefined;
+    const onDelivery: DeliveryCallback = (error, receipt, batch) => {
+      failure ??= error;
+      if (receipt !== undefined && batch !== undefined) addReceipt(firstRecords, receipt, batch);
+      if (--left > 0) return;
+      if (failure === undefined) resolve(toRecordMetadata(firstRecords, topics));
+      else reject(failure);
+    };
+    for (const record of records) producer.deliver(record, onDelivery);
+  });
+}
+
+/** The first record of a call in one partition. */
+interface FirstRecord {
+  readonly receipt: Receipt;
+  readonly batch: AcknowledgedBatch;
+}
+
+function addReceipt(firstRecords: Map<string, FirstRecord>, receipt: Receipt, batch: AcknowledgedBatch): void {
+  const name = `${receipt.topic}/${receipt.partition}`;
+  const first = firstRecords.get(name);
+  if (first === undefined || receipt.offset < first.receipt.offset) firstRecords.set(name, { receipt, batch });
+}
+
+/** In the order of the topics and partitions. */
+function toRecordMetadata(firstRecords: ReadonlyMap<string, FirstRecord>, topics: readonly string[]): RecordMetadata[] {
+  return [...firstRecords.values()]
+    .sort(({ receipt: left }, { receipt: right }) =>
+      left.topic === right.topic
+        ? left.partition - right.partition
+        : topics.indexOf(left.topic) - topics.indexOf(right.topic),
+    )
+    .map(({ receipt, batch }) => ({
+      topicName: receipt.topic,
+      partition: receipt.partition,
+      errorCode: 0,
+      baseOffset: String(receipt.offset),
+      logAppendTime: String(batch.appendTimestamp),
+      logStartOffset: String(batch.logStartOffset),
+    }));
+}
+
+const knownMetadata = new WeakMap<TopicInfo, ReturnType<typeof partitionMetadata>>();
+
+function partitionMetadataOf(topic: TopicInfo): ReturnType<typeof partitionMetadata> {
+  let metadata = knownMetadata.get(topic);
+  if (metadata === undefined) {
+    metadata = partitionMetadata(topic);
+    knownMetadata.set(topic, metadata);
+  }
+  return metadata;
+}
+
+/** kafkajs wraps permanent errors of the metadata, such as an invalid topic name, but not those of records. */
+function failWithoutMetadata(cause: unknown): never {
+  const error = toKafkaJSError(cause);
+  throw error.retriable ? error : new KafkaJSNonRetriableError(error, { cause: error });
+}
+
+function toBatch(record: ProducerRecord): ProducerBatch {
+  const { topic, messages, acks, timeout, compression } = valid(record, anObject);
+  return { acks, timeout, compression, topicMessages: [{ topic, messages }] };
+}
+
+function settingsOf(batch: ProducerBatch): SendSettings {
+  const acks = numberOr(batch.acks, -1);
+  const compression = numberOr(batch.compression, 0);
+  if (!CODEC_NAMES.some((name) => CODECS[name] === compression)) {
+    throw new KafkaJSNotImplemented(`Compression type ${compression} is unknown`);
+  }
+  if (Math.abs(acks) > 1) throw toKafkaJSError(brokerError(ErrorCode.INVALID_REQUIRED_ACKS, `acks ${acks}`));
+  return { acks, compression, timeout: amountOr(batch.timeout, ACK_TIMEOUT_MS) };
+}
+
+function checkedTopicMessages(batch: ProducerBatch, isIdempotent: boolean): readonly TopicMessages[] {
+  const { topicMessages = [], acks = -1 } = valid(batch, anObject);
+  if (!Array.isArray(topicMessages)) throw new KafkaJSNonRetriableError(`Invalid topicMessages array ${topicMessages}`);
+  if (topicMessages.some((each) => !each?.topic)) {
+    throw new KafkaJSNonRetriableError('Invalid topic');
+  }
+  if (isIdempotent && acks !== -1) {
+    throw new KafkaJSNonRetriableError(
+      "Not requiring ack for all messages invalidates the idempotent producer's EoS guarantees",
+    );
+  }
+  for (const { topic, messages } of topicMessages) checkMessages(topic, messages);
+  return topicMessages;
+}
+
+function checkMessages(topic: string, messages: readonly Message[]): void {
+  if (!Array.isArray(messages))
+    throw new KafkaJSNonRetriableError(`Invalid messages array [${messages}] for topic "${topic}"`);
+  for (const message of messages) {
+    if (message?.value === undefined) {
+      throw new KafkaJSNonRetriableError(
+        `Invalid message without value for topic "${topic}": ${JSON.stringify(message)}`,
+      );
+    }
+  }
+}
+
+/** Throws if the message cannot be sent, so that the call fails before any of its messages is sent. */
+function toProducerRecord(topic: string, message: Message, partition: number, unit: RecordUnit): InnerRecord {
+  const { key, value, headers, timestamp } = message;
+  return {
+    topic,
+    key: checkedContent(key, 'key'),
+    value: checkedContent(value, 'value'),
+    partition,
+    // As in kafkajs, null and 0 stand for the current time.
+    timestamp: timestamp ? checkedTimestamp(timestamp) : undefined,
+    headers: headers ? headerList(headers) : undefined,
+    unit,
+  };
+}
+
+function checkedContent(content: unknown, name: string): Uint8Array | string | null {
+  if (typeof content === 'string' || content instanceof Uint8Array) return content;
+  if (content === undefined || content === null) return null;
+  throw new KafkaJSNonRetriableError(`The ${name} of a message must be a string or a Buffer, not ${shown(content)}`);
+}
+
+function checkedTimestamp(timestamp: unknown): Int64 {
+  const timeMs = Number(timestamp);
+  if (Number.isSafeInteger(timeMs) && timeMs >= -1) return timeMs;
+  // A number beyond 2^53 has lost digits.
+  const exact = typeof timestamp === 'number' ? undefined : parseInt64(String(timestamp));
+  if (exact !== undefined && exact > 0) return exact;
+  throw new KafkaJSNonRetriableError(`The timestamp of a message must be in milliseconds, not ${shown(timestamp)}`);
+}
+
+function headerList(headers: IHeaders): InnerRecord['headers'] {
+  const header = (key: string, value: unknown) => ({ key, value: checkedContent(value, 'header') });
+  return Object.entries(headers).flatMap(([key, value]) =>
+    Array.isArray(value) ? value.map((each) => header(key, each)) : [header(key, value)],
+  );
+}

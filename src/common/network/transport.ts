@@ -1,0 +1,472 @@
+/**
+ * TCP and TLS as a dependency, so that tests can replace them with a simulated network. `nodeTransport` is the real
+ * implementation.
+ */
+import { connect as connectSocket, createServer, isIP, type OnReadOpts, type Server, Socket } from 'node:net';
+import { type ConnectionOptions, connect as secureConnect, TLSSocket, type TlsOptions } from 'node:tls';
+import { assert } from '../base/assert.ts';
+import { nextTick } from '../base/clock.ts';
+import { descriptorOf, writeToSocket } from '../base/process/socket-descriptor.ts';
+import { checkBind } from './check-bind.ts';
+import { HostConnector } from './host-connector.ts';
+import { subjectOf, TlsAcceptor } from './tls-acceptor.ts';
+import { applyOnRead, DirectTlsWriter, type ReadOptions } from './tls-internals.ts';
+
+/** Events of a socket. `onClose` is called at most once, and always last. */
+export interface SocketListener {
+  /** The chunk is valid only until `onData` returns, because the next read may reuse its memory. */
+  onData(chunk: Buffer): void;
+  /**
+   * Returns the memory for the next read; called after every `onData`. If it returns undefined, the socket reads into
+   * memory that all connections share. Simulated sockets always pass their own chunks.
+   */
+  readInto?(): Buffer | undefined;
+  /** The peer has closed its sending side. It can still receive. */
+  onEnd(): void;
+  /** After `write` has returned false: all bytes were passed to the kernel. */
+  onDrain(): void;
+  /** The socket is closed. `error` is undefined if it was closed normally. */
+  onClose(error: Error | undefined): void;
+}
+
+export interface TransportSocket {
+  readonly remoteAddress: string;
+  readonly remotePort: number;
+  readonly localPort: number;
+  /** Written bytes that the kernel has not taken yet. */
+  readonly writableLength: number;
+  readonly destroyed: boolean;
+  /** The subject of the client's certificate, if it has sent a valid one. */
+  readonly peerSubject?: string | undefined;
+  /**
+   * The descriptor for `sendfile`, which may be used while `writableLength` is 0. -1 if there is none (TLS,
+   * simulation).
+   */
+  descriptor(): number;
+  /**
+   * Writes bytes. Returns false if the caller should wait for `onDrain`. `flushed` is called when the kernel has taken
+   * them.
+   */
+  write(bytes: Uint8Array, flushed?: (error?: Error | null) => void): boolean;
+  /**
+   * Passes `length` bytes from `start` on straight to the kernel, if nothing is queued. Returns how many it has taken; the caller
+   * writes the rest. Keeps no reference to the bytes.
+   */
+  writeNow?(bytes: Uint8Array, start: number, length: number): number;
+  /** Writes between `cork` and `uncork` are combined into one system call. */
+  cork(): void;
+  uncork(): void;
+  /** With TLS, the remaining records of the current read still arrive. */
+  pause(): void;
+  resume(): void;
+  /** Closes the sending side after all queued bytes. */
+  end(): void;
+  /** Closes the socket and discards queued bytes. */
+  destroy(): void;
+}
+
+export interface ListenAddress {
+  readonly host: string;
+  readonly port: number;
+  readonly backlog: number;
+  /** Certificates, if the listener uses TLS. */
+  readonly tls?: TlsOptions | undefined;
+}
+
+export interface ServerListener {
+  /**
+   * Decides about a new connection: `decide(true)` serves it, `decide(false)` closes it. It can be called later. Until
+   * then nothing is read from the connection, as if it were still in the backlog of the kernel.
+   */
+  admit(remoteAddress: string, decide: (isAdmitted: boolean) => void): void;
+  /** An accepted connection is closed. `onSocket` was not called for it if its TLS handshake failed. */
+  onGone(remoteAddress: string): void;
+  /** A TLS handshake begins. Returns the function to call when it ends, or undefined to close the connection. */
+  onHandshake?(remoteAddress: string, destroy: () => void): (() => void) | undefined;
+  /** A client and this server did not agree on TLS, or do not accept each other's certificate. */
+  onHandshakeError?(remoteAddress: string, reason: string): void;
+  /** A connection is ready. Returns the listener for its events. */
+  onSocket(socket: TransportSocket): SocketListener;
+  /** A connection could not be accepted, for example without free descriptors. The server continues. */
+  onAcceptError(error: Error): void;
+}
+
+export interface TransportServer {
+  readonly port: number;
+  /** Stops accepting connections. Open connections are not affected. */
+  close(): void;
+  /** Uses other certificates and options for new connections. */
+  setTls?(options: TlsOptions): void;
+}
+
+export interface ConnectAddress {
+  readonly host: string;
+  readonly port: number;
+  /** Trusted certificates and the client's own, if the peer uses TLS. */
+  readonly tls?: ConnectionOptions | undefined;
+}
+
+export interface Transport {
+  /** Rejects with the system's error (`EADDRINUSE`, `EACCES`, ...). */
+  listen(address: ListenAddress, listener: ServerListener): Promise<TransportServer>;
+  /** Rejects as `listen` would now, without opening the port. Default: only `listen` finds out. */
+  checkAddress?(address: ListenAddress): Promise<void>;
+  /**
+   * Starts to connect. Calls `onConnect` when the connection is ready (with TLS after the handshake), or `onClose` with
+   * the reason.
+   */
+  connect(address: ConnectAddress, listener: SocketListener & { onConnect(): void }): TransportSocket;
+}
+
+/** The same transport, whose outgoing connections all use TLS. */
+export function withTls(transport: Transport, tls: ConnectionOptions): Transport {
+  return {
+    listen: (address, listener) => transport.listen(address, listener),
+    connect: (address, listener) => transport.connect({ ...address, tls }, listener),
+  };
+}
+
+/** IPv6 sockets show IPv4 clients with this prefix. */
+const MAPPED_IPV4 = '::ffff:';
+
+function plainAddress(address: string | undefined): string {
+  if (address === undefined) return 'unknown';
+  return address.startsWith(MAPPED_IPV4) ? address.slice(MAPPED_IPV4.length) : address;
+}
+
+class NodeSocket implements TransportSocket {
+  readonly remoteAddress: string;
+  readonly remotePort: number;
+  readonly localPort: number;
+  readonly #socket: Socket;
+  readonly #encrypted: boolean;
+  readonly peerSubject: string | undefined;
+  /** Valid while the socket is writable. Asking Node for it is a native call. */
+  #writtenDescriptor: number | undefined;
+  #tlsWriter: DirectTlsWriter | undefined;
+
+  constructor(socket: Socket, encrypted: boolean) {
+    this.#socket = socket;
+    this.#encrypted = encrypted;
+    this.remoteAddress = plainAddress(socket.remoteAddress);
+    this.remotePort = socket.remotePort ?? 0;
+    this.localPort = socket.localPort ?? 0;
+    this.peerSubject = socket instanceof TLSSocket && socket.authorized ? subjectOf(socket) : undefined;
+  }
+
+  /** After the handshake of TLS: reads and writes without the stream, as far as Node allows. */
+  bypassStream(listener: SocketListener): void {
+    applyOnRead(
+      this.#socket,
+      readingInto(() => listener),
+    );
+    this.#tlsWriter = DirectTlsWriter.of(this.#socket);
+  }
+
+  get writableLength(): number {
+    return this.#socket.writableLength + (this.#tlsWriter?.unsentBytes() ?? 0);
+  }
+
+  get destroyed(): boolean {
+    return this.#socket.destroyed;
+  }
+
+  descriptor(): number {
+    return this.#encrypted ? -1 : descriptorOf(this.#socket);
+  }
+
+  write(bytes: Uint8Array, flushed?: (error?: Error | null) => void): boolean {
+    this.#tlsWriter?.holdStream();
+    return this.#socket.write(bytes, flushed);
+  }
+
+  writeNow(bytes: Uint8Array, start: number, length: number): number {
+    if (this.#socket.writableLength > 0 || !this.#socket.writable) return 0;
+    if (this.#tlsWriter !== undefined) return this.#tlsWriter.write(bytes, start, length);
+    this.#writtenDescriptor ??= this.descriptor();
+    return this.#writtenDescriptor < 0 ? 0 : writeToSocket(this.#writtenDescriptor, bytes, start, length);
+  }
+
+  cork(): void {
+    this.#socket.cork();
+  }
+
+  uncork(): void {
+    this.#socket.uncork();
+  }
+
+  pause(): void {
+    this.#socket.pause();
+  }
+
+  resume(): void {
+    this.#socket.resume();
+  }
+
+  end(): void {
+    (this.#tlsWriter ?? this.#socket).end();
+  }
+
+  destroy(): void {
+    this.#socket.destroy();
+  }
+}
+
+/** All sockets can share this buffer, because each chunk is processed before the next read. */
+export const SHARED_READ_BYTES = 256 * 1024;
+const sharedReadBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES);
+
+/**
+ * Reads without allocating memory. By default, Node allocates 64 KiB for every read, and collecting that garbage costs
+ * more than the rest of the broker's work.
+ */
+function readingInto(listener: () => SocketListener | undefined): ReadOptions {
+  const next = (): Buffer => {
+    const memory = listener()?.readInto?.();
+    return memory === undefined || memory.length === 0 ? sharedReadBuffer : memory;
+  };
+  return {
+    buffer: next,
+    callback: (count, memory) => {
+      const bytes = memory as Buffer;
+      listener()?.onData(count === bytes.length ? bytes : bytes.subarray(0, count));
+      return true;
+    },
+  };
+}
+
+/**
+ * Moves a connection to a new socket with the option `onread`, because the sockets of a server cannot have it. Nothing
+ * may have been read before. Returns undefined if Node's handle does not support it.
+ */
+function adopt(accepted: Socket, onread: OnReadOpts): Socket | undefined {
+  const holder = accepted as unknown as { _handle?: { useUserBuffer?: unknown } | null };
+  const handle = holder._handle;
+  if (typeof handle?.useUserBuffer !== 'function') return undefined;
+  holder._handle = null;
+  return new Socket({ handle, onread, allowHalfOpen: true } as ConstructorParameters<typeof Socket>[0]);
+}
+
+/** `data` selects `data` events instead of `readingInto`. */
+function attach(socket: Socket, listener: SocketListener, { data }: { readonly data: boolean }): void {
+  let failure: Error | undefined;
+  if (data) socket.on('data', (chunk: Buffer) => listener.onData(chunk));
+  socket.resume();
+  socket.on('end', () => {
+    // After an alert of TLS, the socket also ends. `onClose` has the reason.
+    if (failure === undefined) listener.onEnd();
+  });
+  socket.on('drain', () => listener.onDrain());
+  socket.on('error', (error) => {
+    failure = error;
+  });
+  socket.on('close', () => listener.onClose(failure));
+}
+
+function listen(address: ListenAddress, listener: ServerListener): Promise<TransportServer> {
+  // A failed handshake also closes the socket, which calls `onGone`.
+  const secure =
+    address.tls &&
+    new TlsAcceptor(address.tls, {
+      onSecure: (socket) => {
+        const served = new NodeSocket(socket, true);
+        const receiver = listener.onSocket(served);
+        attach(socket, receiver, { data: true });
+        served.bypassStream(receiver);
+      },
+      onFailure: (socket, reason) => listener.onHandshakeError?.(plainAddress(socket.remoteAddress), reason),
+    });
+  /** Sockets that the listener has not decided about. */
+  const undecided = new Set<Socket>();
+  const serve = (accepted: Socket, remoteAddress: string): void => {
+    let receiver: SocketListener | undefined;
+    const onread = readingInto(() => receiver);
+    const adopted = secure === undefined ? adopt(accepted, onread) : undefined;
+    const socket = adopted ?? accepted;
+    socket.once('close', () => listener.onGone(remoteAddress));
+    if (secure === undefined) {
+      receiver = listener.onSocket(new NodeSocket(socket, false));
+      attach(socket, receiver, { data: adopted === undefined });
+      return;
+    }
+    const onEnd =
+      listener.onHandshake === undefined
+        ? () => undefined
+        : listener.onHandshake(remoteAddress, () => socket.destroy());
+    if (onEnd === undefined) socket.destroy();
+    else secure.accept(socket, onEnd);
+  };
+  // allowHalfOpen: a client that has closed its sending side still gets its responses. pauseOnConnect: nothing is read
+  // before the decision.
+  const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, pauseOnConnect: true };
+  const server = createServer(options, (accepted) => {
+    const remoteAddress = plainAddress(accepted.remoteAddress);
+    undecided.add(accepted);
+    listener.admit(remoteAddress, (isAdmitted) => {
+      undecided.delete(accepted);
+      if (!isAdmitted) accepted.destroy();
+      else if (accepted.destroyed) listener.onGone(remoteAddress);
+      else serve(accepted, remoteAddress);
+    });
+  });
+  return new Promise((resolve, reject) => {
+    server.once('error', reject);
+    server.listen({ host: address.host, port: address.port, backlog: address.backlog }, () => {
+      server.off('error', reject);
+      server.on('error', (error) => listener.onAcceptError(error));
+      const close = (): void => {
+        server.close();
+        for (const socket of [...undecided]) socket.destroy();
+        secure?.close();
+      };
+      resolve({ port: portOf(server), close, setTls: (options) => secure?.configure(options) });
+    });
+  });
+}
+
+async function checkAddress({ host, port, tls }: ListenAddress): Promise<void> {
+  if (tls !== undefined) new TlsAcceptor(tls, { onSecure: () => undefined, onFailure: () => undefined }).close();
+  await checkBind(host, port);
+}
+
+function portOf(server: Server): number {
+  const bound = server.address();
+  return bound !== null && typeof bound === 'object' ? bound.port : 0;
+}
+
+/** The server name for SNI, which must not be an address. */
+export function serverName(host: string): string | undefined {
+  return isIP(host) === 0 ? host.replace(/\.$/, '') : undefined;
+}
+
+/** A client connection. It has a socket as soon as one of the host's addresses has accepted. */
+class OutgoingSocket implements TransportSocket {
+  readonly #address: ConnectAddress;
+  readonly #listener: SocketListener & { onConnect(): void };
+  readonly #connector: HostConnector | undefined;
+  #socket: NodeSocket | undefined;
+  #isOver = false;
+
+  constructor(address: ConnectAddress, listener: SocketListener & { onConnect(): void }) {
+    this.#address = address;
+    this.#listener = listener;
+    const { host, port, tls } = address;
+    if (tls?.socket !== undefined || tls?.path !== undefined) {
+      // The caller's TLS options provide a socket or the path of a Unix socket, so no address is looked up.
+      this.#secure({ ...tls, port });
+      return;
+    }
+    const to = { ...tls, port, noDelay: true, keepAlive: true };
+    const open = (each: string): Socket =>
+      connectSocket({ ...to, host: each, ...(tls === undefined ? { onread: readingInto(() => listener) } : {}) });
+    this.#connector = new HostConnector(
+      { host, open, lookup: tls?.lookup },
+      {
+        onConnect: (socket) => {
+          if (tls === undefined) this.#use(socket);
+          else this.#secure({ ...tls, socket });
+        },
+        onFailure: (error) => {
+          this.#isOver = true;
+          listener.onClose(error);
+        },
+      },
+    );
+  }
+
+  #use(socket: Socket): void {
+    this.#socket = new NodeSocket(socket, false);
+    attach(socket, this.#listener, { data: false });
+    this.#listener.onConnect();
+  }
+
+  #secure(options: ConnectionOptions): void {
+    const { host } = this.#address;
+    // Without `servername`, Node sends no SNI. It checks the certificate for this name, or for the address.
+    const secure = secureConnect({ ...options, host, servername: options.servername ?? serverName(host) });
+    options.socket?.on('error', (error) => secure.destroy(error));
+    const socket = new NodeSocket(secure, true);
+    this.#socket = socket;
+    attach(secure, this.#listener, { data: true });
+    secure.once('secureConnect', () => {
+      // A socket of the caller may be any stream, and deliver bytes while those of another are in use.
+      if (this.#connector !== undefined) socket.bypassStream(this.#listener);
+      this.#listener.onConnect();
+    });
+  }
+
+  get remoteAddress(): string {
+    return this.#socket?.remoteAddress ?? 'unknown';
+  }
+
+  get remotePort(): number {
+    return this.#socket?.remotePort ?? 0;
+  }
+
+  get localPort(): number {
+    return this.#socket?.localPort ?? 0;
+  }
+
+  get writableLength(): number {
+    return this.#socket?.writableLength ?? 0;
+  }
+
+  get destroyed(): boolean {
+    return this.#socket?.destroyed ?? this.#isOver;
+  }
+
+  descriptor(): number {
+    return this.#socket?.descriptor() ?? -1;
+  }
+
+  write(bytes: Uint8Array, flushed?: (error?: Error | null) => void): boolean {
+    assert(this.#socket !== undefined, 'nothing is written before the connection is made');
+    return this.#socket.write(bytes, flushed);
+  }
+
+  writeNow(bytes: Uint8Array, start: number, length: number): number {
+    return this.#socket?.writeNow(bytes, start, length) ?? 0;
+  }
+
+  cork(): void {
+    this.#socket?.cork();
+  }
+
+  uncork(): void {
+    this.#socket?.uncork();
+  }
+
+  pause(): void {
+    this.#socket?.pause();
+  }
+
+  resume(): void {
+    this.#socket?.resume();
+  }
+
+  end(): void {
+    if (this.#socket === undefined) this.destroy();
+    else this.#socket.end();
+  }
+
+  destroy(): void {
+    if (this.#socket !== undefined) this.#socket.destroy();
+    else if (!this.#isOver) {
+      this.#isOver = true;
+      this.#connector?.cancel();
+      nextTick(() => this.#listener.onClose(undefined));
+    }
+  }
+}
+
+/** Passes the events of a socket that the program opened to `listener`, except the `connect` event. */
+export function useSocket(socket: Socket, listener: SocketListener): TransportSocket {
+  attach(socket, listener, { data: true });
+  return new NodeSocket(socket, true);
+}
+
+export const nodeTransport: Transport = {
+  listen,
+  checkAddress,
+  connect: (address, listener) => new OutgoingSocket(address, listener),
+};

@@ -1,0 +1,209 @@
+/** An API that Kafka does not have. docs/internals/network.md describes it. */
+import {
+  api,
+  array,
+  bool,
+  bytes,
+  type DecodedFields,
+  type Encodable,
+  float64,
+  int16,
+  int32,
+  int64,
+  message,
+  string,
+  struct,
+} from '../schema.ts';
+
+/** Where a comparison continues: in the catalog, and in the list of the store. */
+const CURSOR = { offset: int64('4+'), page: string('4+', { nullable: '4+' }) };
+const TIER_QUESTION = { topic: string('4+'), partition: int32('4+'), cursor: struct('4+', CURSOR) };
+
+/** Each field that does not have its default asks for one field of the response. */
+const request = message('SluiceQueryRequest', '0-4', '0+', {
+  wantsConsoleSample: bool('0+', { default: false }),
+  /** Asks for `clients`, with the last values of these metrics. */
+  clientMetrics: array('0+', string('0+'), { nullable: '0+', default: null }),
+  /**
+   * Asks for `ticketAddress`. A console shows the ticket for its connection, and the broker then asks the issuer with
+   * `isFromBroker`. See src/server/broker/authentication/address-tickets.ts.
+   */
+  addressTicket: struct(
+    '0+',
+    { issuer: int32('0+'), secret: bytes('0+'), isFromBroker: bool('0+') },
+    { nullable: '0+', default: null },
+  ),
+  wantsLoad: bool('1+', { default: false }),
+  wantsBalancer: bool('1+', { default: false }),
+  /** With `wantsBalancer`: a balancer that is off measures for a moment, and plans. */
+  wantsPreview: bool('1+', { default: false }),
+  wantsSchemaRegistry: bool('2+', { default: false }),
+  wantsTier: bool('3+', { default: false }),
+  /** With `wantsTier`: only the partitions of these topics. */
+  tierTopics: array('3+', string('3+'), { nullable: '3+', default: null }),
+  /** Asks for `catalogChunk`: the broker's file about this partition of `__remote_log_metadata`, from `position` on. */
+  catalogFile: struct('3+', { partition: int32('3+'), position: int64('3+') }, { nullable: '3+', default: null }),
+  wantsProblems: bool('4+', { default: false }),
+  /** Asks the leader for `tierComparison`, or else `tierFailure`. */
+  tierQuestion: struct('4+', TIER_QUESTION, { nullable: '4+', default: null }),
+});
+
+/** An online log directory. The counters of a replica start at 0 when the broker opens it. */
+const DISK = {
+  totalBytes: int64('1+'),
+  usableBytes: int64('1+'),
+  isCordoned: bool('1+'),
+  replicas: array('1+', {
+    topic: string('1+'),
+    partition: int32('1+'),
+    bytes: int64('1+'),
+    bytesIn: float64('1+'),
+    bytesOut: float64('1+'),
+    requests: float64('1+'),
+  }),
+};
+
+const LOAD = { storedBytes: int64('1+'), bytesPerSecond: int64('1+'), requestsPerSecond: int64('1+') };
+
+const BALANCER = {
+  enabled: bool('1+'),
+  broker: int32('1+'),
+  throttleBytesPerSecond: int64('1+'),
+  /** The time over which the rates were measured. */
+  measuredMs: int64('1+'),
+  notes: array('1+', string('1+')),
+  brokers: array('1+', {
+    broker: int32('1+'),
+    state: string('1+'),
+    now: struct('1+', LOAD),
+    planned: struct('1+', LOAD),
+  }),
+  moves: array('1+', {
+    topic: string('1+'),
+    partition: int32('1+'),
+    kind: string('1+'),
+    from: int32('1+'),
+    to: int32('1+'),
+    bytes: int64('1+'),
+    running: bool('1+'),
+    reason: string('1+'),
+  }),
+};
+
+/** src/client/admin/tiered-storage.ts explains the fields. They have ages instead of times, because clocks differ. */
+const TIER = {
+  url: string('3+'),
+  cacheBytes: int64('3+'),
+  maxCacheBytes: int64('3+'),
+  isCacheDiskFull: bool('3+'),
+  uploads: int64('3+'),
+  uploadedBytes: int64('3+'),
+  downloads: int64('3+'),
+  downloadedBytes: int64('3+'),
+  deletions: int64('3+'),
+  failures: int64('3+'),
+  lastError: string('3+', { nullable: '3+' }),
+  lastErrorAgeMs: int64('3+'),
+  blockedFollowers: int32('3+'),
+  followerError: string('3+', { nullable: '3+' }),
+  followerRemedy: string('3+', { nullable: '3+' }),
+  corruptObject: string('3+', { nullable: '3+' }),
+  corruptObjectAgeMs: int64('3+'),
+  foreignObject: string('3+', { nullable: '3+' }),
+  lostLogs: array('3+', { topic: string('3+'), partition: int32('3+') }),
+  partitions: array('3+', {
+    topic: string('3+'),
+    partition: int32('3+'),
+    startOffset: int64('3+'),
+    localStartOffset: int64('3+'),
+    localBytes: int64('3+'),
+    freeBytes: int64('3+'),
+    /** -1 if it is not known yet. */
+    remoteBytes: int64('3+'),
+    remoteSegments: int32('3+'),
+    waitingBytes: int64('3+'),
+    waitingSegments: int32('3+'),
+    waitingMs: int64('3+'),
+    openTransactionOffset: int64('3+'),
+    uploadError: string('3+', { nullable: '3+' }),
+    uploadRemedy: string('3+', { nullable: '3+' }),
+  }),
+};
+
+/** One step of the comparison of a partition's objects with the catalog. */
+const TIER_COMPARISON = {
+  segments: int32('4+'),
+  bytes: int64('4+'),
+  /** Offsets that cannot be read from the store. The end is exclusive. */
+  faults: array('4+', {
+    startOffset: int64('4+'),
+    endOffset: int64('4+'),
+    isOnDisk: bool('4+'),
+    problem: string('4+'),
+  }),
+  /** The store should have segments of the partition, and has none at all. */
+  isEmpty: bool('4+'),
+  /** In the store, and not in the catalog. */
+  unknownSegments: int32('4+'),
+  /** Describes a lifecycle rule that will delete the segments. */
+  expiry: string('4+', { nullable: '4+' }),
+  next: struct('4+', CURSOR, { nullable: '4+' }),
+};
+
+/** What a feature cannot do, for `count` partitions or the like. src/server/system/problem.ts explains the fields. */
+const PROBLEM = {
+  check: string('4+'),
+  isError: bool('4+'),
+  summary: string('4+'),
+  count: int32('4+'),
+  affects: string('4+'),
+  reason: string('4+'),
+  remedy: string('4+'),
+  commands: array('4+', { words: array('4+', string('4+')), name: string('4+') }),
+};
+
+/** A client that sends its metrics to the broker (KIP-714). */
+export const MEASURED_CLIENT = {
+  instanceId: string('0+'),
+  clientId: string('0+'),
+  address: string('0+'),
+  software: string('0+', { nullable: '0+' }),
+  version: string('0+', { nullable: '0+' }),
+  /** -1 if no metrics have arrived. */
+  measuredAt: int64('0+'),
+  /** In the order of the request; NaN if the client does not have this metric. */
+  values: array('0+', float64('0+')),
+};
+
+const response = message('SluiceQueryResponse', '0-4', '0+', {
+  throttleTimeMs: int32('0+'),
+  errorCode: int16('0+'),
+  /** A frame as in src/tools/console/history/frames.ts; null if this broker takes no samples. */
+  consoleSample: bytes('0+', { nullable: '0+', default: null }),
+  clients: array('0+', MEASURED_CLIENT, { nullable: '0+', default: null }),
+  /** Null if the ticket is not valid. */
+  ticketAddress: string('0+', { nullable: '0+', default: null }),
+  disks: array('1+', DISK, { nullable: '1+', default: null }),
+  balancer: struct('1+', BALANCER, { nullable: '1+', default: null }),
+  /** Null if the broker has no registry that this client can reach. */
+  schemaRegistryUrl: string('2+', { nullable: '2+', default: null }),
+  /** Null if the broker has no tiered storage. */
+  tier: struct('3+', TIER, { nullable: '3+', default: null }),
+  /** Empty at the end of the file. Null if the broker has no tiered storage. */
+  catalogChunk: bytes('3+', { nullable: '3+', default: null }),
+  problems: array('4+', PROBLEM, { nullable: '4+', default: null }),
+  tierComparison: struct('4+', TIER_COMPARISON, { nullable: '4+', default: null }),
+  tierFailure: string('4+', { nullable: '4+', default: null }),
+});
+
+/** The key is "SL" in ASCII, far from those of Kafka and of other brokers. */
+export const sluiceQuery = api({ key: 0x534c, name: 'SluiceQuery', request, response });
+
+export type DiskLoad = DecodedFields<typeof DISK>;
+export type BalancerReport = DecodedFields<typeof BALANCER>;
+export type ReportedProblem = DecodedFields<typeof PROBLEM>;
+export type TierCursor = DecodedFields<typeof CURSOR>;
+export type TierQuestion = DecodedFields<typeof TIER_QUESTION>;
+export type TierComparison = DecodedFields<typeof TIER_COMPARISON>;
+export type TierReport = DecodedFields<typeof TIER>;
+export type SluiceQueryResponse = Encodable<typeof response>;

@@ -1,5 +1,0 @@
-/** Entry point of the processes that schema-checker.ts starts. */
-import { serveJobs } from '../../base/workers/serve-jobs.ts';
-import { runJob } from './jobs.ts';
-
-serveJobs(runJob);

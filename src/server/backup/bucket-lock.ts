@@ -1,0 +1,120 @@
+/**
+ * A lock without conditional writes. Each contender writes an object of its own and then lists those of all. Of two
+ * contenders, at least the later one sees the other and gives way. The holder writes its object again and again, so the
+ * lock of a killed process expires. Ages are measured by the store's clock alone.
+ */
+import type { Clock, Timer } from '../../common/base/clock.ts';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import type { Random } from '../../common/base/random.ts';
+import { listObjects, type ObjectInfo, type ObjectStore } from '../object-store/object-store.ts';
+
+const FOLDER = 'locks/';
+const RENEW_INTERVAL_MS = 20_000;
+/** A holder that could not renew stops after this time, well before others ignore its lock, because a write may land late. */
+const HOLD_MS = 2 * 60_000;
+const EXPIRY_MS = 5 * 60_000;
+const NOTHING = new Uint8Array();
+
+export class BucketLock implements AsyncDisposable {
+  readonly #objects: ObjectStore;
+  readonly #clock: Clock;
+  readonly #key: string;
+  readonly #lost = new AbortController();
+  /** When the last successful write began. The monotonic clock stands still while a machine sleeps. */
+  #renewedAt: { readonly monotonicMs: number; readonly wallMs: number };
+  #timer: Timer | undefined;
+  #renewal: Promise<void> | undefined;
+  #renewalError: unknown;
+
+  private constructor(objects: ObjectStore, clock: Clock, key: string) {
+    this.#objects = objects;
+    this.#clock = clock;
+    this.#key = key;
+    this.#renewedAt = this.#now();
+  }
+
+  static async acquire(
+    objects: ObjectStore,
+    { clock, random }: { clock: Clock; random: Random },
+    parent = '',
+  ): Promise<BucketLock> {
+    const lock = new BucketLock(objects, clock, parent + FOLDER + random.bytes(12).toString('hex'));
+    try {
+      await objects.put(lock.#key, NOTHING);
+      await lock.#checkOthers(parent + FOLDER);
+    } catch (error) {
+      await lock[Symbol.asyncDispose]();
+      throw error;
+    }
+    lock.#timer = clock.every(RENEW_INTERVAL_MS, () => lock.#renew(), { keepsProcessAlive: false });
+    return lock;
+  }
+
+  /** Fails instead of changing the store if another process may have taken the lock. */
+  async whileHeld(action: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    try {
+      this.#checkAge();
+      await action(this.#lost.signal);
+    } catch (error) {
+      if (!this.#lost.signal.aborted) throw error;
+      const why = this.#renewalError === undefined ? '' : `: ${messageOf(this.#renewalError)}`;
+      const message = `the lock of ${this.#objects.location} could not be renewed in time${why}`;
+      throw new SluiceError('BACKUP_FAILED', message, { remedy: 'Run the command again.' });
+    }
+  }
+
+  /** An object that cannot be removed expires. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#timer?.cancel();
+    await this.#renewal;
+    await this.#objects.delete(this.#key).catch(() => undefined);
+  }
+
+  async #checkOthers(folder: string): Promise<void> {
+    const { location } = this.#objects;
+    const locks: ObjectInfo[] = [];
+    for await (const lock of listObjects(this.#objects, folder)) locks.push(lock);
+    const own = locks.find(({ key }) => key === this.#key);
+    if (own === undefined) {
+      throw new SluiceError('BACKUP_FAILED', `cannot lock ${location}, because it does not list new objects at once`, {
+        remedy: 'Use a store with consistent lists.',
+      });
+    }
+    for (const { key, modifiedMs } of locks) {
+      if (key === own.key) continue;
+      if (own.modifiedMs - modifiedMs <= EXPIRY_MS) {
+        throw new SluiceError('DIRECTORY_LOCKED', `${location} is locked by ${key}`, {
+          remedy: `Wait until the other backup or prune has ended, or ${EXPIRY_MS / 60_000} minutes after it was killed.`,
+        });
+      }
+      await this.#objects.delete(key);
+    }
+  }
+
+  #renew(): void {
+    this.#checkAge();
+    const startedAt = this.#now();
+    this.#renewal ??= this.#objects
+      .put(this.#key, NOTHING, { signal: this.#lost.signal })
+      .then(() => {
+        this.#checkAge();
+        this.#renewedAt = startedAt;
+        this.#renewalError = undefined;
+      })
+      .catch((error: unknown) => {
+        if (!this.#lost.signal.aborted) this.#renewalError = error;
+      })
+      .finally(() => {
+        this.#renewal = undefined;
+      });
+  }
+
+  #checkAge(): void {
+    const [now, then] = [this.#now(), this.#renewedAt];
+    if (Math.max(now.monotonicMs - then.monotonicMs, now.wallMs - then.wallMs) > HOLD_MS) this.#lost.abort();
+  }
+
+  #now(): { monotonicMs: number; wallMs: number } {
+    return { monotonicMs: this.#clock.monotonicMs(), wallMs: this.#clock.wallMs() };
+  }
+}

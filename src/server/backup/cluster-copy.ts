@@ -1,0 +1,254 @@
+/** The copies of all partitions of a backup. They advance together, to ends that the caller has read. */
+import { listTopics } from '../../client/admin/topics.ts';
+import { isUnknownTopic } from '../../client/errors.ts';
+import type { TopicInfo } from '../../client/metadata-cache.ts';
+import type { FoundOffset } from '../../client/offset-request.ts';
+import { retry } from '../../common/base/scheduling/retry.ts';
+import { inParallel } from '../../common/base/scheduling/semaphore.ts';
+import { partitionName, type Timestamp, type TopicPartition } from '../../common/base/units.ts';
+import { ZERO_UUID } from '../../common/base/uuid.ts';
+import { ATTACHMENT_CONFIG } from '../config/attachment.ts';
+import { SCHEMAS_TOPIC } from '../config/system-topics.ts';
+import { RESTORE_ID_CONFIG } from '../config/topic-policy.ts';
+import type { Commit } from './cut/commits.ts';
+import { nameOf, offsetsAt } from './cut/marker-wait.ts';
+import { type Job, MAX_PARALLEL, someOf } from './job.ts';
+import { EFFECTIVE_CONFIGS, isJobQueue, type Manifest, type SavedPartition, type SavedTopic } from './manifest.ts';
+import { type CopyPlan, PartitionCopy } from './partition-copy.ts';
+import type { SavingJob } from './parts.ts';
+import { describeAll, ownConfigs } from './save-settings.ts';
+import { isInternal, isSelected, type Selection } from './select-topics.ts';
+
+export interface LogEnds {
+  readonly readAt: Timestamp;
+  /** By the name of the partition. */
+  readonly offsets: ReadonlyMap<string, FoundOffset>;
+}
+
+type Topic = Omit<SavedTopic, 'partitions'>;
+/** A partition that had no leader does not advance. */
+type TopicCopy = Topic & { readonly partitions: (PartitionCopy | { readonly saved: SavedPartition })[] };
+
+const NOTHING_SAVED: SavedPartition = { startOffset: 0, endOffset: 0, completeAt: 0, files: [] };
+
+/** A backup that is killed loses the work of this time. */
+const CHECKPOINT_MS = 30_000;
+/** How often the list of topics is read if topics are deleted at that moment. */
+const MAX_PLANS = 3;
+
+export class ClusterCopy {
+  readonly #job: Job & SavingJob;
+  /** The topics of the last backup, by id. `#earlier` also has those of an interrupted one. */
+  readonly #last: ReadonlyMap<string, SavedTopic>;
+  readonly #selection: Selection;
+  readonly #earlier: ReadonlyMap<string, SavedTopic>;
+  readonly #checkpoint: (topics: SavedTopic[]) => Promise<void>;
+  readonly #topics = new Map<string, TopicCopy>();
+  readonly #leftOut = new Set<string>();
+  readonly #progress = { step: 'saving' as const, done: 0, total: 0, bytes: 0 };
+  #written = Promise.resolve();
+
+  constructor(
+    job: Job & SavingJob,
+    selection: Selection,
+    { earlier, last }: { earlier: ReadonlyMap<string, SavedTopic>; last: Manifest | undefined },
+    checkpoint: (topics: SavedTopic[]) => Promise<void>,
+  ) {
+    this.#job = job;
+    this.#selection = selection;
+    this.#earlier = earlier;
+    this.#last = new Map(last?.topics.map((topic) => [topic.id, topic]));
+    this.#checkpoint = checkpoint;
+  }
+
+  /** What is in files so far. */
+  get saved(): SavedTopic[] {
+    return Array.from(this.#topics.values(), (topic) => ({
+      ...topic,
+      partitions: topic.partitions.map((each) => each.saved),
+    }));
+  }
+
+  get copiedBytes(): number {
+    return this.#progress.bytes;
+  }
+
+  /** It includes the topics and partitions that are new since the last call, because a transaction may have written to them. */
+  readEnds(before?: (partitions: readonly TopicPartition[]) => Promise<unknown>): Promise<LogEnds> {
+    const job = this.#job;
+    const { clock } = job.cluster.dependencies;
+    return retry({ clock, backoff: 0, maxAttempts: MAX_PLANS, shouldRetry: isUnknownTopic }, async () => {
+      const all = this.#partitionsToCopy(await this.#updateTopics());
+      await before?.(all);
+      const readAt = clock.wallMs();
+      const added = all.filter(({ topic, partition }) => this.#topics.get(topic)!.partitions[partition] === undefined);
+      for (const start of await offsetsAt(job, added, 'earliest')) this.#addPartition(start, readAt);
+      // Dead letters and then schemas are read again, so that each dead job has its letter, and each record its schema.
+      const letters = all.filter(({ topic }) => isOn(this.#topics.get(topic)!, 'errors.deadletterqueue.group.enable'));
+      const schemas = all.filter(({ topic }) => topic === SCHEMAS_TOPIC);
+      const ends: FoundOffset[][] = [];
+      for (const some of [all, letters, schemas]) ends.push(await offsetsAt(job, some, 'latest'));
+      return { readAt, offsets: new Map(ends.flat().map((end) => [nameOf(end), end])) };
+    });
+  }
+
+  /**
+   * Fixes the progress of job queues. Leaders report their ends at different moments, so the same ends could have a job as
+   * done, but not the records and jobs that its handler has written.
+   */
+  async fixJobProgress(): Promise<void> {
+    if (![...this.#topics.values()].some(isJobQueue)) return;
+    const { offsets } = await this.readEnds();
+    for (const { name, partitions } of [...this.#topics.values()].filter(isJobQueue)) {
+      for (const [partition, copy] of partitions.entries())
+        if (copy instanceof PartitionCopy) copy.factsEndOffset = offsets.get(partitionName(name, partition))?.offset;
+    }
+  }
+
+  /** Resolves with the partitions that compaction or a truncation has changed, so that they are not as they were at `ends`. */
+  async copyTo(ends: LogEnds, onCommit: (partition: string, commit: Commit) => void): Promise<string[]> {
+    const job = this.#job;
+    const { clock } = job.cluster.dependencies;
+    const progress = this.#progress;
+    const all = [...this.#topics.values()].flatMap((topic) =>
+      topic.partitions.flatMap((copy, partition) =>
+        copy instanceof PartitionCopy ? [{ topic, copy, name: partitionName(topic.name, partition) }] : [],
+      ),
+    );
+    for (const { copy, name } of all) copy.aimAt(ends.offsets.get(name), ends.readAt);
+    progress.total = all.reduce((sum, { copy }) => sum + copy.remainingOffsets, progress.done);
+    let checkpointMs = clock.monotonicMs();
+    const onFetched = (offsets: number, bytes: number): void => {
+      progress.done = Math.min(progress.done + offsets, progress.total);
+      progress.bytes += bytes;
+      job.onProgress(progress);
+      if (clock.monotonicMs() - checkpointMs < CHECKPOINT_MS) return;
+      checkpointMs = clock.monotonicMs();
+      void this.writeCheckpoint();
+    };
+    const changed: string[] = [];
+    await inParallel(all, { limit: MAX_PARALLEL, signal: job.signal }, async ({ topic, copy, name }, signal) => {
+      if (this.#leftOut.has(topic.name)) return;
+      try {
+        if (!(await copy.run({ signal, onFetched, onCommit: (commit) => onCommit(name, commit) }))) changed.push(name);
+      } catch (error) {
+        if (isUnknownTopic(error)) this.#dropDeleted(await listTopics(job.cluster, { signal }));
+        if (!this.#leftOut.has(topic.name)) throw error;
+      }
+    });
+    await this.#written;
+    return changed;
+  }
+
+  /** A checkpoint only saves time, and the write of the next file or of the manifest reports a failing store. */
+  writeCheckpoint(): Promise<void> {
+    if (this.copiedBytes > 0)
+      this.#written = this.#written.then(() => this.#checkpoint(this.saved)).catch(() => undefined);
+    return this.#written;
+  }
+
+  async #updateTopics(): Promise<TopicInfo[]> {
+    const job = this.#job;
+    const listed = await listTopics(job.cluster, { signal: job.signal });
+    this.#dropDeleted(listed);
+    const isNew = (name: string): boolean => !this.#topics.has(name) && !this.#leftOut.has(name);
+    const added = listed.filter(
+      (topic) => isNew(topic.name) && !isInternal(topic) && isSelected(topic.name, this.#selection),
+    );
+    for (const [at, described] of (await describeAll(job, 'topic', added)).entries()) {
+      const { name, id, partitions } = added[at]!;
+      const values = new Map(
+        described.entries.flatMap((entry) => (entry.value === null ? [] : [[entry.name, entry.value]])),
+      );
+      if (values.get(RESTORE_ID_CONFIG)) this.#leaveOut(name, 'it is being restored');
+      else if (values.get(ATTACHMENT_CONFIG) && job.store.tier) this.#leaveOut(name, 'it is attached from a store');
+      else {
+        const effectiveConfigs = Object.fromEntries([...values].filter(([key]) => EFFECTIVE_CONFIGS.includes(key)));
+        // A partition has more replicas while it is reassigned.
+        const replicationFactor = partitions.reduce(
+          (least, { replicas }) => Math.min(least, replicas.length),
+          Infinity,
+        );
+        const configs = ownConfigs(job, described, 'topic');
+        this.#topics.set(name, { name, id, replicationFactor, configs, effectiveConfigs, partitions: [] });
+      }
+    }
+    return listed.filter(({ name }) => this.#topics.has(name));
+  }
+
+  #partitionsToCopy(topics: readonly TopicInfo[]): TopicPartition[] {
+    const { outages } = this.#job;
+    const [wanted, leaderless]: [TopicPartition[], string[]] = [[], []];
+    for (const { name: topic, id, partitions } of topics) {
+      const copies = this.#topics.get(topic)!.partitions;
+      for (const { partition, leader } of partitions) {
+        const copy = copies[partition];
+        if (copy !== undefined && !(copy instanceof PartitionCopy)) continue;
+        if (leader >= 0 || outages === undefined) wanted.push({ topic, partition });
+        else {
+          copies[partition] = { saved: copy?.saved ?? this.#last.get(id)?.partitions[partition] ?? NOTHING_SAVED };
+          leaderless.push(partitionName(topic, partition));
+        }
+      }
+    }
+    if (leaderless.length > 0)
+      outages?.add(`These partitions have no leader, and keep what was saved before: ${someOf(leaderless)}`);
+    return wanted;
+  }
+
+  #dropDeleted(listed: readonly TopicInfo[]): void {
+    const ids = new Map(listed.map(({ name, id }) => [name, id]));
+    for (const { name, id } of this.#topics.values())
+      if (ids.get(name) !== id) this.#leaveOut(name, 'it was deleted during the backup');
+  }
+
+  #leaveOut(name: string, reason: string): void {
+    this.#job.note(`Topic ${name} is not saved, because ${reason}.`);
+    this.#leftOut.add(name);
+    this.#topics.delete(name);
+  }
+
+  #addPartition({ topic: name, partition, offset: startOffset }: FoundOffset, plannedAt: Timestamp): void {
+    const topic = this.#topics.get(name)!;
+    topic.partitions[partition] = new PartitionCopy(this.#job, {
+      topic: name,
+      topicId: topic.id,
+      partition,
+      startOffset,
+      plannedAt,
+      isInLastBackup: this.#last.has(topic.id),
+      isCompacted: isCompacted(topic),
+      isTiered: isOn(topic, 'remote.storage.enable'),
+      ...usablePart(this.#job, topic, partition, this.#earlier.get(name)),
+    });
+  }
+}
+
+function usablePart(
+  job: Job,
+  topic: Topic,
+  partition: number,
+  earlier: SavedTopic | undefined,
+): Pick<CopyPlan, 'earlier' | 'earlierUsableUntil'> {
+  // Without an id, a topic cannot be told from an earlier one with its name.
+  if (earlier === undefined || topic.id === ZERO_UUID) return {};
+  if (earlier.id !== topic.id) {
+    job.note(`Topic ${topic.name} was deleted and created again. This backup has only the new one.`);
+    return {};
+  }
+  const compacted = [earlier, topic].filter(isCompacted).map((each) => each.effectiveConfigs);
+  // After this time compaction removes tombstones and markers. Without them, deleted keys and aborted records would come back.
+  const maxAgeMs = Math.min(...compacted.map((each) => Number(each['delete.retention.ms'] ?? 0)));
+  const saved = earlier.partitions[partition];
+  if (saved === undefined) return {};
+  const earlierUsableUntil = saved.completeAt + maxAgeMs;
+  return job.cluster.dependencies.clock.wallMs() < earlierUsableUntil ? { earlier: saved, earlierUsableUntil } : {};
+}
+
+function isOn({ configs }: Topic, name: string): boolean {
+  return configs[name]?.toLowerCase() === 'true';
+}
+
+function isCompacted({ effectiveConfigs }: Pick<SavedTopic, 'effectiveConfigs'>): boolean {
+  return effectiveConfigs['cleanup.policy']?.includes('compact') === true;
+}

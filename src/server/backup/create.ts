@@ -1,0 +1,192 @@
+/** Makes a backup of a running cluster. The manifest is written last, so a backup is complete or does not exist. */
+import { listTopics } from '../../client/admin/topics.ts';
+import { isOutage, OUTAGE_REMEDY } from '../../client/silent-brokers.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { partitionName } from '../../common/base/units.ts';
+import { ClusterCopy } from './cluster-copy.ts';
+import { withUndoneCommits } from './cut/commits.ts';
+import { Cutter } from './cut/cut.ts';
+import { type Job, someOf } from './job.ts';
+import {
+  backupId,
+  isDamage,
+  listBackupIds,
+  type Manifest,
+  manifestName,
+  readManifest,
+  recordFileName,
+  recordFilesOf,
+  type SavedCredential,
+  type SavedTopic,
+  timeOfBackup,
+  UNFINISHED_NAME,
+  withinSavedRecords,
+  writeManifest,
+} from './manifest.ts';
+import { BACKUP_PARTS } from './parts/all.ts';
+import type { BackupPart, SavingJob } from './parts.ts';
+import { recordSizes } from './record-sizes.ts';
+import { NO_SETTINGS, saveSettings } from './save-settings.ts';
+import { checkHiddenTopics, checkSelection, isInternal, type Selection } from './select-topics.ts';
+import { readRecordFile, verifyFiles } from './verify.ts';
+
+export interface CreateOptions extends Selection {
+  /** Uses no file of an earlier backup. */
+  readonly full: boolean;
+  /** Compares the checksums of the files of earlier backups, and not only their sizes. */
+  readonly verify: boolean;
+  /** Whether to write a backup that lacks something. */
+  readonly allowIncomplete?: boolean;
+  /** Whether partitions without a leader, and groups without a coordinator, keep the state of the last backup. */
+  readonly allowOutages?: boolean;
+  /** Default: the brokers are asked for them. */
+  readonly credentials?: readonly SavedCredential[];
+  /** What the caller leaves out. */
+  readonly notes?: readonly string[];
+}
+
+export async function createBackup(
+  job: Job,
+  options: CreateOptions,
+): Promise<{ manifest: Manifest; copiedBytes: number }> {
+  try {
+    return await saveCluster(job, options);
+  } catch (error) {
+    if (!(error instanceof SluiceError)) throw error;
+    const lacksRight = error.code === 'TOPIC_AUTHORIZATION_FAILED';
+    if (!lacksRight && !isOutage(error)) throw error;
+    throw new SluiceError(error.code, `no backup was made: ${error.message}`, {
+      cause: error,
+      retriable: error.retriable,
+      remedy: lacksRight
+        ? 'A backup needs Read and DescribeConfigs on each topic. Ask for them, or choose topics with --topic and --exclude.'
+        : `${OUTAGE_REMEDY} The next backup uses what this one has copied.`,
+    });
+  }
+}
+
+async function saveCluster(given: Job, options: CreateOptions) {
+  const { job, report } = withReport(given, options);
+  const { cluster, store, signal } = job;
+  await using _lock = await store.lock();
+  await cluster.retrying(signal, () => cluster.fetchMetadata([]));
+  const newestId = (await listBackupIds(store)).at(-1);
+  // The order of the ids must hold if the clock is set back.
+  const id = backupId(
+    Math.max(cluster.dependencies.clock.wallMs(), newestId === undefined ? 0 : timeOfBackup(newestId) + 1),
+  );
+  const last = newestId === undefined ? undefined : await readEarlier(job, manifestName(newestId));
+  const unfinished = await readEarlier(job, UNFINISHED_NAME);
+  const listed = await listTopics(cluster, { signal });
+  await checkSelection(job, options, listed, last);
+  const settings = options.topics.length > 0 ? NO_SETTINGS : await saveSettings(job, last, options.credentials);
+  // Missing rights show before hours of copying.
+  report();
+  // These topics may not exist, so a missing right on one that does is reported first.
+  await checkHiddenTopics(job, options, listed, settings.acls);
+  const earlier = await earlierTopics(job, options.full ? [] : [last, unfinished], options);
+  const internalTopicIds = listed.filter(isInternal).map((topic) => topic.id);
+  const base = { id, clusterId: cluster.clusterId, internalTopicIds, groups: [], notes: [], ...NO_SETTINGS };
+  const copy = new ClusterCopy(job, options, { earlier, last }, (topics) =>
+    writeManifest(store, UNFINISHED_NAME, { ...base, topics }),
+  );
+  try {
+    const manifest: Manifest = { ...base, ...settings, ...(await saveState(job, copy, last)), ...report() };
+    await writeManifest(store, manifestName(id), manifest);
+    await readManifest(store, manifestName(id));
+    await store.remove(UNFINISHED_NAME);
+    return { manifest, copiedBytes: copy.copiedBytes };
+  } catch (error) {
+    await copy.writeCheckpoint();
+    throw error;
+  }
+}
+
+/** `report` returns the notes so far. It throws if something is missing, and the user has not accepted that. */
+function withReport(given: Job, options: CreateOptions) {
+  const [notes, missing] = [new Set(options.notes), new Set<string>()];
+  const outages = options.allowOutages ? new Set<string>() : undefined;
+  const note = (text: string): void => {
+    if (!notes.has(text)) given.note(text);
+    notes.add(text);
+  };
+  const report = (): Pick<Manifest, 'notes' | 'missing'> => {
+    if (missing.size > 0 && !options.allowIncomplete) {
+      throw new SluiceError(
+        'BACKUP_FAILED',
+        `no backup was made, because it would be incomplete. ${someOf([...missing].map((text) => `(${text})`))}`,
+        {
+          remedy: 'Remove the cause (docs/backup.md lists the rights), or save the rest with --allow-incomplete.',
+        },
+      );
+    }
+    const all = [...missing, ...(outages ?? [])];
+    for (const text of all) note(text);
+    return { notes: [...notes], missing: all };
+  };
+  return { job: { ...given, note, outages, missing: (text: string) => void missing.add(text) }, report };
+}
+
+async function saveState(job: Job & SavingJob, copy: ClusterCopy, last: Manifest | undefined) {
+  const parts: Record<string, unknown> = {};
+  const saveParts = async (time: BackupPart['savedAt']): Promise<void> => {
+    for (const part of BACKUP_PARTS)
+      if (part.savedAt === time) parts[part.name] = await part.save(job, { topics: copy.saved, last });
+  };
+  const cutter = new Cutter(job, copy, last?.groups ?? []);
+  // The next automatic backup follows soon.
+  await cutter.approach({ waitsForTransactions: job.store.tier === undefined });
+  await saveParts('before the cut');
+  const { cutAt, groups, undone } = await cutter.cut();
+  await saveParts('after the cut');
+  const topics = copy.saved.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.map((each, at) => ({
+      ...each,
+      files: withUndoneCommits(each.files, undone.get(partitionName(topic.name, at)) ?? []),
+    })),
+  }));
+  return { cutAt, topics, groups: withinSavedRecords(groups, topics), parts };
+}
+
+/** Undefined if the manifest is missing or damaged. */
+async function readEarlier({ store, cluster, note }: Job, name: string): Promise<Manifest | undefined> {
+  const manifest = await readManifest(store, name).catch((error: unknown) => {
+    if (!isDamage(error)) throw error;
+    if (name !== UNFINISHED_NAME) note(`All records are copied again, because ${error.message}`);
+    return undefined;
+  });
+  if (manifest === undefined || manifest.clusterId === cluster.clusterId) return manifest;
+  const message = `${store.location} has backups of cluster ${manifest.clusterId}, and this is cluster ${cluster.clusterId}`;
+  throw new SluiceError('BACKUP_FAILED', message, {
+    remedy: 'Use one directory for each cluster, also after a restore.',
+  });
+}
+
+/** The topics of the manifests, up to the first file of each partition that is missing or damaged. Later manifests win. */
+async function earlierTopics(
+  job: Job,
+  manifests: readonly (Manifest | undefined)[],
+  options: CreateOptions,
+): Promise<Map<string, SavedTopic>> {
+  const { store } = job;
+  const topics = new Map(manifests.flatMap((each) => each?.topics ?? []).map((topic) => [topic.name, topic]));
+  const files = recordFilesOf([...topics.values()]).filter(([, { segment }]) => segment === undefined);
+  const sizes = await recordSizes(store, files);
+  const doubted = options.verify ? files : files.filter(([name, { bytes }]) => sizes.get(name) !== bytes);
+  const damaged = new Set((await verifyFiles(job, doubted, readRecordFile)).problems.map(({ file }) => file));
+  if (damaged.size === 0) return topics;
+  job.note(
+    `Files of the last backup are missing or damaged, so their records are copied again: ${someOf([...damaged])}`,
+  );
+  for (const [topic, saved] of topics) {
+    const partitions = saved.partitions.map((each, partition) => {
+      const first = each.files.findIndex((file) => damaged.has(recordFileName({ topic, partition }, file)));
+      if (first < 0) return each;
+      // The marker of a transaction in the kept files may be older than `completeAt`, and compacted by now.
+      return { ...each, files: each.files.slice(0, first), completeAt: 0 };
+    });
+    topics.set(topic, { ...saved, partitions });
+  }
+  return topics;
+}

@@ -1,0 +1,75 @@
+/** Decides which commits lie after a cut. A transaction counts if one of its markers is before the ends of the cut. */
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
+import type { Offset, ProducerId } from '../../../common/base/units.ts';
+import type { Commit } from './commits.ts';
+
+/** By the name of the partition. */
+export type Ends = ReadonlyMap<string, { readonly offset: Offset }>;
+type NamedCommit = Commit & { readonly name: string };
+
+/** The pause that is assumed after the last marker of a producer. */
+const LAST_PAUSE_MS = 25;
+
+export class CommitSorter {
+  readonly #before: Ends;
+  readonly #cut: Ends;
+  readonly #after: Ends;
+  readonly #producers = new Map<ProducerId, { early: NamedCommit[]; late: NamedCommit[] }>();
+
+  /** A transaction with a marker below `before` has all below `cut`. One with a marker below `cut` has its records below `after`. */
+  constructor(before: Ends, cut: Ends, after: Ends) {
+    this.#before = before;
+    this.#cut = cut;
+    this.#after = after;
+  }
+
+  add(name: string, commit: Commit): void {
+    if (isBelow(this.#before, name, commit.offset)) return;
+    const { early, late } = getOrCreate(this.#producers, commit.producerId, () => ({ early: [], late: [] }));
+    (isBelow(this.#cut, name, commit.offset) ? early : late).push({ ...commit, name });
+  }
+
+  get hasCommits(): boolean {
+    return this.#producers.size > 0;
+  }
+
+  /** `undone` has offsets of markers by partition. `isCertain` is false if the times of markers had to decide. */
+  sort(): { undone: Map<string, Offset[]>; isCertain: boolean } {
+    const undone = new Map<string, Offset[]>();
+    let isCertain = true;
+    for (const { early, late } of this.#producers.values()) {
+      const epoch = early.reduce((most, each) => Math.max(most, each.epoch), -1);
+      const rest = late.filter((each) => each.epoch > epoch || (each.epoch === epoch && !each.hasOwnEpoch));
+      const unclear = rest.filter(
+        ({ name, firstOffset, ...each }) =>
+          each.epoch === epoch && isBelow(this.#after, name, firstOffset) && early.some((other) => other.name !== name),
+      );
+      if (unclear.length > 0) isCertain = false;
+      const counted = beforePause(early, rest, unclear);
+      for (const commit of rest)
+        if (!counted.includes(commit)) getOrCreate(undone, commit.name, () => []).push(commit.offset);
+    }
+    return { undone, isCertain };
+  }
+}
+
+/** The markers of one transaction are written together, so the first long pause of their producer ends it. */
+function beforePause(early: readonly Commit[], late: readonly Commit[], unclear: readonly Commit[]): Commit[] {
+  const sorted = late.toSorted((left, right) => left.timestamp - right.timestamp);
+  let time = early.reduce((most, each) => Math.max(most, each.timestamp), 0);
+  const pauses: number[] = [];
+  for (const commit of [...sorted, undefined]) {
+    pauses.push(commit === undefined ? LAST_PAUSE_MS : Math.max(0, commit.timestamp - time));
+    if (commit === undefined || !unclear.includes(commit)) break;
+    time = Math.max(time, commit.timestamp);
+  }
+  const longest = Math.max(...pauses);
+  return sorted.slice(
+    0,
+    pauses.findIndex((pause) => pause >= Math.min(longest, Math.max(longest / 2, LAST_PAUSE_MS))),
+  );
+}
+
+function isBelow(ends: Ends, name: string, offset: Offset): boolean {
+  return offset < (ends.get(name)?.offset ?? 0);
+}

@@ -1,0 +1,134 @@
+/**
+ * Ends a backup at a cut: group offsets and ends of logs that have all of a transaction or nothing of it. Most records are
+ * copied before, so compaction has little time to replace a record before the cut by one after it. If it does, or the cut
+ * is in doubt, a later one is taken.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { Offset, Timestamp } from '../../../common/base/units.ts';
+import type { ClusterCopy, LogEnds } from '../cluster-copy.ts';
+import { someOf } from '../job.ts';
+import type { SavedGroup } from '../manifest.ts';
+import type { SavingJob } from '../parts.ts';
+import { saveGroups } from '../save-settings.ts';
+import { CommitSorter } from './commit-sorter.ts';
+import type { Commit } from './commits.ts';
+import { whileCommitsWait } from './hold-commits.ts';
+import { MarkerWait, nameOf, offsetsAt } from './marker-wait.ts';
+import { findOffsetsPartitions, readOffsetsCommits, withCommittedOffsets } from './offsets-log.ts';
+
+export interface Cut {
+  readonly cutAt: Timestamp;
+  readonly groups: readonly SavedGroup[];
+  /** The offsets of commit markers that are saved but lie after the cut, by the name of their partition. */
+  readonly undone: ReadonlyMap<string, readonly Offset[]>;
+}
+
+interface Attempt extends Cut {
+  /** What is known to be wrong. */
+  readonly faults: readonly string[];
+  /** What these brokers do not let this user find out. */
+  readonly doubts?: readonly string[];
+}
+
+const MAX_CUTS = 10;
+/** Each may have delayed commits by seconds. */
+const MAX_FAILED_HOLDS = 2;
+const MAX_CUTS_IN_DOUBT = 3;
+const OLD_PROTOCOL =
+  'Producers use the transaction protocol from before Kafka 4.0, so only the times of markers show that their last transactions are whole.';
+const UNREAD_OFFSETS =
+  'Group offsets may be older than the last transactions, because __consumer_offsets could not be read.';
+const NO_HOLD =
+  'To be certain, pause the producers, or use a user with Alter on the cluster, for whom brokers of Sluice hold commits back.';
+
+export class Cutter {
+  readonly #job: SavingJob;
+  readonly #copy: ClusterCopy;
+  readonly #earlierGroups: readonly SavedGroup[];
+  readonly #markers: MarkerWait;
+
+  constructor(job: SavingJob, copy: ClusterCopy, earlierGroups: readonly SavedGroup[]) {
+    this.#job = job;
+    this.#copy = copy;
+    this.#earlierGroups = earlierGroups;
+    this.#markers = new MarkerWait(job);
+  }
+
+  /** Copies the records that exist now. */
+  async approach({ waitsForTransactions }: { readonly waitsForTransactions: boolean }): Promise<void> {
+    const ends = await this.#copy.readEnds(waitsForTransactions ? (all) => this.#markers.wait(all) : undefined);
+    await this.#copyTo(ends);
+  }
+
+  async cut(): Promise<Cut> {
+    for (let cuts = 1, failedHolds = 0; ; cuts++) {
+      await this.#copy.fixJobProgress();
+      const held = failedHolds < MAX_FAILED_HOLDS ? await this.#cutWithHold() : undefined;
+      if (held === undefined) failedHolds++;
+      const { faults, doubts = [], ...cut } = held ?? (await this.#cutByMarkers());
+      // Transactions cannot end while one of their partitions has no leader.
+      const { outages } = this.#job;
+      const isFinal = outages !== undefined && outages.size > 0;
+      if (!isFinal && ((faults.length > 0 && cuts < MAX_CUTS) || (doubts.length > 0 && cuts < MAX_CUTS_IN_DOUBT)))
+        continue;
+      for (const fault of faults) {
+        if (isFinal) outages.add(fault);
+        else this.#job.missing(fault);
+      }
+      for (const doubt of doubts) this.#job.note(`${doubt} ${NO_HOLD}`);
+      return cut;
+    }
+  }
+
+  /** Groups come first, so that none is ahead of the saved records. */
+  async #cutWithHold(): Promise<Attempt | undefined> {
+    const read = await whileCommitsWait(this.#job, async () => ({
+      groups: await saveGroups(this.#job, this.#earlierGroups),
+      ends: await this.#copy.readEnds(),
+    }));
+    return (
+      read && { cutAt: read.ends.readAt, groups: read.groups, undone: new Map(), faults: await this.#copyTo(read.ends) }
+    );
+  }
+
+  /** The copy goes on beyond the cut, until the transactions that count have all their markers. */
+  async #cutByMarkers(): Promise<Attempt> {
+    const job = this.#job;
+    const ofGroups = await findOffsetsPartitions(job);
+    let hasAllMarkers = true;
+    const readEnds = async ({ waits }: { waits: boolean }): Promise<LogEnds> => {
+      const { readAt, offsets } = await this.#copy.readEnds(async (all) => {
+        if (waits && !(await this.#markers.wait([...all, ...ofGroups]))) hasAllMarkers = false;
+      });
+      const more = (await offsetsAt(job, ofGroups, 'latest')).map((end) => [nameOf(end), end] as const);
+      return { readAt, offsets: new Map([...offsets, ...more]) };
+    };
+    const before = await readEnds({ waits: false });
+    const groups = await saveGroups(job, this.#earlierGroups);
+    const [cut, after] = [await readEnds({ waits: true }), await readEnds({ waits: false })];
+    // After the first wait, the transactions that were open have a marker. After the second, they have all.
+    await readEnds({ waits: true });
+    const last = await readEnds({ waits: true });
+    const commits = await readOffsetsCommits(job, ofGroups, last.offsets);
+    const mayLackOffsets =
+      commits === undefined && !isDeepStrictEqual(groups, await saveGroups(job, this.#earlierGroups));
+    const sorter = new CommitSorter(before.offsets, cut.offsets, after.offsets);
+    for (const commit of commits ?? []) sorter.add(commit.name, commit);
+    const faults = await this.#copyTo(last, (name, commit) => sorter.add(name, commit));
+    if (!hasAllMarkers)
+      faults.push('A committed transaction lacks its markers in some partitions, or has no coordinator.');
+    const { undone, isCertain } = sorter.sort();
+    const doubts = isCertain ? [] : [OLD_PROTOCOL];
+    if (mayLackOffsets && sorter.hasCommits) doubts.push(UNREAD_OFFSETS);
+    const counted = (commits ?? []).filter(({ name, offset }) => !undone.get(name)?.includes(offset));
+    return { cutAt: cut.readAt, groups: withCommittedOffsets(groups, counted), undone, faults, doubts };
+  }
+
+  async #copyTo(ends: LogEnds, onCommit = (_name: string, _commit: Commit): void => undefined): Promise<string[]> {
+    const changed = await this.#copy.copyTo(ends, onCommit);
+    if (changed.length === 0) return [];
+    return [
+      `Keys may be missing, because these logs are compacted or truncated faster than they are copied: ${someOf(changed)}`,
+    ];
+  }
+}

@@ -1,0 +1,59 @@
+/** What all steps of a backup or restore share. */
+import type { Cluster } from '../../client/cluster.ts';
+import type { BackupStore } from './store.ts';
+
+export interface Job extends ClusterJob {
+  readonly store: BackupStore;
+  /** Paces the copy of whole partitions. */
+  readonly throttle?: (bytes: number, signal: AbortSignal) => Promise<void> | undefined;
+}
+
+/** For the steps that do not care where the records are kept. */
+export interface ClusterJob {
+  readonly cluster: Cluster;
+  readonly signal: AbortSignal;
+  /** Tells the user of something that is left out or changed. */
+  note(text: string): void;
+  readonly onProgress: ProgressListener;
+}
+
+/** `done` and `total` have a unit that depends on the step. */
+export type ProgressListener = (progress: {
+  readonly step: 'verifying' | 'saving' | 'restoring';
+  readonly done: number;
+  readonly total: number;
+  readonly bytes: number;
+}) => void;
+
+/** Each holds a file of records in memory, with about 60 MiB of buffers. */
+export const MAX_PARALLEL = 4;
+
+export function inChunks<T>(items: readonly T[], size: number): T[][] {
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
+}
+
+const MAX_NAMES = 10;
+
+/** `a, b and 3 more` */
+export function someOf(names: readonly string[]): string {
+  const shown = names.slice(0, MAX_NAMES).join(', ');
+  return names.length > MAX_NAMES ? `${shown} and ${names.length - MAX_NAMES} more` : shown;
+}
+
+/** In a pattern, `*` stands for any text. */
+export function matchesAny(patterns: readonly string[], name: string): boolean {
+  return patterns.some((each) => matches(each, name));
+}
+
+function matches(pattern: string, name: string): boolean {
+  const [first, ...middle] = pattern.split('*') as [string, ...string[]];
+  const last = middle.pop();
+  if (last === undefined) return name === pattern;
+  let from = first.length;
+  for (const text of middle) {
+    const at = name.indexOf(text, from);
+    if (at < 0) return false;
+    from = at + text.length;
+  }
+  return name.startsWith(first) && name.slice(from).endsWith(last);
+}

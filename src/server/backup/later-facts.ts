@@ -1,0 +1,38 @@
+/** Leaves the progress out of the facts of a job queue that are newer than the other topics of a restore. */
+import { JobState } from '../../common/protocol/apis/sluice-jobs.ts';
+import { type JobFacts, TableEvent } from '../../common/protocol/state/job-facts.ts';
+import * as batch from '../../common/records/batch.ts';
+import { emptyBatches } from '../../common/records/batch-runs.ts';
+import { buildFactBatch, factsIn } from '../../common/records/fact-batch.ts';
+import type { SourcePartition } from './restore/scope.ts';
+
+export function* withoutLaterProgress(
+  { factsEndOffset = Infinity, jobSnapshotOffset: snapshotOffset }: SourcePartition,
+  batches: Iterable<Buffer>,
+): Generator<Buffer> {
+  for (const bytes of batches) {
+    const offset = batch.baseOffset(bytes, 0);
+    const facts = offset >= factsEndOffset ? factsIn(bytes, 0) : undefined;
+    if (facts === undefined) {
+      yield bytes;
+      continue;
+    }
+    const { schedules } = facts;
+    const tables = cancellationsIn(facts);
+    if (snapshotOffset === undefined || schedules.length + tables.length === 0) {
+      yield* emptyBatches(offset, batch.lastOffset(bytes, 0) + 1);
+      continue;
+    }
+    // The later snapshots are left out too, so the fact must name the last one that stays.
+    const kept = buildFactBatch({ snapshotOffset, schedules, tables }, batch.maxTimestamp(bytes, 0));
+    batch.setOffsetAndEpoch(kept, 0, offset, batch.leaderEpoch(bytes, 0));
+    yield kept;
+  }
+}
+
+function cancellationsIn({ tables }: JobFacts): JobFacts['tables'] {
+  return tables.flatMap((table) => {
+    const changes = table.changes.filter(({ state }) => state === JobState.cancelled);
+    return table.event === TableEvent.changes && changes.length > 0 ? [{ ...table, holder: null, changes }] : [];
+  });
+}

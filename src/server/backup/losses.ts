@@ -1,0 +1,46 @@
+/** Finds the last backup before a mistake, such as DeleteRecords, a short retention or the deletion of a topic. */
+import type { Offset } from '../../common/base/units.ts';
+import { isDamage, manifestName, readManifest } from './manifest.ts';
+import type { BackupStore } from './store.ts';
+
+/** By topic id and partition. */
+type Ranges = ReadonlyMap<string, readonly [start: Offset, end: Offset]>;
+
+/** Of the backups between two kept ones, the one after which most records were deleted, if it has some that both lack. */
+export async function lastBeforeLosses(
+  store: BackupStore,
+  ids: readonly string[],
+  kept: readonly string[],
+): Promise<string[]> {
+  const found: string[] = [];
+  for (const [at, nextId] of kept.entries()) {
+    const between = ids.filter((id) => id < nextId && id > (kept[at - 1] ?? ''));
+    if (between.length === 0) continue;
+    const [previous, next] = [await rangesOf(store, kept[at - 1]), await rangesOf(store, nextId)];
+    let best = { id: '', count: 0 };
+    for (const id of between) {
+      let count = 0;
+      for (const [key, [start, end]] of await rangesOf(store, id)) {
+        const deletedTo = Math.min(end, next.get(key)?.[0] ?? end);
+        if (deletedTo > Math.max(start, previous.get(key)?.[1] ?? 0)) count += deletedTo - start;
+      }
+      if (count >= best.count) best = { id, count };
+    }
+    if (best.count > 0) found.push(best.id);
+  }
+  return found;
+}
+
+async function rangesOf(store: BackupStore, id: string | undefined): Promise<Ranges> {
+  if (id === undefined) return new Map();
+  const manifest = await readManifest(store, manifestName(id)).catch((error: unknown) => {
+    if (!isDamage(error)) throw error;
+  });
+  return new Map(
+    manifest?.topics.flatMap((topic) =>
+      topic.partitions.map(
+        ({ startOffset, endOffset }, at) => [`${topic.id}/${at}`, [startOffset, endOffset]] as const,
+      ),
+    ),
+  );
+}

@@ -1,0 +1,349 @@
+/** The manifest of a backup: everything but the batches. docs/backup.md describes the format. */
+import { createHash } from 'node:crypto';
+import type { Acl } from '../../client/admin/acls.ts';
+import * as admin from '../../client/admin/admin-arguments.ts';
+import type { ConfigResource } from '../../client/admin/configs.ts';
+import type { EntityQuotas } from '../../client/admin/quotas.ts';
+import {
+  anObject,
+  checked,
+  either,
+  fields,
+  listOf,
+  mapOf,
+  must,
+  oneOf,
+  text,
+  wholeNumber,
+} from '../../client/arguments.ts';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import type { LeaderEpoch, Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import { QUEUE_CONFIG } from '../../common/config-names/queues.ts';
+import { objectName } from '../storage/remote/object-names.ts';
+import type { BackupStore } from './store.ts';
+
+export type Configs = Readonly<Record<string, string>>;
+
+export interface Manifest {
+  readonly id: string;
+  readonly clusterId: string | null;
+  readonly topics: readonly SavedTopic[];
+  readonly groups: readonly SavedGroup[];
+  /** Of all brokers, of groups and of client metrics. */
+  readonly configs: readonly SavedConfigs[];
+  readonly quotas: readonly EntityQuotas[];
+  readonly credentials: readonly SavedCredential[];
+  readonly acls: readonly Acl[];
+  /** What the backup lacks, for people. */
+  readonly notes: readonly string[];
+  /** When the ends of the logs were read. Release a6113bd7 has written none of the optional fields. */
+  readonly cutAt?: Timestamp;
+  /** What each `BackupPart` has saved, by its name. `parts/queues.ts` has the fields of `queues`. */
+  readonly parts?: Readonly<Record<string, unknown>>;
+  /** The notes about what was asked for and could not be saved. */
+  readonly missing?: readonly string[];
+  /** They tell the cluster from a new one with the same id. */
+  readonly internalTopicIds?: readonly Uuid[];
+}
+
+export interface SavedTopic {
+  readonly name: string;
+  readonly id: Uuid;
+  readonly replicationFactor: number;
+  readonly configs: Configs;
+  /** The values of `EFFECTIVE_CONFIGS`, also if they are defaults of the brokers. */
+  readonly effectiveConfigs: Configs;
+  readonly partitions: readonly SavedPartition[];
+}
+
+export interface SavedPartition {
+  readonly startOffset: Offset;
+  readonly endOffset: Offset;
+  /** The partition had no committed records after `endOffset` at this time. */
+  readonly completeAt: Timestamp;
+  readonly files: readonly RecordFile[];
+  /** The size of a compacted partition when it was last copied whole. */
+  readonly wholeBytes?: number;
+  /** Of a job queue. A restore leaves out the facts from here on, because what their jobs have written may lie after the cut. */
+  readonly factsEndOffset?: Offset;
+}
+
+export interface RecordFile {
+  readonly baseOffset: Offset;
+  /** Exclusive. */
+  readonly endOffset: Offset;
+  /** Of the last batch. */
+  readonly leaderEpoch: LeaderEpoch;
+  readonly maxTimestamp: Timestamp;
+  readonly bytes: number;
+  readonly sha256: string;
+  /** Of the whole file. A restore compares it instead of `sha256`, which takes several times as long. */
+  readonly crc32c?: number;
+  /** Records before it are lost. Only the tier has such files. */
+  readonly followsLoss?: boolean;
+  /** That of the last batch. It shows whether the log still has the saved records. */
+  readonly lastChecksum?: number;
+  /** The file before this one has the batches up to this offset. */
+  readonly skipTo?: Offset;
+  /** The offsets of commit markers that a restore turns into aborts, because their transactions lie after the cut. */
+  readonly undoneCommits?: readonly Offset[];
+  /** The batches are in this segment of tiered storage, which may have more. `bytes` is its size, and `sha256` is empty. */
+  readonly segment?: SegmentReference;
+}
+
+export interface SegmentReference {
+  readonly segmentId: Uuid;
+  readonly startOffset: Offset;
+  /** Inclusive, as in the catalog. */
+  readonly endOffset: Offset;
+}
+
+export interface SavedGroup {
+  readonly id: string;
+  readonly offsets: readonly SavedOffset[];
+}
+
+export interface SavedOffset extends TopicPartition {
+  readonly offset: Offset;
+  /** The digits of an offset beyond 2^53. A restore commits it instead of `offset`. */
+  readonly exactOffset?: string;
+  readonly metadata: string;
+}
+
+export interface SavedConfigs extends ConfigResource {
+  readonly set: Configs;
+}
+
+/** The salt and the keys are in base64. */
+export interface SavedCredential {
+  readonly name: string;
+  /** 1 is SCRAM-SHA-256, and 2 is SCRAM-SHA-512. */
+  readonly mechanism: number;
+  readonly iterations: number;
+  readonly salt: string;
+  readonly storedKey: string;
+  readonly serverKey: string;
+}
+
+/** They decide which records a topic takes and keeps, so other defaults in the new cluster must not replace them. */
+export const EFFECTIVE_CONFIGS = [
+  'cleanup.policy',
+  'retention.ms',
+  'retention.bytes',
+  'delete.retention.ms',
+  'min.compaction.lag.ms',
+  'min.insync.replicas',
+  'unclean.leader.election.enable',
+  'max.message.bytes',
+  'message.timestamp.type',
+];
+export const RECORDS_FOLDER = 'records';
+/** What an interrupted backup has copied, in the format of a manifest. Only the next backup uses it. */
+export const UNFINISHED_NAME = 'unfinished.jsonl';
+
+const FORMAT = 'sluice-backup';
+const VERSION = 1;
+const MANIFESTS_FOLDER = 'backups';
+const MANIFEST_NAME = /^backups\/(\d{8}T\d{6}\.\d{3}Z)\.jsonl$/;
+
+export function backupId(timeMs: Timestamp): string {
+  return new Date(timeMs).toISOString().replaceAll(/[-:]/g, '');
+}
+
+export function timeOfBackup(id: string): Timestamp {
+  return Date.parse(id.replace(/^(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));
+}
+
+/** The time of the state that the manifest describes. */
+export function timeOfCut({ id, cutAt }: Manifest): Timestamp {
+  return cutAt ?? timeOfBackup(id);
+}
+
+export function isJobQueue({ configs }: Pick<SavedTopic, 'configs'>): boolean {
+  return configs[QUEUE_CONFIG]?.toLowerCase() === 'true';
+}
+
+export function manifestName(id: string): string {
+  return `${MANIFESTS_FOLDER}/${id}.jsonl`;
+}
+
+/** The checksum is part of the name, so a file is never replaced by other content. */
+export function recordFileName({ topic, partition }: TopicPartition, { baseOffset, sha256 }: RecordFile): string {
+  return `${RECORDS_FOLDER}/${topic}/${partition}/${String(baseOffset).padStart(20, '0')}-${sha256.slice(0, 16)}.log`;
+}
+
+export function isRecordFileName(name: string): boolean {
+  return /^records\/[^/]+\/\d+\/\d{20}-[0-9a-f]{16}\.log$/.test(name);
+}
+
+/** The name of a file with a `segment` is its key in the tier. */
+export function recordFilesOf(topics: readonly SavedTopic[]): [name: string, file: RecordFile][] {
+  return topics.flatMap(({ name: topic, id: topicId, partitions }) =>
+    partitions.flatMap(({ files }, partition) =>
+      files.map((file): [string, RecordFile] => [
+        file.segment === undefined
+          ? recordFileName({ topic, partition }, file)
+          : objectName({ ...file.segment, topic, topicId, partition }, 'log'),
+        file,
+      ]),
+    ),
+  );
+}
+
+/** A group can be ahead of a log that was truncated, and would then skip the records that come after a restore. */
+export function withinSavedRecords(groups: readonly SavedGroup[], topics: readonly SavedTopic[]): SavedGroup[] {
+  const partitionsOf = new Map(topics.map(({ name, partitions }) => [name, partitions]));
+  return groups
+    .map(({ id, offsets }) => ({
+      id,
+      offsets: offsets.flatMap((each) => {
+        const saved = partitionsOf.get(each.topic)?.[each.partition];
+        return saved === undefined ? [] : [{ ...each, offset: Math.min(each.offset, saved.endOffset) }];
+      }),
+    }))
+    .filter(({ offsets }) => offsets.length > 0);
+}
+
+export function sha256Of(content: Uint8Array): string {
+  return createHash('sha256').update(content).digest('hex');
+}
+
+/** The oldest comes first. */
+export async function listBackupIds(store: BackupStore): Promise<string[]> {
+  const names = [...(await store.list(MANIFESTS_FOLDER)).keys()];
+  return names.flatMap((name) => MANIFEST_NAME.exec(name)?.[1] ?? []).sort();
+}
+
+/** Like `listBackupIds`, but rejects with BACKUP_NOT_FOUND if there is none, or none with the id `wanted`. */
+export async function requireBackupIds(store: BackupStore, wanted?: string): Promise<string[]> {
+  const ids = await listBackupIds(store);
+  if (ids.length === 0) {
+    throw new SluiceError('BACKUP_NOT_FOUND', `${store.location} contains no complete backup`, {
+      remedy: 'Give the directory that sluice backup create has written.',
+    });
+  }
+  if (wanted === undefined) return ids;
+  if (ids.includes(wanted)) return [wanted];
+  throw new SluiceError('BACKUP_NOT_FOUND', `${store.location} contains no backup ${wanted}`, {
+    remedy: `Give an id from sluice backup list. The newest is ${ids.at(-1)}.`,
+  });
+}
+
+export function writeManifest(store: BackupStore, name: string, manifest: Manifest): Promise<void> {
+  const body = Buffer.from(`${JSON.stringify(manifest)}\n`);
+  const header = JSON.stringify({ format: FORMAT, version: VERSION, sha256: sha256Of(body) });
+  return store.put(name, Buffer.concat([Buffer.from(`${header}\n`), body]));
+}
+
+/** Rejects with BACKUP_DAMAGED, or with UNSUPPORTED_VERSION if a later release has written it. */
+export async function readManifest(store: BackupStore, name: string): Promise<Manifest> {
+  const content = await store.get(name);
+  try {
+    if (content === undefined) throw new Error('the file is missing');
+    const bodyAt = content.indexOf('\n') + 1;
+    const { format, version, sha256 } = parse(content.subarray(0, bodyAt));
+    if (format !== FORMAT || typeof version !== 'number') throw new Error('it is no manifest of a backup');
+    if (version !== VERSION) {
+      const message = `${name} has format version ${version}, and this release reads version ${VERSION}`;
+      throw new SluiceError('UNSUPPORTED_VERSION', message, { remedy: 'Use the release that has written the backup.' });
+    }
+    const body = content.subarray(bodyAt);
+    if (sha256Of(body) !== sha256) throw new Error('the checksum is wrong');
+    return checked('manifest', parse(body), MANIFEST) as unknown as Manifest;
+  } catch (error) {
+    if (error instanceof SluiceError && error.code === 'UNSUPPORTED_VERSION') throw error;
+    throw new SluiceError('BACKUP_DAMAGED', `${name} is damaged: ${messageOf(error)}`, {
+      remedy: 'Use another backup with --backup, or put a good copy of the file in its place.',
+      cause: error,
+    });
+  }
+}
+
+export function isDamage(error: unknown): error is SluiceError {
+  return error instanceof SluiceError && error.code === 'BACKUP_DAMAGED';
+}
+
+function parse(line: Buffer): Readonly<Record<string, unknown>> {
+  try {
+    return JSON.parse(line.toString()) ?? {};
+  } catch {
+    // The parser's message would quote the content, which has secrets.
+    throw new Error('it is not JSON');
+  }
+}
+
+const matching = (expected: string, pattern: RegExp) =>
+  must(expected, (value) => typeof value === 'string' && pattern.test(value));
+const count = wholeNumber(0);
+const number = must('a number', (value) => typeof value === 'number');
+const uuid = matching('an id', /^[\w-]{22}$/);
+const configs = mapOf(text);
+
+const PARTITION = fields<SavedPartition>(
+  {
+    startOffset: count,
+    endOffset: count,
+    completeAt: number,
+    files: listOf(
+      fields<Omit<RecordFile, 'followsLoss'>>(
+        {
+          baseOffset: count,
+          endOffset: count,
+          leaderEpoch: wholeNumber(),
+          maxTimestamp: number,
+          bytes: count,
+          sha256: matching('a checksum', /^([0-9a-f]{64})?$/),
+        },
+        {
+          crc32c: count,
+          lastChecksum: count,
+          skipTo: count,
+          undoneCommits: listOf(count),
+          segment: fields<SegmentReference>({ segmentId: uuid, startOffset: count, endOffset: count }, {}),
+        },
+      ),
+    ),
+  },
+  { wholeBytes: count, factsEndOffset: count },
+);
+
+const TOPIC = fields<SavedTopic>(
+  {
+    // It becomes part of a path.
+    name: matching('the name of a topic', /^(?!\.\.?$)[\w.-]+$/),
+    id: text,
+    replicationFactor: wholeNumber(1),
+    configs,
+    effectiveConfigs: configs,
+    partitions: listOf(PARTITION),
+  },
+  {},
+);
+
+const OFFSET = fields<SavedOffset>(
+  { topic: text, partition: count, offset: count, metadata: text },
+  { exactOffset: matching('an offset', /^\d{16,19}$/) },
+);
+
+const MANIFEST = fields<Manifest>(
+  {
+    id: text,
+    clusterId: either('a string or null', text, oneOf(null)),
+    topics: listOf(TOPIC),
+    groups: listOf(fields<SavedGroup>({ id: text, offsets: listOf(OFFSET) }, {})),
+    configs: listOf(
+      fields<SavedConfigs>({ type: oneOf('broker', 'group', 'client-metrics'), name: text, set: configs }, {}),
+    ),
+    quotas: listOf(fields<EntityQuotas>({ entity: admin.quotaEntity, quotas: mapOf(number) }, {})),
+    credentials: listOf(
+      fields<SavedCredential>(
+        { name: text, mechanism: count, iterations: count, salt: text, storedKey: text, serverKey: text },
+        {},
+      ),
+    ),
+    acls: admin.acls,
+    notes: listOf(text),
+  },
+  { cutAt: number, parts: anObject, missing: listOf(text), internalTopicIds: listOf(text) },
+);

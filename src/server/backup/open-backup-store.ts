@@ -1,0 +1,52 @@
+import { pathToFileURL } from 'node:url';
+import { systemClock } from '../../common/base/clock.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { systemRandom } from '../../common/base/random.ts';
+import { openObjectStore } from '../object-store/open-object-store.ts';
+import { parseStoreUrl } from '../object-store/store-url.ts';
+import { SERIES_FOLDER } from '../storage/remote/store-notes.ts';
+import { DirectoryStore } from '../system/files/directory-store.ts';
+import { BucketStore } from './bucket-store.ts';
+import { listBackupIds } from './manifest.ts';
+import { onlySeries } from './series.ts';
+import type { BackupStore } from './store.ts';
+
+const DEPENDENCIES = { clock: systemClock, random: systemRandom };
+/** A failed request ends the backup, so requests are retried for about 15 seconds. */
+const OPTIONS = { ...DEPENDENCIES, maxAttempts: 9 };
+/** Also a mistyped one, such as `s3:/bucket` or `s3//bucket`. A single letter is a drive of Windows. */
+const LIKE_URL = /^\s*([a-z][a-z\d]+:[/\\]|s3a?:|s3\/\/)/i;
+const SERIES_URL = new RegExp(`^(.*)(${SERIES_FOLDER}\\d{8}T[\\d.]{10}Z-[^/]+)/?$`);
+
+/** `place` is a directory or the URL of a store. Idle connections to a bucket do not keep the process alive. */
+export function openBackupStore(place: string): BackupStore {
+  const url = urlOf(place);
+  const [, tier, series] = SERIES_URL.exec(url) ?? [];
+  if (tier !== undefined)
+    return new BucketStore(
+      openObjectStore(tier.endsWith('/') ? tier.slice(0, -1) : `${tier}*`, OPTIONS),
+      DEPENDENCIES,
+      `${series}/`,
+    );
+  if (url !== place) return new DirectoryStore(place);
+  const parsed = parseStoreUrl(url);
+  if (parsed.kind === 'file' && parsed.prefix === '') return new DirectoryStore(parsed.directory);
+  return new BucketStore(openObjectStore(url, OPTIONS), DEPENDENCIES);
+}
+
+/** For reading. If `place` has no backups of its own but is the store of brokers, it finds their automatic backups. */
+export async function findBackupStore(place: string, wantedId?: string): Promise<BackupStore> {
+  const store = openBackupStore(place);
+  if ((await listBackupIds(store)).length > 0) return store;
+  // A directory that does not exist is no store.
+  if (store instanceof DirectoryStore && (await store.list(SERIES_FOLDER.slice(0, -1))).size === 0) return store;
+  return (await onlySeries(openObjectStore(urlOf(place), OPTIONS), wantedId)) ?? store;
+}
+
+function urlOf(place: string): string {
+  if (/^(s3|file):\/\//.test(place)) return place;
+  if (!LIKE_URL.test(place)) return pathToFileURL(place).href;
+  throw new SluiceError('INVALID_ARGUMENT', `backups cannot be kept at ${/^\s*\w+[:/\\]+/.exec(place)![0]}`, {
+    remedy: 'Name a directory, or s3://bucket/prefix. For other stores than that of AWS, also set AWS_ENDPOINT_URL.',
+  });
+}

@@ -1,0 +1,356 @@
+/** Copies the batches of one partition into files, after those that earlier backups have. */
+import type { PartitionResponse } from '../../client/consumer/fetch-request.ts';
+import { listOffsets } from '../../client/list-offsets.ts';
+import type { FoundOffset } from '../../client/offset-request.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import {
+  type LeaderEpoch,
+  type Offset,
+  partitionName,
+  type Timestamp,
+  type TopicPartition,
+} from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import * as batch from '../../common/records/batch.ts';
+import { BROKEN, matchesChecksum, PARTIAL, wholeBatchBytes } from '../../common/records/bounds.ts';
+import { crc32c } from '../../common/records/crc32c.ts';
+import { headerTimestamp } from '../../common/records/max-timestamp.ts';
+import { type Commit, CommitFinder } from './cut/commits.ts';
+import { FETCH_BYTES, type FetchPosition, fetchBatches } from './fetch-batches.ts';
+import type { Job } from './job.ts';
+import { type RecordFile, recordFileName, type SavedPartition, sha256Of } from './manifest.ts';
+import { withSegments } from './tier-references.ts';
+import { readRecordFile } from './verify.ts';
+
+const FILE_BYTES = 16 * 2 ** 20;
+/** How often a partition may lose records while it is copied. */
+const MAX_RESTARTS = 20;
+/** The files of a compacted partition also have the replaced records. It is copied whole when they have grown by this factor. */
+const MAX_GROWTH = 2;
+
+export interface CopyPlan extends TopicPartition {
+  readonly topicId: Uuid;
+  readonly startOffset: Offset;
+  readonly plannedAt: Timestamp;
+  readonly isCompacted: boolean;
+  readonly isTiered: boolean;
+  /** False if `earlier` is only from an interrupted backup. */
+  readonly isInLastBackup: boolean;
+  /** The usable part of an earlier backup. */
+  readonly earlier?: SavedPartition;
+  /** From then on, compaction may have removed the tombstones and markers that follow `earlier`. */
+  readonly earlierUsableUntil?: Timestamp;
+}
+
+interface CopyRun {
+  readonly signal: AbortSignal;
+  onFetched(offsets: number, bytes: number): void;
+  onCommit(commit: Commit): void;
+}
+
+export class PartitionCopy {
+  copiedBytes = 0;
+  /** As in `SavedPartition`. */
+  factsEndOffset: Offset | undefined;
+  readonly #job: Job;
+  readonly #plan: CopyPlan;
+  readonly #name: string;
+  #startOffset: Offset;
+  #endOffset: Offset;
+  #files: RecordFile[];
+  /** Whole batches that are in no file yet. */
+  #pending: Buffer[] = [];
+  #pendingFile: Omit<RecordFile, 'sha256'> | undefined;
+  #leaderEpoch: LeaderEpoch = -1;
+  #endReadAt: Timestamp = 0;
+  /** Undefined before the first run has ended. */
+  #completeAt: Timestamp | undefined;
+  #usesEarlier = true;
+  #isExact = true;
+  /** Offsets without records were fetched, whatever the topic's policy is now. */
+  #hasSeenCompaction = false;
+  readonly #commits = new CommitFinder();
+
+  constructor(job: Job, plan: CopyPlan) {
+    this.#job = job;
+    this.#plan = plan;
+    this.#name = partitionName(plan.topic, plan.partition);
+    this.#startOffset = plan.startOffset;
+    this.#endOffset = plan.startOffset;
+    this.#files = (plan.earlier?.files ?? []).map(({ undoneCommits: _, ...file }) => file);
+    this.#dropDeleted(plan.earlier?.endOffset);
+  }
+
+  /** What is in files so far. */
+  get saved(): SavedPartition {
+    const { earlier, plannedAt } = this.#plan;
+    const endOffset = this.#files.at(-1)?.endOffset ?? this.#startOffset;
+    const { factsEndOffset = endOffset } = this;
+    return {
+      startOffset: this.#startOffset,
+      endOffset,
+      ...(factsEndOffset < endOffset && { factsEndOffset }),
+      completeAt: this.#completeAt ?? (this.#usesEarlier ? earlier?.completeAt : undefined) ?? plannedAt,
+      ...(this.#plan.isCompacted && {
+        wholeBytes: (this.#usesEarlier ? earlier?.wholeBytes : undefined) ?? bytesOf(this.#files),
+      }),
+      files: [...this.#files],
+    };
+  }
+
+  get remainingOffsets(): number {
+    return Math.max(0, this.#endOffset - this.#position);
+  }
+
+  /** Whether an earlier backup has reached the end of the log. */
+  get #isContinued(): boolean {
+    return this.#plan.earlier !== undefined && this.#plan.isInLastBackup;
+  }
+
+  get #last(): Omit<RecordFile, 'sha256'> | undefined {
+    return this.#pendingFile ?? this.#files.at(-1);
+  }
+
+  get #position(): Offset {
+    return this.#last?.endOffset ?? this.#startOffset;
+  }
+
+  /** `end` has the present leader epoch. A broker with older metadata may have left the partition out. */
+  aimAt(end: FoundOffset | undefined, readAt: Timestamp): void {
+    this.#isExact = end !== undefined;
+    if (end === undefined) return;
+    this.#endOffset = end.offset;
+    this.#leaderEpoch = end.leaderEpoch;
+    this.#endReadAt = readAt;
+  }
+
+  /**
+   * Resolves with false if the log may have changed since its end was read: compaction removes a record if its key has a newer
+   * one, also after that end. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic is deleted meanwhile.
+   */
+  async run(run: CopyRun): Promise<boolean> {
+    if (this.#completeAt === undefined) await this.#begin(run.signal);
+    await this.#copy(run);
+    if (this.#usesEarlier && this.#mayLackTombstones()) {
+      this.#dropPending();
+      this.#files = [];
+      this.#usesEarlier = false;
+      await this.#copy(run);
+    }
+    await this.#writeFile();
+    this.#completeAt = this.#endReadAt;
+    return this.#isExact;
+  }
+
+  /** Whether compaction may have removed tombstones or markers for the records of the earlier backup. */
+  #mayLackTombstones(): boolean {
+    const { earlierUsableUntil = Infinity } = this.#plan;
+    if (earlierUsableUntil < Infinity) return this.#job.cluster.dependencies.clock.wallMs() >= earlierUsableUntil;
+    // The topic was compacted only between the two backups, with an unknown delete.retention.ms.
+    return this.#hasSeenCompaction && !this.#files[0]?.segment;
+  }
+
+  /** Keeps the earlier files that the log still has, and replaces those that the tier has too. */
+  async #begin(signal: AbortSignal): Promise<void> {
+    const { isCompacted, isTiered, earlier } = this.#plan;
+    const { tier } = this.#job.store;
+    const hasOutgrown =
+      isCompacted && bytesOf(this.#files) > MAX_GROWTH * (earlier?.wholeBytes ?? Infinity) + FILE_BYTES;
+    if (hasOutgrown || (!isTiered && this.#files[0]?.segment)) this.#files = [];
+    await this.#dropUndone(signal);
+    this.#usesEarlier = this.#files.length > 0;
+    if (tier === undefined || !isTiered) return;
+    const log = {
+      ...this.#plan,
+      endOffset: this.#endOffset,
+      batchAt: (offset: Offset) => this.#batchAt(offset, signal),
+    };
+    this.#files = await withSegments(tier, log, this.#files, signal);
+  }
+
+  /** After a rollback of the disks, other records have the same offsets and even the same leader epochs. */
+  async #dropUndone(signal: AbortSignal): Promise<void> {
+    const files = this.#files;
+    if (files.length === 0 || (await this.#isInLog(files.at(-1)!, signal))) return;
+    // Compaction changes batches too, and not only the last ones.
+    let [kept, firstUndone] = [0, this.#plan.isCompacted ? 0 : files.length - 1];
+    while (kept < firstUndone) {
+      const middle = (kept + firstUndone) >> 1;
+      if (await this.#isInLog(files[middle]!, signal)) kept = middle + 1;
+      else firstUndone = middle;
+    }
+    if (!this.#plan.isCompacted) this.#noteLoss();
+    this.#files = files.slice(0, kept);
+  }
+
+  async #isInLog(file: RecordFile, signal: AbortSignal): Promise<boolean> {
+    const found = file.endOffset > this.#endOffset ? undefined : await this.#batchAt(file.endOffset - 1, signal);
+    if (found === undefined || batch.lastOffset(found, 0) !== file.endOffset - 1) return false;
+    if (file.lastChecksum !== undefined) return batch.storedCrc(found, 0) === file.lastChecksum;
+    const content = await readRecordFile(this.#job.store, recordFileName(this.#plan, file), file);
+    return typeof content !== 'string' && content.subarray(-found.length).equals(found);
+  }
+
+  async #batchAt(fetchOffset: Offset, signal: AbortSignal): Promise<Buffer | undefined> {
+    const { records } = await this.#fetch({ fetchOffset, lastEpoch: -1, maxBytes: 1 }, signal);
+    const size = records === null ? 0 : wholeBatchBytes(records, 0);
+    return size > 0 ? records!.subarray(0, size) : undefined;
+  }
+
+  async #copy({ signal, onFetched, onCommit }: CopyRun): Promise<void> {
+    const last = this.#last;
+    // After an election, the log may have other records at the saved offsets, although it has not grown.
+    let isChecked = last === undefined || (last.leaderEpoch === this.#leaderEpoch && last.endOffset <= this.#endOffset);
+    for (let restarts = 0; !isChecked || this.#position < this.#endOffset; ) {
+      const { remainingOffsets, copiedBytes } = this;
+      const response = await this.#fetch(
+        { fetchOffset: this.#position, lastEpoch: this.#last?.leaderEpoch ?? -1, maxBytes: FETCH_BYTES },
+        signal,
+      );
+      isChecked =
+        response.errorCode === ErrorCode.NONE &&
+        response.divergingEpoch.endOffset < 0 &&
+        this.#add(response.records, onCommit);
+      if (!isChecked) {
+        if (++restarts > MAX_RESTARTS) throw this.#failure('it loses records faster than they can be copied');
+        await this.#restart(response.divergingEpoch.endOffset, signal);
+        isChecked = this.#last === undefined;
+      }
+      if ((this.#pendingFile?.bytes ?? 0) >= FILE_BYTES) await this.#writeFile();
+      onFetched(remainingOffsets - this.remainingOffsets, this.copiedBytes - copiedBytes);
+      // New records are copied at any rate, or the backups of a busy cluster would never catch up.
+      if (this.#completeAt === undefined && !this.#isContinued)
+        await this.#job.throttle?.(this.copiedBytes - copiedBytes, signal);
+    }
+  }
+
+  #fetch(position: FetchPosition, signal: AbortSignal): Promise<PartitionResponse> {
+    return fetchBatches({ ...this.#job, signal }, { ...this.#plan, endOffset: this.#endOffset }, position);
+  }
+
+  /** Returns false if the batches overlap the saved ones, which shows that the log has changed. */
+  #add(records: Buffer | null, onCommit: CopyRun['onCommit']): boolean {
+    if (records === null) return true;
+    let at = 0;
+    while (this.#position < this.#endOffset) {
+      const size = wholeBatchBytes(records, at);
+      if (size === PARTIAL) break;
+      if (size !== BROKEN && batch.magic(records, at) !== batch.MAGIC_V2) {
+        throw this.#failure(`offset ${this.#position} has the record format of Kafka before 0.11`);
+      }
+      if (size === BROKEN || !matchesChecksum(records, at))
+        throw this.#failure(`the batch at offset ${this.#position} is damaged`);
+      const baseOffset = batch.baseOffset(records, at);
+      if (baseOffset < (this.#last?.endOffset ?? 0)) return false;
+      if (batch.showsCompaction(records, at, this.#position)) {
+        this.#hasSeenCompaction = true;
+        this.#isExact = false;
+      }
+      const commit = this.#commits.next(records, at);
+      if (commit !== undefined) onCommit(commit);
+      const before = this.#pendingFile;
+      this.#pendingFile = {
+        baseOffset: before?.baseOffset ?? baseOffset,
+        endOffset: batch.lastOffset(records, at) + 1,
+        leaderEpoch: batch.leaderEpoch(records, at),
+        maxTimestamp: Math.max(before?.maxTimestamp ?? batch.NO_TIMESTAMP, headerTimestamp(records, at)),
+        bytes: (before?.bytes ?? 0) + size,
+        lastChecksum: batch.storedCrc(records, at),
+      };
+      at += size;
+    }
+    this.#pending.push(records.subarray(0, at));
+    this.copiedBytes += at;
+    return true;
+  }
+
+  /** The log has lost records: at its start by retention, or at its end by an unclean election. */
+  async #restart(divergingOffset: Offset, signal: AbortSignal): Promise<void> {
+    const { topic, partition } = this.#plan;
+    const position = this.#position;
+    const requests = (['earliest', 'latest'] as const).map((at) => ({ topic, partition, at }));
+    const [start, end] = await listOffsets(this.#job.cluster, requests, { signal });
+    this.#dropPending();
+    this.#startOffset = start!.offset;
+    // The earlier facts may need a snapshot that is deleted now.
+    this.factsEndOffset = undefined;
+    if (start!.offset > position) {
+      this.#dropDeleted(position);
+      return;
+    }
+    this.#noteLoss();
+    this.#isExact = false;
+    this.#files = this.#files.filter(({ endOffset }) => endOffset <= divergingOffset && endOffset > start!.offset);
+    this.#endOffset = end!.offset;
+  }
+
+  #noteLoss(): void {
+    this.#job.note(`${this.#name} has lost records that were saved before. This backup has the log as it is now.`);
+  }
+
+  #dropPending(): void {
+    this.#pending = [];
+    this.#pendingFile = undefined;
+  }
+
+  #dropDeleted(savedTo: Offset | undefined): void {
+    const start = this.#startOffset;
+    if (savedTo !== undefined && savedTo < start) {
+      this.#job.note(
+        `The offsets ${savedTo} to ${start - 1} of ${this.#name} were deleted before they could be saved.`,
+      );
+    }
+    this.#files = this.#files.filter(({ endOffset }) => endOffset > start);
+  }
+
+  async #writeFile(): Promise<void> {
+    if (this.#pendingFile === undefined) return;
+    const joined = await this.#readSmallFiles(this.#pendingFile.bytes);
+    const content = Buffer.concat([...joined.map((each) => each.content), ...this.#pending.splice(0)]);
+    const file = {
+      ...this.#pendingFile,
+      baseOffset: batch.baseOffset(content, 0),
+      maxTimestamp: Math.max(this.#pendingFile.maxTimestamp, ...joined.map((each) => each.maxTimestamp)),
+      bytes: content.length,
+      sha256: sha256Of(content),
+      crc32c: crc32c(content, 0, content.length),
+    };
+    const name = recordFileName(this.#plan, file);
+    await this.#job.store.put(name, content);
+    const stored = await readRecordFile(this.#job.store, name, file);
+    if (typeof stored === 'string') throw this.#failure(`${name} was written, but ${stored}`);
+    this.#files.splice(this.#files.length - joined.length, joined.length, file);
+    this.#pendingFile = undefined;
+  }
+
+  /**
+   * The last files, which an automatic backup joins with its new batches. Each small file that stays has more than twice the
+   * size of the next, so a partition has few of them however many backups are made.
+   */
+  async #readSmallFiles(newBytes: number): Promise<{ content: Buffer; maxTimestamp: Timestamp }[]> {
+    const { store } = this.#job;
+    const joined = [];
+    let bytes = newBytes;
+    for (const file of store.tier === undefined ? [] : this.#files.toReversed()) {
+      // A file with deleted records is to go, not to grow.
+      const isWhole = file.segment === undefined && file.skipTo === undefined && file.baseOffset >= this.#startOffset;
+      if (!isWhole || file.bytes > 2 * bytes || file.bytes + bytes > FILE_BYTES) break;
+      const name = recordFileName(this.#plan, file);
+      const content = await readRecordFile(store, name, file);
+      if (typeof content === 'string')
+        throw this.#failure(`${name}: ${content}. Without that file, its records are copied again`);
+      joined.unshift({ content, maxTimestamp: file.maxTimestamp });
+      bytes += file.bytes;
+    }
+    return joined;
+  }
+
+  #failure(reason: string): SluiceError {
+    return new SluiceError('BACKUP_FAILED', `cannot save ${this.#name}: ${reason}`);
+  }
+}
+
+function bytesOf(files: readonly RecordFile[]): number {
+  return files.reduce((sum, { bytes }) => sum + bytes, 0);
+}

@@ -1,0 +1,106 @@
+/** The rules that consumer groups and share groups share: which saved positions a restore takes, and for which topics. */
+import { listGroups } from '../../../client/admin/groups.ts';
+import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { MAX_PARALLEL, someOf } from '../job.ts';
+import { checkSameRecords, type ReadEnd } from '../restore/same-records.ts';
+import { cannotRestore, type PlanningJob, type RestoreScope } from '../restore/scope.ts';
+
+export interface GroupPositions<Position> {
+  readonly id: string;
+  readonly positions: readonly Position[];
+}
+
+export interface GroupKind<Position> {
+  readonly isShared: boolean;
+  endOf(position: Position): Offset;
+  below(position: Position, endOffset: Offset): Position;
+  /** The partitions in which the group has a position in the target. */
+  present(id: string): Promise<readonly TopicPartition[]>;
+}
+
+/** The groups that have positions in the restored topics, with the new names of the topics. */
+export async function planPositions<Position extends TopicPartition, Group extends GroupPositions<Position>>(
+  job: PlanningJob,
+  scope: RestoreScope,
+  saved: readonly (Group & GroupPositions<Position>)[],
+  kind: GroupKind<Position>,
+): Promise<Group[]> {
+  const { groups: wantsGroups, onlyGroups = [] } = scope.options;
+  const wanted = saved.filter(({ id }) => wantsGroups && (onlyGroups.length === 0 || onlyGroups.includes(id)));
+  await checkSkipped(job, scope, wanted, kind);
+  const topics = new Map(scope.topics.map((topic) => [topic.savedName, topic]));
+  const ahead: string[] = [];
+  const readEnds = new Map<string, ReadEnd>();
+  const groups = wanted.flatMap((group) => {
+    const positions = group.positions.flatMap((position) => {
+      const topic = topics.get(position.topic);
+      if (topic === undefined) return [];
+      if (topic.isOutsideBackup) {
+        job.missing(
+          `the saved offsets of groups in ${topic.savedName} are those of other records`,
+          'Leave them out with --no-groups.',
+        );
+        return [];
+      }
+      const endOffset = topic.partitions[position.partition]?.endOffset;
+      const name = partitionName(topic.name, position.partition);
+      const offset = Math.min(kind.endOf(position), endOffset ?? 0);
+      if (offset > (readEnds.get(name)?.offset ?? 0))
+        readEnds.set(name, { topic, partition: position.partition, offset });
+      if (endOffset === undefined || endOffset < kind.endOf(position)) ahead.push(`${group.id} in ${name}`);
+      return endOffset === undefined ? [] : [{ ...kind.below(position, endOffset), topic: topic.name }];
+    });
+    return positions.length === 0 ? [] : [{ ...group, positions }];
+  });
+  // Otherwise the restore itself has chosen the ends.
+  if (ahead.length > 0 && scope.options.offsetsOnly)
+    job.missing(`the cluster lacks records that these groups had read: ${someOf(ahead)}`, 'Restore the records first.');
+  if (scope.options.offsetsOnly) await checkSameRecords(job, scope.source, [...readEnds.values()]);
+  if (groups.length > 0) await checkUnused(job, new Set(groups.map(({ id }) => id)), kind.isShared);
+  return groups;
+}
+
+/** A group without a position would begin again, or skip records. One that has a position keeps it. */
+async function checkSkipped<Position extends TopicPartition>(
+  job: PlanningJob,
+  { skipped }: RestoreScope,
+  groups: readonly GroupPositions<Position>[],
+  kind: GroupKind<Position>,
+): Promise<void> {
+  const names = new Map(skipped.map(({ savedName, name }) => [savedName, name]));
+  const dropped: string[] = [];
+  await inParallel(groups, { limit: MAX_PARALLEL, signal: job.signal }, async ({ id, positions }) => {
+    const saved = positions.filter(({ topic }) => names.has(topic));
+    if (saved.length === 0) return;
+    const present = new Set((await kind.present(id)).map(({ topic, partition }) => partitionName(topic, partition)));
+    if (saved.some(({ topic, partition }) => !present.has(partitionName(names.get(topic)!, partition))))
+      dropped.push(id);
+  });
+  if (dropped.length === 0) return;
+  job.missing(
+    `--skip-existing leaves these groups without their offsets in topics that exist: ${someOf(dropped.sort())}`,
+    'If those topics have the saved records, first run sluice backup restore with --offsets-only, and with --topic and --group for each of them.',
+  );
+}
+
+async function checkUnused(
+  { cluster, signal }: PlanningJob,
+  ids: ReadonlySet<string>,
+  isShared: boolean,
+): Promise<void> {
+  const listed = (await listGroups(cluster, { signal })).filter(({ id }) => ids.has(id));
+  const active = listed.filter(({ state }) => state !== 'Empty' && state !== 'Dead');
+  if (active.length > 0) {
+    throw cannotRestore(
+      `these groups have members: ${someOf(active.map(({ id }) => id))}`,
+      'Stop their consumers, or restore no offsets with --no-groups.',
+    );
+  }
+  const others = listed.filter(({ type }) => (type.toLowerCase() === 'share') !== isShared);
+  if (others.length === 0) return;
+  throw cannotRestore(
+    `these groups have another type in the cluster: ${someOf(others.map(({ id }) => id))}`,
+    'Delete them with sluice groups delete, or restore no offsets with --no-groups.',
+  );
+}

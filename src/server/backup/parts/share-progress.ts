@@ -1,0 +1,61 @@
+/** Copies the progress of a share group out of one cluster, and into another that has the same records at the same offsets. */
+import { withCoordinator } from '../../../client/admin/groups.ts';
+import { brokerError } from '../../../client/errors.ts';
+import type { Offset, TopicPartition } from '../../../common/base/units.ts';
+import {
+  MAX_PROGRESS_PARTITIONS,
+  type ShareProgress,
+  sluiceExportProgress,
+} from '../../../common/protocol/apis/sluice-export-progress.ts';
+import { sluiceImportProgress } from '../../../common/protocol/apis/sluice-import-progress.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { type ClusterJob, inChunks } from '../job.ts';
+import { readKafkaProgress } from './kafka-progress.ts';
+
+type Calls = Pick<ClusterJob, 'cluster' | 'signal'>;
+
+export async function exportProgress(
+  { cluster, signal }: Calls,
+  groupId: string,
+  wanted: readonly TopicPartition[],
+): Promise<{ readonly progress: readonly ShareProgress[]; readonly isExact: boolean }> {
+  const progress: ShareProgress[] = [];
+  for (const partitions of inChunks(wanted, MAX_PROGRESS_PARTITIONS)) {
+    const exported = await withCoordinator(cluster, groupId, { signal }, async (connection) => {
+      if (!connection.versions.serves(sluiceExportProgress)) return undefined;
+      const response = await connection.request(sluiceExportProgress, { groupId, partitions });
+      if (response.errorCode === ErrorCode.NONE) return response.progress;
+      throw brokerError(response.errorCode, `group ${groupId}`, response.errorMessage);
+    });
+    if (exported === undefined) return readKafkaProgress({ cluster, signal }, groupId, wanted);
+    progress.push(...exported);
+  }
+  return { progress, isExact: true };
+}
+
+/** Replaces the progress in these partitions. The group must have no members, and the logs must have the records already. */
+export async function importProgress(
+  { cluster, signal }: Calls,
+  groupId: string,
+  all: readonly ShareProgress[],
+): Promise<void> {
+  // A request without partitions only checks that the group can take them.
+  for (const progress of all.length === 0 ? [[]] : inChunks(all, MAX_PROGRESS_PARTITIONS)) {
+    await withCoordinator(cluster, groupId, { signal }, async (connection) => {
+      const { errorCode, errorMessage } = await connection.request(sluiceImportProgress, { groupId, progress });
+      if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, `group ${groupId}`, errorMessage);
+    });
+  }
+}
+
+/** New jobs get the offsets from `endOffset` on, and must not count as finished. */
+export function progressBelow(progress: ShareProgress, endOffset: Offset): ShareProgress {
+  const stateBatches = progress.stateBatches
+    .filter(({ firstOffset }) => firstOffset < endOffset)
+    .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, endOffset - 1) }));
+  return { ...progress, startOffset: Math.min(progress.startOffset, endOffset), stateBatches };
+}
+
+export function endOfProgress({ startOffset, stateBatches }: ShareProgress): Offset {
+  return Math.max(startOffset, (stateBatches.at(-1)?.lastOffset ?? -1) + 1);
+}

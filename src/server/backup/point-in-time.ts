@@ -1,0 +1,269 @@
+/** Describes a cluster at a time between two backups: the earlier backup, and the records of the later one up to that time. */
+import { getOrCreate } from '../../common/base/collections/maps.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { inParallel } from '../../common/base/scheduling/semaphore.ts';
+import { type Offset, partitionName, type Timestamp } from '../../common/base/units.ts';
+import * as batch from '../../common/records/batch.ts';
+import { headerTimestamp } from '../../common/records/max-timestamp.ts';
+import { SCHEMAS_TOPIC } from '../config/system-topics.ts';
+import { type Commit, CommitFinder, withUndoneCommits } from './cut/commits.ts';
+import { type Job, MAX_PARALLEL } from './job.ts';
+import {
+  type Manifest,
+  manifestName,
+  readManifest,
+  requireBackupIds,
+  type SavedPartition,
+  type SavedTopic,
+  timeOfBackup,
+  timeOfCut,
+  withinSavedRecords,
+} from './manifest.ts';
+import { hasShareProgress, withoutJobProgress } from './parts/queues.ts';
+import { readBatches, withoutExpired } from './verify.ts';
+
+export interface TimeOptions {
+  /** The backup with the records. Default: the first one after the time. */
+  readonly backup?: string | undefined;
+  readonly topics?: (name: string, id: string) => boolean;
+  /** Whether group offsets are restored. Default: true. */
+  readonly groups?: boolean;
+}
+
+type Reading = Pick<Job, 'store' | 'signal' | 'note'>;
+
+interface CutLog {
+  readonly saved: SavedPartition;
+  /** Those after the earlier backup, also beyond the new end. Undefined if the later backup does not continue the log. */
+  readonly commits: readonly Commit[] | undefined;
+}
+
+/** Between the clocks of brokers and producers. */
+const MAX_CLOCK_SKEW_MS = 1000;
+/** A timestamp that is further beyond the cut of its backup says nothing about when the record was written. */
+const MAX_AHEAD_MS = 60_000;
+/** Batches of several producers, and retries, are out of order by this much although all clocks are right. */
+const MAX_DISORDER_MS = 5000;
+/** Each takes about 100 bytes. */
+const MAX_COMMITS = 5_000_000;
+
+/** The result is restored like any manifest. */
+export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeOptions = {}): Promise<Manifest> {
+  const { before, after } = await backupsAround(job, timeMs, options.backup);
+  const [earlier, later] = [before, after].map((each) => new Map(each?.topics.map((topic) => [topic.name, topic])));
+  const topics = [...new Map([...later!, ...earlier!]).values()].filter(
+    ({ name, id }) => name !== SCHEMAS_TOPIC && (options.topics?.(name, id) ?? true),
+  );
+  const hasOffsets = options.groups !== false && haveGroupsMoved(before, after, topics);
+  // The progress of the next backup would skip the records that the groups have read since the time.
+  if (before === undefined && (hasOffsets || (options.groups !== false && hasShareProgress(after, topics)))) {
+    throw new SluiceError('BACKUP_NOT_FOUND', 'no backup has the group offsets of the given time', {
+      remedy: 'Give a time after the oldest backup, or restore only the records with --no-groups.',
+    });
+  }
+  const cutting = { timeMs, latestMs: timeOfCut(after) + MAX_AHEAD_MS, commits: MAX_COMMITS, missing: [] };
+  const logs: CutLog[][] = [];
+  for (const topic of topics) logs.push(await cutTopic(job, earlier!.get(topic.name), later!.get(topic.name), cutting));
+
+  const undone = chooseUndone(job, logs.flat(), before, hasOffsets);
+  const cut = topics.map(
+    (topic, at): SavedTopic => ({
+      ...topic,
+      partitions: logs[at]!.map(({ saved, commits = [] }) => {
+        const offsets = commits.filter((each) => undone.has(each)).map(({ offset }) => offset);
+        return { ...saved, files: withUndoneCommits(saved.files, offsets) };
+      }),
+    }),
+  );
+  // Later schemas do no harm, and their ids must not be given out again.
+  const schemas = later!.get(SCHEMAS_TOPIC) ?? earlier!.get(SCHEMAS_TOPIC);
+  if (schemas !== undefined) cut.push(schemas);
+  const base = before ?? after;
+  job.note(`Settings and the progress of groups are those of backup ${base.id}.`);
+  const missing = [...(before?.missing ?? []), ...(after.missing ?? []), ...cutting.missing];
+  return {
+    ...base,
+    id: `${after.id}@${timeMs}`,
+    cutAt: timeMs,
+    topics: cut,
+    groups: withinSavedRecords(base.groups, cut),
+    parts: before === undefined ? withoutJobProgress(after) : before.parts,
+    missing,
+  };
+}
+
+async function backupsAround(job: Reading, timeMs: Timestamp, wanted: string | undefined) {
+  const read = (id: string) => readManifest(job.store, manifestName(id));
+  const ids = await requireBackupIds(job.store);
+  let at = ids.findLastIndex((id) => timeOfBackup(id) <= timeMs);
+  if (at >= 0 && timeOfCut(await read(ids[at]!)) > timeMs) at--;
+  const after = await read(
+    wanted === undefined ? (ids[at + 1] ?? ids[at]!) : (await requireBackupIds(job.store, wanted))[0]!,
+  );
+  if (timeOfCut(after) < timeMs) {
+    const message = `backup ${after.id} ends at ${new Date(timeOfCut(after)).toISOString()}, before the given time`;
+    throw new SluiceError('BACKUP_NOT_FOUND', message, { remedy: 'Give no time to restore all that it has.' });
+  }
+  return {
+    before: at < 0 ? undefined : await withoutExpired(job, await read(ids[at]!)),
+    after: await withoutExpired(job, after),
+  };
+}
+
+interface Cutting {
+  readonly timeMs: Timestamp;
+  /** The highest timestamp that is plausible. */
+  readonly latestMs: Timestamp;
+  /** How many more fit into memory. */
+  commits: number;
+  /** Collects what the backups lack of that time. */
+  readonly missing: string[];
+}
+
+async function cutTopic(
+  job: Reading,
+  earlier: SavedTopic | undefined,
+  later: SavedTopic | undefined,
+  cutting: Cutting,
+): Promise<CutLog[]> {
+  if (later === undefined || (earlier !== undefined && earlier.id !== later.id)) {
+    job.note(`Topic ${earlier!.name} ends with the backup before the time, because the next one does not have it.`);
+    return earlier!.partitions.map((saved) => ({ saved, commits: undefined }));
+  }
+  return inParallel([...later.partitions.keys()], { limit: MAX_PARALLEL, signal: job.signal }, async (partition) => {
+    const known = earlier?.partitions[partition];
+    const log = await cutLog(job, later, partition, known, cutting);
+    if (log !== undefined) return log;
+    cutting.missing.push(
+      `${partitionName(later.name, partition)} ends with the backup before the time, because it has lost records since.`,
+    );
+    return { saved: known!, commits: undefined };
+  });
+}
+
+/** The log ends before its first batch with a later timestamp. Undefined if it does not continue `known`. */
+async function cutLog(
+  job: Reading,
+  topic: SavedTopic,
+  partition: number,
+  known: SavedPartition | undefined,
+  cutting: Cutting,
+): Promise<CutLog | undefined> {
+  const later = topic.partitions[partition]!;
+  const from = known?.endOffset ?? later.startOffset;
+  if (later.startOffset > from || later.endOffset < from) return undefined;
+  const isCompacted = topic.effectiveConfigs['cleanup.policy']?.includes('compact');
+  const checksum = isCompacted ? undefined : known?.files.at(-1)?.lastChecksum;
+  const finder = new CommitFinder();
+  const commits: Commit[] = [];
+  let [endOffset, isOver, hasGaps] = [from, false, false];
+  let [firstLaterMs, earlierBatches] = [0, 0];
+  for (const file of later.files.filter((each) => each.endOffset >= from)) {
+    for await (const bytes of readBatches(
+      job.store,
+      { topic: topic.name, topicId: topic.id, partition },
+      file,
+      job.signal,
+    )) {
+      for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
+        const [commit, next] = [finder.next(bytes, at), batch.lastOffset(bytes, at) + 1];
+        const isLastKnown = batch.baseOffset(bytes, at) < from && next >= from;
+        if (isLastKnown && checksum !== undefined && checksum !== batch.storedCrc(bytes, at)) return undefined;
+        if (next <= from) continue;
+        if (commit !== undefined && --cutting.commits < 0) throw tooManyCommits();
+        if (commit !== undefined) commits.push(commit);
+        const timestamp = headerTimestamp(bytes, at);
+        if (isOver) {
+          if (timestamp <= cutting.timeMs && timestamp < firstLaterMs - MAX_DISORDER_MS) earlierBatches++;
+          continue;
+        }
+        hasGaps ||= batch.showsCompaction(bytes, at, endOffset);
+        isOver = timestamp > cutting.timeMs;
+        if (isOver) firstLaterMs = timestamp;
+        else endOffset = next;
+      }
+    }
+  }
+  const ends = `${partitionName(topic.name, partition)} ends at offset ${endOffset}`;
+  if (firstLaterMs > cutting.latestMs)
+    cutting.missing.push(`${ends}, whose timestamp is in the future. Later offsets may be from before the time.`);
+  else if (earlierBatches > 0)
+    cutting.missing.push(`${ends}, but ${earlierBatches} later batches have timestamps from before the time.`);
+  if (isCompacted && hasGaps && isOver)
+    cutting.missing.push(
+      `${partitionName(topic.name, partition)} was compacted before it was saved. Keys that changed after the time may be older or missing.`,
+    );
+  return { saved: joined(known, later, from, endOffset), commits };
+}
+
+function joined(
+  known: SavedPartition | undefined,
+  later: SavedPartition,
+  from: Offset,
+  endOffset: Offset,
+): SavedPartition {
+  const added = later.files
+    .map((file) => ({
+      ...file,
+      skipTo: Math.max(from, file.skipTo ?? file.baseOffset),
+      endOffset: Math.min(file.endOffset, endOffset),
+    }))
+    .filter((file) => file.skipTo < file.endOffset);
+  // Timestamps end all logs at one time, so no fact is left out.
+  return { ...(known ?? later), endOffset, factsEndOffset: undefined, files: [...(known?.files ?? []), ...added] };
+}
+
+function haveGroupsMoved(before: Manifest | undefined, after: Manifest, topics: readonly SavedTopic[]): boolean {
+  const names = new Set(topics.map(({ name }) => name));
+  const [earlier, later] = [before, after].map((each) =>
+    JSON.stringify((each?.groups ?? []).flatMap(({ offsets }) => offsets.filter(({ topic }) => names.has(topic)))),
+  );
+  return earlier !== later;
+}
+
+/** Only a backup knows the offsets that transactions have committed, so with offsets, transactions end at a backup too. */
+function chooseUndone(
+  job: Reading,
+  logs: readonly CutLog[],
+  before: Manifest | undefined,
+  hasOffsets: boolean,
+): Set<Commit> {
+  const all = logs.flatMap(({ commits = [] }) => commits);
+  const beyond = logs.flatMap(({ saved, commits = [] }) => commits.filter(({ offset }) => offset >= saved.endOffset));
+  const hasUnknownParts =
+    logs.some(({ commits }) => commits === undefined) ||
+    before?.topics.some(({ partitions }) => partitions.some(({ files }) => files.some((file) => file.undoneCommits)));
+  const undone = before !== undefined && (hasOffsets || hasUnknownParts) ? new Set(all) : withOtherParts(beyond, all);
+  if (undone.size > beyond.length) {
+    const since = [...undone].reduce((least, { timestamp }) => Math.min(least, timestamp), Infinity);
+    job.note(
+      `Transactions from ${new Date(since).toISOString()} on are aborted if their offsets or other partitions may be missing.`,
+    );
+  }
+  return undone;
+}
+
+/** Adds the commits that may belong to the same transactions as those in `beyond`, or to later ones of their producers. */
+export function withOtherParts(beyond: readonly Commit[], all: readonly Commit[]): Set<Commit> {
+  const undone = new Set<Commit>();
+  const earliest = new Map<number, { epoch: number; beganAt: Timestamp }>();
+  const undo = (commit: Commit): void => {
+    undone.add(commit);
+    const first = getOrCreate(earliest, commit.producerId, () => ({ epoch: Infinity, beganAt: Infinity }));
+    first.epoch = Math.min(first.epoch, commit.epoch);
+    first.beganAt = Math.min(first.beganAt, commit.hasOwnEpoch ? -Infinity : commit.beganAt);
+  };
+  beyond.forEach(undo);
+  // A transaction has all its batches before its first marker.
+  for (const commit of all.toSorted((left, right) => right.timestamp - left.timestamp)) {
+    const first = earliest.get(commit.producerId);
+    if (first && commit.epoch >= first.epoch && commit.timestamp >= first.beganAt - MAX_CLOCK_SKEW_MS) undo(commit);
+  }
+  return undone;
+}
+
+function tooManyCommits(): SluiceError {
+  return new SluiceError('BACKUP_FAILED', `the backup after the given time adds more than ${MAX_COMMITS} commits`, {
+    remedy: 'Choose fewer topics with --topic, or restore a whole backup with --backup.',
+  });
+}

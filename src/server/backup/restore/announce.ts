@@ -1,0 +1,41 @@
+/** Tells the owner of a store to remove and prune nothing while a restore reads from it. */
+import { messageOf } from '../../../common/base/errors.ts';
+import type { ObjectStore } from '../../object-store/object-store.ts';
+import { RESTORES_FOLDER } from '../../storage/remote/store-notes.ts';
+import type { ClusterJob } from '../job.ts';
+
+/** A shorter restore writes nothing. */
+const RENEW_MS = 10_000;
+
+export function announceRestore(
+  { cluster, note }: ClusterJob,
+  store: ObjectStore | undefined,
+): AsyncDisposable | undefined {
+  if (store === undefined) return undefined;
+  const { clock, random } = cluster.dependencies;
+  const key = RESTORES_FOLDER + random.bytes(12).toString('hex');
+  let writing: Promise<unknown> | undefined;
+  let [isWriting, hasFailed] = [false, false];
+  const write = async (): Promise<void> => {
+    isWriting = true;
+    await store.put(key, Buffer.alloc(0)).catch((error: unknown) => {
+      if (!hasFailed)
+        note(
+          `The owner of ${store.location} may remove objects meanwhile, because the store took no note of this restore: ${messageOf(error)}`,
+        );
+      hasFailed = true;
+    });
+    isWriting = false;
+  };
+  const renew = (): void => {
+    if (!isWriting) writing = write();
+  };
+  const timer = clock.every(RENEW_MS, renew, { keepsProcessAlive: false });
+  return {
+    async [Symbol.asyncDispose]() {
+      timer.cancel();
+      // A note that stays expires.
+      await writing?.then(() => store.delete(key)).catch(() => undefined);
+    },
+  };
+}

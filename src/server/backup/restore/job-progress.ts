@@ -1,0 +1,68 @@
+/**
+ * A job queue has its progress in its log, so the newer records of a bucket come with newer progress. Other topics end at the
+ * backup or at their own last upload, and can lack what the handlers of those jobs wrote.
+ */
+import type { Offset } from '../../../common/base/units.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { factsIn } from '../../../common/records/fact-batch.ts';
+import { isJobQueue } from '../manifest.ts';
+import { batchesIn } from './saved-batches.ts';
+import {
+  isOriginalCluster,
+  type PlanningJob,
+  type RestoredTopic,
+  type RestoreScope,
+  type SourcePartition,
+} from './scope.ts';
+
+/** The queue with all its jobs, cancellations and schedules, and the progress that the backup has. */
+export async function withSavedJobProgress(
+  job: PlanningJob,
+  scope: RestoreScope,
+  topic: RestoredTopic,
+): Promise<RestoredTopic> {
+  const hasNewerRecords = topic.backupEnds !== undefined || topic.isOutsideBackup;
+  if (!isJobQueue(topic) || !hasNewerRecords || hasAllOtherTopics(job, scope, topic)) return topic;
+  const ends = topic.backupFactsEnds;
+  if (ends === undefined) {
+    job.missing(
+      `queue ${topic.savedName} has only the newest progress, so jobs can count as done without what their handlers wrote`,
+      'For progress that fits the other topics, restore a backup that has the queue, without --tier.',
+    );
+    return topic;
+  }
+  job.note(
+    `Queue ${topic.savedName} gets the progress of the backup, so jobs that have finished since then run again.`,
+  );
+  const partitions: SourcePartition[] = [];
+  for (const [at, each] of topic.partitions.entries()) {
+    const jobSnapshotOffset = await lastSnapshotOffset(job, scope, topic, at, ends[at]!);
+    partitions.push({ ...each, factsEndOffset: ends[at], jobSnapshotOffset });
+  }
+  return { ...topic, partitions };
+}
+
+/** Then the cluster still has what the handlers wrote. */
+function hasAllOtherTopics(job: PlanningJob, scope: RestoreScope, queue: RestoredTopic): boolean {
+  const { topics } = scope.source.manifest;
+  return isOriginalCluster(job, scope) && topics.every(({ id }) => id === queue.id || scope.existingIds.has(id));
+}
+
+/** What the last fact below `endOffset` says, or -1. */
+async function lastSnapshotOffset(
+  job: PlanningJob,
+  { source }: RestoreScope,
+  topic: RestoredTopic,
+  partition: number,
+  endOffset: Offset,
+): Promise<Offset> {
+  for (const file of topic.partitions[partition]!.files.filter((each) => each.baseOffset < endOffset).reverse()) {
+    let found: Offset | undefined;
+    for await (const bytes of batchesIn(job, source, topic, { partition, file, endsAtDamage: false })) {
+      if (batch.baseOffset(bytes, 0) >= endOffset) break;
+      found = factsIn(bytes, 0)?.snapshotOffset ?? found;
+    }
+    if (found !== undefined) return found;
+  }
+  return -1;
+}

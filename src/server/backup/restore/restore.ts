@@ -1,0 +1,159 @@
+/**
+ * The steps of every restore, whatever its source. Topics are created with `sluice.restore.id`, which keeps out all other
+ * writers and lets a second run continue. Every step can be repeated. Records are replicated as with acks=all, so leaders may change.
+ */
+import { allOrThrow } from '../../../client/admin/outcome.ts';
+import { createTopics } from '../../../client/admin/topics.ts';
+import { brokerError } from '../../../client/errors.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
+import { partitionName } from '../../../common/base/units.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { isTopicOption } from '../../config/topic-options.ts';
+import { RESTORE_ID_CONFIG } from '../../config/topic-policy.ts';
+import { type ClusterJob, inChunks, MAX_PARALLEL, someOf } from '../job.ts';
+import { type ReadFile, type RestorePlan, restorePartition } from '../restore-partition.ts';
+import { describeAll } from '../save-settings.ts';
+import { UploadWait } from '../tier/upload-wait.ts';
+import { MAX_TOPICS_PER_REQUEST, type Plan, planRestore } from './plan.ts';
+import type { RestoredTopic, RestoreOptions, Source } from './scope.ts';
+import { alterAll, isWeaker, restoreAcls, restoreQuotas, restoreUsers } from './settings.ts';
+
+export interface Restored extends Plan {
+  readonly copiedBytes: number;
+}
+
+export async function restoreFrom(job: ClusterJob, source: Source, options: RestoreOptions): Promise<Restored> {
+  const { cluster, signal } = job;
+  const plan = await planRestore(job, source, options);
+  if (options.dryRun) return { ...plan, copiedBytes: 0 };
+  const { settings, parts } = plan;
+  const copied = plan.topics.filter(({ isAttached }) => !isAttached);
+  try {
+    for (const part of parts) await part.beforeRecords?.();
+    await alterAll(job, settings.configs);
+    for (const chunk of inChunks(plan.newTopics, MAX_TOPICS_PER_REQUEST))
+      allOrThrow(await createTopics(cluster, chunk, { signal }));
+    await changeContinuedTopics(job, plan.continuedTopics, options);
+    const read = readerOf(job, source, copied, options);
+    const { copiedBytes, aborted } = await restoreRecords(job, await preparePartitions(job, copied), read);
+    const isOneCut =
+      source.manifest.cutAt !== undefined && copied.every((each) => !each.backupEnds && !each.isOutsideBackup);
+    const risk = isOneCut ? '' : ' One that committed meanwhile can be committed in other partitions.';
+    if (aborted.length > 0) job.note(`Open transactions are aborted in ${someOf(aborted)}.${risk}`);
+    for (const part of parts) await part.afterRecords?.();
+    await restoreUsers(job, settings);
+    await alterAll(
+      job,
+      copied.map(({ name }) => ({ type: 'topic', name, remove: [RESTORE_ID_CONFIG] })),
+    );
+    // Quotas and ACLs come last, because they can apply to the user of this restore.
+    await restoreQuotas(job, settings);
+    await restoreAcls(job, settings);
+    return { ...plan, copiedBytes };
+  } catch (error) {
+    if (!(error instanceof SluiceError)) throw error;
+    const hasSettings = options.settings === undefined && Object.values(settings).some((saved) => saved.length > 0);
+    const again = `Run the command again with ${source.flagsToContinue}${hasSettings ? ' --settings' : ''} to continue.`;
+    throw new SluiceError(error.code, error.message, { cause: error, remedy: [error.remedy, again].join(' ').trim() });
+  }
+}
+
+/** A tiered topic can be larger than the disks. */
+function readerOf(
+  job: ClusterJob,
+  source: Source,
+  topics: readonly RestoredTopic[],
+  options: RestoreOptions,
+): ReadFile {
+  const byName = new Map(topics.map((topic) => [topic.name, topic]));
+  const tiered = topics
+    .filter(({ configs }) => /true/i.test(configs['remote.storage.enable'] ?? ''))
+    .map(({ name }) => name);
+  const uploads = new UploadWait(job, tiered, options.maxWaitingBytes);
+  return async function* ({ topic, partition }, file, signal) {
+    if (tiered.includes(topic)) await uploads.before(file.bytes, signal);
+    yield* source.read(byName.get(topic)!, partition, file, signal);
+  };
+}
+
+/** The interrupted restore may have had other options. */
+async function changeContinuedTopics(
+  job: ClusterJob,
+  names: readonly string[],
+  options: RestoreOptions,
+): Promise<void> {
+  const { configs: set } = options;
+  const remove = options.resetConfigs.filter(
+    (name) => isTopicOption(name) && name !== RESTORE_ID_CONFIG && !(name in set),
+  );
+  if (Object.keys(set).length + remove.length === 0) return;
+  await alterAll(
+    job,
+    names.map((name) => ({ type: 'topic', name, set, remove })),
+  );
+}
+
+/** Waits until the brokers know the topics, and sets the configs in which their defaults differ from those of the old cluster. */
+async function preparePartitions(job: ClusterJob, topics: readonly RestoredTopic[]): Promise<RestorePlan[]> {
+  const { cluster, signal } = job;
+  const described = await cluster.retrying(signal, () => describeAll(job, 'topic', topics));
+  const changes = topics.flatMap(({ name, effectiveConfigs }, at) => {
+    const differing = described[at]!.entries.filter(
+      (entry) => entry.source !== 'topic' && replacesDefault(entry.name, effectiveConfigs[entry.name], entry.value),
+    );
+    const set = Object.fromEntries(differing.map((entry) => [entry.name, effectiveConfigs[entry.name]!]));
+    return differing.length === 0 ? [] : [{ type: 'topic' as const, name, set }];
+  });
+  await alterAll(job, changes);
+  if (changes.length > 0) {
+    const names = someOf(changes.map(({ name }) => name));
+    const configs = someOf([...new Set(changes.flatMap(({ set }) => Object.keys(set)))]);
+    job.note(`The brokers have other defaults for ${configs}. These topics get the old ones as configs: ${names}`);
+  }
+  const plans: RestorePlan[] = [];
+  for (const [at, { name: topic, partitions, restoreId }] of topics.entries()) {
+    // `cluster.topic` gives up after a few requests, and a broker may need longer to learn of the topic.
+    const topicId = await cluster.retrying(signal, async () => {
+      const found =
+        cluster.knownTopic(topic)?.id ??
+        (await cluster.fetchMetadata([topic]).then(() => cluster.knownTopic(topic)?.id));
+      if (found === undefined) throw brokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${topic}`);
+      return found;
+    });
+    // A policy that was changed just now may not have reached the leaders, so only one that stays counts.
+    const policies = [
+      described[at]!.entries.find(({ name }) => name === 'cleanup.policy')?.value,
+      topics[at]!.effectiveConfigs['cleanup.policy'],
+    ];
+    const isCompacted = policies.every((policy) => policy?.includes('compact'));
+    for (const [partition, saved] of partitions.entries())
+      plans.push({ topic, topicId, partition, restoreId, isCompacted, saved });
+  }
+  return plans;
+}
+
+/** A default of the new brokers stays if it is safer than the saved value, or allows larger batches. */
+function replacesDefault(name: string, saved: string | undefined, present: string | null): boolean {
+  if (saved === undefined || saved === present || isWeaker(name, saved, present)) return false;
+  return name !== 'max.message.bytes' || Number(saved) > Number(present);
+}
+
+async function restoreRecords(
+  job: ClusterJob,
+  plans: readonly RestorePlan[],
+  read: ReadFile,
+): Promise<{ copiedBytes: number; aborted: string[] }> {
+  const total = plans.flatMap(({ saved }) => saved.files).reduce((sum, { bytes }) => sum + bytes, 0);
+  const progress = { step: 'restoring' as const, done: 0, total, bytes: 0 };
+  const aborted: string[] = [];
+  await inParallel(plans, { limit: MAX_PARALLEL, signal: job.signal }, async (plan, signal) => {
+    const hasAborted = await restorePartition({ ...job, signal }, plan, read, (bytes, sentBytes) => {
+      progress.done += bytes;
+      progress.bytes += sentBytes;
+      job.onProgress(progress);
+    });
+    if (hasAborted) aborted.push(partitionName(plan.topic, plan.partition));
+  });
+  return { copiedBytes: progress.bytes, aborted: aborted.sort() };
+}

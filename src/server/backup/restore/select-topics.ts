@@ -1,0 +1,114 @@
+/** Chooses the topics of a restore, and compares them with those of the target. */
+import { listTopics } from '../../../client/admin/topics.ts';
+import { listOffsets } from '../../../client/list-offsets.ts';
+import { RESTORE_ID_CONFIG } from '../../config/topic-policy.ts';
+import { type ClusterJob, matchesAny, someOf } from '../job.ts';
+import { describeAll } from '../save-settings.ts';
+import {
+  cannotRestore,
+  type RestoredTopic,
+  type RestoreOptions,
+  type RestoreScope,
+  type Source,
+  toRestore,
+} from './scope.ts';
+
+/** `continued` are the topics that an interrupted run of this restore has created. */
+export async function selectTopics(
+  job: ClusterJob,
+  source: Source,
+  options: RestoreOptions,
+): Promise<{ scope: RestoreScope; continued: ReadonlySet<string> }> {
+  const selected = chooseTopics(source, options);
+  const listed = await listTopics(job.cluster, { signal: job.signal });
+  const existingIds = new Set(listed.map(({ id }) => id));
+  const existing = new Set(listed.filter(({ internal }) => !internal).map(({ name }) => name));
+  if (options.offsetsOnly) {
+    const topics = await withPresentEnds(job, selected, existing);
+    return { scope: { source, options, topics, skipped: [], existing, existingIds }, continued: new Set() };
+  }
+  const isOfPart = (name: string) => options.parts?.some(({ topic }) => topic === name);
+  const ofParts = source.manifest.topics.filter(({ name }) => isOfPart(name)).map((each) => toRestore(source, each));
+  const continued = await continuedTopics(
+    job,
+    [...selected, ...ofParts].filter(({ name }) => existing.has(name)),
+  );
+  for (const name of continued) existing.delete(name);
+  const skipped = selected.filter(({ name }) => existing.has(name));
+  const taken = skipped.filter(({ name, savedName }) => name !== savedName || !isOfPart(name));
+  const names = someOf(taken.map(({ name }) => name));
+  if (taken.length > 0 && !options.skipExisting) {
+    // A deletion would take newer records with it, and perhaps the objects that are to be restored.
+    throw cannotRestore(
+      `these topics exist already: ${names}`,
+      `Choose another name, as with --topic ${taken[0]!.savedName} --as ${taken[0]!.name}-restored, or leave them as they are with --skip-existing.`,
+    );
+  }
+  if (taken.length > 0) job.note(`These topics exist and stay as they are: ${names}`);
+  const topics = selected.filter(({ name }) => !existing.has(name));
+  return { scope: { source, options, topics, skipped, existing, existingIds }, continued };
+}
+
+function chooseTopics(
+  source: Source,
+  { topics: wanted, exclude = [], name: newName }: RestoreOptions,
+): RestoredTopic[] {
+  const { id: backupId, topics } = source.manifest;
+  const known = new Set(topics.flatMap(({ name, id }) => [name, id]));
+  const unknown = wanted.filter((text) => !known.has(text));
+  if (unknown.length > 0) {
+    throw cannotRestore(
+      `backup ${backupId} lacks these topics: ${someOf(unknown)}`,
+      'Check the names, or choose an older backup with --backup.',
+    );
+  }
+  const chosen = topics
+    .filter(({ name, id }) => wanted.length === 0 || wanted.includes(name) || wanted.includes(id))
+    .filter(({ name }) => !matchesAny(exclude, name));
+  if (newName !== undefined && chosen.length > 1) {
+    const names = someOf(chosen.map(({ name }) => name));
+    throw cannotRestore(`--as is one name for several topics: ${names}`, 'Choose one of them with --topic.');
+  }
+  return chosen.map((topic) => toRestore(source, topic, newName));
+}
+
+/** By name, for those of the topics that are being restored. All must exist. */
+export async function restoreIdsOf(job: ClusterJob, topics: readonly { name: string }[]): Promise<Map<string, string>> {
+  const names = [...new Set(topics.map(({ name }) => name))].map((name) => ({ name }));
+  const ids = new Map<string, string>();
+  for (const { name, entries } of await describeAll(job, 'topic', names)) {
+    const id = entries.find((entry) => entry.name === RESTORE_ID_CONFIG)?.value;
+    if (id) ids.set(name, id);
+  }
+  return ids;
+}
+
+async function continuedTopics(job: ClusterJob, topics: readonly RestoredTopic[]): Promise<Set<string>> {
+  const ids = await restoreIdsOf(
+    job,
+    topics.filter(({ isAttached }) => !isAttached),
+  );
+  const other = topics.find(({ name, restoreId }) => (ids.get(name) ?? restoreId) !== restoreId);
+  if (other === undefined) return new Set(ids.keys());
+  const id = ids.get(other.name)!;
+  const backup = /\d{8}T[\d.]{10}Z/.exec(id)?.[0];
+  const again = `Run the command that began that restore again${backup === undefined ? '' : `, with --backup ${backup}`}`;
+  throw cannotRestore(`topic ${other.name} has a part of backup ${id}`, `${again}, or delete the unfinished topic.`);
+}
+
+/** A topic that is absent gets no partitions, so that its offsets count as missing. */
+async function withPresentEnds(
+  { cluster, signal }: ClusterJob,
+  selected: readonly RestoredTopic[],
+  existing: ReadonlySet<string>,
+): Promise<RestoredTopic[]> {
+  const topics: RestoredTopic[] = [];
+  for (const topic of selected) {
+    const present = existing.has(topic.name) ? (await cluster.topic(topic.name, { signal })).partitions : [];
+    const requests = present.map((_, partition) => ({ topic: topic.name, partition, at: 'latest' as const }));
+    const ends = await listOffsets(cluster, requests, { isolation: 'read_uncommitted', signal });
+    const partitions = ends.map(({ offset }) => ({ startOffset: 0, endOffset: offset, completeAt: -1, files: [] }));
+    topics.push({ ...topic, partitions });
+  }
+  return topics;
+}

@@ -1,0 +1,133 @@
+/** Restores what belongs to no topic: configs, users, quotas and ACLs. */
+import { createAcls, describeAcls } from '../../../client/admin/acls.ts';
+import { alterConfigs, type ConfigChange } from '../../../client/admin/configs.ts';
+import { allOrThrow } from '../../../client/admin/outcome.ts';
+import { alterQuotas } from '../../../client/admin/quotas.ts';
+import { brokerError } from '../../../client/errors.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { sluiceImportUsers } from '../../../common/protocol/apis/sluice-import-users.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { type ClusterJob, inChunks, someOf } from '../job.ts';
+import type { Configs, SavedConfigs } from '../manifest.ts';
+import { describeAll, NO_SETTINGS, type Settings } from '../save-settings.ts';
+import { cannotRestore, type PlanningJob, type RestoreScope } from './scope.ts';
+
+const MAX_CHANGES_PER_REQUEST = 1000;
+
+export async function planSettings(job: PlanningJob, { source, options, existing }: RestoreScope): Promise<Settings> {
+  if (options.offsetsOnly) return NO_SETTINGS;
+  const isWanted = options.topics.length === 0 && options.settings !== false;
+  const { configs, quotas, credentials, acls } = isWanted ? source.manifest : NO_SETTINGS;
+  const settings = { configs, quotas, credentials, acls: options.acls ? acls : [] };
+  if (options.settings === undefined) checkUnused(settings, [...existing]);
+  if (options.acls && source.manifest.acls.length > 0) {
+    await checkAccessControl(job);
+    if (!isWanted) job.note('The ACLs of the backup are not restored. Those of the cluster apply.');
+  }
+  const safe = await Promise.all(configs.map((each) => (each.type === 'broker' ? withoutWeaker(job, each) : each)));
+  return { ...settings, configs: await acceptedConfigs(job, safe) };
+}
+
+/** Whether a topic would lose acknowledged records more easily with the saved value than with the present one. */
+export function isWeaker(name: string, saved: string, present: string | null): boolean {
+  if (name === 'min.insync.replicas') return Number(saved) < Number(present);
+  return name === 'unclean.leader.election.enable' && saved.trim().toLowerCase() === 'true' && present === 'false';
+}
+
+/** A single broker has min.insync.replicas=1 as a config of the cluster, which would apply to all topics of the target. */
+async function withoutWeaker(job: ClusterJob, saved: SavedConfigs): Promise<SavedConfigs> {
+  const [broker] = await describeAll(job, 'broker', [{ name: String(job.cluster.brokers[0]!.id) }]);
+  const set = { ...saved.set };
+  for (const { name, value } of broker!.entries) {
+    if (set[name] === undefined || !isWeaker(name, set[name], value)) continue;
+    job.note(`The cluster keeps ${name}=${value}, because the saved value ${set[name]} is less safe.`);
+    delete set[name];
+  }
+  return { ...saved, set };
+}
+
+/** A backup of Kafka can have configs that Sluice refuses. */
+export async function acceptedConfigs(job: PlanningJob, saved: readonly SavedConfigs[]): Promise<SavedConfigs[]> {
+  const accepted: SavedConfigs[] = [];
+  for (const { type, name, set: all } of saved.filter(({ set }) => Object.keys(set).length > 0)) {
+    const refusalOf = async (set: Configs): Promise<string | undefined> => {
+      const settings = { signal: job.signal, validateOnly: true };
+      const outcome = (await alterConfigs(job.cluster, [{ type, name, set }], settings))[0]!;
+      if (outcome.ok) return undefined;
+      if (outcome.error.code !== 'INVALID_CONFIG' && outcome.error.code !== 'INVALID_REQUEST') throw outcome.error;
+      return outcome.error.message;
+    };
+    let set = (await refusalOf(all)) === undefined ? all : {};
+    for (const [key, value] of set === all ? [] : Object.entries(all)) {
+      const refusal = await refusalOf({ ...set, [key]: value });
+      if (refusal === undefined) set = { ...set, [key]: value };
+      else
+        job.missing(`config ${key} cannot be restored (${refusal})`, 'Give the brokers the options of the old ones.');
+    }
+    if (Object.keys(set).length > 0) accepted.push({ type, name, set });
+  }
+  return accepted;
+}
+
+/** In a cluster that is in use, old settings can shorten the retention of other topics, and bring back revoked rights. */
+function checkUnused({ configs, credentials, acls, quotas }: Settings, otherTopics: readonly string[]): void {
+  const kinds = Object.entries({ configs, users: credentials, ACLs: acls, quotas })
+    .filter(([, saved]) => saved.length > 0)
+    .map(([kind]) => kind);
+  if (kinds.length === 0 || otherTopics.length === 0) return;
+  throw cannotRestore(
+    `the backup has settings for the whole cluster (${kinds.join(', ')}), which is in use: it has ${someOf(otherTopics)}`,
+    'Restore only topics and group offsets with --no-settings, or the settings too with --settings.',
+  );
+}
+
+async function checkAccessControl({ cluster, signal }: ClusterJob): Promise<void> {
+  await describeAcls(cluster, { resourceType: 'cluster' }, { signal }).catch((error: unknown) => {
+    if (!(error instanceof SluiceError) || error.code !== 'SECURITY_DISABLED') throw error;
+    throw cannotRestore(
+      'the backup has ACLs, but the cluster has no access control',
+      'Set authorizer.class.name on the brokers, or open the topics to everybody with --no-acls.',
+    );
+  });
+}
+
+export async function alterAll({ cluster, signal }: ClusterJob, changes: readonly ConfigChange[]): Promise<void> {
+  for (const chunk of inChunks(changes, MAX_CHANGES_PER_REQUEST)) {
+    await cluster.retrying(signal, async () => allOrThrow(await alterConfigs(cluster, chunk, { signal })));
+  }
+}
+
+export async function restoreUsers({ cluster, signal, note }: ClusterJob, settings: Settings): Promise<void> {
+  for (const chunk of inChunks(settings.credentials, MAX_CHANGES_PER_REQUEST)) {
+    const credentials = chunk.map(({ salt, storedKey, serverKey, ...credential }) => ({
+      ...credential,
+      salt: Buffer.from(salt, 'base64'),
+      storedKey: Buffer.from(storedKey, 'base64'),
+      serverKey: Buffer.from(serverKey, 'base64'),
+    }));
+    const kept = await cluster.retrying(signal, async () => {
+      const connection = await cluster.connection('any');
+      const { errorCode, errorMessage, keptUsers } = await connection.request(sluiceImportUsers, { credentials });
+      if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, 'the users', errorMessage);
+      return keptUsers;
+    });
+    if (kept.length > 0) note(`These users exist and keep their passwords: ${someOf(kept)}`);
+  }
+}
+
+export async function restoreQuotas({ cluster, signal }: ClusterJob, { quotas }: Settings): Promise<void> {
+  const changes = quotas.map(({ entity, quotas: set }) => ({ entity, set }));
+  for (const chunk of inChunks(changes, MAX_CHANGES_PER_REQUEST))
+    allOrThrow(await alterQuotas(cluster, chunk, { signal }));
+}
+
+/** Only ACLs on the cluster can take away the right to create ACLs, so they share the last request. */
+export async function restoreAcls({ cluster, signal }: ClusterJob, { acls }: Settings): Promise<void> {
+  const others = inChunks(
+    acls.filter(({ resourceType }) => resourceType !== 'cluster'),
+    MAX_CHANGES_PER_REQUEST,
+  );
+  for (const chunk of [...others, acls.filter(({ resourceType }) => resourceType === 'cluster')]) {
+    if (chunk.length > 0) allOrThrow(await createAcls(cluster, chunk, { signal }));
+  }
+}

@@ -1,0 +1,214 @@
+/** Reads all that a backup contains besides records. What the cluster does not offer becomes a note. */
+
+import { describeAcls } from '../../client/admin/acls.ts';
+import { fromBrokers } from '../../client/admin/availability.ts';
+import {
+  type ConfigDescription,
+  type ConfigResource,
+  type ConfigSource,
+  describeConfigs,
+  listConfigResources,
+} from '../../client/admin/configs.ts';
+import { groupOffsets, type ListedGroup, listAvailableGroups } from '../../client/admin/groups.ts';
+import { allOrThrow } from '../../client/admin/outcome.ts';
+import { describeQuotas } from '../../client/admin/quotas.ts';
+import { listUsers } from '../../client/admin/scram-users.ts';
+import { brokerError } from '../../client/errors.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { offsetFields } from '../../common/base/exact-values.ts';
+import { inParallel } from '../../common/base/scheduling/semaphore.ts';
+import { sluiceExportUsers } from '../../common/protocol/apis/sluice-export-users.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { type ClusterJob, inChunks, someOf } from './job.ts';
+import type { Configs, Manifest, SavedConfigs, SavedCredential, SavedGroup } from './manifest.ts';
+import type { SavingJob } from './parts.ts';
+
+export type Settings = Pick<Manifest, 'configs' | 'quotas' | 'credentials' | 'acls'>;
+
+export const NO_SETTINGS: Settings = { configs: [], quotas: [], credentials: [], acls: [] };
+const NO_COORDINATOR = 'Some groups have no coordinator, and keep what was saved before.';
+const MAX_RESOURCES_PER_REQUEST = 200;
+/** Commits wait while the offsets are read. */
+const MAX_PARALLEL_GROUPS = 64;
+const KEPT_BY_BROKERS = [
+  'sluice.schema.registry.highest.ids',
+  'sluice.balancer.running.copies',
+  'sluice.mirror',
+  'sluice.mirror.origin',
+];
+const SOURCES = { broker: 'all brokers', group: 'group', 'client-metrics': 'client metrics' } as const;
+/** They name the brokers, files, objects and secrets of the old cluster, or belong to a reassignment. */
+const OF_ONE_CLUSTER = /^(listeners?|advertised|ssl|sasl)\b|\.throttled\.|^sluice\.(attachment$|system\.topic\.)/;
+
+export async function saveSettings(
+  job: SavingJob,
+  last: Manifest | undefined,
+  credentials?: readonly SavedCredential[],
+): Promise<Settings> {
+  const { cluster, signal } = job;
+  return {
+    configs: [
+      ...(await unlessRefused(job, 'The configs of brokers', () => saveBrokerConfigs(job))),
+      ...(await unlessRefused(job, 'The configs of groups', () => saveListedConfigs(job, 'group'))),
+      ...(await unlessRefused(job, 'The configs of client metrics', () => saveListedConfigs(job, 'client-metrics'))),
+    ],
+    quotas: await unlessRefused(job, 'Quotas', () => describeQuotas(cluster, undefined, { signal })),
+    credentials: credentials ?? (await unlessRefused(job, 'Users', () => saveCredentials(job, last))),
+    acls: await unlessRefused(job, 'ACLs', () => describeAcls(cluster, {}, { signal })),
+  };
+}
+
+async function unlessRefused<T>(job: SavingJob, what: string, read: () => Promise<T[]>): Promise<T[]> {
+  try {
+    return await read();
+  } catch (error) {
+    if (!(error instanceof SluiceError)) throw error;
+    if (error.code === 'SECURITY_DISABLED') return [];
+    if (error.code !== 'UNSUPPORTED_VERSION' && !error.code.endsWith('_AUTHORIZATION_FAILED')) throw error;
+    (error.code === 'UNSUPPORTED_VERSION' ? job.note : job.missing)(`${what} are not saved: ${error.message}`);
+    return [];
+  }
+}
+
+export async function describeAll(
+  { cluster, signal }: ClusterJob,
+  type: ConfigResource['type'],
+  named: readonly { name: string }[],
+) {
+  const resources = named.map(({ name }) => ({ type, name }));
+  const described: ConfigDescription[] = [];
+  for (const chunk of inChunks(resources, MAX_RESOURCES_PER_REQUEST)) {
+    described.push(...allOrThrow(await describeConfigs(cluster, chunk, { signal })));
+  }
+  return described;
+}
+
+/** The configs that are set at `source` and can apply to another cluster. */
+export function ownConfigs(job: ClusterJob, { type, name, entries }: ConfigDescription, source: ConfigSource): Configs {
+  const own = entries.filter((entry) => entry.source === source && !KEPT_BY_BROKERS.includes(entry.name));
+  const saved = own.filter((entry) => entry.value !== null && !OF_ONE_CLUSTER.test(entry.name));
+  const left = own.filter((entry) => !saved.includes(entry)).map((entry) => entry.name);
+  if (left.length > 0) {
+    const owner = name === '' ? 'all brokers' : `${type} ${name}`;
+    job.note(`These configs of ${owner} are secret or fit only this cluster, and are not saved: ${someOf(left)}`);
+  }
+  return Object.fromEntries(saved.map((entry) => [entry.name, entry.value!]));
+}
+
+async function saveBrokerConfigs(job: SavingJob): Promise<SavedConfigs[]> {
+  const ids = job.cluster.brokers.map(({ id }) => id);
+  // These configs are only for a note, so a broker that hangs is no reason to fail.
+  const { results } = await fromBrokers(job.cluster, ids, (id, signal) =>
+    describeAll({ ...job, signal: AbortSignal.any([signal, job.signal]) }, 'broker', [{ name: String(id) }]),
+  );
+  for (const { name, entries } of results) {
+    const own = entries.filter(({ source }) => source === 'broker').map((entry) => entry.name);
+    if (own.length > 0) job.note(`The configs of broker ${name} alone are not saved: ${someOf(own)}`);
+  }
+  return saveConfigs(job, 'broker', ['']);
+}
+
+async function saveListedConfigs(job: SavingJob, type: 'group' | 'client-metrics'): Promise<SavedConfigs[]> {
+  const listed = await listConfigResources(job.cluster, [type], { signal: job.signal });
+  return saveConfigs(
+    job,
+    type,
+    listed.map(({ name }) => name),
+  );
+}
+
+async function saveConfigs(
+  job: SavingJob,
+  type: keyof typeof SOURCES,
+  names: readonly string[],
+): Promise<SavedConfigs[]> {
+  const described = await describeAll(
+    job,
+    type,
+    names.map((name) => ({ name })),
+  );
+  return described
+    .map((each) => ({ type, name: each.name, set: ownConfigs(job, each, SOURCES[type]) }))
+    .filter(({ set }) => Object.keys(set).length > 0);
+}
+
+async function saveCredentials(
+  { cluster, signal, note, missing }: SavingJob,
+  last: Manifest | undefined,
+): Promise<SavedCredential[]> {
+  const users = [...new Set((await listUsers(cluster, { signal })).map(({ name }) => name))];
+  if (users.length === 0) return [];
+  const response = await cluster.retrying(signal, async () => {
+    const connection = await cluster.connection('any');
+    return connection.versions.serves(sluiceExportUsers) ? connection.request(sluiceExportUsers, {}) : undefined;
+  });
+  if (response === undefined || response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
+    const reason =
+      response === undefined ? 'the brokers do not give out credentials' : 'only those in super.users get credentials';
+    // Credentials are saved only on request, which is to use a super user.
+    (last?.credentials.length ? missing : note)(`Users are not saved, because ${reason}: ${someOf(users)}`);
+    return [];
+  }
+  if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, 'the users');
+  return savedCredentials(response.credentials);
+}
+
+type Keys = 'salt' | 'storedKey' | 'serverKey';
+
+export function savedCredentials(
+  credentials: readonly (Omit<SavedCredential, Keys> & Record<Keys, Buffer>)[],
+): SavedCredential[] {
+  return credentials.map(({ salt, storedKey, serverKey, ...credential }) => ({
+    ...credential,
+    salt: salt.toString('base64'),
+    storedKey: storedKey.toString('base64'),
+    serverKey: serverKey.toString('base64'),
+  }));
+}
+
+/** No broker lists the groups whose coordinator is down, so this waits for all coordinators. */
+export function listAllGroups({ cluster, signal, outages }: SavingJob): Promise<ListedGroup[]> {
+  return cluster.retrying(signal, async () => {
+    const { results, errors, uncoordinated } = await listAvailableGroups(cluster);
+    if (uncoordinated !== undefined && outages !== undefined) outages.add(NO_COORDINATOR);
+    else if (uncoordinated !== undefined)
+      throw new SluiceError('COORDINATOR_NOT_AVAILABLE', uncoordinated, { retriable: true });
+    if (errors.length > 0) throw errors[0];
+    return results;
+  });
+}
+
+/** The groups of the last backup that cannot be asked for now. */
+export function uncoordinatedAmong<Group extends { readonly id: string }>(
+  job: SavingJob,
+  earlier: readonly Group[],
+  listed: readonly ListedGroup[],
+): Group[] {
+  const ids = new Set(listed.map(({ id }) => id));
+  return job.outages?.has(NO_COORDINATOR) ? earlier.filter(({ id }) => !ids.has(id)) : [];
+}
+
+/**
+ * Also asks for the groups of the last backup. A list lacks a group without any sign if its coordinator changes at that moment,
+ * or if the user has lost the right to see it.
+ */
+export async function saveGroups(job: SavingJob, earlier: readonly SavedGroup[]): Promise<SavedGroup[]> {
+  const listed = await listAllGroups(job);
+  const groups = uncoordinatedAmong(job, earlier, listed);
+  const shareGroups = listed.filter(({ type }) => type.toLowerCase() === 'share');
+  const ids = new Set([...listed, ...earlier].map(({ id }) => id));
+  for (const { id } of [...shareGroups, ...groups]) ids.delete(id);
+  await inParallel([...ids], { limit: MAX_PARALLEL_GROUPS, signal: job.signal }, async (id, signal) => {
+    const found = await unlessRefused(job, `The offsets of group ${id}`, () =>
+      groupOffsets(job.cluster, id, { signal }),
+    );
+    const offsets = found.map(({ topic, partition, offset, metadata }) => ({
+      topic,
+      partition,
+      ...offsetFields(offset),
+      metadata,
+    }));
+    groups.push({ id, offsets });
+  });
+  return groups.sort((left, right) => (left.id < right.id ? -1 : 1));
+}

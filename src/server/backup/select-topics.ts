@@ -1,0 +1,100 @@
+/** Which topics a backup saves, and whether it misses some. */
+import type { Acl } from '../../client/admin/acls.ts';
+import type { TopicInfo } from '../../client/metadata-cache.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { isInternalTopic, SCHEMAS_TOPIC } from '../config/system-topics.ts';
+import { topicPolicy } from '../config/topic-policy.ts';
+import { inChunks, type Job, matchesAny, someOf } from './job.ts';
+import type { Manifest } from './manifest.ts';
+import type { SavingJob } from './parts.ts';
+
+export interface Selection {
+  /** Empty for the whole cluster. */
+  readonly topics: readonly string[];
+  /** Names, or prefixes that end with `*`. */
+  readonly exclude?: readonly string[];
+}
+
+/** A user who may describe a topic that no ACL names may describe topics in general. */
+const ANY_TOPIC = 'sluice-backup-any-topic';
+const MAX_NAMES_PER_REQUEST = 1000;
+
+export function isInternal({ name, internal }: TopicInfo): boolean {
+  return internal || topicPolicy(name).isOfOneCluster === true;
+}
+
+/** Topics take their schemas along. */
+export function isSelected(name: string, selection: Selection): boolean {
+  const { topics, exclude = [] } = selection;
+  if (name === SCHEMAS_TOPIC) return !exclude.includes(name);
+  return (topics.length === 0 || topics.includes(name)) && !matchesAny(exclude, name);
+}
+
+/** `restore` and `prune` rely on the newest backup, so it must not lose topics unnoticed. */
+export async function checkSelection(
+  job: Job & SavingJob,
+  selection: Selection,
+  listed: readonly TopicInfo[],
+  last: Manifest | undefined,
+): Promise<void> {
+  const visible = new Set(listed.filter((topic) => !isInternal(topic)).map(({ name }) => name));
+  const unknown = selection.topics.filter((name) => !visible.has(name));
+  if (unknown.length > 0) {
+    throw new SluiceError('BACKUP_FAILED', `these topics do not exist or are internal: ${someOf(unknown)}`, {
+      remedy: 'Check the names with sluice topics list.',
+    });
+  }
+  const saved = (last?.topics ?? [])
+    .map(({ name }) => name)
+    .filter((name) => !matchesAny(selection.exclude ?? [], name));
+  const leftOut = saved.filter((name) => visible.has(name) && !isSelected(name, selection));
+  if (leftOut.length > 0) {
+    const message = `the last backup in ${job.store.location} has topics that --topic leaves out: ${someOf(leftOut)}`;
+    throw new SluiceError('BACKUP_FAILED', message, { remedy: 'Use one directory for each selection of topics.' });
+  }
+  const isWhole = selection.topics.length === 0;
+  if (!isWhole) job.note(`The backup has only these topics and their group offsets: ${someOf(selection.topics)}`);
+  const excluded = [...visible].filter((name) => !isSelected(name, { ...selection, topics: [] }));
+  if (excluded.length > 0) job.note(`These topics are excluded: ${someOf(excluded)}`);
+
+  const gone = saved.filter((name) => !visible.has(name));
+  const denied = await deniedAmong(job, isWhole ? [...gone, ANY_TOPIC] : gone);
+  const [hidden, deleted] = [gone.filter((name) => denied.has(name)), gone.filter((name) => !denied.has(name))];
+  if (hidden.length > 0)
+    job.missing(
+      `These topics are in backup ${last!.id}, but are now deleted or hidden from this user: ${someOf(hidden)}`,
+    );
+  if (deleted.length > 0) job.note(`These topics are in backup ${last!.id}, but are now deleted: ${someOf(deleted)}`);
+  if (denied.has(ANY_TOPIC)) job.missing('This user may not describe all topics, and --topic names none.');
+}
+
+/** Brokers do not say whether a denied topic exists. But only a name or prefix in an ACL can differ from `ANY_TOPIC`. */
+export async function checkHiddenTopics(
+  job: Job & SavingJob,
+  selection: Selection,
+  listed: readonly TopicInfo[],
+  acls: readonly Acl[],
+): Promise<void> {
+  const visible = new Set(listed.map(({ name }) => name));
+  const patterns = acls
+    .filter(({ resourceType, resourceName }) => resourceType === 'topic' && /^[\w.-]+$/.test(resourceName))
+    .map(({ resourceName, patternType }) => (patternType === 'prefixed' ? `${resourceName}*` : resourceName))
+    .filter((name) => !visible.has(name) && isSelected(name, selection))
+    .filter((name) => !isInternalTopic(name) && !topicPolicy(name).isOfOneCluster);
+  const exampleOf = (pattern: string) => pattern.replace('*', ANY_TOPIC);
+  const hidden: string[] = [];
+  for (const chunk of inChunks([...new Set(patterns)].sort(), MAX_NAMES_PER_REQUEST)) {
+    const denied = await deniedAmong(job, chunk.map(exampleOf));
+    hidden.push(...chunk.filter((pattern) => denied.has(exampleOf(pattern))));
+  }
+  if (hidden.length > 0)
+    job.missing(`ACLs hide these topics from this user, and --exclude does not name them: ${someOf(hidden)}`);
+}
+
+async function deniedAmong({ cluster, signal }: Job, names: readonly string[]): Promise<Set<string | null>> {
+  const { topics } = await cluster.retrying(signal, () => cluster.fetchMetadata(names));
+  return new Set(
+    topics.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED).map(({ name }) => name),
+  );
+}

@@ -1,0 +1,294 @@
+/** The segments in a bucket as the source of a restore, together with a backup if there is one. */
+
+import { listTopics } from '../../../client/admin/topics.ts';
+import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
+import { storedCrc } from '../../../common/records/batch.ts';
+import { isMirrorConfig } from '../../config/mirrors.ts';
+import { isTopicOption } from '../../config/topic-options.ts';
+import { RESTORE_ID_CONFIG } from '../../config/topic-policy.ts';
+import type { ObjectStore } from '../../object-store/object-store.ts';
+import { resolveSegments } from '../../storage/remote/resolve-segments.ts';
+import { endOf, type LogEnd } from '../../storage/remote/scan-partition.ts';
+import { type ClusterJob, MAX_PARALLEL, matchesAny, someOf } from '../job.ts';
+import type { Configs, SavedTopic } from '../manifest.ts';
+import { restoreFrom } from '../restore/restore.ts';
+import {
+  cannotRestore,
+  type RestoredTopic,
+  type RestoreOptions,
+  type Source,
+  type SourceTopic,
+} from '../restore/scope.ts';
+import { restoreIdsOf } from '../restore/select-topics.ts';
+import { NO_SETTINGS } from '../save-settings.ts';
+import { findBackup } from './find-backup.ts';
+import { isSameLog, joinLogs } from './join-logs.ts';
+import { readSegmentPart } from './read-segment.ts';
+import { listTopicNames, readStoredTopic, type StoredTopic, selectTopics, type TopicName } from './stored-topics.ts';
+import { wholeTransactionsPart } from './torn-transactions.ts';
+
+export interface BucketOptions extends RestoreOptions {
+  /** Whether a partition that has begun again at offset 0 gets its earlier records instead of the new ones. */
+  readonly lostRecords?: boolean;
+  /** The id of the automatic backup to use, or false for none. Default: the newest that has the topics. */
+  readonly backup?: string | false | undefined;
+}
+
+export interface ScannedTopic extends StoredTopic {
+  /** Of an interrupted restore, whose ends the scan has used. */
+  readonly restoreId: string | undefined;
+}
+
+/** Without a description, the retention is unknown, and the default of the brokers might delete everything. */
+const KEEP_ALL: Configs = { 'retention.ms': '-1', 'retention.bytes': '-1' };
+/** Every request of the restore has the id. */
+const MAX_ID_LENGTH = 16_384;
+const EMPTY_LOG = resolveSegments([], [], undefined);
+
+/** The tiered topics that the options select, and the automatic backup that fits them. */
+export async function scanBucket(job: ClusterJob, store: ObjectStore, options: BucketOptions) {
+  const stored = await listTopicNames(store, job.signal);
+  // The cluster may use the same store, and have uploaded what an earlier run has restored.
+  const own = (await listTopics(job.cluster, { signal: job.signal })).filter(({ id }) => !options.topics.includes(id));
+  const ownIds = new Set(own.map(({ id }) => id));
+  const twins = (name: TopicName) =>
+    ownIds.has(name.topicId) ? stored.filter((other) => other !== name && other.topic === name.topic) : [];
+  const unfinished = await restoreIdsOf(
+    job,
+    stored.filter((each) => twins(each).length > 0).map(({ topic }) => ({ name: topic })),
+  );
+  const isCopy = (name: TopicName) => twins(name).some(({ isDeleted }) => !isDeleted || unfinished.has(name.topic));
+  const candidates = stored.filter((each) => !isCopy(each) && !matchesAny(options.exclude ?? [], each.topic));
+  const topics = await scanTopics(job, store, selectTopics(store, candidates, options.topics), options);
+  const deleted = candidates.filter(({ isDeleted }) => isDeleted).map(({ topic }) => topic);
+  if (options.topics.length === 0 && deleted.length > 0)
+    job.note(`Deleted topics come back only with --topic: ${someOf(deleted)}`);
+  if (topics.length === 0)
+    throw cannotRestore(`${store.location} has no segments of these topics`, 'Check the URL with sluice tier list.');
+  const continued = topics.find(({ restoreId }) => restoreId !== undefined)?.restoreId;
+  const id = options.backup ?? (continued && (continued.split('+')[1] ?? false));
+  return { topics, backup: id === false ? undefined : await findBackup(job, store, topics, id) };
+}
+
+/** A backup whose tiered topics go on with the newer records in the bucket. */
+export async function withNewerRecords(
+  job: ClusterJob,
+  backup: Source,
+  store: ObjectStore,
+  options: RestoreOptions,
+): Promise<Source> {
+  const { manifest } = backup;
+  const saved = new Map(manifest.topics.map((topic) => [topic.id, topic]));
+  const stored = await listTopicNames(store, job.signal);
+  if (!stored.some(({ topicId }) => saved.has(topicId)))
+    throw cannotRestore(
+      `${store.location} has no topic of backup ${manifest.id}`,
+      'Check the URL with sluice tier list.',
+    );
+  const { topics: wanted, exclude = [] } = options;
+  const selected = stored.filter(
+    ({ topic, topicId }) =>
+      !matchesAny(exclude, topic) && (wanted.length === 0 || wanted.includes(topic) || wanted.includes(topicId)),
+  );
+  const others = selected
+    .filter(({ topicId, isDeleted }) => !saved.has(topicId) && !isDeleted)
+    .map(({ topic, topicId }) => `${topic} (${topicId})`);
+  if (others.length > 0)
+    job.note(`The backup lacks these topics of the bucket. sluice tier restore copies them: ${someOf(others)}`);
+  const scanned = await scanTopics(
+    job,
+    store,
+    selected.filter(({ topicId }) => saved.has(topicId)),
+    options,
+  );
+  const topics = await inParallel(
+    scanned,
+    { limit: MAX_PARALLEL, signal: job.signal },
+    async (topic, signal): Promise<SourceTopic> => {
+      const old = saved.get(topic.topicId)!;
+      if (await fits(store, topic, old, signal))
+        return { ...joinTopic(topic, old, 'backup'), restoreId: restoreIdOf(topic, backup) };
+      return {
+        ...old,
+        gaps: [
+          `the bucket has other records of ${old.name} than the backup, and only those of the backup can be restored`,
+        ],
+      };
+    },
+  );
+  return { ...sourceOf(store, topics, backup), flagsToContinue: backup.flagsToContinue };
+}
+
+/** The backup adds the records that were not uploaded, if they belong to the same log. */
+export async function topicOfBucket(
+  { signal }: ClusterJob,
+  store: ObjectStore,
+  topic: ScannedTopic,
+  backup: Source | undefined,
+  { lostRecords }: BucketOptions,
+): Promise<SourceTopic> {
+  const saved = backup?.manifest.topics.find(({ id }) => id === topic.topicId);
+  const fitting = saved !== undefined && !lostRecords && (await fits(store, topic, saved, signal)) ? saved : undefined;
+  const joined = {
+    ...joinTopic(topic, fitting, 'bucket'),
+    restoreId: restoreIdOf(topic, backup),
+    isOutsideBackup: !fitting,
+  };
+  if (topic.description !== undefined || fitting !== undefined) return joined;
+  const note = `The store has no configs of ${topic.topic}. Without --config it keeps its records forever, and is not tiered.`;
+  return { ...joined, notes: [note] };
+}
+
+/** Restores only these topics. The backup has their schemas and groups, and the cluster keeps its settings. */
+export async function restoreFromBucket(
+  job: ClusterJob,
+  store: ObjectStore,
+  { topics, backup }: Awaited<ReturnType<typeof scanBucket>>,
+  prepared: readonly SourceTopic[],
+  options: RestoreOptions,
+): Promise<RestoredTopic[]> {
+  const source = sourceOf(store, prepared, backup, topics[0]!.description?.clusterId);
+  const ids = prepared.map(({ id }) => id);
+  const parts = [wholeTransactionsPart(store), ...(options.parts ?? [])];
+  const restored = await restoreFrom(job, source, { ...options, parts, topics: ids, acls: false });
+  return restored.topics.filter(({ id }) => ids.includes(id));
+}
+
+/** `topics` replace those of the backup with the same names. */
+function sourceOf(
+  store: ObjectStore,
+  topics: readonly SourceTopic[],
+  backup: Source | undefined,
+  clusterId: string | null = null,
+): Source {
+  const names = new Set(topics.map(({ name }) => name));
+  const base = backup?.manifest ?? { ...NO_SETTINGS, id: 'tier', clusterId, topics: [], groups: [], notes: [] };
+  return {
+    manifest: { ...base, topics: [...base.topics.filter(({ name }) => !names.has(name)), ...topics] },
+    flagsToContinue: '--skip-existing',
+    // The scan has compared the sizes of its segments.
+    verify: async (restored) =>
+      backup?.verify(
+        restored.map((topic) => {
+          if (!names.has(topic.savedName)) return topic;
+          const partitions = topic.partitions.map((each) => ({
+            ...each,
+            files: each.files.filter(({ segment }) => !segment),
+          }));
+          return { ...topic, partitions };
+        }),
+      ),
+    read(topic, partition, file, signal) {
+      if (file.segment === undefined) return backup!.read(topic, partition, file, signal);
+      const segment = { ...file.segment, topic: topic.savedName, topicId: topic.id, partition, sizeBytes: file.bytes };
+      return readSegmentPart(store, { ...file, segment }, signal);
+    },
+  };
+}
+
+async function scanTopics(
+  job: ClusterJob,
+  store: ObjectStore,
+  names: readonly TopicName[],
+  options: BucketOptions,
+): Promise<ScannedTopic[]> {
+  const newNames = new Set(names.map(({ topic }) => options.name ?? topic));
+  const existing = await listTopics(job.cluster, { signal: job.signal });
+  const restoreIds = await restoreIdsOf(
+    job,
+    existing.filter(({ name }) => newNames.has(name)),
+  );
+  const topics: ScannedTopic[] = [];
+  for (const name of names) {
+    const restoreId = restoreIds.get(options.name ?? name.topic);
+    const ends = endsIn(restoreId ?? '', name);
+    if (ends !== undefined)
+      job.note(`The restore of ${name.topic} continues, up to the ends that its first run has found.`);
+    const topic = await readStoredTopic(store, name, job.signal, ends, { wantsLostLog: options.lostRecords });
+    if (topic.partitions.length > 0) topics.push({ ...topic, restoreId: ends && restoreId });
+  }
+  return topics;
+}
+
+/** After a rollback of the disks, other records can have the same offsets and epochs. So it also compares one batch. */
+async function fits(
+  store: ObjectStore,
+  { partitions }: StoredTopic,
+  saved: SavedTopic,
+  signal: AbortSignal,
+): Promise<boolean> {
+  for (const [at, each] of saved.partitions.entries()) {
+    const log = partitions[at] ?? EMPTY_LOG;
+    if (!isSameLog(log, each)) return false;
+    const file = each.files.findLast(
+      ({ endOffset, lastChecksum }) => lastChecksum !== undefined && endOffset <= log.endOffset,
+    );
+    if (file === undefined) continue;
+    const last = { baseOffset: file.endOffset - 1, endOffset: file.endOffset };
+    const part = log.parts.find(
+      ({ baseOffset, endOffset }) => baseOffset < last.endOffset && endOffset >= last.endOffset,
+    );
+    for await (const bytes of part ? readSegmentPart(store, { ...part, ...last }, signal) : [])
+      if (storedCrc(bytes, 0) !== file.lastChecksum) return false;
+  }
+  return true;
+}
+
+/** `leading` decides about the configs, and whether the records come back that were deleted after the backup. */
+function joinTopic(stored: StoredTopic, saved: SavedTopic | undefined, leading: 'backup' | 'bucket'): SourceTopic {
+  const { topic: name, topicId: id, description } = stored;
+  const length = Math.max(stored.partitions.length, saved?.partitions.length ?? 0);
+  const partitions = Array.from({ length }, (_, at) => {
+    const [log = EMPTY_LOG, old] = [stored.partitions[at], saved?.partitions[at]];
+    const laterStart = Math.max(log.startOffset, old?.startOffset ?? 0);
+    return joinLogs(log, old, leading === 'backup' && old ? old.startOffset : laterStart);
+  });
+  const lost = partitions.flatMap(({ gaps = [] }, at) =>
+    gaps.map((gap) => `${name}-${at} lacks the offsets ${gap.baseOffset} to ${gap.endOffset - 1}`),
+  );
+  const olds = partitions.map((_, at) => saved?.partitions[at]);
+  const hasSavedStart = partitions.every(({ startOffset }, at) => startOffset <= (olds[at]?.startOffset ?? 0));
+  const records = {
+    partitions,
+    gaps: [...new Set([...stored.problems, ...lost])],
+    backupEnds: saved?.partitions.map(({ endOffset, files }) =>
+      files.flatMap((file) => file.undoneCommits ?? []).reduce((least, each) => Math.min(least, each), endOffset),
+    ),
+    backupFactsEnds:
+      saved !== undefined && hasSavedStart ? olds.map((old) => old?.factsEndOffset ?? old?.endOffset ?? 0) : undefined,
+  };
+  if (saved !== undefined && (leading === 'backup' || description === undefined)) return { ...saved, ...records };
+  const configs = Object.fromEntries(
+    Object.entries(description?.configs ?? KEEP_ALL).filter(
+      ([config]) =>
+        isTopicOption(config) &&
+        config !== RESTORE_ID_CONFIG &&
+        !isMirrorConfig(config) &&
+        !config.includes('.throttled.'),
+    ),
+  );
+  const effectiveConfigs = { ...saved?.effectiveConfigs, 'cleanup.policy': 'delete', ...configs };
+  return { name, id, replicationFactor: description?.replicationFactor ?? -1, configs, effectiveConfigs, ...records };
+}
+
+/**
+ * A restore that has aborted the open transactions at one end cannot go on to a later end, so the id has the ends and the
+ * backup. With very many partitions it has only their sum, and the restore continues only if the store has not grown.
+ */
+function restoreIdOf({ topicId, partitions, restoreId }: ScannedTopic, backup: Source | undefined): string {
+  const ends = partitions
+    .map(endOf)
+    .map(({ endOffset, lastEpoch }) => `${endOffset}@${lastEpoch}`)
+    .join('.');
+  const sum = partitions.reduce((total, { endOffset }) => total + endOffset, 0);
+  const ofBucket = restoreId?.split('+')[0] ?? `tier-${topicId}-${ends.length <= MAX_ID_LENGTH ? ends : sum}`;
+  return backup === undefined ? ofBucket : `${ofBucket}+${backup.manifest.id}`;
+}
+
+function endsIn(restoreId: string, { topicId }: TopicName): LogEnd[] | undefined {
+  const prefix = `tier-${topicId}-`;
+  if (!restoreId.startsWith(prefix)) return undefined;
+  const ends = restoreId.slice(prefix.length).split('+')[0]!.split('.');
+  if (!ends.every((end) => /^\d{1,16}@-?\d{1,10}$/.test(end))) return undefined;
+  return ends.map((end) => ({ endOffset: Number.parseInt(end, 10), lastEpoch: Number(end.split('@')[1]) }));
+}

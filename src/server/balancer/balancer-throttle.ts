@@ -1,0 +1,29 @@
+/** Limits the rate at which this broker copies partitions for the balancer. It is independent of Kafka's throttle options. */
+import type { BrokerId, TopicPartition } from '../../common/base/units.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { type BalancerCopy, COPIES_OPTION, parseCopies } from '../metadata/balancer-copies.ts';
+import type { ReplicationThrottle } from '../replication/throttle.ts';
+
+/** Returns the function that finds the throttle of a replica. All copies to this broker share one. */
+export function balancerThrottle(
+  brokerId: BrokerId,
+  config: () => BrokerConfig,
+  createThrottle: (bytesPerSecond: () => number) => ReplicationThrottle,
+): (partition: TopicPartition) => ReplicationThrottle | undefined {
+  let parsed: { readonly source: BrokerConfig; readonly copies: readonly BalancerCopy[] } | undefined;
+  const copies = (): readonly BalancerCopy[] => {
+    const source = config();
+    if (parsed?.source !== source) {
+      parsed = { source, copies: parseCopies(source.get(COPIES_OPTION)).filter(({ to }) => to === brokerId) };
+    }
+    return parsed.copies;
+  };
+  const throttle = createThrottle(() =>
+    copies().reduce(
+      (sum, copy) => sum + copy.bytesInPerSecond,
+      config().get('sluice.balancer.throttle.bytes.per.second'),
+    ),
+  );
+  return ({ topic, partition }) =>
+    copies().some((copy) => copy.topic === topic && copy.partition === partition) ? throttle : undefined;
+}

@@ -1,0 +1,237 @@
+/** What the planner knows about a cluster, and the loads of the brokers while it tries moves. */
+import type { BrokerId, TopicPartition } from '../../common/base/units.ts';
+
+export const MEASURES = ['stored', 'traffic', 'requests'] as const;
+export type Measure = (typeof MEASURES)[number];
+/** Bytes on disk, bytes per second over the network, and requests per second. */
+export type Load = Record<Measure, number>;
+
+export interface BrokerState {
+  readonly id: BrokerId;
+  readonly rack: string | null;
+  readonly host: string;
+  /** Whether its host may have only one replica of a partition. */
+  readonly isHostExclusive: boolean;
+  /** It gets no load, because the operator has excluded it or cordoned all its directories. */
+  readonly isExcluded: boolean;
+  /** Undefined if the broker is active. */
+  readonly awayMs: number | undefined;
+  /** Undefined if the broker has not reported its load. */
+  readonly disks: readonly DiskState[] | undefined;
+  /** How many copies to it have just been given up for lack of progress. */
+  readonly recentStalls?: number;
+}
+
+export interface DiskState {
+  readonly totalBytes: number;
+  readonly usedBytes: number;
+  readonly isCordoned: boolean;
+  /** The names of its partitions. */
+  readonly partitions: ReadonlySet<string>;
+}
+
+export interface PartitionState extends TopicPartition {
+  readonly name: string;
+  /** During a reassignment, the replicas at its end. */
+  readonly replicas: readonly BrokerId[];
+  readonly isr: readonly BrokerId[];
+  /** Negative if there is none. */
+  readonly leader: BrokerId;
+  readonly adding: readonly BrokerId[];
+  readonly removing: readonly BrokerId[];
+  /** `never` if its topic is excluded, `for repairs` if it has moved a short time ago. */
+  readonly moves: 'freely' | 'for repairs' | 'never';
+  /** Brokers that lack the store that it needs, or on which its copy has just stalled. */
+  readonly unfitTargets?: readonly BrokerId[];
+  /** 1 if the copy of a similar partition has stalled, and more if its own has. */
+  readonly stallRisk?: number;
+  /** Undefined if no in-sync replica has reported its size. */
+  readonly bytes: number | undefined;
+  readonly bytesInPerSecond: number;
+  readonly bytesOutPerSecond: number;
+  readonly requestsPerSecond: number;
+}
+
+export interface ClusterState {
+  /** The active brokers, and all others that have replicas. */
+  readonly brokers: readonly BrokerState[];
+  readonly partitions: readonly PartitionState[];
+  /** Why nothing but replacements may move now, if the caller knows a reason. */
+  readonly wait: string | undefined;
+}
+
+export interface PlanSettings {
+  readonly tolerancePercent: number;
+  readonly minTolerance: Load;
+  readonly maxDiskPercent: number;
+  /** Negative if replicas are never replaced. */
+  readonly maxAwayMs: number;
+  readonly maxReplicasPerBroker: number;
+}
+
+export interface Move {
+  /** `leader` copies nothing. A `copy` of the leader's replica takes the leadership along. */
+  readonly kind: 'leader' | 'copy';
+  readonly partition: PartitionState;
+  readonly from: BrokerId;
+  readonly to: BrokerId;
+  readonly cause: 'away' | 'disk' | 'rack' | Measure;
+  readonly reason: string;
+}
+
+export type Step = Pick<Move, 'kind' | 'partition' | 'from' | 'to'>;
+
+/** Copies stay this far below the limit of a disk, so that a replica need not leave soon after it has arrived. */
+const DISK_MARGIN_PERCENT = 5;
+
+export class ClusterModel {
+  readonly active: readonly BrokerState[];
+  /** The active brokers that take load. Only they are balanced. */
+  readonly open: readonly BrokerState[];
+  readonly average = noLoad();
+  /** How far a broker may be from the average. It is also the unit in which measures are compared with each other. */
+  readonly tolerance = noLoad();
+  readonly moves: Move[] = [];
+  readonly #settings: PlanSettings;
+  readonly #brokers = new Map<BrokerId, { state: BrokerState; load: Load; replicas: number; roomBytes: number }>();
+  readonly #moved = new Set<PartitionState>();
+
+  constructor({ brokers, partitions }: ClusterState, settings: PlanSettings) {
+    this.#settings = settings;
+    this.active = brokers.filter(({ awayMs }) => awayMs === undefined);
+    this.open = this.active.filter(({ isExcluded, disks }) => !isExcluded && disks !== undefined);
+    for (const state of brokers) {
+      this.#brokers.set(state.id, { state, load: noLoad(), replicas: 0, roomBytes: roomOf(state, settings) });
+    }
+    for (const partition of partitions) {
+      const leader = partition.removing.includes(partition.leader) ? partition.replicas[0] : partition.leader;
+      for (const id of partition.replicas) {
+        const broker = this.#brokers.get(id)!;
+        add(broker.load, replicaLoad(partition, id === leader), 1);
+        broker.replicas++;
+        if (partition.adding.includes(id)) broker.roomBytes -= partition.bytes ?? 0;
+      }
+    }
+    for (const { id } of this.open) add(this.average, this.loadOf(id), 1 / this.open.length);
+    for (const measure of MEASURES) {
+      const relative = (this.average[measure] * settings.tolerancePercent) / 100;
+      this.tolerance[measure] = Math.max(relative, settings.minTolerance[measure]);
+    }
+  }
+
+  broker(id: BrokerId): BrokerState {
+    return this.#brokers.get(id)!.state;
+  }
+
+  loadOf(id: BrokerId): Readonly<Load> {
+    return this.#brokers.get(id)!.load;
+  }
+
+  replicaCount(id: BrokerId): number {
+    return this.#brokers.get(id)!.replicas;
+  }
+
+  /** The distance from the average, in tolerances. */
+  deviation(id: BrokerId, measure: Measure): number {
+    return (this.loadOf(id)[measure] - this.average[measure]) / this.tolerance[measure];
+  }
+
+  /** A partition moves once in a plan, and needs a leader to copy from. */
+  mayRepair(partition: PartitionState): boolean {
+    const { moves, leader, adding, removing, bytes } = partition;
+    if (moves === 'never' || leader < 0 || bytes === undefined) return false;
+    return adding.length + removing.length === 0 && !this.#moved.has(partition);
+  }
+
+  /**
+   * All replicas must be in sync, so that no voluntary move touches a partition that is short of them. `onFullDisk` need not be:
+   * it cannot catch up on its full disk.
+   */
+  mayImprove(partition: PartitionState, onFullDisk?: BrokerId): boolean {
+    const { moves, isr, replicas } = partition;
+    const isInSync = isr.length === replicas.length || replicas.every((id) => id === onFullDisk || isr.includes(id));
+    return moves === 'freely' && isInSync && this.mayRepair(partition);
+  }
+
+  /** The target must be one of `open`. */
+  mayCopy({ partition, from, to }: Step): boolean {
+    const { state, roomBytes, replicas } = this.#brokers.get(to)!;
+    if (partition.replicas.includes(to) || partition.unfitTargets?.includes(to)) return false;
+    if (roomBytes < partition.bytes! || replicas >= this.#settings.maxReplicasPerBroker) return false;
+    return (
+      !state.isHostExclusive || partition.replicas.every((id) => id === from || this.broker(id).host !== state.host)
+    );
+  }
+
+  /** By how many racks or hosts the replicas of the partition grow: -1, 0 or 1. */
+  spreadChange({ partition, from, to }: Step, place: 'rack' | 'host'): number {
+    const isAlone = (id: BrokerId): number =>
+      Number(
+        partition.replicas.every((other) => other === from || this.broker(other)[place] !== this.broker(id)[place]),
+      );
+    return isAlone(to) - isAlone(from);
+  }
+
+  keepsSpread(step: Step): boolean {
+    return this.spreadChange(step, 'rack') >= 0 && this.spreadChange(step, 'host') >= 0;
+  }
+
+  /** Half of the amount by which the step lowers the sum of the squared deviations, for each measure. */
+  gain(step: Step): Load {
+    const gain = shiftedLoad(step);
+    for (const measure of MEASURES) {
+      const size = gain[measure] / this.tolerance[measure];
+      gain[measure] = size * (this.deviation(step.from, measure) - this.deviation(step.to, measure) - size);
+    }
+    return gain;
+  }
+
+  apply(move: Move): void {
+    const [from, to] = [this.#brokers.get(move.from)!, this.#brokers.get(move.to)!];
+    const shifted = shiftedLoad(move);
+    add(from.load, shifted, -1);
+    add(to.load, shifted, 1);
+    if (move.kind === 'copy') {
+      from.replicas--;
+      to.replicas++;
+      to.roomBytes -= shifted.stored;
+    }
+    this.#moved.add(move.partition);
+    this.moves.push(move);
+  }
+}
+
+/** The load that goes from one broker to the other. */
+export function shiftedLoad({ kind, partition, from }: Omit<Step, 'to'>): Load {
+  const load = replicaLoad(partition, from === partition.leader);
+  if (kind === 'leader') add(load, replicaLoad(partition, false), -1);
+  return load;
+}
+
+export function sumOf({ stored, traffic, requests }: Load): number {
+  return stored + traffic + requests;
+}
+
+/** Every replica receives the records. The leader also sends them to its followers and to consumers. */
+function replicaLoad(partition: PartitionState, isLeader: boolean): Load {
+  const { bytes: stored = 0, bytesInPerSecond, bytesOutPerSecond, requestsPerSecond, replicas } = partition;
+  if (!isLeader) return { stored, traffic: bytesInPerSecond, requests: 0 };
+  return { stored, traffic: bytesInPerSecond * replicas.length + bytesOutPerSecond, requests: requestsPerSecond };
+}
+
+/** The broker chooses the directory of a new replica, so the fullest one counts. -Infinity if it takes no replicas. */
+function roomOf({ disks = [] }: BrokerState, { maxDiskPercent }: PlanSettings): number {
+  const share = (maxDiskPercent - DISK_MARGIN_PERCENT) / 100;
+  const rooms = disks.filter(({ isCordoned }) => !isCordoned).map((disk) => disk.totalBytes * share - disk.usedBytes);
+  return rooms.length === 0 ? -Infinity : Math.min(...rooms);
+}
+
+function noLoad(): Load {
+  return { stored: 0, traffic: 0, requests: 0 };
+}
+
+function add(sum: Load, load: Readonly<Load>, factor: number): void {
+  sum.stored += load.stored * factor;
+  sum.traffic += load.traffic * factor;
+  sum.requests += load.requests * factor;
+}

@@ -1,0 +1,23 @@
+/** What this broker reports to the balancer. */
+
+import type { DiskLoad } from '../../common/protocol/apis/sluice-query.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { cordonedDirectories } from '../config/cordoned-directories.ts';
+import type { ServedPartitions } from '../replication/served-partition.ts';
+import { ClientTraffic } from '../replication/statistics.ts';
+import type { LogManager } from '../storage/directories/log-manager.ts';
+
+/** Rejects if the size of a disk is unknown. */
+export function localLoad(logs: LogManager, partitions: ServedPartitions, config: BrokerConfig): Promise<DiskLoad[]> {
+  const online = logs.directories().filter((directory) => directory.online);
+  return Promise.all(
+    online.map(async ({ path, logs: stored }) => {
+      const replicas = stored.map(({ topic, partition, size }) => {
+        const found = partitions.find(topic, partition);
+        const { bytesIn, bytesOut, requests } = typeof found === 'number' ? new ClientTraffic() : found.traffic;
+        return { topic, partition, bytes: size, bytesIn, bytesOut, requests };
+      });
+      return { ...(await logs.volume(path)), isCordoned: cordonedDirectories(config).includes(path), replicas };
+    }),
+  );
+}

@@ -1,0 +1,53 @@
+/** Finds the copies that make no progress, and remembers them, so that they do not take the places of others again. */
+import { type BrokerId, partitionName } from '../../common/base/units.ts';
+import { type BalancerCopy, formatCopy } from '../metadata/balancer-copies.ts';
+import type { LoadMeter } from './load-meter.ts';
+import type { BalancerSettings } from './settings.ts';
+
+export interface Stall {
+  readonly topic: string;
+  /** Of the partition. */
+  readonly name: string;
+  readonly to: BrokerId;
+  /** Whether the same copy must not begin again yet. Afterwards it only comes last. */
+  readonly isRecent: boolean;
+}
+
+/** In multiples of the time after which a copy has stalled. */
+const RETRY_AFTER = 3;
+const FORGET_AFTER = 100;
+
+export class StalledCopies {
+  #sizes = new Map<string, { readonly bytes: number | undefined; readonly sinceMs: number }>();
+  readonly #stalls = new Map<string, Omit<Stall, 'isRecent'> & { readonly atMs: number }>();
+  #measuredMs = 0;
+  #stallMs = Infinity;
+
+  /** Call it after each measurement. A size that shrinks is progress too, because retention works during a copy. */
+  observe(running: readonly BalancerCopy[], meter: LoadMeter, nowMs: number, { stallMs }: BalancerSettings): void {
+    const before = this.#sizes;
+    this.#sizes = new Map();
+    this.#measuredMs = nowMs;
+    this.#stallMs = stallMs;
+    for (const copy of running) {
+      const { topic, partition, to } = copy;
+      const name = partitionName(topic, partition);
+      const last = before.get(formatCopy(copy));
+      const bytes = meter.brokers.get(to)?.replicas.get(name)?.bytes ?? last?.bytes;
+      this.#sizes.set(formatCopy(copy), last !== undefined && last.bytes === bytes ? last : { bytes, sinceMs: nowMs });
+      if (this.has(copy)) this.#stalls.set(`${name} ${to}`, { topic, name, to, atMs: nowMs });
+    }
+    for (const [key, { atMs }] of this.#stalls) if (nowMs - atMs > FORGET_AFTER * stallMs) this.#stalls.delete(key);
+  }
+
+  has(copy: BalancerCopy): boolean {
+    return this.#measuredMs - (this.#sizes.get(formatCopy(copy))?.sinceMs ?? Infinity) >= this.#stallMs;
+  }
+
+  all(): Stall[] {
+    return Array.from(this.#stalls.values(), ({ atMs, ...stall }) => ({
+      ...stall,
+      isRecent: this.#measuredMs - atMs < RETRY_AFTER * this.#stallMs,
+    }));
+  }
+}

@@ -1,0 +1,85 @@
+/** The TLS settings of a listener, and of connections to other brokers and to ZooKeeper. */
+
+import { type ConnectionOptions, createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import {
+  clientTlsOptions,
+  keyMaterial,
+  secureContextOptions,
+  type TlsSetting,
+  type TlsSettings,
+} from '../../../common/security/tls/tls-options.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { clientAuthOf, type Endpoint } from '../../config/listeners.ts';
+
+export type TlsEndpoint = Pick<Endpoint, 'listener' | 'protocol'>;
+type Files = Pick<FileSystem, 'readFile'>;
+
+/** Reads the files. Throws SluiceError KEY_STORE_UNREADABLE or INVALID_CONFIG. */
+export function listenerTls(config: BrokerConfig, endpoint: TlsEndpoint, files: Files): TlsOptions {
+  const { listener } = endpoint;
+  const settings = listenerSettings(config, listener, files);
+  const key = keyMaterial(settings);
+  if (key === undefined) {
+    throw new SluiceError('INVALID_CONFIG', `listener ${listener} uses TLS, but has no certificate`, {
+      remedy: 'Set ssl.keystore.location, or ssl.keystore.key and ssl.keystore.certificate.chain.',
+    });
+  }
+  const clientAuth = clientAuthOf(config, endpoint);
+  return checked(`listener ${listener}`, {
+    ...secureContextOptions(settings),
+    ...key,
+    honorCipherOrder: true,
+    requestCert: clientAuth !== 'none',
+    rejectUnauthorized: clientAuth === 'required',
+  });
+}
+
+/** For connections of this broker to `listener` on another broker. */
+export function interBrokerTls(config: BrokerConfig, listener: string, files: Files): ConnectionOptions {
+  return checked(`listener ${listener}`, clientTlsOptions(listenerSettings(config, listener, files)));
+}
+
+function listenerSettings(config: BrokerConfig, listener: string, files: Files): TlsSettings {
+  return {
+    get: (name) => textOf(config.getForListener(listener, name)),
+    readFile: (path) => files.readFile(path),
+  };
+}
+
+function textOf(value: string | readonly string[] | null): string | undefined {
+  return typeof value === 'string' ? value : value?.join(',');
+}
+
+/** For connections to ZooKeeper. Undefined without TLS. Throws like `listenerTls`. */
+export function zooKeeperTls(config: BrokerConfig, files: Files): ConnectionOptions | undefined {
+  if (!config.get('zookeeper.ssl.client.enable')) return undefined;
+  const values: { readonly [Name in TlsSetting]?: string | readonly string[] | null } = {
+    'ssl.cipher.suites': config.get('zookeeper.ssl.cipher.suites'),
+    'ssl.enabled.protocols': config.get('zookeeper.ssl.enabled.protocols'),
+    'ssl.endpoint.identification.algorithm': config.get('zookeeper.ssl.endpoint.identification.algorithm'),
+    'ssl.keystore.location': config.get('zookeeper.ssl.keystore.location'),
+    'ssl.keystore.password': config.get('zookeeper.ssl.keystore.password'),
+    'ssl.truststore.location': config.get('zookeeper.ssl.truststore.location'),
+    'ssl.truststore.password': config.get('zookeeper.ssl.truststore.password'),
+  };
+  const settings = {
+    get: (name: TlsSetting) => textOf(values[name] ?? null),
+    readFile: (path: string) => files.readFile(path),
+  };
+  return checked('ZooKeeper connections', clientTlsOptions(settings));
+}
+
+/** Validates the options now, so that an error such as a wrong password shows before the first connection. */
+function checked<T extends SecureContextOptions>(what: string, options: T): T {
+  try {
+    createSecureContext(options);
+    return options;
+  } catch (error) {
+    throw new SluiceError('INVALID_CONFIG', `the TLS settings of ${what} do not work: ${messageOf(error)}`, {
+      cause: error,
+      remedy: 'Check the key store, its password (ssl.keystore.password, ssl.key.password) and ssl.cipher.suites.',
+    });
+  }
+}

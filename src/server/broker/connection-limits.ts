@@ -1,0 +1,144 @@
+/** The connection limits of the broker configuration. Host names in them are resolved to addresses. */
+
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { addressText, plainAddressBytes } from '../../common/base/ip-address.ts';
+import type { Logger } from '../../common/base/logging/logger.ts';
+import type { Quota } from '../../common/security/quotas/quota-limits.ts';
+import { EntityType, QuotaName } from '../../common/security/quotas/quota-names.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { parseAddressLimits } from '../config/broker-rules.ts';
+import { brokerListeners, controllerListeners, interBrokerListener } from '../config/listeners.ts';
+import { ClientPlaces, type DescriptorLender } from '../connections/client-places.ts';
+import type { ConnectionLimits } from '../connections/connection-limits.ts';
+import type { ConnectionQuotaConfig } from '../connections/connection-quotas.ts';
+import { type ResolveHost, resolveHost } from './own-address.ts';
+import { clientQuotaWindows } from './quotas/client-quotas.ts';
+
+const OWN_REQUEST_BYTES = 64 * 1024;
+/** For connections between nodes, the HTTP listeners, threads, and files that are open for a moment. */
+const RESERVED_DESCRIPTORS = { share: 0.25, min: 96, max: 4096 };
+const MIN_CLIENTS = 16;
+/** An idle connection takes about a quarter of this. */
+const HEAP_BYTES_PER_CLIENT = 32 * 1024;
+
+/** `descriptors` are those that the logs leave. */
+export function clientPlaces(
+  limits: { readonly descriptors: number; readonly heapBytes: number },
+  lender?: DescriptorLender,
+): ClientPlaces {
+  const { share, min, max } = RESERVED_DESCRIPTORS;
+  const reserved = Math.min(max, Math.max(min, limits.descriptors * share));
+  const maxPlaces = Math.floor(limits.heapBytes / HEAP_BYTES_PER_CLIENT);
+  const ownPlaces = Math.max(MIN_CLIENTS, Math.min(Math.floor(limits.descriptors - reserved), maxPlaces));
+  return new ClientPlaces({ ownPlaces, maxPlaces, sparePlaces: Math.floor(reserved / 4) }, lender);
+}
+
+/** Rejects with SluiceError INVALID_CONFIG if a host name in `max.connections.per.ip.overrides` does not resolve. */
+export async function connectionQuotaConfig(
+  config: BrokerConfig,
+  resolve: ResolveHost = resolveHost,
+): Promise<Omit<ConnectionQuotaConfig, keyof AddressQuotas>> {
+  const brokerNames = namesOf(brokerListeners(config));
+  const controllerNames = namesOf(controllerListeners(config));
+  return {
+    maxConnections: config.get('max.connections'),
+    maxCreationsPerSecond: config.get('max.connection.creation.rate'),
+    maxPerAddress: config.get('max.connections.per.ip'),
+    overrides: await addressOverrides(config, resolve),
+    windows: clientQuotaWindows(config),
+    listeners: new Map(
+      [...brokerNames, ...controllerNames]
+        .filter((listener) => hasOwnLimit(config, listener))
+        .map((listener) => [
+          listener,
+          {
+            maxConnections: ownLimit(config, listener, 'max.connections'),
+            maxCreationsPerSecond: ownLimit(config, listener, 'max.connection.creation.rate'),
+          },
+        ]),
+    ),
+    // If there is only one listener, connections of brokers and clients look the same.
+    protectedListeners: new Set([...controllerNames, ...(brokerNames.length > 1 ? [interBrokerListener(config)] : [])]),
+  };
+}
+
+function namesOf(result: ReturnType<typeof brokerListeners>): string[] {
+  return result.ok ? result.endpoints.map(({ listener }) => listener) : [];
+}
+
+const LISTENER_LIMITS = ['max.connections', 'max.connection.creation.rate'] as const;
+type ListenerLimit = (typeof LISTENER_LIMITS)[number];
+
+function ownName(listener: string, option: ListenerLimit): string {
+  return `listener.name.${listener.toLowerCase()}.${option}`;
+}
+
+function hasOwnLimit(config: BrokerConfig, listener: string): boolean {
+  return LISTENER_LIMITS.some((option) => config.hasOwnValue(ownName(listener, option)));
+}
+
+/** The option without a listener prefix limits all listeners together. It is not a default for each of them. */
+function ownLimit(config: BrokerConfig, listener: string, option: ListenerLimit): number {
+  return config.hasOwnValue(ownName(listener, option))
+    ? config.getForListener(listener, option)
+    : Number.POSITIVE_INFINITY;
+}
+
+async function addressOverrides(config: BrokerConfig, resolve: ResolveHost): Promise<ReadonlyMap<string, number>> {
+  const limits = parseAddressLimits(config.get('max.connections.per.ip.overrides'));
+  if (typeof limits === 'string') return new Map();
+  const overrides = new Map<string, number>();
+  for (const [host, count] of limits) {
+    const addresses = await addressesOf(host, resolve).catch((cause: unknown) => {
+      const message = `max.connections.per.ip.overrides: ${host} does not resolve to an address`;
+      throw new SluiceError('INVALID_CONFIG', message, {
+        remedy: 'Correct the host name, or use an IP address.',
+        cause,
+      });
+    });
+    for (const address of addresses) overrides.set(address, count);
+  }
+  return overrides;
+}
+
+type AddressQuotas = Pick<ConnectionQuotaConfig, 'creationsPerAddress' | 'creationsPerOtherAddress'>;
+
+/** The quotas of IP addresses in the metadata. Those of host names that do not resolve have no effect. */
+export async function addressQuotas(
+  quotas: Iterable<Quota>,
+  { resolve = resolveHost, logger }: { readonly resolve?: ResolveHost; readonly logger: Logger },
+): Promise<Partial<AddressQuotas>> {
+  const creationsPerAddress = new Map<string, number>();
+  let others: Partial<AddressQuotas> = {};
+  for (const { entity, key, value } of quotas) {
+    const [part] = entity;
+    if (key !== QuotaName.connections || part?.entityType !== EntityType.ip) continue;
+    if (part.entityName === null) others = { creationsPerOtherAddress: value };
+    else {
+      const addresses = await addressesOf(part.entityName, resolve).catch((error: unknown) => {
+        logger.warn('A quota has no effect', { ip: part.entityName, reason: messageOf(error) });
+        return [];
+      });
+      for (const address of addresses) creationsPerAddress.set(address, value);
+    }
+  }
+  return { creationsPerAddress, ...others };
+}
+
+/** Returns addresses in the format of `socket.remoteAddress`. */
+async function addressesOf(host: string, resolve: ResolveHost): Promise<readonly string[]> {
+  const address = addressText(plainAddressBytes(host.replace(/^\[(.*)\]$/, '$1')));
+  return address === '' ? resolve(host) : [address];
+}
+
+export function connectionLimits(config: BrokerConfig, listener: string): Partial<ConnectionLimits> {
+  const idleMs = config.getForListener(listener, 'connections.max.idle.ms');
+  return {
+    maxFrameBytes: config.getForListener(listener, 'socket.request.max.bytes'),
+    maxUnauthenticatedFrameBytes: config.getForListener(listener, 'sluice.unauthenticated.request.max.bytes'),
+    maxUnauthenticatedPerAddress: config.getForListener(listener, 'sluice.unauthenticated.connections.per.ip'),
+    ownRequestBytes: OWN_REQUEST_BYTES,
+    idleMs: idleMs < 0 ? Number.POSITIVE_INFINITY : idleMs,
+    authenticationMs: config.getForListener(listener, 'sluice.authentication.timeout.ms'),
+  };
+}

@@ -1,0 +1,36 @@
+/** The coordinators that run on a broker. The table in `node/coordinators.ts` lists them. */
+import { assert } from '../../common/base/assert.ts';
+import type { ResourceType } from '../../common/security/acl-types.ts';
+import type { Operation } from '../../common/security/operations.ts';
+import type { Coordinator } from '../coordinator/runtime/coordinator.ts';
+
+export type RunningCoordinator = Pick<
+  Coordinator<never, never>,
+  'start' | 'loadPartitions' | 'onMetadataUpdate' | 'partitionFor' | 'problems' | 'close'
+>;
+
+export interface CoordinatorEntry {
+  readonly coordinator: RunningCoordinator;
+  /** One of `INTERNAL_TOPICS`, if clients look for the coordinator. */
+  readonly topic: string;
+  /**
+   * Its number in FindCoordinator, and the right that a client needs for it: on the key, or on the cluster. Undefined if
+   * clients do not look for this coordinator.
+   */
+  readonly lookup?: {
+    readonly keyType: number;
+    readonly operation: Operation;
+    readonly resourceType: ResourceType;
+    /** The first version of FindCoordinator with this key type. */
+    readonly sinceVersion?: number;
+    /** For keys with a structure: the form that selects the partition, or undefined if the key is invalid. */
+    readonly normalizeKey?: (key: string) => string | undefined;
+  };
+}
+
+/** The coordinator of a class, for the handlers of its requests. */
+export function coordinatorOf<C>(entries: readonly CoordinatorEntry[], type: new (context: never) => C): C {
+  const found = entries.find(({ coordinator }) => coordinator instanceof type)?.coordinator;
+  assert(found instanceof type, 'the coordinator is in the table');
+  return found;
+}

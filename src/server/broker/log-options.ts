@@ -1,0 +1,44 @@
+/** The options of the log manager, from the broker configuration. */
+import { systemClock } from '../../common/base/clock.ts';
+import { eventLoopLoad } from '../../common/base/scheduling/event-loop.ts';
+import type { BrokerId } from '../../common/base/units.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { InlineEngine } from '../storage/cleaner/cleaning-engine.ts';
+import type { CleanerSettings } from '../storage/cleaner/log-cleaner.ts';
+import { WorkerEngine } from '../storage/cleaner/worker-engine.ts';
+import type { LogManagerOptions } from '../storage/directories/log-manager.ts';
+import { hasWorkerFiles } from '../system/workers/worker-pool.ts';
+
+export function logDirectories(config: BrokerConfig): readonly string[] {
+  return config.get('log.dirs');
+}
+
+export function logManagerOptions(
+  config: BrokerConfig,
+  nodeId: BrokerId,
+): Omit<LogManagerOptions, 'configOf' | 'producerIdExpirationMs'> {
+  return {
+    directories: logDirectories(config),
+    nodeId,
+    retentionCheckMs: config.get('log.retention.check.interval.ms'),
+    recoveryPointCheckpointMs: config.get('log.flush.offset.checkpoint.interval.ms'),
+    startOffsetCheckpointMs: config.get('log.flush.start.offset.checkpoint.interval.ms'),
+    highWatermarkCheckpointMs: config.get('replica.high.watermark.checkpoint.interval.ms'),
+    producerExpirationCheckMs: config.get('producer.id.expiration.check.interval.ms'),
+    writerThread: config.get('sluice.log.writer.thread'),
+    cleaningEngine: () => (hasWorkerFiles ? new WorkerEngine() : new InlineEngine({ clock: systemClock })),
+    busyShare: eventLoopLoad(),
+  };
+}
+
+/** The log cleaner calls this for each pass, because most of these options are dynamic. */
+export function cleanerSettings(config: BrokerConfig): CleanerSettings {
+  return {
+    enabled: config.get('log.cleaner.enable'),
+    dedupeBufferBytes: config.get('log.cleaner.dedupe.buffer.size'),
+    loadFactor: config.get('log.cleaner.io.buffer.load.factor'),
+    ioBufferBytes: config.get('log.cleaner.io.buffer.size'),
+    maxBytesPerSecond: config.get('log.cleaner.io.max.bytes.per.second'),
+    backoffMs: config.get('log.cleaner.backoff.ms'),
+  };
+}

@@ -1,0 +1,397 @@
+import type { Clock, Timer } from '../../../common/base/clock.ts';
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import { retry } from '../../../common/base/scheduling/retry.ts';
+import { sleep } from '../../../common/base/scheduling/waiting.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { brokerHeartbeat } from '../../../common/protocol/apis/broker-heartbeat.ts';
+import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
+import type { ReplicationFactors } from '../../config/system-topics.ts';
+import type { BrokerRegistration } from '../../metadata/broker-registration.ts';
+import { isActiveBroker } from '../../metadata/image.ts';
+import { requirementOf, supports } from '../../metadata/metadata-version.ts';
+import type { MetadataQuorum } from '../../metadata/quorum.ts';
+import type { ControllerGateway } from './controller-gateway.ts';
+
+/** Registers a broker in the way that its quorum requires. */
+export interface Registrar {
+  /** Every new registration has a higher epoch. */
+  register(registration: BrokerRegistration): Promise<{ readonly brokerEpoch: number }>;
+  /**
+   * Calls `listener` when an expired session was replaced, which changes the epoch. Returns a function that
+   * unsubscribes.
+   */
+  onEpoch?(listener: (brokerEpoch: number) => void): () => void;
+  /** Whether the broker must send heartbeats. If not, it registers again when it is fenced. */
+  readonly needsHeartbeats: boolean;
+}
+
+export interface ClusterMembershipOptions {
+  readonly brokerId: BrokerId;
+  readonly heartbeatIntervalMs: number;
+  readonly sessionTimeoutMs: number;
+  /** How long the first registration waits while another broker has this id. */
+  readonly maxDuplicateWaitMs: number;
+  /** How long `leave` waits until other brokers have taken over the leaderships; 0 disables this. */
+  readonly maxHandOverMs: number;
+  /** The log directories that failed. */
+  readonly offlineLogDirs: () => readonly Uuid[];
+  /** The online log directories that get no new partitions. Default: none. */
+  readonly cordonedLogDirs?: () => readonly Uuid[];
+  /** Default: the controller decides. */
+  readonly replicationFactors?: ReplicationFactors;
+}
+
+export interface ClusterMembershipDependencies {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly quorum: MetadataQuorum;
+  readonly gateway: ControllerGateway;
+  readonly registrar: Registrar;
+  /** Called if another process has taken over the id of this broker, which must stop. */
+  readonly onReplaced: (error: Error) => void;
+  /** Whether clients are connected. Default: none are. */
+  readonly hasClients?: () => boolean;
+}
+
+const NOT_REGISTERED = -1;
+/** The heartbeat interval while the broker waits to be unfenced or to shut down. */
+const SHORT_HEARTBEAT_INTERVAL_MS = 50;
+const MIN_HEARTBEAT_TIMEOUT_MS = 1000;
+const RETRY_MS = 500;
+/** An election interrupts the metadata, so a controller that stops first lets all brokers read who leads its partitions. */
+const STEP_DOWN_DELAY_MS = 150;
+const REGISTRATION_LOST: ReadonlySet<number> = new Set([
+  ErrorCode.STALE_BROKER_EPOCH,
+  ErrorCode.BROKER_ID_NOT_REGISTERED,
+]);
+
+/**
+ * The lifecycle of this broker in the cluster: it registers with the controller, sends heartbeats, and hands over its
+ * leaderships before it stops.
+ */
+export class ClusterMembership {
+  readonly #options: ClusterMembershipOptions;
+  readonly #dependencies: ClusterMembershipDependencies;
+  #registration: BrokerRegistration | undefined;
+  #brokerEpoch = NOT_REGISTERED;
+  #registering: Promise<void> | undefined;
+  #heartbeatTimer: Timer | undefined;
+  #state: 'new' | 'joined' | 'leaving' | 'left' = 'new';
+  #mayShutDown = false;
+  /** The broker epoch and the cordoned directories of the last report. Empty if none were cordoned. */
+  #reportedCordon = '';
+  /** When the controller last accepted a heartbeat, and since when it has accepted all of them. */
+  #contact: { readonly lastMs: number; readonly sinceMs: number | undefined } = { lastMs: 0, sinceMs: undefined };
+  #fencingReason: string | undefined;
+  #unsubscribe: () => void = () => undefined;
+  #cancelJoin: () => void = () => undefined;
+
+  constructor(options: ClusterMembershipOptions, dependencies: ClusterMembershipDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+  }
+
+  /** The epoch of the latest registration; -1 before the first one. */
+  get brokerEpoch(): number {
+    return this.#brokerEpoch;
+  }
+
+  /** The time since the controller last accepted a heartbeat. 0 if the broker sends none. */
+  get silentMs(): number {
+    const { registrar, clock } = this.#dependencies;
+    return registrar.needsHeartbeats ? clock.monotonicMs() - this.#contact.lastMs : 0;
+  }
+
+  /** Why this broker has asked to be fenced, if the controller has done that. */
+  get fencingReason(): string | undefined {
+    return this.#fencingReason;
+  }
+
+  /** Registers the broker. Resolves when the metadata of this broker shows that it is unfenced. */
+  async join(registration: BrokerRegistration): Promise<void> {
+    const { quorum, registrar } = this.#dependencies;
+    if (this.#state === 'left') return;
+    this.#registration = registration;
+    this.#state = 'joined';
+    const cancelled = new Promise<void>((resolve) => {
+      this.#cancelJoin = resolve;
+    });
+    registrar.onEpoch?.((brokerEpoch) => {
+      this.#brokerEpoch = brokerEpoch;
+    });
+    await Promise.race([this.#register(), cancelled]);
+    if (this.#state !== 'joined') return;
+    if (registrar.needsHeartbeats) this.startHeartbeats();
+    this.#unsubscribe = quorum.subscribe(() => {
+      this.#checkRegistration();
+      this.#registerDirectories();
+      this.#reportCordonedDirectories();
+    });
+    this.#reportCordonedDirectories();
+    await Promise.race([this.#untilUnfenced(), cancelled]);
+  }
+
+  /** From now on, the controller expects heartbeats. */
+  startHeartbeats(): void {
+    if (this.#state !== 'joined') return;
+    this.#contact = { lastMs: this.#dependencies.clock.monotonicMs(), sinceMs: undefined };
+    // A broker that is not fenced has nothing to ask for.
+    const isIdle = this.#isUnfenced() && this.#dependencies.quorum.isActiveController();
+    this.#scheduleHeartbeat(isIdle ? this.#options.heartbeatIntervalMs : 0);
+  }
+
+  /** Ends `join`. The broker does not lead any partition yet, so there is nothing to hand over. */
+  cancelJoin(): void {
+    this.#endMembership();
+    this.#cancelJoin();
+  }
+
+  #endMembership(): void {
+    this.#state = 'left';
+    this.#heartbeatTimer?.cancel();
+    this.#unsubscribe();
+  }
+
+  #untilUnfenced(): Promise<void> {
+    const { quorum } = this.#dependencies;
+    return new Promise((resolve) => {
+      const check = (): boolean => {
+        const isDone = this.#state !== 'joined' || this.#isUnfenced();
+        if (isDone) resolve();
+        return isDone;
+      };
+      if (check()) return;
+      const unsubscribe = quorum.subscribe(() => {
+        if (check()) unsubscribe();
+      });
+    });
+  }
+
+  #isUnfenced(): boolean {
+    const known = this.#dependencies.quorum.image().brokers.get(this.#options.brokerId);
+    return known !== undefined && known.epoch === this.#brokerEpoch && !known.fenced;
+  }
+
+  /** Concurrent callers share one registration. */
+  #register(): Promise<void> {
+    this.#registering ??= this.#registerWithRetries().finally(() => {
+      this.#registering = undefined;
+    });
+    return this.#registering;
+  }
+
+  async #registerWithRetries(): Promise<void> {
+    const { registrar, logger, clock } = this.#dependencies;
+    let duplicateSinceMs: number | undefined;
+    const shouldRetry = (error: unknown): boolean => {
+      if (error instanceof SluiceError && !error.retriable) return false;
+      const isDuplicate = error instanceof SluiceError && error.code === 'DUPLICATE_BROKER_REGISTRATION';
+      duplicateSinceMs = isDuplicate ? (duplicateSinceMs ?? clock.monotonicMs()) : undefined;
+      const waitedMs = clock.monotonicMs() - (duplicateSinceMs ?? Number.POSITIVE_INFINITY);
+      if (waitedMs >= this.#options.maxDuplicateWaitMs) throw this.#idInUse('is used by another broker');
+      logger.warn('Registration failed and is retried', { reason: messageOf(error) });
+      return true;
+    };
+    await retry({ clock, backoff: RETRY_MS, shouldRetry }, async () => {
+      if (this.#state !== 'joined' && this.#state !== 'leaving') return;
+      const { brokerEpoch } = await registrar.register(this.#registration!);
+      this.#brokerEpoch = brokerEpoch;
+    });
+  }
+
+  #idInUse(what: string): SluiceError {
+    return new SluiceError('BROKER_ID_IN_USE', `node.id=${this.#options.brokerId} ${what}`, {
+      remedy:
+        'Stop one of the two. A copy of a node can join the cluster only with its own node.id and empty directories.',
+    });
+  }
+
+  #checkRegistration(): void {
+    const { quorum, registrar, logger, onReplaced } = this.#dependencies;
+    const known = quorum.image().brokers.get(this.#options.brokerId);
+    if (known === undefined || this.#state !== 'joined') return;
+    // If both kept running, each would take the acknowledgements of the other for its own.
+    if (known.epoch > this.#brokerEpoch && known.incarnationId !== this.#registration?.incarnationId) {
+      this.cancelJoin();
+      onReplaced(this.#idInUse('was taken over by another broker while this one was unreachable'));
+      return;
+    }
+    // Without heartbeats, only a new registration shows the controller that this broker is alive.
+    if (registrar.needsHeartbeats || known.epoch !== this.#brokerEpoch || !known.fenced) return;
+    logger.warn('The controller fenced this broker, which registers again', { brokerEpoch: this.#brokerEpoch });
+    this.#register().catch((error: unknown) => logger.error('Registration failed', { reason: messageOf(error) }));
+  }
+
+  /** The controller ignores the log directories of a registration until `metadata.version` has been raised. */
+  #registerDirectories(): void {
+    const { quorum, registrar, logger } = this.#dependencies;
+    const known = quorum.image().brokers.get(this.#options.brokerId);
+    if (!registrar.needsHeartbeats || this.#state !== 'joined' || known?.epoch !== this.#brokerEpoch) return;
+    if (known.logDirs.length > 0 || !supports(quorum.image(), 'directoryIds')) return;
+    this.#register().catch((error: unknown) => logger.error('Registration failed', { reason: messageOf(error) }));
+  }
+
+  /** Without directory ids, the controller cannot tell which replicas a failed directory had. So this broker leads none. */
+  get #wantsFence(): boolean {
+    return !supports(this.#dependencies.quorum.image(), 'directoryIds') && this.#options.offlineLogDirs().length > 0;
+  }
+
+  #scheduleHeartbeat(delayMs: number): void {
+    this.#heartbeatTimer?.cancel();
+    this.#heartbeatTimer = this.#dependencies.clock.after(delayMs, () => void this.#sendScheduledHeartbeat());
+  }
+
+  async #sendScheduledHeartbeat(): Promise<void> {
+    const isFenced = await this.#sendHeartbeat(this.#state === 'leaving').catch((error: unknown) => {
+      this.#contact = { ...this.#contact, sinceMs: undefined };
+      this.#dependencies.logger.debug('Heartbeat failed', { reason: messageOf(error) });
+      return true;
+    });
+    if (this.#state === 'left' || this.#mayShutDown) return;
+    const isWaiting = (isFenced && !this.#wantsFence) || this.#state === 'leaving';
+    this.#scheduleHeartbeat(isWaiting ? SHORT_HEARTBEAT_INTERVAL_MS : this.#options.heartbeatIntervalMs);
+  }
+
+  /** Resolves to whether the broker is fenced. */
+  async #sendHeartbeat(wantShutDown: boolean): Promise<boolean> {
+    const { quorum, gateway, clock } = this.#dependencies;
+    const { brokerId, heartbeatIntervalMs, offlineLogDirs } = this.#options;
+    const lagProblem = this.#lagProblem();
+    const response = await gateway.request(
+      brokerHeartbeat,
+      {
+        brokerId,
+        brokerEpoch: this.#brokerEpoch,
+        currentMetadataOffset: quorum.image().offset,
+        wantFence: this.#wantsFence || lagProblem !== undefined,
+        wantShutDown,
+        offlineLogDirs: offlineLogDirs(),
+        cordonedLogDirs: supports(quorum.image(), 'cordonedDirectories')
+          ? (this.#options.cordonedLogDirs?.() ?? [])
+          : null,
+        replicationFactors: this.#options.replicationFactors ?? [],
+      },
+      { timeoutMs: Math.max(heartbeatIntervalMs, MIN_HEARTBEAT_TIMEOUT_MS) },
+    );
+    if (REGISTRATION_LOST.has(response.errorCode)) {
+      await this.#register();
+      return true;
+    }
+    if (response.errorCode !== ErrorCode.NONE) {
+      const name = errorName(response.errorCode);
+      throw new SluiceError(name, `the controller rejected a heartbeat: ${name}`);
+    }
+    const nowMs = clock.monotonicMs();
+    this.#contact = { lastMs: nowMs, sinceMs: this.#contact.sinceMs ?? nowMs };
+    this.#fencingReason = response.isFenced ? lagProblem : undefined;
+    if (response.shouldShutDown) this.#mayShutDown = true;
+    return response.isFenced;
+  }
+
+  /**
+   * A broker that cannot follow the metadata would be elected for partitions that it does not know, so it asks to be fenced.
+   * The time without a controller does not count, because there was nothing to follow.
+   */
+  #lagProblem(): string | undefined {
+    const { quorum, clock } = this.#dependencies;
+    const { sessionTimeoutMs } = this.#options;
+    const contactMs = clock.monotonicMs() - (this.#contact.sinceMs ?? Number.POSITIVE_INFINITY);
+    const countsSilence = contactMs > sessionTimeoutMs || this.#fencingReason !== undefined;
+    return quorum.lagProblem?.(countsSilence ? sessionTimeoutMs : Number.POSITIVE_INFINITY);
+  }
+
+  /** Sends the failed log directories to the controller, which then elects other leaders. Retries until that succeeds. */
+  async reportOfflineDirectories(): Promise<void> {
+    if (this.#wantsFence) {
+      const reason = `serving the other log directories needs ${requirementOf('directoryIds')}`;
+      this.#dependencies.logger.error('Broker gives up all its partitions', { reason });
+    }
+    await this.#reportDirectories();
+  }
+
+  /** Does not wait for the next heartbeat, because brokers send no regular ones with ZooKeeper. */
+  #reportCordonedDirectories(): void {
+    const { quorum, logger } = this.#dependencies;
+    const cordoned = this.#options.cordonedLogDirs?.() ?? [];
+    const report = cordoned.length === 0 ? '' : [this.#brokerEpoch, ...cordoned].join();
+    if (report === this.#reportedCordon || !this.#isUnfenced()) return;
+    this.#reportedCordon = report;
+    if (supports(quorum.image(), 'cordonedDirectories')) void this.#reportDirectories();
+    else if (cordoned.length > 0) {
+      logger.warn('The controller cannot see which log directories are cordoned', {
+        reason: `that needs ${requirementOf('cordonedDirectories')}`,
+        remedy: `To cordon all of them, use: sluice config alter broker ${this.#options.brokerId} --set 'cordoned.log.dirs=*'`,
+      });
+    }
+  }
+
+  async #reportDirectories(): Promise<void> {
+    const shouldRetry = (error: unknown): boolean => {
+      this.#dependencies.logger.debug('Reporting the state of log directories failed', { reason: messageOf(error) });
+      return true;
+    };
+    await retry({ clock: this.#dependencies.clock, backoff: RETRY_MS, shouldRetry }, async () => {
+      if (this.#state === 'joined') await this.#sendHeartbeat(false);
+    });
+  }
+
+  /** Makes `leave` resolve without waiting for other brokers, even if it is already waiting. */
+  skipHandOver(): void {
+    this.#mayShutDown = true;
+  }
+
+  /** The controlled shutdown. Resolves when the controller has fenced this broker, or after `maxHandOverMs`. */
+  async leave(): Promise<void> {
+    if (this.#state === 'joined') {
+      this.#state = 'leaving';
+      await this.#shutDown();
+    }
+    this.#endMembership();
+  }
+
+  /** The first request for a shutdown moves the leaderships. A later one fences the broker. */
+  async #shutDown(): Promise<void> {
+    const { clock, quorum, logger } = this.#dependencies;
+    const { maxHandOverMs } = this.#options;
+    if (!this.#hasOtherBrokers() || maxHandOverMs === 0 || this.#brokerEpoch === NOT_REGISTERED) return;
+    const deadlineMs = clock.monotonicMs() + maxHandOverMs;
+    this.#heartbeatTimer?.cancel();
+    let hasHandedOver = false;
+    // While `quorum.controllerProblem` is set, the metadata cannot change, so the controller cannot elect other leaders.
+    while (!this.#mayShutDown && quorum.controllerProblem === undefined && clock.monotonicMs() < deadlineMs) {
+      try {
+        await this.#sendHeartbeat(true);
+        if (!hasHandedOver) await this.#redirectClients(deadlineMs);
+        hasHandedOver = true;
+      } catch (error) {
+        logger.debug('Request for a controlled shutdown failed', { reason: messageOf(error) });
+      }
+      if (!this.#mayShutDown) await sleep(clock, SHORT_HEARTBEAT_INTERVAL_MS);
+    }
+    if (this.#mayShutDown || hasHandedOver) return;
+    const reason = quorum.controllerProblem === undefined ? {} : { reason: quorum.controllerProblem };
+    logger.warn('Broker stops before all leaderships are handed over', { maxHandOverMs, ...reason });
+  }
+
+  /**
+   * Stays in the cluster for a heartbeat interval, which is the longest that a broker of Kafka stays, and tells clients the new
+   * leaders and coordinators. A fenced broker is missing in Metadata responses. If librdkafka sees that before it has got
+   * NOT_COORDINATOR, it waits for the former coordinator without a timeout (librdkafka issues 5511 and 5456).
+   */
+  async #redirectClients(deadlineMs: number): Promise<void> {
+    const { clock, quorum, hasClients } = this.#dependencies;
+    const startMs = clock.monotonicMs();
+    const endMs = Math.min(deadlineMs, startMs + this.#options.heartbeatIntervalMs);
+    while (!this.#mayShutDown && clock.monotonicMs() < endMs && hasClients?.() === true && this.#hasOtherBrokers()) {
+      if (clock.monotonicMs() - startMs >= STEP_DOWN_DELAY_MS) await quorum.stepDown?.();
+      await sleep(clock, SHORT_HEARTBEAT_INTERVAL_MS);
+    }
+  }
+
+  #hasOtherBrokers(): boolean {
+    const image = this.#dependencies.quorum.image();
+    return [...image.brokers.keys()].some((id) => id !== this.#options.brokerId && isActiveBroker(image, id));
+  }
+}

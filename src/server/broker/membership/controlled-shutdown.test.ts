@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { silentLogger } from '../../../common/base/logging/logger.ts';
+import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
+import { imageOf } from '../../controller/image.test-support.ts';
+import type { BrokerRegistration } from '../../metadata/broker-registration.ts';
+import type { MetadataQuorum } from '../../metadata/quorum.ts';
+import { ClusterMembership } from './cluster-membership.ts';
+import type { ControllerGateway } from './controller-gateway.ts';
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** Stops broker 1. Returns the simulated times of its requests for a shutdown, of its step down, and of its end. */
+async function stop({ clientsLeaveMs = NEVER, othersStopMs = NEVER }) {
+  const clock = new SimulatedClock();
+  const startMs = clock.monotonicMs();
+  const nowMs = (): number => clock.monotonicMs() - startMs;
+  const times = { requests: [] as number[], stepDown: NEVER, end: NEVER };
+  const quorum = {
+    image: () => imageOf({ brokers: [1, 2], stopping: nowMs() >= othersStopMs ? [2] : [] }),
+    isActiveController: () => true,
+    subscribe: () => () => undefined,
+    stepDown: async () => {
+      times.stepDown = Math.min(times.stepDown, nowMs());
+    },
+  };
+  const request = async () => ({ errorCode: 0, shouldShutDown: times.requests.push(nowMs()) > 1 });
+  const membership = new ClusterMembership(
+    {
+      brokerId: 1,
+      heartbeatIntervalMs: 2000,
+      sessionTimeoutMs: 9000,
+      maxDuplicateWaitMs: 0,
+      maxHandOverMs: 15_000,
+      offlineLogDirs: () => [],
+    },
+    {
+      clock,
+      logger: silentLogger,
+      quorum: quorum as unknown as MetadataQuorum,
+      gateway: { request } as unknown as ControllerGateway,
+      registrar: { register: async () => ({ brokerEpoch: 10 }), needsHeartbeats: true },
+      onReplaced: assert.fail,
+      hasClients: () => nowMs() < clientsLeaveMs,
+    },
+  );
+  await membership.join({} as BrokerRegistration);
+  void membership.leave().then(() => {
+    times.end = nowMs();
+  });
+  do await nextTurn();
+  while (times.end === NEVER && clock.fireNext());
+  return times;
+}
+
+test('a broker with clients gives up the controller, and is fenced a heartbeat interval after its leaderships have moved', async () => {
+  assert.deepEqual(await stop({}), { requests: [0, 2050], stepDown: 150, end: 2050 });
+});
+
+test('a broker without clients stops at once', async () => {
+  assert.deepEqual((await stop({ clientsLeaveMs: 0 })).requests, [0, 50]);
+});
+
+test('a broker does not wait after its last client has left, or when there is no broker to name', async () => {
+  assert.equal((await stop({ clientsLeaveMs: 500 })).end, 550);
+  assert.equal((await stop({ othersStopMs: 500 })).end, 550);
+});
+
+test('the only broker stops without a request', async () => {
+  assert.deepEqual(await stop({ othersStopMs: 0 }), { requests: [], stepDown: NEVER, end: 0 });
+});

@@ -1,0 +1,98 @@
+/**
+ * Detects that the rest of a KRaft cluster goes on without this broker. It must then stop serving clients, because it does not
+ * know the new leaders and cannot commit their writes.
+ *
+ * A silent controller alone does not show that: without a majority of controllers, all brokers keep serving. So a broker whose
+ * heartbeats have failed for a whole session asks the other brokers.
+ */
+import type { Clock, Timer } from '../../../common/base/clock.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import { describeCluster } from '../../../common/protocol/apis/describe-cluster.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import type { Nodes } from '../../connections/nodes/node-client.ts';
+import type { NodeConnection } from '../../connections/nodes/node-connection.ts';
+import { isRefused } from '../../connections/nodes/node-connector.ts';
+import type { MetadataImage } from '../../metadata/image.ts';
+import type { ClusterMembership } from './cluster-membership.ts';
+
+export interface IsolationMonitorDependencies {
+  readonly clock: Clock;
+  readonly membership: Pick<ClusterMembership, 'silentMs' | 'fencingReason'>;
+  readonly image: () => MetadataImage;
+  readonly brokers: Pick<Nodes<BrokerId>, 'connect'>;
+  /** Called with the reason when the broker becomes isolated, and with undefined when that ends. */
+  readonly onChange: (reason: string | undefined) => void;
+}
+
+/** `agrees` also stands for a broker that has stopped or serves no clients: it has not taken over any partition. */
+type PeerView = 'agrees' | 'has fenced this broker' | 'is silent';
+
+const CHECK_INTERVAL_MS = 500;
+const OPTIONS = { timeoutMs: 1500 };
+/** In a large cluster, so many brokers stand for all. */
+const MAX_ASKED = 16;
+
+export class IsolationMonitor {
+  readonly #options: { readonly brokerId: BrokerId; readonly sessionTimeoutMs: number };
+  readonly #dependencies: IsolationMonitorDependencies;
+  readonly #timer: Timer;
+  #isIsolated = false;
+  #isChecking = false;
+  #isClosed = false;
+
+  constructor(
+    options: { readonly brokerId: BrokerId; readonly sessionTimeoutMs: number },
+    dependencies: IsolationMonitorDependencies,
+  ) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#timer = dependencies.clock.every(CHECK_INTERVAL_MS, () => void this.#check());
+  }
+
+  get #hasSession(): boolean {
+    return this.#dependencies.membership.silentMs <= this.#options.sessionTimeoutMs;
+  }
+
+  async #check(): Promise<void> {
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    const fromPeers = this.#hasSession ? undefined : await this.#askBrokers();
+    this.#isChecking = false;
+    const reason = this.#hasSession ? this.#dependencies.membership.fencingReason : fromPeers;
+    if (this.#isClosed || this.#isIsolated === (reason !== undefined)) return;
+    this.#isIsolated = reason !== undefined;
+    this.#dependencies.onChange(reason);
+  }
+
+  /** Resolves to the reason if this broker is isolated. */
+  async #askBrokers(): Promise<string | undefined> {
+    const others = [...this.#dependencies.image().brokers.values()]
+      .flatMap(({ id, fenced }) => (fenced || id === this.#options.brokerId ? [] : [id]))
+      .slice(0, MAX_ASKED);
+    const views = await Promise.all(others.map((id) => this.#ask(id)));
+    if (views.includes('has fenced this broker')) return 'it cannot reach the controller, which has fenced it';
+    const silent = others.filter((_, index) => views[index] === 'is silent');
+    if (2 * silent.length < others.length + 1) return undefined;
+    return `it reaches neither the controller nor the brokers ${silent.join(', ')}`;
+  }
+
+  async #ask(brokerId: BrokerId): Promise<PeerView> {
+    let connection: NodeConnection | undefined;
+    try {
+      connection = await this.#dependencies.brokers.connect(brokerId, OPTIONS);
+      const { errorCode, brokers } = await connection.request(describeCluster, {}, OPTIONS);
+      const isFenced =
+        errorCode === ErrorCode.NONE && brokers.every((each) => each.brokerId !== this.#options.brokerId);
+      return isFenced ? 'has fenced this broker' : 'agrees';
+    } catch (error) {
+      return connection !== undefined || isRefused(error) ? 'agrees' : 'is silent';
+    } finally {
+      void connection?.close();
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer.cancel();
+  }
+}

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { recordsOf, TestCluster, TOPIC, TOPIC_ID } from './test-cluster.test-support.ts';
+
+const PARTITIONS = 70;
+const LAST = PARTITIONS - 1;
+const ASSIGNMENTS = Array.from({ length: PARTITIONS }, () => [1]);
+const OTHER_ID = '75rX1EzDRSu9_lw7dS6ASg';
+
+async function start() {
+  const cluster = new TestCluster({ brokers: 1 });
+  const node = await cluster.start(1);
+  cluster.controller.createTopic(TOPIC, TOPIC_ID, ASSIGNMENTS);
+  return { cluster, node, delivered: cluster.deliverMetadata(1), logCount: () => [...node.logs.all()].length };
+}
+
+describe('a change of many partitions', () => {
+  it('creates logs in later turns, unless a request needs one', async () => {
+    const { cluster, delivered, logCount } = await start();
+    assert.ok(cluster.partition(1, LAST).isLeader);
+    assert.equal(logCount(), 1);
+    await delivered;
+    assert.equal(logCount(), PARTITIONS);
+  });
+
+  it('ends leaderships at once, and deletes the logs in later turns', async () => {
+    const { cluster, delivered, logCount } = await start();
+    await delivered;
+    const partition = cluster.partition(1, LAST);
+    cluster.controller.deleteTopic(TOPIC_ID);
+    const deleted = cluster.deliverMetadata(1);
+    assert.deepEqual([partition.isLeader, logCount()], [false, PARTITIONS]);
+    await deleted;
+    assert.equal(logCount(), 0);
+  });
+
+  it('deletes the remaining logs when the broker stops', async () => {
+    const { cluster, node, delivered, logCount } = await start();
+    await delivered;
+    cluster.controller.deleteTopic(TOPIC_ID);
+    const deleted = cluster.deliverMetadata(1);
+    node.replication.stop();
+    assert.equal(logCount(), 0);
+    await deleted;
+  });
+
+  it('keeps a new topic apart from a deleted one with the same name', async () => {
+    const { cluster, delivered, logCount } = await start();
+    await delivered;
+    const write = (value: string) => cluster.finish(cluster.produce(1, [value], { partition: LAST }));
+    assert.equal((await write('old')).errorCode, ErrorCode.NONE);
+    const old = cluster.log(1, LAST);
+    cluster.controller.deleteTopic(TOPIC_ID);
+    cluster.controller.createTopic(TOPIC, OTHER_ID, ASSIGNMENTS);
+    const replaced = cluster.deliverMetadata(1);
+    const log = cluster.log(1, LAST);
+    await replaced;
+    await write('new');
+    assert.deepEqual(
+      recordsOf(log).map(({ value }) => value),
+      ['new'],
+    );
+    assert.match(old.directory, /-delete$/);
+    assert.equal(logCount(), PARTITIONS);
+  });
+});

@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { systemClock } from '../../../common/base/clock.ts';
+import type { Field, Fields } from '../../../common/protocol/schema.ts';
+import { type Access, FULL_ACCESS } from '../../../common/security/access.ts';
+import { ResourceType } from '../../../common/security/acl-types.ts';
+import { Operation } from '../../../common/security/operations.ts';
+import type { BrokerServices } from '../services.ts';
+import { checkRights } from './check-rights.ts';
+import type { Handler } from './handler.ts';
+import { createHandlers } from './handlers.ts';
+
+/** Creating the handlers does not call the services, so stubs are enough. */
+const services = { clock: systemClock, quorum: {}, accessControl: {} } as unknown as BrokerServices;
+const handlers = createHandlers(services);
+const named = (name: string): Handler => handlers.find(({ api }) => api.name === name)!;
+const context = (access: Access) => ({
+  access,
+  topicName: (id: string) => (id === `${'A'.repeat(21)}Q` ? 'known' : undefined),
+});
+
+/** Allows everything but the given pairs of operation and resource name. */
+function except(...denied: [Operation, string][]): Access {
+  const allows = (operation: Operation, _: number, name: string): boolean =>
+    !denied.some(([each, from]) => each === operation && from === name);
+  return { allows, has: allows, allowsSome: () => true };
+}
+
+describe('declared rights', () => {
+  it('name arrays and fields that the request has', () => {
+    for (const { api, rights } of handlers) {
+      if (typeof rights === 'string') continue;
+      for (const { items, name, resourceType } of rights) {
+        if (resourceType === ResourceType.cluster) continue;
+        const array: Field | undefined = items === undefined ? undefined : api.request.fields[items];
+        assert.equal(array?.kind, items === undefined ? undefined : 'array', `${api.name}.${items}`);
+        const fields: Fields | undefined = items === undefined ? api.request.fields : array?.element?.fields;
+        const isNamedById =
+          resourceType === ResourceType.topic && name === undefined && fields?.['topicId'] !== undefined;
+        if (fields !== undefined && !isNamedById)
+          assert.ok(fields[name ?? 'name'] !== undefined, `${api.name}: ${name ?? 'name'}`);
+      }
+    }
+  });
+
+  it('are needed for every API but those that clients use to connect and to send metrics', () => {
+    const free = handlers.filter(({ rights }) => rights === 'none').map(({ api }) => api.name);
+    const connecting = ['ApiVersions', 'DescribeCluster', 'SaslAuthenticate', 'SaslHandshake'];
+    assert.deepEqual(free.sort(), [...connecting, 'GetTelemetrySubscriptions', 'PushTelemetry'].sort());
+    const early = handlers.filter(({ traits }) => traits.beforeAuthentication === true).map(({ api }) => api.name);
+    assert.deepEqual(early.sort(), ['ApiVersions', 'SaslAuthenticate', 'SaslHandshake']);
+    for (const { api, rights, traits } of handlers) {
+      if (traits.interBroker !== true) continue;
+      assert.ok(typeof rights !== 'string' && rights[0]!.operation === Operation.clusterAction, api.name);
+    }
+  });
+});
+
+describe('a request of a client', () => {
+  const topic = (name: string) => ({ name, partitions: [{ partitionIndex: 0, timestamp: 0, currentLeaderEpoch: -1 }] });
+
+  it('is handled without the items that the client has no right for, which get an error', () => {
+    const request = { replicaId: -1, isolationLevel: 0, topics: [topic('a'), topic('b')], timeoutMs: 0 };
+    const checked = checkRights(named('ListOffsets'), request, 8, context(except([Operation.describe, 'a'])));
+    assert.deepEqual((checked.request as typeof request).topics, [topic('b')]);
+    const { topics } = checked.denied as { topics: { name: string; partitions: { errorCode: number }[] }[] };
+    assert.deepEqual([topics.length, topics[0]!.name, topics[0]!.partitions[0]!.errorCode], [1, 'a', 29]);
+    assert.equal(checkRights(named('ListOffsets'), request, 8, context(FULL_ACCESS)).request, request);
+  });
+
+  it('is not handled if nothing is left, because an empty list can mean everything', () => {
+    const request = { groups: ['g'], includeAuthorizedOperations: false };
+    const { request: left, denied } = checkRights(
+      named('DescribeGroups'),
+      request,
+      5,
+      context(except([Operation.describe, 'g'])),
+    );
+    assert.equal(left, undefined);
+    assert.equal((denied as { groups: { errorCode: number }[] }).groups[0]!.errorCode, 30);
+  });
+
+  it('needs a right on the cluster, on its group or on its transactional id as a whole', () => {
+    const errorOf = (name: string, version: number, request: object, access: Access): unknown => {
+      const { request: left, denied } = checkRights(named(name), request, version, context(access));
+      assert.equal(left, undefined);
+      return denied!['errorCode'];
+    };
+    assert.equal(errorOf('Heartbeat', 4, { groupId: 'g' }, except([Operation.read, 'g'])), 30);
+    assert.equal(errorOf('EndTxn', 3, { transactionalId: 't' }, except([Operation.write, 't'])), 53);
+    assert.equal(errorOf('AllocateProducerIds', 0, {}, except([Operation.clusterAction, 'kafka-cluster'])), 31);
+    const heartbeat = { groupId: 'g', subscribedTopicNames: ['a', 'b'] };
+    assert.equal(errorOf('ConsumerGroupHeartbeat', 0, heartbeat, except([Operation.describe, 'b'])), 29);
+  });
+
+  it('needs no right on a topic if a right on the cluster replaces it, or if the topic id is unknown', () => {
+    const topics = [{ name: 'new' }];
+    const create = named('CreateTopics');
+    assert.ok(checkRights(create, { topics }, 7, context(except([Operation.create, 'new']))).denied === undefined);
+    const neither = except([Operation.create, 'new'], [Operation.create, 'kafka-cluster']);
+    assert.ok(checkRights(create, { topics }, 7, context(neither)).request === undefined);
+    const byId = (topicId: string) => ({ groupId: 'g', topics: [{ name: '', topicId, partitions: [] }] });
+    const denied = context(except([Operation.read, 'known']));
+    assert.ok(checkRights(named('OffsetCommit'), byId(`${'A'.repeat(21)}Q`), 10, denied).request === undefined);
+    assert.ok(checkRights(named('OffsetCommit'), byId(`${'B'.repeat(21)}Q`), 10, denied).denied === undefined);
+  });
+
+  it('for configs needs the right on each topic and group, and on the cluster for brokers', () => {
+    const resources = [
+      { resourceType: 2, resourceName: 't' },
+      { resourceType: 4, resourceName: '1' },
+      { resourceType: 32, resourceName: 'g' },
+    ].map((resource) => ({ ...resource, configurationKeys: null }));
+    const right = Operation.describeConfigs;
+    const access = except([right, 't'], [right, 'kafka-cluster'], [right, 'g']);
+    const { denied } = checkRights(named('DescribeConfigs'), { resources }, 4, context(access));
+    const results = (denied as { results: { resourceName: string; errorCode: number }[] }).results;
+    assert.deepEqual(results.map(({ resourceName, errorCode }) => [resourceName, errorCode]).sort(), [
+      ['1', 31],
+      ['g', 30],
+      ['t', 29],
+    ]);
+  });
+});

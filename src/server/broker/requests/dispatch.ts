@@ -1,0 +1,399 @@
+/**
+ * Turns a request frame into a response: decodes the request, finds its handler, and encodes the result. Like Kafka, it closes
+ * the connection after a malformed request or an unsupported version. Only ApiVersions gets a response in that case, because
+ * clients use it to find a supported version.
+ */
+import { formatEndpoint } from '../../../common/base/endpoint.ts';
+import { messageOf } from '../../../common/base/errors.ts';
+import type { ReplyPart } from '../../../common/base/files/file-region.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { FRAME_PREFIX_BYTES } from '../../../common/network/frame-reader.ts';
+import { apiVersions } from '../../../common/protocol/apis/api-versions.ts';
+import { produce } from '../../../common/protocol/apis/produce.ts';
+import { joinParts } from '../../../common/protocol/codec.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import {
+  decodeRequestBody,
+  decodeRequestHeader,
+  decodeResponseFrame,
+  encodeRequestFrame,
+  encodeResponseFrame,
+  type RequestHeader,
+} from '../../../common/protocol/frames.ts';
+import { includesVersion } from '../../../common/protocol/versions.ts';
+import { type Access, FULL_ACCESS } from '../../../common/security/access.ts';
+import type { Connection, RequestHandler } from '../../connections/connection.ts';
+import type { Reply } from '../../connections/reply-queue.ts';
+import type { RequestAudit } from '../audit/request-audit.ts';
+import type { ClientQuotas, RequestUsage } from '../quotas/client-quotas.ts';
+import { throttleOnArrival, throttleResponse, throttleWrite } from '../quotas/throttle-response.ts';
+import { cancellationOf } from './cancellation.ts';
+import { checkRights, merge } from './check-rights.ts';
+import { errorResponse } from './error-response.ts';
+import { type CheckedRequest, CLOSE, type Handler, NO_REPLY, type Outcome, type RequestContext } from './handler.ts';
+import type { HandlerFailures } from './handler-failures.ts';
+import { type ListenerRoles, serves } from './listener-apis.ts';
+import { peerRoleOf } from './peer-role.ts';
+import { hasError, type RequestErrors } from './request-errors.ts';
+import type { ServingGate } from './serving-gate.ts';
+
+/** Forwards requests that only the active controller can handle. */
+export interface ControllerForwarder {
+  readonly isActiveController: boolean;
+  /** Neither frame has a size prefix. `client` sent the request. Resolves to undefined if no controller responded. */
+  forward(frame: Buffer, client: Connection): Promise<Buffer | 'close' | undefined>;
+}
+
+export interface DispatchDependencies {
+  readonly logger: Logger;
+  readonly failures: HandlerFailures;
+  /** Default: errors are not counted. */
+  readonly errors?: RequestErrors | undefined;
+}
+
+export interface RequestInterceptor {
+  /** False while it has nothing to decide. */
+  readonly isActive: boolean;
+  /**
+   * Decides about a request before its handler, by the name of its API: an error code is the response, `close` closes the
+   * connection, and undefined handles the request as usual.
+   */
+  intercept(name: string): Promise<ErrorCode | 'close' | undefined> | undefined;
+}
+
+export interface AccessControl {
+  accessOf(connection: Connection): Access;
+  /** Requests can name topics by id, but ACLs have names. */
+  topicName(id: Uuid): string | undefined;
+}
+
+export interface Authenticator {
+  /** Handles a message that has no request header. Undefined if the frame is a request. */
+  handleBareMessage(frame: Buffer, connection: Connection): Promise<Reply> | undefined;
+  hasExpired(connection: Connection): boolean;
+}
+
+export interface DispatchOptions {
+  readonly authenticator?: Authenticator;
+  /** Default: every listener serves every API. */
+  readonly rolesOf?: (listener: string) => ListenerRoles;
+  /** Default: every client may do everything. */
+  readonly accessControl?: AccessControl;
+  /** Default: changes are not recorded. */
+  readonly audit?: RequestAudit | undefined;
+  /** Default: clients have no quotas. */
+  readonly quotas?: ClientQuotas;
+  /** Only for tests of clients. */
+  readonly interceptor?: RequestInterceptor;
+  /** Default: this broker handles all requests. */
+  readonly controllerGateway?: ControllerForwarder;
+  /** Default: requests do not wait. */
+  readonly servingGate?: ServingGate;
+  /** Returns why the controller cannot change metadata now. Clients get this text as the error message. */
+  readonly controllerProblem?: () => string | undefined;
+}
+
+export function createDispatch(
+  handlers: readonly Handler[],
+  dependencies: DispatchDependencies,
+  options: DispatchOptions = {},
+): RequestHandler {
+  const dispatch = new Dispatch(handlers, dependencies, options);
+  return (frame, connection) => dispatch.handleFrame(frame, connection);
+}
+
+const NO_BYTES = Buffer.alloc(0);
+const MAX_CONTROLLER_CHANGES = 2;
+
+type Values = Readonly<Record<string, unknown>>;
+
+interface DecodedRequest {
+  readonly handler: Handler;
+  readonly header: RequestHeader;
+  readonly body: unknown;
+  /** Empty after the handler has released the request. */
+  frame: Buffer;
+  readonly connection: Connection;
+  readonly usage: RequestUsage | undefined;
+}
+
+class Dispatch {
+  readonly #handlersByKey: ReadonlyMap<number, Handler>;
+  readonly #dependencies: DispatchDependencies;
+  readonly #options: DispatchOptions;
+  readonly #isFlexible = (apiKey: number, apiVersion: number): boolean | undefined => {
+    const api = this.#handlersByKey.get(apiKey)?.api;
+    return api === undefined ? undefined : includesVersion(api.request.flexible, apiVersion);
+  };
+
+  constructor(handlers: readonly Handler[], dependencies: DispatchDependencies, options: DispatchOptions) {
+    this.#handlersByKey = new Map(handlers.map((handler) => [handler.api.key, handler]));
+    this.#dependencies = dependencies;
+    this.#options = options;
+  }
+
+  handleFrame(frame: Buffer, connection: Connection): Reply | Promise<Reply> {
+    const { authenticator, rolesOf } = this.#options;
+    const bareReply = connection.authenticated ? undefined : authenticator?.handleBareMessage(frame, connection);
+    if (bareReply !== undefined) return bareReply;
+    let request: DecodedRequest;
+    try {
+      const header = decodeRequestHeader(frame, this.#isFlexible);
+      const handler = this.#handlersByKey.get(header.apiKey);
+      if (handler === undefined) return this.#closeConnection(connection, `API key ${header.apiKey} is not supported`);
+      const { api } = handler;
+      if (rolesOf !== undefined && !serves(rolesOf(connection.listenerName), handler)) {
+        const role = handler.traits.interBroker === true ? 'controller' : 'broker';
+        return this.#closeConnection(connection, `${api.name} must be sent to a ${role} listener`);
+      }
+      if (!includesVersion(api.request.versions, header.apiVersion)) {
+        if (api.key === apiVersions.key) return unsupportedApiVersions(header);
+        return this.#closeConnection(connection, `${api.name} version ${header.apiVersion} is not supported`);
+      }
+      if (!connection.authenticated && handler.traits.beforeAuthentication !== true) {
+        return this.#closeConnection(connection, `${api.name} before authentication`);
+      }
+      if (handler.traits.beforeAuthentication !== true && authenticator?.hasExpired(connection) === true) {
+        return this.#closeConnection(connection, 'the client has not authenticated again in time');
+      }
+      const body = decodeRequestBody(api, header.apiVersion, frame, header.bodyAt);
+      request = { handler, header, body, frame, connection, usage: this.#usageOf(handler, header, connection) };
+    } catch (error) {
+      return this.#closeConnection(connection, `malformed request: ${messageOf(error)}`);
+    }
+    return this.#admits(request) ? this.#begin(request) : 'close';
+  }
+
+  #admits({ handler, body, connection, usage }: DecodedRequest): boolean {
+    if (connection.admitAs === undefined || !connection.authenticated) return true;
+    const role = peerRoleOf(handler, body, this.#options.accessControl?.accessOf(connection) ?? FULL_ACCESS);
+    if (role === 'node') usage?.exempt();
+    return role === 'unknown' || connection.admitAs(role);
+  }
+
+  #begin(request: DecodedRequest): Reply | Promise<Reply> {
+    const { interceptor, audit } = this.#options;
+    const { connection, usage, frame } = request;
+    const { api } = request.handler;
+    if (usage !== undefined) {
+      // As in Kafka, the time of requests without a response does not count.
+      if (expectsNoResponse(request)) usage.exempt();
+      throttleWrite(connection, usage, api.key, frame.length);
+    }
+    const intercepted = interceptor?.intercept(api.name);
+    const reply = intercepted === undefined ? this.#route(request) : this.#routeAfter(intercepted, request);
+    if (usage !== undefined) throttleOnArrival(connection, usage, usage.countTime());
+    return audit?.covers(api) === true ? audit.follow({ ...request, api }, reply) : reply;
+  }
+
+  /** Only clients have quotas: a throttled broker could be fenced. */
+  #usageOf({ traits }: Handler, { clientId }: RequestHeader, connection: Connection): RequestUsage | undefined {
+    if (traits.interBroker === true || !connection.authenticated) return undefined;
+    return this.#options.quotas?.usageOf(connection, clientId ?? '');
+  }
+
+  async #routeAfter(intercepted: Promise<ErrorCode | 'close' | undefined>, request: DecodedRequest): Promise<Reply> {
+    const outcome = await intercepted;
+    if (outcome === undefined) return this.#route(request);
+    const { handler, header, body } = request;
+    if (outcome === 'close' || expectsNoResponse(request)) return 'close';
+    return replyOf(handler.api, header, errorResponse(handler.api, header.apiVersion, body, outcome));
+  }
+
+  /** Waits until the broker serves clients if the API requires it. Then handles or forwards the request. */
+  #route(request: DecodedRequest): Reply | Promise<Reply> {
+    const { traits } = request.handler;
+    const { servingGate, controllerGateway, accessControl } = this.#options;
+    if (servingGate?.isOpen === false && traits.interBroker !== true && traits.skipsServingGate !== true) {
+      return servingGate.pass().then((isOpen) => (isOpen ? this.#route(request) : 'close'));
+    }
+    if (traits.forController !== true || traits.handlesLocally?.(request.body as never) === true)
+      return this.#handle(request);
+    // Without a gateway, the request comes from a node, which has checked it.
+    const check = controllerGateway === undefined ? undefined : traits.checkBeforeForwarding;
+    const checking = check?.(request.body as never, accessControl?.accessOf(request.connection) ?? FULL_ACCESS);
+    return checking === undefined ? this.#toController(request) : this.#toControllerAfter(checking, request);
+  }
+
+  /** The controller gets only those parts of the request that have passed the check. */
+  async #toControllerAfter(checking: Promise<CheckedRequest>, request: DecodedRequest): Promise<Reply> {
+    const { api } = request.handler;
+    const { header } = request;
+    try {
+      const { request: body, denied } = await checking;
+      if (denied === undefined) return await this.#toController(request);
+      if (body === undefined) return this.#encode(request, denied);
+      const frame = withoutSize(encodeRequestFrame(api, header.apiVersion, header, body as Values));
+      const reply = await this.#toController({ ...request, body, frame, usage: undefined });
+      if (typeof reply === 'string') return reply;
+      this.#countErrors(request, denied);
+      return this.#encodeCounted(
+        request,
+        merge(decodeResponseFrame(api, header.apiVersion, withoutSize(reply)).body, denied),
+      );
+    } catch (error) {
+      return this.#fail(request, error);
+    }
+  }
+
+  #toController(request: DecodedRequest): Reply | Promise<Reply> {
+    const { controllerGateway } = this.#options;
+    return controllerGateway === undefined
+      ? this.#handleAsController(request)
+      : this.#askController(request, controllerGateway, MAX_CONTROLLER_CHANGES);
+  }
+
+  /** If the controller resigns during the request, its successor gets it. Some clients do not retry after NOT_CONTROLLER. */
+  async #askController(request: DecodedRequest, gateway: ControllerForwarder, changesLeft: number): Promise<Reply> {
+    const response = gateway.isActiveController ? undefined : await gateway.forward(request.frame, request.connection);
+    // If no controller responds, the handler of this broker responds with NOT_CONTROLLER.
+    const hasController = response !== undefined || gateway.isActiveController;
+    const reply = response === undefined ? await this.#handleAsController(request) : this.#relay(request, response);
+    const mayHaveResigned = hasController && !gateway.isActiveController;
+    if (!mayHaveResigned || changesLeft === 0 || typeof reply === 'string') return reply;
+    const { api } = request.handler;
+    const { apiVersion } = request.header;
+    const { body } = decodeResponseFrame(api, apiVersion, withoutSize(reply));
+    return hasError(api, apiVersion, body, ErrorCode.NOT_CONTROLLER)
+      ? this.#askController(request, gateway, changesLeft - 1)
+      : reply;
+  }
+
+  /** Passes on the response of the controller, whose throttle time applies to the connection with this broker. */
+  #relay(request: DecodedRequest, response: Buffer | 'close'): Reply {
+    if (response === 'close') return response;
+    if (request.usage === undefined) return withSize(response);
+    const { handler, header } = request;
+    return this.#encodeCounted(request, decodeResponseFrame(handler.api, header.apiVersion, response).body);
+  }
+
+  #handle(request: DecodedRequest): Reply | Promise<Reply> {
+    const { handler, header, connection, usage } = request;
+    const { accessControl } = this.#options;
+    try {
+      const access = accessControl?.accessOf(connection) ?? FULL_ACCESS;
+      const isLimited = accessControl !== undefined && access !== FULL_ACCESS;
+      const checked = isLimited
+        ? checkRights(handler, request.body, header.apiVersion, { access, topicName: accessControl.topicName })
+        : { request: request.body, denied: undefined };
+      const cancellation = cancellationOf(connection);
+      const context: RequestContext = { header, connection, cancellation, access, usage, needsRequestUntil: undefined };
+      const outcome = checked.request === undefined ? NO_REPLY : handler.handle(checked.request, context);
+      if (handler.traits.releaseRequest !== undefined) recycle(request, context);
+      if (checked.denied !== undefined) return this.#addDenied(request, checked, outcome);
+      if (!(outcome instanceof Promise)) return this.#encode(request, outcome);
+      return outcome.then(
+        (settled) => this.#encode(request, settled),
+        (error: unknown) => this.#fail(request, error),
+      );
+    } catch (error) {
+      return this.#fail(request, error);
+    }
+  }
+
+  /** Adds the errors for those parts of the request that the client had no right for. */
+  async #addDenied(
+    request: DecodedRequest,
+    checked: CheckedRequest,
+    handling: Outcome<unknown> | Promise<Outcome<unknown>>,
+  ): Promise<Reply> {
+    try {
+      const outcome = await handling;
+      if (outcome === CLOSE || expectsNoResponse(request)) return 'close';
+      const isPartlyHandled = checked.request !== undefined && outcome !== NO_REPLY;
+      return this.#encode(request, isPartlyHandled ? merge(outcome as Values, checked.denied) : checked.denied);
+    } catch (error) {
+      return this.#fail(request, error);
+    }
+  }
+
+  #handleAsController(request: DecodedRequest): Reply | Promise<Reply> {
+    const { handler, header, body } = request;
+    // After a retriable error, clients would retry without ever showing the reason. Brokers should retry.
+    const reason = handler.traits.interBroker === true ? undefined : this.#options.controllerProblem?.();
+    if (reason === undefined || handler.traits.handlesLocally?.(request.body as never) === true)
+      return this.#handle(request);
+    const response = errorResponse(handler.api, header.apiVersion, body, ErrorCode.UNKNOWN_SERVER_ERROR, {
+      message: reason,
+    });
+    this.#countErrors(request, response);
+    return replyOf(handler.api, header, response);
+  }
+
+  #encode(request: DecodedRequest, outcome: Outcome<unknown>): Reply {
+    this.#countErrors(request, outcome);
+    return this.#encodeCounted(request, outcome);
+  }
+
+  #countErrors({ handler, header }: DecodedRequest, outcome: Outcome<unknown>): void {
+    this.#dependencies.errors?.countIn(handler.api, header.apiVersion, outcome);
+  }
+
+  /** For a response whose errors are counted already. Those of a forwarded request count at the controller. */
+  #encodeCounted(request: DecodedRequest, outcome: Outcome<unknown>): Reply {
+    try {
+      const { handler, header, connection, usage } = request;
+      return replyOf(handler.api, header, throttleResponse(connection, usage, outcome));
+    } catch (error) {
+      return this.#fail(request, error);
+    }
+  }
+
+  #fail({ handler, header, body }: DecodedRequest, error: unknown): Reply {
+    return this.#dependencies.failures.replyTo(handler.api, header, body, error);
+  }
+
+  #closeConnection(connection: Connection, reason: string): Reply {
+    this.#dependencies.logger.warn('Connection closed because of an invalid request', {
+      peer: formatEndpoint({ host: connection.remoteAddress, port: connection.remotePort }),
+      listener: connection.listenerName,
+      reason,
+    });
+    return 'close';
+  }
+}
+
+/** After a failure it is unknown who still uses the frame, so the garbage collector gets it. */
+function recycle(request: DecodedRequest, { needsRequestUntil }: RequestContext): void {
+  const release = (): void => {
+    const { handler, body, frame, connection, usage } = request;
+    handler.traits.releaseRequest?.(body as never);
+    request.frame = NO_BYTES;
+    // The free memory lets other connections continue, whose work is not that of this request.
+    usage?.endWork();
+    connection.recycle(frame);
+  };
+  if (needsRequestUntil === undefined) release();
+  else needsRequestUntil.then(release).catch(() => undefined);
+}
+
+/** Such a client notices a failure only if the connection closes. */
+function expectsNoResponse({ handler, body }: DecodedRequest): boolean {
+  return handler.api.key === produce.key && (body as { readonly acks: number }).acks === 0;
+}
+
+function withSize(response: Buffer): readonly ReplyPart[] {
+  const size = Buffer.allocUnsafe(FRAME_PREFIX_BYTES);
+  size.writeInt32BE(response.length);
+  return [size, response];
+}
+
+function withoutSize(parts: readonly ReplyPart[]): Buffer {
+  return joinParts(parts).subarray(FRAME_PREFIX_BYTES);
+}
+
+function replyOf(api: Handler['api'], header: RequestHeader, outcome: Outcome<unknown>): Reply {
+  if (outcome === NO_REPLY) return 'none';
+  if (outcome === CLOSE) return 'close';
+  return encodeResponseFrame(api, header.apiVersion, header.correlationId, outcome as Record<string, unknown>);
+}
+
+/** Every client can read version 0. It contains only the supported versions of ApiVersions (KIP-511). */
+function unsupportedApiVersions(header: RequestHeader): readonly ReplyPart[] {
+  const { from, to } = apiVersions.request.versions;
+  return encodeResponseFrame(apiVersions, 0, header.correlationId, {
+    errorCode: ErrorCode.UNSUPPORTED_VERSION,
+    apiKeys: [{ apiKey: apiVersions.key, minVersion: from, maxVersion: to }],
+  });
+}

@@ -1,0 +1,38 @@
+/** CreateTopics (19), versions 2-7. The controller handles it. */
+
+import { type CreateTopicsResponse, createTopics } from '../../../../common/protocol/apis/create-topics.ts';
+import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import { CLUSTER_NAME, ResourceType } from '../../../../common/security/acl-types.ts';
+import { Operation } from '../../../../common/security/operations.ts';
+import { needsClusterRight } from '../../../config/topic-policy.ts';
+import { withMutationQuota } from '../../quotas/partition-changes.ts';
+import type { BrokerServices } from '../../services.ts';
+import { handler } from '../handler.ts';
+import { onTopics } from '../rights.ts';
+
+export const handleCreateTopics = (services: BrokerServices) =>
+  handler(
+    createTopics,
+    [onTopics(Operation.create, 'topics', 'name', { orOnCluster: Operation.create })],
+    async (request, context): Promise<CreateTopicsResponse> => {
+      const { access } = context;
+      const attaches = request.topics.some(({ configs }) => configs.some(({ name }) => needsClusterRight(name)));
+      const mayAttach = attaches && access.allows(Operation.alter, ResourceType.cluster, CLUSTER_NAME);
+      const response = await withMutationQuota(context, createTopics.since.quotaError, (quota) =>
+        services.controller.createTopics(request, quota, { mayAttach }),
+      );
+      const topics = response.topics.map((topic) =>
+        access.has(Operation.describeConfigs, ResourceType.topic, topic.name) ? topic : withoutConfigs(topic),
+      );
+      return { ...response, topics };
+    },
+    { forController: true },
+  );
+
+/** For clients that may create a topic, but not see its configs. */
+function withoutConfigs(topic: CreateTopicsResponse['topics'][number]): typeof topic {
+  const { errorCode, errorMessage, name, topicId } = topic;
+  if (errorCode !== ErrorCode.NONE) return topic;
+  const topicConfigErrorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+  return { errorCode, errorMessage, name, topicId, configs: [], topicConfigErrorCode };
+}

@@ -1,0 +1,629 @@
+/**
+ * Produce (0), versions 3-13. Every partition gets its records when the request arrives, so pipelined requests keep their
+ * order. Only the response waits: for the write, the disk and other replicas. The first records of a transaction are an
+ * exception, because the transaction coordinator is asked before. So are records whose schema the broker must look up, batches
+ * that a thread validates or compresses, and large requests for a disk whose backlog is full.
+ * A connection that adds to the backlog of a saturated disk is paused.
+ */
+import type { ReplyRange } from '../../../../common/base/files/file-region.ts';
+import { type ProduceRequest, type ProduceResponse, produce } from '../../../../common/protocol/apis/produce.ts';
+import { decoderFor, encodeRange } from '../../../../common/protocol/codec.ts';
+import { type ErrorCode as Code, ErrorCode, errorMessage } from '../../../../common/protocol/error-codes.ts';
+import type { Reader } from '../../../../common/protocol/reader.ts';
+import * as batch from '../../../../common/records/batch.ts';
+import { FULL_ACCESS } from '../../../../common/security/access.ts';
+import { ResourceType } from '../../../../common/security/acl-types.ts';
+import { Operation } from '../../../../common/security/operations.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../../../config/remote-log-topic.ts';
+import type { Connection } from '../../../connections/connection.ts';
+import type { Reply, ReplySlot } from '../../../connections/reply-queue.ts';
+import type { DemandedWrite } from '../../../registry/validation/topic-schemas.ts';
+import { Acknowledgements, type AppendResult, type SettledListener } from '../../../replication/acknowledgements.ts';
+import type { ServedPartition } from '../../../replication/served-partition.ts';
+import type { AppendRefused } from '../../../storage/log/log.ts';
+import { BatchPreparer, type PreparedBatches } from '../../../storage/record-work/batch-preparer.ts';
+import { type CostlyBatch, isSurelyQuick } from '../../../storage/record-work/record-cost.ts';
+import { Deadlines } from '../../../system/scheduling/deadlines.ts';
+import { areMetadataRecords } from '../../../tier/catalog/check-records.ts';
+import { producerRefusal } from '../../admission/producer-refusal.ts';
+import { beginWait, WAITING_REQUEST_BYTES } from '../../admission/waiting-memory.ts';
+import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
+import { throttleOnResponse } from '../../quotas/throttle-response.ts';
+import type { BrokerServices } from '../../services.ts';
+import type { ClientProtocol, TransactionalWrite, Verification } from '../../transactions/transaction-verifier.ts';
+import { appendInOrder, hasWaitingAppend } from '../append-order.ts';
+import { EarlyBatches } from '../early-batches.ts';
+import {
+  CLOSE,
+  handler,
+  type InPlaceRequest,
+  NO_REPLY,
+  type Outcome,
+  type RequestContext,
+  type RequestHeader,
+} from '../handler.ts';
+import { LeaderHints } from '../leader-hints.ts';
+import { onTopics, onTransactionalId } from '../rights.ts';
+
+type Mutable<Type> = { -readonly [Key in keyof Type]: Type[Key] };
+type TopicData = ProduceRequest['topicData'][number];
+type PartitionData = TopicData['partitionData'][number];
+type TopicResponse = ProduceResponse['responses'][number];
+/** Mutable, because the write or a wait for replicas or the disk can still fail. */
+type PartitionResponse = Mutable<TopicResponse['partitionResponses'][number]> & AppendResult & { index: number };
+type PendingTopicResponse = Omit<TopicResponse, 'name' | 'partitionResponses'> & {
+  readonly name: string;
+  readonly partitionResponses: PartitionResponse[];
+};
+type PartitionWrite = TransactionalWrite & { readonly data: PartitionData };
+type ProduceOutcome = Outcome<ProduceResponse>;
+/** A partition has no entry if there is neither a transaction nor a refusal. */
+type Verifications = ReadonlyMap<PartitionData, Verification>;
+type Target = ServedPartition | Code;
+
+/** What is known about a request before its appends. */
+interface Checks {
+  /** For each of its partitions, in order. Valid only in the turn of the look-up. */
+  readonly targets: readonly Target[] | undefined;
+  readonly verifications: Verifications | undefined;
+  readonly prepared: PreparedBatches | undefined;
+}
+
+/** Kafka's admin client id, which may write to internal topics. */
+const ADMIN_CLIENT_ID = '__admin_client';
+/** A smaller request never waits for room: its connection pauses afterwards, which limits the memory well enough. */
+const MIN_WAITING_BYTES = 16 * 1024;
+const WAITING_PARTITION_BYTES = 400;
+const MAX_KAFKAJS_VERSION = 7;
+const NO_ERRORS = [] as const;
+const NO_LEADER = {};
+
+export const handleProduce = (services: BrokerServices) => {
+  const deadlines = new Deadlines(services.clock);
+  const early = new EarlyBatches(services.clock, () => services.quorum.image().brokers.size > 1, services.logger);
+  const preparer = new BatchPreparer(services.clock);
+  const handle = (request: ProduceRequest, context: RequestContext): ProduceOutcome | Promise<ProduceOutcome> => {
+    const targets =
+      request.transactionalId === null
+        ? immediateTargets(services, request, context.connection, context.header)
+        : undefined;
+    let prepared: PreparedBatches | undefined;
+    const append = (verifications?: Verifications): ProduceOutcome | Promise<ProduceOutcome> => {
+      const produced = new Produced(services, early, request, context.header, context.connection, {
+        targets,
+        verifications,
+        prepared,
+      });
+      prepared = undefined;
+      const settled = produced.pending.settled(deadlines, request.timeoutMs);
+      if (settled === undefined) return produced.response();
+      produced.beginWait();
+      return settled.then(() => {
+        produced.endWait();
+        return produced.response();
+      });
+    };
+    if (targets !== undefined) return append();
+    // This comes last, so that recompressed batches wait for nothing else.
+    const prepare = (verifications: Verifications): Verifications | Promise<Verifications> =>
+      andThen(
+        prepareBatches(
+          services,
+          preparer,
+          costlyBatchesOf(services, request, context.header.apiVersion, verifications),
+          context,
+        ),
+        (batches) => {
+          prepared = batches;
+          return verifications;
+        },
+      );
+    return appendInOrder<Verifications, ProduceOutcome>(context.connection.state, {
+      verify: () =>
+        andThen(untilRoom(services, request, context), () => andThen(verify(services, request, context), prepare)),
+      append,
+      onDelayed: (appended) => {
+        context.needsRequestUntil = appended;
+      },
+    });
+  };
+  const inPlace = (body: Reader, header: InPlaceRequest): void => {
+    const request = decoderFor(produce.request, header.apiVersion)(body) as ProduceRequest;
+    if (!mayWriteAll(services, request, header)) return;
+    // A request that may have to wait needs its records until then.
+    const targets = immediateTargets(services, request, header.connection, header);
+    if (targets === undefined) return;
+    let verifications: Verifications | undefined;
+    if (request.transactionalId !== null) {
+      verifications = verifyOpenTransaction(services, request, header.apiVersion);
+      if (verifications === undefined) return;
+    }
+    const slot = header.accept();
+    const produced = new Produced(services, early, request, header, header.connection, {
+      targets,
+      verifications,
+      prepared: undefined,
+    });
+    produced.answer(slot, deadlines, request.timeoutMs, header);
+  };
+  const rights = [
+    onTransactionalId(Operation.write, {
+      appliesTo: (request) => hasTransaction(request as unknown as ProduceRequest),
+    }),
+    onTopics(Operation.write, 'topicData'),
+  ];
+  return handler(produce, rights, handle, { releaseRequest, inPlace });
+};
+
+/** The partitions of a request, if nothing but a transaction must be verified before the append, and no earlier request waits. */
+function immediateTargets(
+  services: BrokerServices,
+  request: ProduceRequest,
+  { state }: Connection,
+  { apiVersion }: RequestHeader,
+): Target[] | undefined {
+  if (hasWaitingAppend(state)) return undefined;
+  const targets: Target[] = new Array(request.topicData.length);
+  let count = 0;
+  let hasRoom = true;
+  let costlyBatches: CostlyBatch[] | undefined;
+  for (const topic of request.topicData) {
+    if (services.topicSchemas.demandOf(nameOf(services, topic, apiVersion)) !== null) return undefined;
+    for (const { index, records } of topic.partitionData) {
+      const target = findPartition(services, topic, index, apiVersion);
+      targets[count++] = target;
+      if (typeof target === 'number') continue;
+      hasRoom &&= target.pressure.hasRoom;
+      const costly = records === null ? undefined : target.costOf(records);
+      if (costly === undefined) continue;
+      costlyBatches ??= [];
+      costlyBatches.push(costly);
+    }
+  }
+  if (costlyBatches !== undefined && !isSurelyQuick(costlyBatches)) return undefined;
+  return hasRoom || recordBytesOf(request) < MIN_WAITING_BYTES ? targets : undefined;
+}
+
+/** The batches whose records need work, without those that are refused already. Undefined if there are none. */
+function costlyBatchesOf(
+  services: BrokerServices,
+  request: ProduceRequest,
+  version: number,
+  verifications: Verifications,
+): CostlyBatch[] | undefined {
+  let batches: CostlyBatch[] | undefined;
+  for (const topic of request.topicData) {
+    for (const data of topic.partitionData) {
+      const target = findPartition(services, topic, data.index, version);
+      const costly = typeof target === 'number' || data.records === null ? undefined : target.costOf(data.records);
+      if (costly === undefined || 'errorCode' in (verifications.get(data) ?? {})) continue;
+      batches ??= [];
+      batches.push(costly);
+    }
+  }
+  return batches;
+}
+
+function prepareBatches(
+  services: BrokerServices,
+  preparer: BatchPreparer,
+  batches: readonly CostlyBatch[] | undefined,
+  { header, connection, usage }: RequestContext,
+): PreparedBatches | Promise<PreparedBatches> | undefined {
+  if (batches === undefined) return undefined;
+  const prepared = preparer.prepare(batches, {
+    produceVersion: header.apiVersion,
+    onLaterWork: (workMs) => usage?.countLaterWork(workMs),
+  });
+  // Otherwise the next requests of this client would fill the memory that all connections share.
+  if (prepared instanceof Promise) pauseUntilAppended(services, connection, prepared);
+  return prepared;
+}
+
+function recordBytesOf({ topicData }: ProduceRequest): number {
+  let bytes = 0;
+  for (const { partitionData } of topicData) for (const { records } of partitionData) bytes += records?.length ?? 0;
+  return bytes;
+}
+
+/** A partition whose disk the request must wait for. */
+function findWithoutRoom(
+  services: BrokerServices,
+  request: ProduceRequest,
+  version: number,
+): ServedPartition | undefined {
+  if (recordBytesOf(request) < MIN_WAITING_BYTES) return undefined;
+  for (const topic of request.topicData) {
+    for (const { index } of topic.partitionData) {
+      const target = findPartition(services, topic, index, version);
+      if (typeof target !== 'number' && !target.pressure.hasRoom) return target;
+    }
+  }
+  return undefined;
+}
+
+function untilRoom(
+  services: BrokerServices,
+  request: ProduceRequest,
+  { header, connection }: RequestContext,
+): Promise<void> | undefined {
+  const room = findWithoutRoom(services, request, header.apiVersion)?.pressure.untilRoom(recordBytesOf(request));
+  if (room !== undefined) pauseUntilAppended(services, connection, room);
+  return room;
+}
+
+/** The pause lasts until after the append, or the connection would read one more request each time. */
+function pauseUntilAppended({ clock }: BrokerServices, connection: Connection, wait: Promise<unknown>): void {
+  const afterTurn = () => new Promise<void>((end) => clock.afterTurn(end));
+  connection.pauseUntil?.(wait.then(afterTurn, afterTurn));
+}
+
+function releaseRequest({ topicData }: ProduceRequest): void {
+  for (const { partitionData } of topicData) {
+    for (const data of partitionData) (data as Mutable<PartitionData>).records = null;
+  }
+}
+
+function mayWriteAll(
+  services: BrokerServices,
+  request: ProduceRequest,
+  { access, apiVersion }: InPlaceRequest,
+): boolean {
+  if (access === FULL_ACCESS) return true;
+  for (const topic of request.topicData) {
+    if (!access.has(Operation.write, ResourceType.topic, nameOf(services, topic, apiVersion))) return false;
+  }
+  const { transactionalId } = request;
+  if (transactionalId === null) return !hasTransaction(request);
+  return access.has(Operation.write, ResourceType.transactionalId, transactionalId);
+}
+
+function nameOf({ topics }: BrokerServices, topic: TopicData, version: number): string {
+  return version < produce.since.topicIds ? topic.name : (topics.topicName(topic.topicId) ?? '');
+}
+
+/** The error of a transaction has precedence, because it may tell the producer that it is fenced. */
+function verify(
+  services: BrokerServices,
+  request: ProduceRequest,
+  context: RequestContext,
+): Verifications | Promise<Verifications> {
+  return andThen(verifySchemas(services, request, context), (refusals) => {
+    if (request.transactionalId === null) return refusals;
+    return andThen(verifyTransaction(services, request, context), (verified) => {
+      if (refusals.size === 0) return verified;
+      const failures = [...verified].filter(([, each]) => each !== undefined && 'errorCode' in each);
+      return new Map([...verified, ...refusals, ...failures]);
+    });
+  });
+}
+
+function andThen<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}
+
+function verifySchemas(
+  services: BrokerServices,
+  request: ProduceRequest,
+  { header: { apiVersion } }: RequestContext,
+): Verifications | Promise<Verifications> {
+  const refusals = new Map<PartitionData, Verification>();
+  const writes: (DemandedWrite & { readonly data: PartitionData })[] = [];
+  for (const topic of request.topicData) {
+    const demand = services.topicSchemas.demandOf(nameOf(services, topic, apiVersion));
+    for (const data of topic.partitionData) {
+      const target = findPartition(services, topic, data.index, apiVersion);
+      // The partition may arrive while the request waits, and its records would be unchecked.
+      if (typeof target === 'number') refusals.set(data, appendFailure(target));
+      else if (demand !== null && data.records !== null) writes.push({ data, target, demand, records: data.records });
+    }
+  }
+  if (writes.length === 0) return refusals;
+  return andThen(services.topicSchemas.check(writes), (all) => {
+    for (const [at, refusal] of all.entries()) if (refusal !== undefined) refusals.set(writes[at]!.data, refusal);
+    return refusals;
+  });
+}
+
+function verifyTransaction(
+  services: BrokerServices,
+  request: ProduceRequest,
+  { header: { apiVersion } }: RequestContext,
+): Verifications | Promise<Verifications> {
+  const writes = transactionalWritesOf(services, request, apiVersion);
+  const verifications = services.transactionVerifier.verify(request.transactionalId!, writes, protocolOf(apiVersion));
+  return andThen(verifications, (all) => byPartition(writes, all));
+}
+
+/** Undefined unless the transaction has records in all partitions of the request already. */
+function verifyOpenTransaction(
+  services: BrokerServices,
+  request: ProduceRequest,
+  apiVersion: number,
+): Verifications | undefined {
+  const writes = transactionalWritesOf(services, request, apiVersion);
+  const verifications = services.transactionVerifier.verifyOpen(writes, protocolOf(apiVersion));
+  return verifications && byPartition(writes, verifications);
+}
+
+function protocolOf(version: number): ClientProtocol {
+  return {
+    addsPartitions: version >= produce.since.addsPartitions,
+    knowsAbortable: version >= produce.since.abortable,
+  };
+}
+
+function byPartition(writes: readonly PartitionWrite[], verifications: readonly Verification[]): Verifications {
+  return new Map(writes.map(({ data }, at) => [data, verifications[at]]));
+}
+
+function transactionalWritesOf(
+  services: BrokerServices,
+  request: ProduceRequest,
+  apiVersion: number,
+): PartitionWrite[] {
+  const writes: PartitionWrite[] = [];
+  for (const topic of request.topicData) {
+    for (const data of topic.partitionData) {
+      const { index, records } = data;
+      const target = findPartition(services, topic, index, apiVersion);
+      if (records === null || typeof target === 'number' || !isTransactional(records)) continue;
+      writes.push({
+        data,
+        target,
+        records,
+        producerId: batch.producerId(records, 0),
+        producerEpoch: batch.producerEpoch(records, 0),
+        baseSequence: batch.baseSequence(records, 0),
+      });
+    }
+  }
+  return writes;
+}
+
+function findPartition({ replicas }: BrokerServices, topic: TopicData, index: number, version: number): Target {
+  return version < produce.since.topicIds ? replicas.find(topic.name, index) : replicas.findById(topic.topicId, index);
+}
+
+/** A request whose records have their offsets. It keeps no record bytes. */
+class Produced implements SettledListener {
+  readonly pending: Acknowledgements;
+  #slot: ReplySlot | undefined;
+  /** The response if nothing fails later. */
+  #expected: Reply | ReplyRange = 'none';
+  #errors: InPlaceRequest['errors'];
+  #usage: InPlaceRequest['usage'];
+  #hasErrors = false;
+  #waitingBytes = WAITING_REQUEST_BYTES;
+  #resume: (() => void) | undefined;
+  readonly #responses: PendingTopicResponse[];
+  readonly #services: BrokerServices;
+  readonly #connection: Connection;
+  readonly #acks: number;
+  readonly #version: number;
+  readonly #correlationId: number;
+
+  constructor(
+    services: BrokerServices,
+    early: EarlyBatches,
+    request: ProduceRequest,
+    header: RequestHeader,
+    connection: Connection,
+    checks: Checks,
+  ) {
+    const { acks, topicData } = request;
+    this.pending = new Acknowledgements(acks);
+    this.#services = services;
+    this.#connection = connection;
+    this.#acks = acks;
+    this.#version = header.apiVersion;
+    this.#correlationId = header.correlationId;
+    this.#responses = new Array(topicData.length);
+    const requestError = checkRequest(request);
+    let targetAt = 0;
+    for (let topicAt = 0; topicAt < topicData.length; topicAt++) {
+      const topic = topicData[topicAt]!;
+      const { partitionData, topicId } = topic;
+      const topicKey = this.#version < produce.since.topicIds ? topic.name : topicId;
+      const partitionResponses: PartitionResponse[] = new Array(partitionData.length);
+      this.#waitingBytes += (1 + partitionData.length) * WAITING_PARTITION_BYTES + topic.name.length;
+      this.#responses[topicAt] = { name: nameOf(services, topic, this.#version), topicId, partitionResponses };
+      for (let at = 0; at < partitionData.length; at++) {
+        const data = partitionData[at]!;
+        let found =
+          requestError ?? checks.targets?.[targetAt++] ?? findPartition(services, topic, data.index, this.#version);
+        const isNewProducer = typeof found !== 'number' && addsProducer(found, data.records);
+        if (typeof found !== 'number' && isNewProducer) {
+          const isOldUnnamed =
+            this.#version <= MAX_KAFKAJS_VERSION && connection.state.get(CLIENT_SOFTWARE) === undefined;
+          if (early.wouldOvertake(topicKey, found, data.records, isOldUnnamed))
+            found = ErrorCode.NOT_LEADER_OR_FOLLOWER;
+        }
+        const response = this.#appendTo(found, data, header, checks, isNewProducer);
+        partitionResponses[at] = response;
+        if (response.errorCode === ErrorCode.NONE) continue;
+        // Whatever keeps the partition from being found, such as a log that cannot be created yet, can end at any moment.
+        const errorCode = typeof found === 'number' ? ErrorCode.NOT_LEADER_OR_FOLLOWER : response.errorCode;
+        early.recordRefusal(topicKey, data.index, data.records, errorCode);
+      }
+    }
+  }
+
+  #appendTo(
+    found: Target,
+    data: PartitionData,
+    { clientId }: RequestHeader,
+    checks: Checks,
+    isNewProducer: boolean,
+  ): PartitionResponse {
+    const { index, records } = data;
+    const verification = checks.verifications?.get(data);
+    const response = emptyResponse(index);
+    const acks = this.#acks;
+    if (typeof found === 'number') return refuse(response, appendFailure(found));
+    if (acks < -1 || acks > 1) return refuse(response, appendFailure(ErrorCode.INVALID_REQUIRED_ACKS));
+    if (found.policy.isInternal && clientId !== ADMIN_CLIENT_ID) {
+      return refuse(response, appendFailure(ErrorCode.INVALID_TOPIC_EXCEPTION));
+    }
+    if (records === null) return refuse(response, appendFailure(ErrorCode.INVALID_RECORD));
+    if (found.topic === REMOTE_LOG_METADATA_TOPIC && !areMetadataRecords(records)) {
+      return refuse(response, appendFailure(ErrorCode.INVALID_RECORD));
+    }
+    if (verification !== undefined && 'errorCode' in verification) return refuse(response, verification);
+    if (verification === undefined && isNewProducer) {
+      const refusal = producerRefusal(
+        this.#services.stateLimits.producers,
+        found,
+        batch.producerId(records, 0),
+        records,
+      );
+      if (refusal !== undefined) return refuse(response, refusal);
+    }
+    const outcome = found.append(
+      records,
+      { origin: 'client', produceVersion: this.#version, verification, prepared: checks.prepared?.get(records) },
+      acks,
+    );
+    if (!outcome.ok) {
+      if (LOG_ERRORS.has(outcome.errorCode) && isSingleBatch(records)) response.logStartOffset = found.startOffset;
+      return refuse(response, outcome);
+    }
+    response.baseOffset = outcome.firstOffset;
+    response.logAppendTimeMs = outcome.appendTimeMs;
+    response.logStartOffset = outcome.startOffset;
+    this.pending.add(found, outcome, response);
+    const pause = found.pressure.backpressure();
+    if (pause !== undefined) this.#connection.pauseUntil?.(pause);
+    return response;
+  }
+
+  /** Encodes the response at once, so that those of one read lie side by side, in whatever order they are settled. */
+  answer(slot: ReplySlot, deadlines: Deadlines, timeoutMs: number, { errors, usage }: InPlaceRequest): void {
+    // As in Kafka, the time of requests without a response does not count.
+    if (this.#acks === 0) usage?.exempt();
+    else this.#usage = usage;
+    this.#slot = slot;
+    this.#errors = errors;
+    this.#expected = this.#encode();
+    if (this.pending.isSettled) this.#send(this.#expected);
+    else {
+      this.beginWait();
+      this.pending.whenSettled(this, deadlines, timeoutMs);
+    }
+  }
+
+  beginWait(): void {
+    this.#resume = beginWait(this.#services.stateLimits.waitingRequests, this.#connection, this.#waitingBytes);
+  }
+
+  endWait(): void {
+    this.#services.stateLimits.waitingRequests.release(this.#waitingBytes);
+    this.#resume?.();
+  }
+
+  onSettled(): void {
+    this.endWait();
+    this.#send(this.pending.hasFailed ? this.#encode() : this.#expected);
+  }
+
+  #send(reply: Reply | ReplyRange): void {
+    if (this.#hasErrors) this.#errors?.countIn(produce, this.#version, { responses: this.#responses });
+    const throttleTimeMs = this.#usage === undefined ? 0 : throttleOnResponse(this.#connection, this.#usage);
+    this.#slot!.answer(throttleTimeMs === 0 ? reply : this.#encode(throttleTimeMs));
+  }
+
+  #encode(throttleTimeMs = 0): Reply | ReplyRange {
+    const outcome = this.response();
+    if (typeof outcome === 'symbol') return outcome === CLOSE ? 'close' : 'none';
+    const response = throttleTimeMs === 0 ? outcome : { ...outcome, throttleTimeMs };
+    return encodeRange(produce.response, this.#version, this.#correlationId, response);
+  }
+
+  response(): ProduceOutcome {
+    const responses = this.#responses;
+    let hints: LeaderHints | undefined;
+    for (const { name, partitionResponses } of responses) {
+      for (const response of partitionResponses) {
+        if (response.errorCode === ErrorCode.NONE) continue;
+        if (this.#acks === 0) return CLOSE;
+        this.#hasErrors = true;
+        response.errorMessage ??= errorMessage(response.errorCode as Code);
+        if (response.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) continue;
+        hints ??= new LeaderHints(this.#services.quorum.image(), this.#connection.listenerName);
+        response.currentLeader = hints.leaderOf(name, response.index) ?? NO_LEADER;
+      }
+    }
+    if (this.#acks === 0) return NO_REPLY;
+    return hints === undefined ? { responses } : { responses, nodeEndpoints: hints.endpoints() };
+  }
+}
+
+/** Returns an error that applies to all partitions of the request. */
+function checkRequest(request: ProduceRequest): Code | undefined {
+  if (request.transactionalId !== null) return undefined;
+  // A transaction without a transactional id could never end, and would block `read_committed` consumers forever.
+  return hasTransaction(request) ? ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED : undefined;
+}
+
+function hasTransaction({ topicData }: ProduceRequest): boolean {
+  for (const { partitionData } of topicData) {
+    for (const { records } of partitionData) if (isTransactional(records)) return true;
+  }
+  return false;
+}
+
+function isTransactional(records: Buffer | null): boolean {
+  if (records === null || records.length < batch.BATCH_HEADER_BYTES) return false;
+  return batch.magic(records, 0) === batch.MAGIC_V2 && batch.isTransactional(batch.attributes(records, 0));
+}
+
+function addsProducer(target: ServedPartition, records: Buffer | null): boolean {
+  if (records === null || records.length < batch.BATCH_HEADER_BYTES) return false;
+  const producerId = batch.producerId(records, 0);
+  return producerId !== batch.NO_PRODUCER_ID && target.wouldAddProducer(producerId);
+}
+
+function appendFailure(errorCode: Code): AppendRefused {
+  return { ok: false, errorCode, message: errorMessage(errorCode) };
+}
+
+function emptyResponse(index: number): PartitionResponse {
+  return {
+    index,
+    errorCode: ErrorCode.NONE,
+    baseOffset: -1,
+    logAppendTimeMs: -1,
+    logStartOffset: -1,
+    recordErrors: NO_ERRORS,
+    currentLeader: NO_LEADER,
+  };
+}
+
+function refuse(
+  response: PartitionResponse,
+  { errorCode, message, recordErrors = [] }: AppendRefused,
+): PartitionResponse {
+  response.errorCode = errorCode;
+  response.errorMessage = message;
+  response.recordErrors = recordErrors.map((error) => ({
+    batchIndex: error.index,
+    batchIndexErrorMessage: error.message,
+  }));
+  return response;
+}
+
+/** With these errors, Kafka returns the log start offset. They occur when it appends to the log. */
+const LOG_ERRORS: ReadonlySet<Code> = new Set([
+  ErrorCode.INVALID_RECORD,
+  ErrorCode.INVALID_TIMESTAMP,
+  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  ErrorCode.INVALID_PRODUCER_EPOCH,
+  ErrorCode.INVALID_TXN_STATE,
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+]);
+
+/** Kafka rejects anything but a single v2 batch before it looks at the log. */
+function isSingleBatch(records: Buffer | null): boolean {
+  if (records === null || records.length < batch.BATCH_HEADER_BYTES) return false;
+  return batch.magic(records, 0) === batch.MAGIC_V2 && batch.batchBytes(records, 0) === records.length;
+}

@@ -1,0 +1,24 @@
+/** SluiceHoldCommits (21340), version 0: lets the commits of transactions wait for the cut of a backup. */
+import { HoldStep, sluiceHoldCommits } from '../../../../common/protocol/apis/sluice-hold-commits.ts';
+import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import { Operation } from '../../../../common/security/operations.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../../config/system-topics.ts';
+import type { BrokerServices } from '../../services.ts';
+import { handler } from '../handler.ts';
+import { onCluster } from '../rights.ts';
+
+export const handleSluiceHoldCommits = ({ transactions, quorum }: BrokerServices) =>
+  handler(
+    sluiceHoldCommits,
+    [onCluster(Operation.alter)],
+    ({ holdId, step }) => {
+      const { holds } = transactions;
+      if (step === HoldStep.begin) holds.begin(holdId);
+      const isHeld = holds.isHeldBy(holdId);
+      const settled = isHeld ? transactions.settledPartitions() : [];
+      if (isHeld && step === HoldStep.end) holds.end();
+      const partitionCount = quorum.image().topics.byName.get(TRANSACTION_STATE_TOPIC)?.partitions.length ?? 0;
+      return { errorCode: ErrorCode.NONE, isHeld, partitionCount, settled };
+    },
+    { onlyForSluice: true },
+  );

@@ -1,0 +1,153 @@
+/** SluiceJobs (21346), version 0: the jobs and schedules of one partition of a queue. A response shows only what is committed. */
+import { withTimeout } from '../../../../common/base/scheduling/waiting.ts';
+import { MAX_JOB_WAIT_MS, MAX_JOBS_PER_REQUEST } from '../../../../common/protocol/apis/job-limits.ts';
+import { JobAction, type SluiceJobsRequest, sluiceJobs } from '../../../../common/protocol/apis/sluice-jobs.ts';
+import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import type { Encodable } from '../../../../common/protocol/schema.ts';
+import { ResourceType } from '../../../../common/security/acl-types.ts';
+import { Operation } from '../../../../common/security/operations.ts';
+import type { JobLedger } from '../../../queues/jobs/job-ledger.ts';
+import { JobQueries } from '../../../queues/jobs/job-queries.ts';
+import { WAITING_REQUEST_BYTES } from '../../admission/waiting-memory.ts';
+import { throttleOnArrival } from '../../quotas/throttle-response.ts';
+import { scheduleOwnerOf } from '../../schedule-users.ts';
+import type { BrokerServices } from '../../services.ts';
+import { handler, type RequestContext } from '../handler.ts';
+import { findLedger, readFailure } from '../job-requests.ts';
+import { serveQueueOffsets } from '../queue-offsets.ts';
+import { onCluster, type Right } from '../rights.ts';
+
+type Result = Partial<Encodable<typeof sluiceJobs.response>>;
+
+interface Call {
+  readonly services: BrokerServices;
+  readonly request: SluiceJobsRequest;
+  readonly context: RequestContext;
+  readonly ledger: JobLedger;
+  readonly queries: JobQueries;
+}
+
+const READS: unknown[] = [JobAction.get, JobAction.list, JobAction.wait, JobAction.schedules, JobAction.rewind];
+const WRITES: unknown[] = [JobAction.cancel, JobAction.schedule, JobAction.unschedule];
+const OF_OFFSETS: unknown[] = [JobAction.summary, JobAction.reset, JobAction.forget];
+const ON_TOPIC = { resourceType: ResourceType.topic, name: 'topic' };
+const RIGHTS: Right[] = [
+  { operation: Operation.read, ...ON_TOPIC, appliesTo: ({ action }) => READS.includes(action) },
+  { operation: Operation.write, ...ON_TOPIC, appliesTo: ({ action }) => WRITES.includes(action) },
+  onCluster(Operation.alter, { appliesTo: ({ action }) => action === JobAction.rewind }),
+  onCluster(Operation.clusterAction, {
+    appliesTo: ({ action }) => !READS.includes(action) && !WRITES.includes(action),
+  }),
+];
+
+const EMPTY = { jobs: [], schedules: [] };
+const MAX_COMMIT_WAIT_MS = 10_000;
+const WAITING_ID_BYTES = 600;
+
+export const handleSluiceJobs = (services: BrokerServices) =>
+  handler(
+    sluiceJobs,
+    RIGHTS,
+    async (request, context) => {
+      if (request.ids.length > MAX_JOBS_PER_REQUEST) return { ...EMPTY, ...invalid('too many ids') };
+      if (OF_OFFSETS.includes(request.action)) return { ...EMPTY, ...(await serveQueueOffsets(services, request)) };
+      const ledger = await findLedger(services, request);
+      if (typeof ledger === 'number') return { ...EMPTY, errorCode: ledger };
+      // Permits are not stored, so they wait for no commit.
+      if (request.action === JobAction.permits) {
+        return { ...EMPTY, ...services.queues.permits.take(ledger.source.topicId, request.groupId, request.limit) };
+      }
+      try {
+        await ledger.prepareQuery(request.groupId);
+        if (ledger.isClosed) return { ...EMPTY, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+        const result = await act({
+          services,
+          request,
+          context,
+          ledger,
+          queries: new JobQueries(ledger, request.groupId),
+        });
+        const errorCode =
+          (await withTimeout(services.clock, MAX_COMMIT_WAIT_MS, ledger.committed())) ?? ErrorCode.REQUEST_TIMED_OUT;
+        return errorCode === ErrorCode.NONE ? { ...EMPTY, ...result } : { ...EMPTY, errorCode };
+      } catch (error) {
+        return { ...EMPTY, ...readFailure(ledger, error) };
+      }
+    },
+    { onlyForSluice: true },
+  );
+
+async function act(call: Call): Promise<Result> {
+  const { ledger, queries } = call;
+  const { action, groupId, ids, state, offset, limit } = call.request;
+  switch (action) {
+    case JobAction.get: {
+      const found = queries.find(ids);
+      const jobs = await queries.describe(found, { withRecords: true });
+      return jobs.length < found.length ? invalid('these jobs are too large for one response') : { jobs };
+    }
+    case JobAction.list:
+      return queries.list(state, offset, Math.min(Math.max(1, limit), MAX_JOBS_PER_REQUEST));
+    case JobAction.wait:
+      await waitForJobs(call);
+      return { jobs: await queries.describe(queries.find(ids), { withRecords: false }) };
+    case JobAction.schedules:
+      return { schedules: ledger.schedules.list() };
+    case JobAction.cancel: {
+      const count = charged(call, () => queries.cancel(ids));
+      const errorMessage = 'the job waits behind a full queue or an open transaction';
+      return count === undefined ? { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, errorMessage } : { count };
+    }
+    case JobAction.schedule:
+      return declare(call);
+    case JobAction.unschedule:
+      return { count: charged(call, () => ids.filter((name) => ledger.schedules.remove(name))).length };
+    case JobAction.rewind:
+      return { errorCode: await ledger.rewind(groupId, offset) };
+    default:
+      return invalid(`the action ${action} is unknown`);
+  }
+}
+
+/** Counts the facts that `change` writes like the bytes of a Produce. A small request can write many. */
+function charged<Outcome>({ ledger, context: { connection, usage } }: Call, change: () => Outcome): Outcome {
+  const before = ledger.factBytes;
+  const outcome = change();
+  if (usage !== undefined && ledger.factBytes > before)
+    throttleOnArrival(connection, usage, usage.countProduced(ledger.factBytes - before));
+  return outcome;
+}
+
+async function waitForJobs({ services, request, context, ledger, queries }: Call): Promise<void> {
+  const { cancellation, connection } = context;
+  const offsets = queries.unfinishedOffsets(request.ids);
+  if (offsets === undefined || request.maxWaitMs <= 0 || cancellation.cancelled || cancellation.stopping) return;
+  const memory = services.stateLimits.waitingRequests;
+  const bytes = WAITING_REQUEST_BYTES + offsets.length * WAITING_ID_BYTES;
+  if (!memory.tryTake(bytes, 'low')) return;
+  let stops: ((() => void) | undefined)[] = [];
+  const woken = new Promise<void>((wake) => {
+    stops = [ledger.watch(offsets, wake), cancellation.onCancel(wake), connection.onHeldBack?.(wake)];
+  });
+  await withTimeout(services.clock, Math.min(request.maxWaitMs, MAX_JOB_WAIT_MS), woken);
+  for (const stop of stops) stop?.();
+  memory.release(bytes);
+}
+
+async function declare(call: Call): Promise<Result> {
+  const { request, context, ledger } = call;
+  const { topicSchemas } = call.services;
+  const { schedule, partition, topic } = request;
+  if (schedule === null || partition !== 0) return invalid('partition 0 takes the schedules of a queue');
+  const demand = topicSchemas.demandOf(topic);
+  const [refused] =
+    demand === null ? [] : await topicSchemas.check([{ target: ledger.source, demand, records: schedule.record }]);
+  if (refused !== undefined) return { errorCode: refused.errorCode, errorMessage: refused.message };
+  if (ledger.isClosed) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+  const problem = charged(call, () => ledger.schedules.declare({ ...schedule, owner: scheduleOwnerOf(context) }));
+  return problem === undefined ? {} : invalid(`the schedule is invalid: ${problem}`);
+}
+
+function invalid(errorMessage: string): Result {
+  return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
+}

@@ -1,0 +1,80 @@
+/** SluiceQuery (21324), versions 0-4: what the web console, the command line and the balancer need from a broker and Kafka's APIs do not have. */
+
+import { type SluiceQueryResponse, sluiceQuery } from '../../../../common/protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import { Operation } from '../../../../common/security/operations.ts';
+import type { BrokerServices } from '../../services.ts';
+import { handler } from '../handler.ts';
+import { onCluster } from '../rights.ts';
+import { tierReport } from '../tier-report.ts';
+
+/** The response has a value for each name and each client. */
+const MAX_METRIC_NAMES = 100;
+
+/** A ticket needs no right, because it only proves an address. */
+const RIGHTS = [
+  // The sample consists of what DescribeLogDirs and ListOffsets return.
+  onCluster(Operation.describe, { appliesTo: (request) => request['wantsConsoleSample'] === true }),
+  onCluster(Operation.describeConfigs, { appliesTo: (request) => request['clientMetrics'] !== null }),
+  onCluster(Operation.clusterAction, { appliesTo: (request) => request['wantsLoad'] === true }),
+  // Like DescribeLogDirs and ListPartitionReassignments, it names partitions of all topics.
+  onCluster(Operation.describe, { appliesTo: (request) => request['wantsBalancer'] === true }),
+  onCluster(Operation.describe, { appliesTo: (request) => request['wantsTier'] === true }),
+  onCluster(Operation.describe, { appliesTo: (request) => request['tierQuestion'] !== null }),
+  onCluster(Operation.describe, { appliesTo: (request) => request['wantsProblems'] === true }),
+  onCluster(Operation.clusterAction, { appliesTo: (request) => request['catalogFile'] !== null }),
+];
+
+export const handleSluiceQuery = (services: BrokerServices) =>
+  handler(
+    sluiceQuery,
+    RIGHTS,
+    async (request, { connection }): Promise<SluiceQueryResponse> => {
+      const { wantsConsoleSample, clientMetrics, addressTicket, wantsLoad, wantsBalancer, wantsPreview } = request;
+      const { catalogFile, tierQuestion, wantsProblems } = request;
+      const isAboutTier = request.wantsTier || catalogFile !== null || tierQuestion !== null;
+      // Only tickets are handled while the broker serves no clients, because its ACLs may be out of date.
+      if (
+        (wantsConsoleSample || clientMetrics !== null || wantsLoad || wantsBalancer || isAboutTier || wantsProblems) &&
+        !services.servingGate.isOpen
+      ) {
+        return { errorCode: ErrorCode.BROKER_NOT_AVAILABLE };
+      }
+      const tickets = services.addressTickets;
+      return {
+        consoleSample: wantsConsoleSample ? (services.consoleSample() ?? null) : null,
+        ...(clientMetrics && clientsWith(clientMetrics, services)),
+        disks: wantsLoad ? await services.balancer.ownLoad() : null,
+        balancer: wantsBalancer ? await services.balancer.report({ wantsPreview }) : null,
+        schemaRegistryUrl: request.wantsSchemaRegistry
+          ? (services.registry.endpoint.urlFor(connection.listenerName, connection.remoteAddress) ?? null)
+          : null,
+        tier: request.wantsTier
+          ? tierReport(services.tierFigures(), request.tierTopics, services.clock.wallMs())
+          : null,
+        catalogChunk:
+          catalogFile && (services.tier?.context.catalog.readFile(catalogFile.partition, catalogFile.position) ?? null),
+        ...(tierQuestion && (await services.tier?.watch.verify(tierQuestion))),
+        problems: wantsProblems ? await services.problems.inspect() : null,
+        ticketAddress:
+          addressTicket &&
+          (addressTicket.isFromBroker
+            ? tickets.redeem(addressTicket.secret)
+            : await tickets.accept(connection, addressTicket)),
+      };
+    },
+    { skipsServingGate: true, onlyForSluice: true },
+  );
+
+export function clientsWith(
+  names: readonly string[],
+  services: BrokerServices,
+): Pick<SluiceQueryResponse, 'errorCode' | 'clients'> {
+  if (names.length > MAX_METRIC_NAMES) return { errorCode: ErrorCode.INVALID_REQUEST };
+  const clients = services.clientMetrics.clients().map((client) => {
+    const { instanceId, clientId, address, software, measuredAt = -1, metrics } = client;
+    const about = { software: software?.name ?? null, version: software?.version ?? null, measuredAt };
+    return { instanceId, clientId, address, ...about, values: names.map((name) => metrics.get(name) ?? Number.NaN) };
+  });
+  return { clients };
+}

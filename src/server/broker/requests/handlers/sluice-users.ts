@@ -1,0 +1,40 @@
+/** SluiceExportUsers (21327) and SluiceImportUsers (21328), version 0: SCRAM credentials for backups. */
+import {
+  type SluiceExportUsersResponse,
+  sluiceExportUsers,
+} from '../../../../common/protocol/apis/sluice-export-users.ts';
+import { sluiceImportUsers } from '../../../../common/protocol/apis/sluice-import-users.ts';
+import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import { Operation } from '../../../../common/security/operations.ts';
+import { formatPrincipal } from '../../../../common/security/principal.ts';
+import { parseSuperUsers } from '../../access-control.ts';
+import type { BrokerServices } from '../../services.ts';
+import { principalOf } from '../connection-principal.ts';
+import { handler } from '../handler.ts';
+import { onCluster } from '../rights.ts';
+
+/**
+ * With the keys, one can guess passwords offline and pose as a broker. So no ACL grants them, and neither does a cluster
+ * without access control.
+ */
+export const handleSluiceExportUsers = (services: BrokerServices) =>
+  handler(
+    sluiceExportUsers,
+    'checked by the handler',
+    (_request, { connection }): SluiceExportUsersResponse => {
+      const principal = principalOf(connection);
+      const isSuperUser = parseSuperUsers(services.config().get('super.users')).includes(formatPrincipal(principal));
+      if (!isSuperUser || principal.tokenAuthenticated) {
+        return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, credentials: [] };
+      }
+      const credentials = [...services.quorum.image().security.scramCredentials.values()];
+      return { errorCode: ErrorCode.NONE, credentials };
+    },
+    { onlyForSluice: true },
+  );
+
+export const handleSluiceImportUsers = ({ controller }: BrokerServices) =>
+  handler(sluiceImportUsers, [onCluster(Operation.alter)], (request) => controller.importScramCredentials(request), {
+    forController: true,
+    onlyForSluice: true,
+  });

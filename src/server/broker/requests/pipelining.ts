@@ -1,0 +1,20 @@
+/**
+ * Kafka handles the requests of a connection one at a time, so each sees what the earlier ones have done. These are the
+ * exceptions that Sluice makes for speed.
+ */
+import { fetch } from '../../../common/protocol/apis/fetch.ts';
+import { offsetCommit } from '../../../common/protocol/apis/offset-commit.ts';
+import { produce } from '../../../common/protocol/apis/produce.ts';
+import { sluiceAddJobs } from '../../../common/protocol/apis/sluice-add-jobs.ts';
+import { sluiceRestoreRecords } from '../../../common/protocol/apis/sluice-restore-records.ts';
+import type { PeerRole } from '../../connections/connection.ts';
+import type { HoldsBack } from '../../connections/request-order.ts';
+
+export function holdsBack(apiKey: number, peer: PeerRole): HoldsBack {
+  // They append in the order of their arrival, and only their responses wait.
+  if (apiKey === produce.key || apiKey === offsetCommit.key || apiKey === sluiceRestoreRecords.key) return 'other APIs';
+  // A client has only one in flight for each partition.
+  if (apiKey === sluiceAddJobs.key) return 'other APIs';
+  // A Fetch that waits has nothing to show to later requests. Those of a node are made for unrelated callers.
+  return apiKey === fetch.key || peer === 'node' ? 'none' : 'all';
+}

@@ -1,0 +1,74 @@
+/** What a client must be allowed to do before the broker handles its request. Each handler declares it as data. */
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { ResourceType } from '../../../common/security/acl-types.ts';
+import type { Operation } from '../../../common/security/operations.ts';
+
+export interface Right {
+  readonly operation: Operation;
+  /** `config resource`: a topic, a group, or the cluster for everything else. */
+  readonly resourceType: ResourceType | 'config resource';
+  /**
+   * An array of the request, which has one resource in each item. Items without the right get an error, and the others are
+   * handled. Without `items`, the right is for the whole request.
+   */
+  readonly items?: string;
+  /**
+   * The field with the name of the resource; default `name`. A null value is not checked. If the item is a string, it
+   * is the name itself.
+   */
+  readonly name?: string;
+  /** The request fails as a whole if the client lacks the right for any item. */
+  readonly all?: boolean;
+  /** An operation on the cluster that replaces the right. */
+  readonly orOnCluster?: Operation;
+  /** Default: every request needs the right. */
+  readonly appliesTo?: (request: Readonly<Record<string, unknown>>) => boolean;
+}
+
+/** `checked by the handler`: the handler uses `context.access`, because the response depends on it. */
+export type Rights = readonly Right[] | 'none' | 'checked by the handler';
+
+type Options = Pick<Right, 'orOnCluster' | 'all' | 'appliesTo'>;
+
+export function onCluster(operation: Operation, options: Options = {}): Right {
+  return { operation, resourceType: ResourceType.cluster, ...options };
+}
+
+export function onGroup(operation: Operation): Right {
+  return { operation, resourceType: ResourceType.group, name: 'groupId' };
+}
+
+export function onTransactionalId(operation: Operation, options: Pick<Right, 'appliesTo'> = {}): Right {
+  return { operation, resourceType: ResourceType.transactionalId, name: 'transactionalId', ...options };
+}
+
+export function onTopics(operation: Operation, items: string, name?: string, options: Options = {}): Right {
+  return { operation, resourceType: ResourceType.topic, items, ...(name === undefined ? {} : { name }), ...options };
+}
+
+export function onGroups(operation: Operation, items: string): Right {
+  return { operation, resourceType: ResourceType.group, items };
+}
+
+export function onTransactionalIds(operation: Operation, items: string): Right {
+  return { operation, resourceType: ResourceType.transactionalId, items };
+}
+
+/** For each resource whose configs a request reads or changes. */
+export function onConfigs(operation: Operation): Right {
+  return { operation, resourceType: 'config resource', items: 'resources', name: 'resourceName' };
+}
+
+const DENIED: Readonly<Record<ResourceType, ErrorCode>> = {
+  [ResourceType.topic]: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  [ResourceType.group]: ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  [ResourceType.cluster]: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  [ResourceType.transactionalId]: ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+  [ResourceType.delegationToken]: ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+  [ResourceType.user]: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+};
+
+/** The error for a client without a right on a resource of this type. */
+export function deniedError(resourceType: ResourceType): ErrorCode {
+  return DENIED[resourceType];
+}

@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { systemClock } from '../../../common/base/clock.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { coordinatorEpochOf } from '../../../common/records/control.ts';
+import { readRecords } from '../../../common/records/reader.ts';
+import type { CommitWait } from '../../replication/commit-waits.ts';
+import { MarkerWriter, type MarkerWriterDependencies } from './marker-writer.ts';
+
+const MARKER = {
+  producerId: 1,
+  producerEpoch: 0,
+  transactionResult: true,
+  coordinatorEpoch: 0,
+  transactionVersion: 2,
+};
+
+function writerFor(partitions: readonly unknown[]): MarkerWriter {
+  const replicas = { find: (_topic: string, partition: number) => partitions[partition] };
+  const dependencies = { clock: systemClock, replicas, groups: {} };
+  return new MarkerWriter({ timeoutMs: 1000 }, dependencies as unknown as MarkerWriterDependencies);
+}
+
+test('a disk error before the marker is committed is the result for its partition', async () => {
+  const partition = {
+    append: () => ({ ok: true, lastOffset: 0, durable: Promise.reject(new Error('no space left')) }),
+    commitOutcome: () => undefined,
+    // The commit comes late enough for Node to report the disk error if its rejection is unhandled.
+    awaitCommit: (wait: CommitWait) => setTimeout(() => wait.settle(ErrorCode.NONE), 20),
+  };
+  const { markers } = await writerFor([partition]).write([
+    { ...MARKER, topics: [{ name: 'a', partitionIndexes: [0] }] },
+  ]);
+  const partitions = [{ partitionIndex: 0, errorCode: ErrorCode.KAFKA_STORAGE_ERROR }];
+  assert.deepEqual(markers, [{ producerId: 1, topics: [{ name: 'a', partitions }] }]);
+});
+
+test('each partition gets its own result, whether its marker is committed at once, later or never', async () => {
+  const append = () => ({ ok: true, lastOffset: 4, durable: undefined });
+  const later = (errorCode: ErrorCode) => ({
+    append,
+    commitOutcome: () => undefined,
+    awaitCommit: (wait: CommitWait) => {
+      assert.equal(wait.requiredOffset, 5);
+      setImmediate(() => wait.settle(errorCode));
+    },
+  });
+  const writer = writerFor([
+    later(ErrorCode.NOT_LEADER_OR_FOLLOWER),
+    { append, commitOutcome: () => ErrorCode.NONE },
+    { append: () => ({ ok: false, errorCode: ErrorCode.INVALID_PRODUCER_EPOCH }) },
+    later(ErrorCode.NONE),
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ]);
+  const { markers } = await writer.write([{ ...MARKER, topics: [{ name: 'a', partitionIndexes: [0, 1, 2, 3, 4] }] }]);
+  assert.deepEqual(
+    markers[0]!.topics[0]!.partitions.map(({ errorCode }) => errorCode),
+    [
+      ErrorCode.NOT_LEADER_OR_FOLLOWER,
+      ErrorCode.NONE,
+      ErrorCode.INVALID_PRODUCER_EPOCH,
+      ErrorCode.NONE,
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    ],
+  );
+});
+
+test('a marker is stored with the epoch of its coordinator', async () => {
+  const epochs: number[] = [];
+  const append = (bytes: Buffer) => {
+    for (const { value } of readRecords(bytes, 0)) epochs.push(coordinatorEpochOf(value));
+    return { ok: true, lastOffset: 0, durable: undefined };
+  };
+  const writer = writerFor([{ append, commitOutcome: () => ErrorCode.NONE }]);
+  await writer.write([{ ...MARKER, coordinatorEpoch: 7, topics: [{ name: 'a', partitionIndexes: [0] }] }]);
+  assert.deepEqual(epochs, [7]);
+});

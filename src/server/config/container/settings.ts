@@ -1,0 +1,109 @@
+/** The options of a container while its variables are translated, and the variables that are not translated yet. */
+import { join } from 'node:path';
+import { messageOf } from '../../../common/base/errors.ts';
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import { readSmallFile } from '../../system/files/referenced-files.ts';
+import type { GivenValue } from '../broker-config.ts';
+import { canonicalOptionName } from '../broker-options.ts';
+import type { Environment } from '../config-providers.ts';
+import { splitList } from '../option.ts';
+import { decodeProperties, parseProperties } from '../properties-file.ts';
+
+export interface ContainerFiles {
+  /** The directory that stands for `/` in the fixed paths of the images. */
+  readonly root: string;
+  readonly fileSystem: Pick<FileSystem, 'exists' | 'list'>;
+  readonly isVolumeRoot: (path: string) => boolean;
+}
+
+export interface NamedListener {
+  /** In upper case. */
+  readonly name: string;
+  readonly protocol: string;
+}
+
+export class ContainerSettings {
+  /** The values that variables give. They override the file. */
+  readonly values = new Map<string, GivenValue>();
+  /** One line for each reason to refuse the start. */
+  readonly problems: string[] = [];
+  /** The variables that have no effect, with the reason. */
+  readonly ignored = new Map<string, string>();
+  /** The variables that no rule has taken yet. */
+  readonly variables = new Map<string, string>();
+  readonly files: ContainerFiles;
+  readonly #file: ReadonlyMap<string, string>;
+  readonly #flags: ReadonlyMap<string, string>;
+
+  constructor(
+    given: { readonly text: string; readonly environment: Environment; readonly overrides: Environment },
+    files: ContainerFiles,
+  ) {
+    this.files = files;
+    this.#file = new Map(parseProperties(given.text).map(({ name, value }) => [canonicalOptionName(name), value]));
+    this.#flags = new Map(Object.entries(given.overrides).map(([name, value]) => [name, value ?? '']));
+    for (const [name, value] of Object.entries(given.environment)) {
+      if (value !== undefined) this.variables.set(name, value);
+    }
+  }
+
+  /** The value of an option from any source. Undefined if it is unset or empty. */
+  get(name: string): string | undefined {
+    return (this.#flags.get(name) ?? this.values.get(name)?.text ?? this.#file.get(name))?.trim() || undefined;
+  }
+
+  set(name: string, text: string | undefined, origin: string): void {
+    if (text !== undefined) this.values.set(name, { text, source: 'environment', origin });
+  }
+
+  setDefault(name: string, text: string | undefined, origin = 'default of the image'): void {
+    if (this.get(name) === undefined) this.set(name, text, origin);
+  }
+
+  /** Marks a variable as handled. As in a shell script, an empty one is unset. */
+  take(variable: string): string | undefined {
+    const value = this.variables.get(variable);
+    this.variables.delete(variable);
+    return value || undefined;
+  }
+
+  path(path: string): string {
+    return join(this.files.root, path);
+  }
+
+  /** The first of these paths of the image that exists. */
+  find(paths: readonly string[]): string | undefined {
+    return paths.map((path) => this.path(path)).find((path) => this.files.fileSystem.exists(path));
+  }
+
+  /** The content of a file without a byte-order mark and the line breaks at its end. Notes a problem if it cannot be read. */
+  read(path: string, origin: string): string | undefined {
+    try {
+      return decodeProperties(readSmallFile(path), path).replace(/^\ufeff|[\r\n]+$/g, '');
+    } catch (error) {
+      this.problems.push(`${origin}: ${messageOf(error)}`);
+      return undefined;
+    }
+  }
+
+  /** The listeners of this node, and those of the controllers, to which it connects. */
+  listeners(): NamedListener[] {
+    const protocols = new Map(
+      splitList(this.get('listener.security.protocol.map')?.toUpperCase() ?? '').map((entry) => {
+        const [name = '', protocol = ''] = entry.split(':');
+        return [name.trim(), protocol.trim()];
+      }),
+    );
+    const own = splitList(this.get('listeners')?.toUpperCase() ?? '').map((entry) => entry.split('://')[0]!);
+    const names = new Set([...own, ...this.controllerListeners()]);
+    return [...names].map((name) => ({ name, protocol: protocols.get(name) ?? name }));
+  }
+
+  controllerListeners(): readonly string[] {
+    return splitList(this.get('controller.listener.names')?.toUpperCase() ?? '');
+  }
+
+  hasTls(): boolean {
+    return this.listeners().some(({ protocol }) => protocol.endsWith('SSL'));
+  }
+}

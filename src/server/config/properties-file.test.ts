@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fc } from '../../common/base/random-tests.test-support.ts';
+import { decodeProperties, parseProperties } from './properties-file.ts';
+
+const values = (text: string): Record<string, string> =>
+  Object.fromEntries(parseProperties(text).map(({ name, value }) => [name, value]));
+
+test('names end at the first equals sign, colon or white space', () => {
+  assert.deepEqual(values('a=1\nb: 2\nc 3\n  d\t=\t4 \ne'), { a: '1', b: '2', c: '3', d: '4 ', e: '' });
+  assert.deepEqual(values('listeners=PLAINTEXT://:9092'), { listeners: 'PLAINTEXT://:9092' });
+});
+
+test('comments and empty lines are ignored, and later lines override earlier ones', () => {
+  assert.deepEqual(values('# one\n ! two\n\na=1\na=2'), { a: '2' });
+});
+
+test('a line that ends with an odd number of backslashes continues on the next one', () => {
+  assert.deepEqual(values('a=x,\\\n   y\\\n  z\nb=c\\\\\nd=e'), { a: 'x,yz', b: 'c\\', d: 'e' });
+  assert.deepEqual(values('a=x\\'), { a: 'x' });
+});
+
+test('escapes are decoded in names and values', () => {
+  assert.deepEqual(values('a\\ b=1\nc\\=d=2\ne=\\u00e9\\t\\q'), { 'a b': '1', 'c=d': '2', e: 'é\tq' });
+});
+
+test('each property has the number of its first line', () => {
+  assert.deepEqual(
+    parseProperties('\r\na=1\\\r\n2\r\nb=3').map(({ name, line }) => [name, line]),
+    [
+      ['a', 2],
+      ['b', 4],
+    ],
+  );
+});
+
+test('every text can be parsed', () => {
+  fc.assert(
+    fc.property(fc.string({ unit: fc.constantFrom('\\', '=', ' ', '\n', 'a', 'u', '#', ':') }), (text) => {
+      for (const { name, value } of parseProperties(text))
+        assert.ok(typeof name === 'string' && typeof value === 'string');
+    }),
+  );
+});
+
+const TEXT = '# Größe\r\nlog.dirs=/daten/größe\nbroker.rack=Zürich\n';
+const decoded = (bytes: Buffer): string => decodeProperties(bytes, 'server.properties').replace(/^\ufeff/, '');
+
+test('a file can have any of the usual encodings', () => {
+  const utf16 = Buffer.from(`\ufeff${TEXT}`, 'utf16le');
+  assert.equal(decoded(Buffer.from(TEXT)), TEXT);
+  assert.equal(decoded(Buffer.from(`\ufeff${TEXT}`)), TEXT);
+  assert.equal(decoded(Buffer.from(TEXT, 'latin1')), TEXT);
+  assert.equal(decoded(utf16), TEXT);
+  assert.equal(decoded(Buffer.from(utf16).swap16()), TEXT);
+  assert.equal(decoded(Buffer.from(TEXT, 'utf16le')), TEXT);
+});
+
+test('a file can have lines in different encodings', () => {
+  const mixed = Buffer.concat([Buffer.from('a=größe\n'), Buffer.from('b=größe\n', 'latin1')]);
+  assert.equal(decoded(mixed), 'a=größe\nb=größe\n');
+});
+
+test('the error for an unreadable line has its number', () => {
+  const codePage850 = Buffer.concat([Buffer.from('a=1\nlog.dirs=/gr'), Buffer.from([0x94, 0xe1]), Buffer.from('e\n')]);
+  assert.throws(() => decoded(codePage850), /server.properties:2: has letters that are neither UTF-8 nor ISO 8859-1/);
+  assert.throws(() => decoded(Buffer.from('a=1\nb=\0\n')), /server.properties:2: has zero bytes/);
+});
+
+test('an invalid escape is an error, as in Java', () => {
+  const [property] = parseProperties('log.dirs=C:\\\\data\\users');
+  assert.match(property?.malformed ?? '', /four hexadecimal digits after .u; write a backslash as/);
+  assert.equal(parseProperties('a=C:\\\\users\\u0041')[0]?.malformed, undefined);
+});

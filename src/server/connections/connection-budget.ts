@@ -1,0 +1,81 @@
+/**
+ * The memory of one connection's requests. It counts against the memory for logins at first, then against the budget of the
+ * clients, and against the reserve if the peer turns out to be a node.
+ *
+ * The first `ownBytes` count against no budget. So small requests are served while large ones wait for memory, and a node
+ * that reconnects can say who it is.
+ */
+import type { BudgetWaiter, RequestBudget } from '../../common/network/memory-budget.ts';
+import type { LoggingIn, LoginMemory } from './login-memory.ts';
+
+export class ConnectionBudget implements RequestBudget {
+  readonly #connection: LoggingIn;
+  readonly #logins: LoginMemory;
+  readonly #ownBytes: number;
+  #shared: RequestBudget;
+  #usedBytes = 0;
+  /** Stays true if a later login on the same connection fails. */
+  #usesShared = false;
+
+  constructor(connection: LoggingIn, logins: LoginMemory, shared: RequestBudget, ownBytes: number) {
+    this.#connection = connection;
+    this.#logins = logins;
+    this.#shared = shared;
+    this.#ownBytes = ownBytes;
+  }
+
+  get exhausted(): boolean {
+    return this.#hasLoggedIn() && this.#shared.exhausted;
+  }
+
+  /** Whether the connection must stop reading. */
+  get mustWait(): boolean {
+    return this.#usedBytes >= this.#ownBytes && this.exhausted;
+  }
+
+  take(bytes: number): void {
+    this.#add(bytes);
+  }
+
+  release(bytes: number): void {
+    this.#add(-bytes);
+  }
+
+  wait(waiter: BudgetWaiter, heldBytes: number): void {
+    this.#shared.wait(waiter, this.#sharedPart(heldBytes));
+  }
+
+  leave(waiter: BudgetWaiter): void {
+    this.#shared.leave(waiter);
+  }
+
+  /** The connection must not be waiting. */
+  moveTo(shared: RequestBudget): void {
+    const bytes = this.#hasLoggedIn() ? this.#sharedPart(this.#usedBytes) : 0;
+    const before = this.#shared;
+    this.#shared = shared;
+    shared.take(bytes);
+    before.release(bytes);
+  }
+
+  #add(bytes: number): void {
+    const hasLoggedIn = this.#hasLoggedIn();
+    const change = this.#sharedPart(this.#usedBytes + bytes) - this.#sharedPart(this.#usedBytes);
+    this.#usedBytes += bytes;
+    if (!hasLoggedIn) this.#logins.add(this.#connection, bytes);
+    else if (change > 0) this.#shared.take(change);
+    else if (change < 0) this.#shared.release(-change);
+  }
+
+  #sharedPart(bytes: number): number {
+    return Math.max(0, bytes - this.#ownBytes);
+  }
+
+  #hasLoggedIn(): boolean {
+    if (this.#usesShared || !this.#connection.authenticated) return this.#usesShared;
+    this.#usesShared = true;
+    this.#shared.take(this.#sharedPart(this.#usedBytes));
+    this.#logins.add(this.#connection, -this.#usedBytes);
+    return true;
+  }
+}

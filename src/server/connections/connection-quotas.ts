@@ -1,0 +1,214 @@
+/**
+ * Limits how many connections are open, in all, per listener and per address, and how fast new ones are served. All
+ * listeners of a process share one instance. Follows Kafka's ConnectionQuotas: if the broker or the listener has no room,
+ * a new connection waits until another one closes; if its address has too many, it is refused.
+ */
+import { assert } from '../../common/base/assert.ts';
+import { type Clock, systemClock } from '../../common/base/clock.ts';
+import { getOrCreate } from '../../common/base/collections/maps.ts';
+import { burstSeconds, type QuotaWindows } from '../../common/security/quotas/quota-windows.ts';
+import { type RecentMap, recentMeters } from '../../common/security/quotas/recent-map.ts';
+import { WindowedRate } from '../../common/security/quotas/windowed-rate.ts';
+
+/** Limits that a listener may have for itself. */
+export interface ListenerQuotaConfig {
+  /** `max.connections` */
+  readonly maxConnections: number;
+  /** `max.connection.creation.rate` */
+  readonly maxCreationsPerSecond: number;
+}
+
+export interface ConnectionQuotaConfig extends ListenerQuotaConfig {
+  /** `max.connections.per.ip` */
+  readonly maxPerAddress: number;
+  /** `max.connections.per.ip.overrides`, by address. */
+  readonly overrides: ReadonlyMap<string, number>;
+  /** `connection_creation_rate` by address. */
+  readonly creationsPerAddress: ReadonlyMap<string, number>;
+  /** `connection_creation_rate` of all other addresses. */
+  readonly creationsPerOtherAddress: number;
+  readonly windows: QuotaWindows;
+  /** By name, for those that have limits of their own. */
+  readonly listeners: ReadonlyMap<string, ListenerQuotaConfig>;
+  /** Listeners that brokers and controllers use. The limits of the whole broker do not apply to them. */
+  readonly protectedListeners: ReadonlySet<string>;
+}
+
+export interface NewConnection {
+  readonly address: string;
+  readonly listener: string;
+  /** Connections of this listener that may wait at a time. Another one is refused. */
+  readonly maxWaiting: number;
+  /** The connection counts as open from now on, until `release`. */
+  accept(): void;
+  /**
+   * Closes the connection after `afterMs`. As in Kafka, the delay keeps clients above `connection_creation_rate` from
+   * reconnecting at once.
+   */
+  refuse(reason: string, afterMs?: number): void;
+}
+
+const UNLIMITED = 2_147_483_647;
+
+export const UNLIMITED_CONNECTIONS: ConnectionQuotaConfig = {
+  maxConnections: UNLIMITED,
+  maxCreationsPerSecond: UNLIMITED,
+  maxPerAddress: UNLIMITED,
+  overrides: new Map(),
+  creationsPerAddress: new Map(),
+  creationsPerOtherAddress: UNLIMITED,
+  windows: { count: 11, sizeMs: 1000 },
+  listeners: new Map(),
+  protectedListeners: new Set(),
+};
+
+export class ConnectionQuotas {
+  #config: ConnectionQuotaConfig;
+  readonly #perAddress = new Map<string, number>();
+  readonly #perListener = new Map<string, number>();
+  /** Oldest first. */
+  readonly #waiting = new Set<NewConnection>();
+  readonly #rate = new CreationRate();
+  readonly #listenerRates = new Map<string, CreationRate>();
+  readonly #addressRates: RecentMap<WindowedRate>;
+  readonly #clock: Clock;
+  #total = 0;
+
+  constructor(config: Partial<ConnectionQuotaConfig>, { clock = systemClock }: { readonly clock?: Clock } = {}) {
+    this.#config = { ...UNLIMITED_CONNECTIONS, ...config };
+    this.#clock = clock;
+    // The windows cannot change while the broker runs.
+    const { windows } = this.#config;
+    this.#addressRates = recentMeters(windows, () => new WindowedRate(windows));
+  }
+
+  /** Open connections, without those that wait. */
+  get total(): number {
+    return this.#total;
+  }
+
+  get config(): ConnectionQuotaConfig {
+    return this.#config;
+  }
+
+  /** Accepts waiting connections if the new limits have room for them. Closes none. */
+  configure(config: Partial<ConnectionQuotaConfig>): void {
+    this.#config = { ...UNLIMITED_CONNECTIONS, ...config };
+    this.#acceptWaiting();
+  }
+
+  /** Accepts or refuses a connection, now or once there is room. Returns the limit that it waits for, if any. */
+  admit(connection: NewConnection): string | undefined {
+    const reached = this.#reachedLimit(connection.listener);
+    if (reached === undefined) {
+      this.#acceptOrRefuse(connection);
+      return undefined;
+    }
+    if (this.#countWaiting(connection.listener) >= connection.maxWaiting) {
+      connection.refuse(`${reached}, and ${connection.maxWaiting} more connections wait`);
+      return undefined;
+    }
+    this.#waiting.add(connection);
+    return reached;
+  }
+
+  /** An accepted connection is closed. */
+  release(address: string, listener: string): void {
+    decrement(this.#perAddress, address);
+    decrement(this.#perListener, listener);
+    this.#total--;
+    this.#acceptWaiting();
+  }
+
+  /** How long an accepted connection waits until its requests are served. */
+  delayMs(listener: string, nowMs: number): number {
+    const { maxCreationsPerSecond, listeners, protectedListeners, windows } = this.#config;
+    const burstMs = 1000 * burstSeconds(windows);
+    const brokerMs = protectedListeners.has(listener) ? 0 : this.#rate.delayMs(maxCreationsPerSecond, burstMs, nowMs);
+    const own = listeners.get(listener);
+    if (own === undefined) return brokerMs;
+    const rate = getOrCreate(this.#listenerRates, listener, () => new CreationRate());
+    return Math.max(brokerMs, rate.delayMs(own.maxCreationsPerSecond, burstMs, nowMs));
+  }
+
+  /** Names the limit that leaves no room for another connection on this listener. */
+  #reachedLimit(listener: string): string | undefined {
+    const { maxConnections, listeners, protectedListeners } = this.#config;
+    const maxOnListener = listeners.get(listener)?.maxConnections ?? UNLIMITED;
+    if ((this.#perListener.get(listener) ?? 0) >= maxOnListener) {
+      return `listener ${listener} has max.connections=${maxOnListener} connections`;
+    }
+    if (this.#total >= maxConnections && !protectedListeners.has(listener)) {
+      return `the broker has max.connections=${maxConnections} connections`;
+    }
+    return undefined;
+  }
+
+  #countWaiting(listener: string): number {
+    let count = 0;
+    for (const connection of this.#waiting) if (connection.listener === listener) count++;
+    return count;
+  }
+
+  /**
+   * `accept` and `refuse` may close a connection at once and so call this again: each iteration checks the limits
+   * again.
+   */
+  #acceptWaiting(): void {
+    for (const connection of this.#waiting) {
+      if (this.#reachedLimit(connection.listener) !== undefined) continue;
+      this.#waiting.delete(connection);
+      this.#acceptOrRefuse(connection);
+    }
+  }
+
+  #acceptOrRefuse(connection: NewConnection): void {
+    const { address, listener } = connection;
+    const perSecond = this.#config.creationsPerAddress.get(address) ?? this.#config.creationsPerOtherAddress;
+    const throttleMs = perSecond >= UNLIMITED ? 0 : this.#countCreation(address, perSecond);
+    if (throttleMs > 0) {
+      connection.refuse(`its address has connection_creation_rate=${perSecond}`, throttleMs);
+      return;
+    }
+    const fromAddress = this.#perAddress.get(address) ?? 0;
+    const maxFromAddress = this.#config.overrides.get(address) ?? this.#config.maxPerAddress;
+    if (fromAddress >= maxFromAddress) {
+      connection.refuse(`its address has max.connections.per.ip=${maxFromAddress} connections`);
+      return;
+    }
+    this.#perAddress.set(address, fromAddress + 1);
+    this.#perListener.set(listener, (this.#perListener.get(listener) ?? 0) + 1);
+    this.#total++;
+    connection.accept();
+  }
+
+  /** Returns how long a connection above the rate waits until it is refused. Such a connection does not count. */
+  #countCreation(address: string, perSecond: number): number {
+    const nowMs = this.#clock.monotonicMs();
+    const rate = this.#addressRates.get(address, nowMs);
+    rate.add(1, nowMs);
+    const throttleMs = rate.throttleMs(perSecond, nowMs);
+    if (throttleMs > 0) rate.add(-1, nowMs);
+    return Math.min(throttleMs, this.#config.windows.sizeMs);
+  }
+}
+
+function decrement(counts: Map<string, number>, key: string): void {
+  const count = counts.get(key);
+  assert(count !== undefined, 'only an accepted connection is released');
+  if (count === 1) counts.delete(key);
+  else counts.set(key, count - 1);
+}
+
+/** Delays connections that exceed a rate. A burst of as many as the rate allows in `burstMs` is not delayed. */
+class CreationRate {
+  /** When the next connection would be due if all had come at the rate. */
+  #dueMs = Number.NEGATIVE_INFINITY;
+
+  delayMs(perSecond: number, burstMs: number, nowMs: number): number {
+    if (perSecond >= UNLIMITED) return 0;
+    // As in Kafka, a rate of 0 lets one connection in each second.
+    this.#dueMs = Math.max(this.#dueMs, nowMs) + 1000 / Math.max(1, perSecond);
+    return Math.max(0, this.#dueMs - nowMs - burstMs);
+  }
+}

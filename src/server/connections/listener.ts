@@ -1,0 +1,393 @@
+/** Accepts connections on one address within the connection quotas, and checks the time limits of its connections. */
+
+import type { TlsOptions } from 'node:tls';
+import type { Clock, Timer } from '../../common/base/clock.ts';
+import { formatEndpoint } from '../../common/base/endpoint.ts';
+import { messageOf, SluiceError, systemErrorCode } from '../../common/base/errors.ts';
+import type { LogFields, Logger } from '../../common/base/logging/logger.ts';
+import { FrameMemory } from '../../common/network/frame-memory.ts';
+import { MemoryBudget } from '../../common/network/memory-budget.ts';
+import {
+  nodeTransport,
+  type Transport,
+  type TransportServer,
+  type TransportSocket,
+} from '../../common/network/transport.ts';
+import { type Libc, libc as systemLibc } from '../system/process/libc.ts';
+import type { ClientPlaces, PlaceHolder } from './client-places.ts';
+import { type Connection, type ConnectionDependencies, type RequestHandler, ServedConnection } from './connection.ts';
+import { type ConnectionLimits, DEFAULT_CONNECTION_LIMITS } from './connection-limits.ts';
+import { ConnectionQuotas, UNLIMITED_CONNECTIONS } from './connection-quotas.ts';
+import { LoginMemory } from './login-memory.ts';
+import { createSendStatistics, type SendStatistics } from './send-file.ts';
+import { UnauthenticatedConnections } from './unauthenticated-connections.ts';
+
+export interface ListenOptions {
+  /** Name of the listener. Default: `PLAINTEXT`. */
+  readonly name?: string;
+  readonly host: string;
+  /** 0 chooses a free port. */
+  readonly port: number;
+  /** Maximum number of connections that wait to be accepted (`socket.listen.backlog.size`); default 50, as in Kafka. */
+  readonly backlog?: number;
+  readonly tls?: TlsOptions | undefined;
+  /**
+   * Size of the send buffer; by default, the kernel chooses up to some MiB. A small buffer is faster, because the
+   * client reads the bytes while they are still in the CPU cache.
+   */
+  readonly sendBufferBytes?: number | undefined;
+  /** Whether clients are trusted without authentication; default true. */
+  readonly authenticated?: boolean;
+  readonly limits?: Partial<ConnectionLimits>;
+  readonly handler: RequestHandler;
+  readonly onHandshakeError?: (remoteAddress: string, reason: string) => void;
+  /** Called before the first request. `subject` is that of the client's certificate, if it has a valid one. */
+  readonly onOpen?: ((connection: Connection, subject: string | undefined) => void) | undefined;
+}
+
+export interface ListenDependencies {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Shared by all listeners of a process; default without a limit. */
+  readonly budget?: MemoryBudget;
+  /** The same for the requests of other nodes. */
+  readonly nodeBudget?: MemoryBudget;
+  /** Default: clients may use all file descriptors. */
+  readonly places?: ClientPlaces;
+  /** Shared by all listeners of a process; default without a limit. */
+  readonly quotas?: ConnectionQuotas;
+  /** Called after each new connection. */
+  readonly onConnection?: (listenerName: string) => void;
+  readonly statistics?: SendStatistics;
+  /** Default the system's. Null disables `sendfile`. */
+  readonly libc?: Libc | null;
+  readonly transport?: Transport;
+}
+
+export interface Listener {
+  readonly name: string;
+  readonly port: number;
+  readonly statistics: SendStatistics;
+  /** Open connections. */
+  connections(): number;
+  /** Whether a connection has sent a request that only clients send. */
+  hasClients(): boolean;
+  /** Open connections with the time of their last use, to close the least recently used ones. */
+  uses(): ConnectionUse[];
+  /** Closes all connections without finishing their requests. Clients can connect again. */
+  dropConnections(): void;
+  /** Uses other certificates for new connections. */
+  setTls(options: TlsOptions): void;
+  /**
+   * Stops accepting connections, finishes the requests in flight and closes all connections. Connections that are still
+   * open after `graceMs` are closed without finishing. Resolves when all are closed.
+   */
+  close(options: { graceMs: number }): Promise<void>;
+}
+
+export interface ConnectionUse {
+  readonly lastActiveMs: number;
+  drop(): void;
+}
+
+const DEFAULT_BACKLOG = 50;
+/** The memory for the unfinished logins of a listener, unless a few requests need more. */
+const LOGIN_MEMORY_BYTES = 8 * 2 ** 20;
+const MAX_SWEEP_MS = 1000;
+const MIN_SWEEP_MS = 10;
+/** Interval at which the same warning can be logged. */
+const REFUSAL_LOG_MS = 10_000;
+
+let lastConnectionId = 0;
+
+/** Rejects with SluiceError LISTENER_PORT_IN_USE or LISTENER_FAILED. */
+export async function listen(options: ListenOptions, dependencies: ListenDependencies): Promise<Listener> {
+  const listener = new SocketAcceptor(options, dependencies);
+  await listener.start();
+  return listener;
+}
+
+/** Rejects as `listen` would now, but leaves the port closed. */
+export async function checkListen(
+  { host, port, tls }: Pick<ListenOptions, 'host' | 'port' | 'tls'>,
+  transport: Transport,
+): Promise<void> {
+  await transport.checkAddress?.({ host, port, backlog: DEFAULT_BACKLOG, tls }).catch((error: unknown) => {
+    throw listenError(error, host, port);
+  });
+}
+
+class SocketAcceptor implements Listener {
+  readonly name: string;
+  readonly statistics: SendStatistics;
+  readonly #options: ListenOptions;
+  readonly #transport: Transport;
+  readonly #quotas: ConnectionQuotas;
+  readonly #places: ClientPlaces | undefined;
+  readonly #onConnection: (listenerName: string) => void;
+  readonly #deps: ConnectionDependencies;
+  readonly #open = new Set<ServedConnection>();
+  readonly #unauthenticated: UnauthenticatedConnections;
+  readonly #refusals: RateLimitedLog;
+  readonly #waits: RateLimitedLog;
+  readonly #acceptErrors: RateLimitedLog;
+  readonly #handshakeErrors: RateLimitedLog;
+  #server: TransportServer | undefined;
+  #sweeper: Timer | undefined;
+  /** Connections that are refused after a pause. */
+  #refusedLater = 0;
+  #closing: Promise<void> | undefined;
+  #whenEmpty: (() => void) | undefined;
+
+  constructor(options: ListenOptions, deps: ListenDependencies) {
+    this.#options = options;
+    this.name = options.name ?? 'PLAINTEXT';
+    this.statistics = deps.statistics ?? createSendStatistics();
+    this.#transport = deps.transport ?? nodeTransport;
+    this.#quotas = deps.quotas ?? new ConnectionQuotas(UNLIMITED_CONNECTIONS);
+    this.#places = deps.places;
+    this.#onConnection = deps.onConnection ?? (() => undefined);
+    const limits = { ...DEFAULT_CONNECTION_LIMITS, ...options.limits };
+    this.#deps = {
+      clock: deps.clock,
+      logger: deps.logger,
+      budget: deps.budget ?? new MemoryBudget(-1),
+      nodeBudget: deps.nodeBudget ?? new MemoryBudget(-1),
+      admitAs: (connection, role) => this.#admitAs(connection, role),
+      loginMemory: new LoginMemory(Math.max(LOGIN_MEMORY_BYTES, 4 * limits.maxUnauthenticatedFrameBytes)),
+      memory: new FrameMemory(),
+      libc: deps.libc === null ? undefined : (deps.libc ?? systemLibc),
+      statistics: this.statistics,
+      limits,
+      handler: options.handler,
+    };
+    this.#unauthenticated = new UnauthenticatedConnections(this.#deps.limits.maxUnauthenticatedPerAddress);
+    this.#refusals = new RateLimitedLog(deps.clock, deps.logger, 'Connection refused');
+    this.#waits = new RateLimitedLog(deps.clock, deps.logger, 'Connection waits until another one closes');
+    this.#acceptErrors = new RateLimitedLog(deps.clock, deps.logger, 'Accepting a connection failed');
+    this.#handshakeErrors = new RateLimitedLog(deps.clock, deps.logger, 'TLS handshake failed');
+  }
+
+  get #backlog(): number {
+    return this.#options.backlog ?? DEFAULT_BACKLOG;
+  }
+
+  get port(): number {
+    return this.#server?.port ?? this.#options.port;
+  }
+
+  connections(): number {
+    return this.#open.size;
+  }
+
+  hasClients(): boolean {
+    return [...this.#open].some(({ peerRole }) => peerRole === 'client');
+  }
+
+  uses(): ConnectionUse[] {
+    return [...this.#open].map((connection) => ({
+      lastActiveMs: connection.lastActiveMs,
+      drop: () => connection.destroy(),
+    }));
+  }
+
+  dropConnections(): void {
+    for (const connection of [...this.#open]) connection.destroy();
+  }
+
+  setTls(options: TlsOptions): void {
+    this.#server?.setTls?.(this.#withHandshakeTimeout(options));
+  }
+
+  /** The handshake is the first part of the authentication. */
+  #withHandshakeTimeout(options: TlsOptions): TlsOptions {
+    return { handshakeTimeout: this.#deps.limits.authenticationMs, ...options };
+  }
+
+  async start(): Promise<void> {
+    const { host, port } = this.#options;
+    const tls = this.#options.tls && this.#withHandshakeTimeout(this.#options.tls);
+    try {
+      this.#server = await this.#transport.listen(
+        { host, port, backlog: this.#backlog, tls },
+        {
+          admit: (remoteAddress, decide) => this.#admit(remoteAddress, decide),
+          onGone: (remoteAddress) => this.#quotas.release(remoteAddress, this.name),
+          onHandshake: (remoteAddress, destroy) => this.#beginHandshake(remoteAddress, destroy),
+          onHandshakeError: (peer, reason) => {
+            this.#handshakeErrors.line({ listener: this.name, peer, reason });
+            this.#options.onHandshakeError?.(peer, reason);
+          },
+          onSocket: (socket) => {
+            const facts = {
+              id: ++lastConnectionId,
+              listenerName: this.name,
+              authenticated: this.#options.authenticated ?? true,
+            };
+            this.#setSendBuffer(socket);
+            const connection = new ServedConnection(socket, facts, this.#deps);
+            this.#open.add(connection);
+            if (this.#admitsUnauthenticated(connection)) this.#takePlace(connection);
+            else connection.destroy();
+            this.#options.onOpen?.(connection, socket.peerSubject);
+            connection.onClose(() => this.#forget(connection));
+            if (this.#closing !== undefined) connection.destroy();
+            const delayMs = this.#quotas.delayMs(this.name, this.#deps.clock.monotonicMs());
+            if (delayMs > 0) connection.throttle(delayMs);
+            this.#onConnection(this.name);
+            return connection.socketListener;
+          },
+          onAcceptError: (error) => this.#acceptErrors.line({ listener: this.name, reason: messageOf(error) }),
+        },
+      );
+    } catch (error) {
+      throw listenError(error, host, port);
+    }
+    this.#sweeper = this.#deps.clock.every(this.#sweepPeriodMs(), () => this.#sweep());
+  }
+
+  close(options: { graceMs: number }): Promise<void> {
+    this.#closing ??= this.#close(options.graceMs);
+    return this.#closing;
+  }
+
+  async #close(graceMs: number): Promise<void> {
+    this.#server?.close();
+    if (this.#open.size > 0) {
+      const empty = new Promise<void>((resolve) => {
+        this.#whenEmpty = resolve;
+      });
+      for (const connection of this.#open) connection.close();
+      const grace = this.#deps.clock.after(graceMs, () => {
+        for (const connection of this.#open) connection.destroy();
+      });
+      await empty;
+      grace.cancel();
+    }
+    this.#sweeper?.cancel();
+  }
+
+  #setSendBuffer(socket: TransportSocket): void {
+    const { sendBufferBytes } = this.#options;
+    const descriptor = sendBufferBytes === undefined ? -1 : socket.descriptor();
+    // An error is not important: the kernel keeps its default size.
+    if (descriptor >= 0) this.#deps.libc?.setSendBuffer(descriptor, sendBufferBytes!);
+  }
+
+  #beginHandshake(remoteAddress: string, destroy: () => void): (() => void) | undefined {
+    const peer = { remoteAddress, authenticated: false, destroy };
+    if (!this.#admitsUnauthenticated(peer)) return undefined;
+    this.#takePlace(peer);
+    return () => {
+      this.#unauthenticated.forget(peer);
+      this.#places?.leave(peer);
+    };
+  }
+
+  #admitAs(connection: ServedConnection, role: 'client' | 'node'): boolean {
+    const places = this.#places;
+    if (role === 'node') places?.leave(connection);
+    if (role === 'node' || places === undefined || places.admitClient(connection)) return true;
+    this.#reportNoPlace(connection);
+    return false;
+  }
+
+  #takePlace(holder: PlaceHolder): void {
+    const closed = this.#places?.enter(holder);
+    if (closed !== undefined) this.#reportNoPlace(closed);
+  }
+
+  #reportNoPlace({ remoteAddress }: PlaceHolder): void {
+    const reason = `the limits of open files and of the heap allow ${this.#places?.maxClients} connections of clients`;
+    this.#refusals.line({ listener: this.name, peer: remoteAddress, reason });
+  }
+
+  #admitsUnauthenticated(peer: Pick<Connection, 'remoteAddress' | 'authenticated'>): boolean {
+    if (this.#unauthenticated.admits(peer)) return true;
+    const { maxUnauthenticatedPerAddress: count } = this.#deps.limits;
+    const reason = `${count} connections from this address have not authenticated yet`;
+    this.#refusals.line({ listener: this.name, peer: peer.remoteAddress, reason });
+    return false;
+  }
+
+  #forget(connection: ServedConnection): void {
+    this.#open.delete(connection);
+    this.#places?.leave(connection);
+    this.#unauthenticated.forget(connection);
+    if (this.#open.size === 0) this.#whenEmpty?.();
+  }
+
+  #admit(address: string, decide: (isAdmitted: boolean) => void): void {
+    const waitsFor = this.#quotas.admit({
+      address,
+      listener: this.name,
+      maxWaiting: this.#backlog,
+      accept: () => decide(true),
+      refuse: (reason, afterMs = 0) => {
+        this.#refusals.line({ listener: this.name, peer: address, reason });
+        if (afterMs > 0 && this.#refusedLater < this.#backlog) this.#refuseLater(afterMs, decide);
+        else decide(false);
+      },
+    });
+    if (waitsFor !== undefined) this.#waits.line({ listener: this.name, peer: address, reason: waitsFor });
+  }
+
+  #refuseLater(delayMs: number, decide: (isAdmitted: boolean) => void): void {
+    this.#refusedLater++;
+    const refuse = (): void => {
+      this.#refusedLater--;
+      decide(false);
+    };
+    this.#deps.clock.after(delayMs, refuse, { keepsProcessAlive: false });
+  }
+
+  #sweep(): void {
+    const nowMs = this.#deps.clock.monotonicMs();
+    for (const connection of this.#open) connection.sweep(nowMs);
+  }
+
+  /** Frequent enough that no time limit is exceeded by more than a quarter. */
+  #sweepPeriodMs(): number {
+    const { idleMs, authenticationMs, partialFrameMs, lingerMs, endingMs } = this.#deps.limits;
+    const shortestMs = Math.min(idleMs, authenticationMs, partialFrameMs, lingerMs, endingMs);
+    return Math.max(MIN_SWEEP_MS, Math.min(MAX_SWEEP_MS, shortestMs / 4));
+  }
+}
+
+class RateLimitedLog {
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #message: string;
+  #lastMs = Number.NEGATIVE_INFINITY;
+  #leftOut = 0;
+
+  constructor(clock: Clock, logger: Logger, message: string) {
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#message = message;
+  }
+
+  line(fields: LogFields): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#lastMs < REFUSAL_LOG_MS) {
+      this.#leftOut++;
+      return;
+    }
+    this.#logger.warn(this.#message, this.#leftOut > 0 ? { ...fields, linesLeftOut: this.#leftOut } : fields);
+    this.#lastMs = nowMs;
+    this.#leftOut = 0;
+  }
+}
+
+function listenError(error: unknown, host: string, port: number): SluiceError {
+  if (systemErrorCode(error) === 'EADDRINUSE') {
+    return new SluiceError('LISTENER_PORT_IN_USE', `port ${port} on ${host} is in use by another program`, {
+      remedy: 'Stop that program, or listen on another port (listeners, or --port).',
+      cause: error,
+    });
+  }
+  return new SluiceError('LISTENER_FAILED', `cannot listen on ${formatEndpoint({ host, port })}: ${messageOf(error)}`, {
+    remedy: 'Check the host and port of this listener (listeners).',
+    cause: error,
+  });
+}

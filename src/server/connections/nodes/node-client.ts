@@ -1,0 +1,198 @@
+/**
+ * Sends all requests of this node to other nodes. It keeps connections by address and lane, opens them on first use, and sends
+ * each request in the highest version that the peer serves. It does not retry.
+ */
+import type { Clock } from '../../../common/base/clock.ts';
+import { formatEndpoint } from '../../../common/base/endpoint.ts';
+import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import type { Api, DecodedFields, Fields } from '../../../common/protocol/schema.ts';
+import { LANES, type Lane } from './lanes.ts';
+import type { NodeConnection, PeerVersions, RequestBody } from './node-connection.ts';
+import {
+  type Address,
+  type Attempt,
+  type NodeAddress,
+  NodeConnector,
+  type NodeConnectorDependencies,
+  type NodeConnectorOptions,
+  unreachable,
+} from './node-connector.ts';
+
+export interface NodeRequestOptions {
+  readonly lane: Lane;
+  /** Includes the time to connect and to log in. Default: `requestTimeoutMs`. */
+  readonly timeoutMs?: number | undefined;
+  /** Requests with the same key arrive in the order of the calls. */
+  readonly orderKey?: object;
+}
+
+export interface ConnectOptions {
+  /** For connecting, the login and ApiVersions together. */
+  readonly timeoutMs?: number;
+}
+
+/** The nodes that one kind of target names, such as brokers by id or controllers by address. */
+export interface Nodes<Target> {
+  /**
+   * Rejects with a SluiceError. After REQUEST_TIMED_OUT, BROKER_DISCONNECTED and MALFORMED_RESPONSE, the peer may have executed
+   * the request. BROKER_UNREACHABLE means that it was not sent; see `isRefused`.
+   */
+  request<Req extends Fields, Res extends Fields>(
+    to: Target,
+    api: Api<Req, Res>,
+    body: RequestBody<Req>,
+    options: NodeRequestOptions,
+  ): Promise<DecodedFields<Res>>;
+  /** Opens a connection that only the caller uses, for a fetch session or a probe. The caller closes it. */
+  connect(to: Target, options?: ConnectOptions): Promise<NodeConnection>;
+  /** The versions of a node, if a lane has an open connection to it. */
+  versionsOf(to: Target): PeerVersions | undefined;
+  /** Closes the connections of these lanes. Their requests reject with CHANNEL_CLOSED, and later ones connect again. */
+  disconnect(lanes: readonly Lane[]): void;
+}
+
+interface SharedConnection {
+  readonly attempt: Attempt;
+  /** Undefined while it is being opened. */
+  connection: NodeConnection | undefined;
+  /** The `orderKey` of each request that is in flight or waits for the connection. */
+  readonly requests: (object | undefined)[];
+}
+
+/** A handshake that takes longer is repeated on a new connection. */
+const MAX_SETUP_MS = 10_000;
+const DEFAULT_SETUP_MS = 4000;
+
+export class NodeClient implements Nodes<NodeAddress> {
+  readonly #requestTimeoutMs: number;
+  readonly #clock: Clock;
+  readonly #connector: NodeConnector;
+  /** By lane, then by listener and address. */
+  readonly #lanes = new Map<Lane, Map<string, Set<SharedConnection>>>();
+
+  constructor(options: NodeConnectorOptions, dependencies: NodeConnectorDependencies) {
+    this.#requestTimeoutMs = options.requestTimeoutMs;
+    this.#clock = dependencies.clock;
+    this.#connector = new NodeConnector(options, dependencies);
+  }
+
+  async request<Req extends Fields, Res extends Fields>(
+    to: NodeAddress,
+    api: Api<Req, Res>,
+    body: RequestBody<Req>,
+    options: NodeRequestOptions,
+  ): Promise<DecodedFields<Res>> {
+    const { orderKey, timeoutMs = this.#requestTimeoutMs } = options;
+    const shared = this.#choose(to, options, timeoutMs);
+    shared.requests.push(orderKey);
+    try {
+      let { connection } = shared;
+      let remainingMs = timeoutMs;
+      if (connection === undefined) {
+        const startMs = this.#clock.monotonicMs();
+        connection = await this.#untilOpen(to, shared, timeoutMs);
+        remainingMs = Math.max(1, Math.round(timeoutMs - (this.#clock.monotonicMs() - startMs)));
+      }
+      const response = await connection.request(api, body, { timeoutMs: remainingMs });
+      this.#connector.recordResponse(to);
+      return response;
+    } finally {
+      shared.requests.splice(shared.requests.indexOf(orderKey), 1);
+    }
+  }
+
+  /** Prefers an idle connection, then a new one, then the one with the fewest requests. */
+  #choose(to: NodeAddress, { lane, orderKey }: NodeRequestOptions, timeoutMs: number): SharedConnection {
+    const key = keyOf(to);
+    let best: SharedConnection | undefined;
+    let count = 0;
+    for (const shared of this.#lanes.get(lane)?.get(key) ?? []) {
+      if (shared.connection?.open === false) continue;
+      if (orderKey !== undefined && shared.requests.includes(orderKey)) return shared;
+      if (best === undefined || shared.requests.length < best.requests.length) best = shared;
+      count++;
+    }
+    if (best !== undefined && (best.requests.length === 0 || count >= LANES[lane].maxConnections)) return best;
+    return this.#add(to, lane, key, Math.min(timeoutMs, MAX_SETUP_MS));
+  }
+
+  #add(to: NodeAddress, lane: Lane, key: string, timeoutMs: number): SharedConnection {
+    const byAddress = this.#lanes.get(lane) ?? new Map<string, Set<SharedConnection>>();
+    const connections = byAddress.get(key) ?? new Set();
+    this.#lanes.set(lane, byAddress.set(key, connections));
+    const forget = (): void => {
+      if (connections.delete(shared) && connections.size === 0) byAddress.delete(key);
+    };
+    const attempt = this.#connector.open(to, timeoutMs, forget);
+    const shared: SharedConnection = { attempt, connection: undefined, requests: [] };
+    connections.add(shared);
+    attempt.connection.then((connection) => {
+      shared.connection = connection;
+    }, forget);
+    return shared;
+  }
+
+  /** The request that began the attempt may have a later deadline than this one. */
+  #untilOpen(to: Address, { attempt }: SharedConnection, timeoutMs: number): Promise<NodeConnection> {
+    return withTimeout(this.#clock, timeoutMs, attempt.connection, () => {
+      throw unreachable(to, `no answer within ${timeoutMs} ms`);
+    });
+  }
+
+  connect(to: NodeAddress, { timeoutMs = DEFAULT_SETUP_MS }: ConnectOptions = {}): Promise<NodeConnection> {
+    return this.#connector.open(to, timeoutMs).connection;
+  }
+
+  versionsOf(to: NodeAddress): PeerVersions | undefined {
+    const key = keyOf(to);
+    for (const byAddress of this.#lanes.values()) {
+      for (const { connection } of byAddress.get(key) ?? []) if (connection?.open === true) return connection.versions;
+    }
+    return undefined;
+  }
+
+  disconnect(lanes: readonly Lane[]): void {
+    for (const lane of lanes) {
+      const all = [...(this.#lanes.get(lane)?.values() ?? [])].flatMap((connections) => [...connections]);
+      this.#lanes.delete(lane);
+      for (const { attempt } of all) {
+        attempt.stop();
+        attempt.connection.then((connection) => connection.close()).catch(() => undefined);
+      }
+    }
+  }
+
+  /** Why the last attempt to reach this address failed. Undefined if it has responded since, or nothing has failed. */
+  problemWith(address: Address): string | undefined {
+    return this.#connector.problemWith(address);
+  }
+
+  /** The same connections for other kinds of targets. If `addressOf` throws, the call fails with its error. */
+  by<Target>(addressOf: (target: Target) => NodeAddress): Nodes<Target> {
+    return {
+      request: async (to, api, body, options) => this.request(addressOf(to), api, body, options),
+      connect: async (to, options) => this.connect(addressOf(to), options),
+      versionsOf: (to) => this.versionsOf(addressOf(to)),
+      disconnect: (lanes) => this.disconnect(lanes),
+    };
+  }
+
+  /** The nodes whose addresses belong to this listener. */
+  atListener(listener: string): Nodes<Address> {
+    return this.by(({ host, port }) => ({ host, port, listener }));
+  }
+
+  /** Makes the calls that wait for a connection reject with CHANNEL_CLOSED. */
+  stopAttempts(): void {
+    this.#connector.stopAttempts();
+  }
+
+  /** Closes all connections, also those from `connect`. Later calls reject with CHANNEL_CLOSED. */
+  close(): void {
+    this.#connector.close();
+  }
+}
+
+function keyOf(address: NodeAddress): string {
+  return `${address.listener} ${formatEndpoint(address)}`;
+}

@@ -1,0 +1,80 @@
+/** A connection to another node of the cluster, with the API versions that both sides support. */
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { Channel, ChannelRequestOptions } from '../../../common/network/channel.ts';
+import { commonVersion } from '../../../common/network/common-version.ts';
+import { apiVersions } from '../../../common/protocol/apis/api-versions.ts';
+import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
+import type { Api, DecodedFields, EncodableFields, Fields } from '../../../common/protocol/schema.ts';
+import type { VersionRange } from '../../../common/protocol/versions.ts';
+
+/** The body of a request, or a function that builds it for the agreed version. */
+export type RequestBody<Req extends Fields> = EncodableFields<Req> | ((version: number) => EncodableFields<Req>);
+
+/** The versions of an API that a node serves; undefined if it serves none. */
+export type PeerVersions = (api: Api) => VersionRange | undefined;
+
+export interface NodeConnection {
+  readonly versions: PeerVersions;
+  /** False after the connection has failed or was closed. */
+  readonly open: boolean;
+  /** Sends a request in the highest common version. Rejects like `Channel.request`, and with UNSUPPORTED_VERSION. */
+  request<Req extends Fields, Res extends Fields>(
+    api: Api<Req, Res>,
+    body: RequestBody<Req>,
+    options?: ChannelRequestOptions,
+  ): Promise<DecodedFields<Res>>;
+  /** See `Channel.close`. */
+  close(): Promise<void>;
+  readonly upgrade?: Channel['upgrade'] | undefined;
+}
+
+/** How nodes introduce themselves. A broker lists the APIs between nodes for them on all its listeners. */
+export const NODE_SOFTWARE = { clientSoftwareName: 'sluice-node', clientSoftwareVersion: '1' } as const;
+
+/** All versions of Sluice, and Kafka since 2.4, serve it. */
+const HANDSHAKE_VERSION = 3;
+
+/**
+ * Older versions of Sluice serve these APIs on broker listeners without listing them. The ranges describe those versions,
+ * so they never change.
+ */
+const UNLISTED_APIS: ReadonlyMap<string, VersionRange> = new Map([
+  ['AllocateProducerIds', { from: 0, to: 0 }],
+  ['AlterPartition', { from: 2, to: 3 }],
+  ['AssignReplicasToDirs', { from: 0, to: 0 }],
+  ['BrokerHeartbeat', { from: 0, to: 2 }],
+  ['BrokerRegistration', { from: 0, to: 4 }],
+  ['ControllerRegistration', { from: 0, to: 0 }],
+  ['Envelope', { from: 0, to: 0 }],
+  ['FetchSnapshot', { from: 0, to: 1 }],
+]);
+
+/** Asks the peer for its versions. Rejects like `Channel.request`. */
+export async function agreeOnVersions(channel: Channel): Promise<NodeConnection> {
+  const { errorCode, apiKeys } = await channel.request(apiVersions, HANDSHAKE_VERSION, NODE_SOFTWARE);
+  if (errorCode !== ErrorCode.NONE) {
+    const name = errorName(errorCode);
+    throw new SluiceError(name, `it rejected ApiVersions: ${name}`);
+  }
+  const ranges = new Map(apiKeys.map((each) => [each.apiKey, { from: each.minVersion, to: each.maxVersion }]));
+  return withVersions(channel, (api) => ranges.get(api.key) ?? UNLISTED_APIS.get(api.name));
+}
+
+export function withVersions(channel: Channel, versions: PeerVersions): NodeConnection {
+  return {
+    versions,
+    get open() {
+      return channel.open;
+    },
+    request: (api, body, options) => {
+      try {
+        const version = commonVersion(api, versions(api));
+        return channel.request(api, version, typeof body === 'function' ? body(version) : body, options);
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    },
+    close: () => channel.close(),
+    upgrade: channel.upgrade?.bind(channel),
+  };
+}

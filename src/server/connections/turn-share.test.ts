@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { silentLogger } from '../../common/base/logging/logger.ts';
+import { SimulatedClock } from '../../common/base/simulated-clock.test-support.ts';
+import { until } from '../../common/base/until.test-support.ts';
+import { framed, ManualClock, RawClient } from '../../common/network/loopback.test-support.ts';
+import type { TransportSocket } from '../../common/network/transport.ts';
+import type { InPlaceHandler, RequestHandler } from './connection.ts';
+import { listen } from './listener.ts';
+import { createSendStatistics } from './send-file.ts';
+import { SocketWriter } from './socket-writer.ts';
+
+/** Each request takes 0.25 ms. Returns the most that one turn of the event loop has served. */
+async function mostInOneTurn(t: TestContext, requestBytes: number, isInPlace: boolean): Promise<number> {
+  const clock = new ManualClock();
+  let [inTurn, most] = [0, 0];
+  const serve = (frame: Buffer) => {
+    if (inTurn === 0) clock.afterTurn(() => (inTurn = 0));
+    most = Math.max(most, ++inTurn);
+    clock.advance(0.25);
+    return [framed(frame.subarray(-8))];
+  };
+  const inPlace: InPlaceHandler = (bytes, start, end, connection) => {
+    if (isInPlace) connection.openReply(undefined).answer(serve(bytes.subarray(start, end)));
+    return isInPlace;
+  };
+  const handler: RequestHandler = Object.assign(serve, { inPlace });
+  const listener = await listen({ host: '127.0.0.1', port: 0, handler }, { clock, logger: silentLogger });
+  t.after(() => listener.close({ graceMs: 0 }));
+  const client = new RawClient(listener.port);
+  const numbers = Array.from({ length: 100 }, (_, index) => index);
+  client.socket.end(Buffer.concat(numbers.map((number) => framed(`${number}`.padStart(requestBytes, '0')))));
+  await until(() => client.closed);
+  assert.deepEqual(client.frames().map(Number), numbers);
+  return most;
+}
+
+test('a connection with much input gets 2 ms of each turn, and all its responses in order', async (t) => {
+  assert.equal(await mostInOneTurn(t, 8, true), 8);
+  assert.equal(await mostInOneTurn(t, 8, false), 8);
+  assert.ok((await mostInOneTurn(t, 100_000, true)) <= 12);
+});
+
+test('a large response continues in the next turn', () => {
+  const clock = new SimulatedClock();
+  const written: number[] = [];
+  const writeNow = (bytes: Uint8Array, _: number, length: number): number => {
+    clock.advance(1);
+    written.push(bytes[0]!);
+    return length;
+  };
+  const socket = { writeNow, writableLength: 0 } as unknown as TransportSocket;
+  const events = { onProgress: () => undefined, onFailure: assert.ifError };
+  const writer = new SocketWriter({ socket, clock, libc: undefined, statistics: createSendStatistics(), ...events });
+  writer.enqueue([0, 1, 2, 3, 4].map((fill) => Buffer.alloc(300_000, fill)));
+  writer.flush();
+  writer.flush();
+  assert.deepEqual(written, [0, 1, 2]);
+  clock.endTurn();
+  assert.deepEqual(written, [0, 1, 2, 3, 4]);
+});

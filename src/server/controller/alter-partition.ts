@@ -1,0 +1,166 @@
+/**
+ * Changes in-sync replicas for the leader of a partition (AlterPartition, KIP-497). The leader uses its new in-sync
+ * replicas only after this response. A request that is based on old state is rejected and changes nothing.
+ */
+import type { BrokerId } from '../../common/base/units.ts';
+import type { AlterPartitionRequest, AlterPartitionResponse } from '../../common/protocol/apis/alter-partition.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import {
+  LEADER_RECOVERY,
+  type MetadataImage,
+  NO_LEADER,
+  type PartitionImage,
+  type TopicImage,
+} from '../metadata/image.ts';
+import type { MetadataRecord } from '../metadata/records.ts';
+import type { ApiError } from './api-error.ts';
+import { electionFor } from './elections.ts';
+import { directoryOf, isOnlineDirectory } from './log-directories.ts';
+import { changePartition } from './partition-change.ts';
+import { type PartitionRules, partitionRules } from './partition-rules.ts';
+import type { Decision } from './pending-image.ts';
+import { checkBrokerEpoch } from './registration.ts';
+
+type TopicRequest = AlterPartitionRequest['topics'][number];
+type PartitionRequest = TopicRequest['partitions'][number];
+type TopicResult = AlterPartitionResponse['topics'][number];
+type PartitionResult = TopicResult['partitions'][number];
+
+export function alterPartition(
+  image: MetadataImage,
+  request: AlterPartitionRequest,
+  config: BrokerConfig,
+): Decision<AlterPartitionResponse> {
+  const { brokerId } = request;
+  if (checkBrokerEpoch(image, brokerId, request.brokerEpoch) !== undefined) {
+    return { records: [], result: { errorCode: ErrorCode.STALE_BROKER_EPOCH, topics: [] } };
+  }
+  const changes: Changes = new Map();
+  const topics = request.topics.map(({ topicId, partitions }): TopicResult => {
+    const topic = image.topics.byId.get(topicId);
+    if (topic === undefined) {
+      return { topicId, partitions: partitions.map((each) => failed(each, ErrorCode.UNKNOWN_TOPIC_ID)) };
+    }
+    const rules = partitionRules(image, topic, config);
+    const results = partitions.map((requested) => alter(image, { topic, brokerId, requested, rules }, changes));
+    return { topicId, partitions: results };
+  });
+  return { records: [...changes.values()], result: { errorCode: ErrorCode.NONE, topics } };
+}
+
+export function alterPartitionErrorResponse({ errorCode }: ApiError): AlterPartitionResponse {
+  return { errorCode, topics: [] };
+}
+
+/** The records of a request, by topic id and partition. */
+type Changes = Map<string, MetadataRecord>;
+
+interface Alteration {
+  readonly topic: TopicImage;
+  readonly brokerId: BrokerId;
+  readonly requested: PartitionRequest;
+  readonly rules: PartitionRules;
+}
+
+function alter(image: MetadataImage, alteration: Alteration, changes: Changes): PartitionResult {
+  const { topic, brokerId, requested, rules } = alteration;
+  const { partitionIndex } = requested;
+  const partition = topic.partitions[partitionIndex];
+  if (partition === undefined) return failed(requested, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  const key = `${topic.id} ${partitionIndex}`;
+  // An earlier entry of the request has raised the partition epoch.
+  if (changes.has(key)) return failed(requested, ErrorCode.INVALID_UPDATE_VERSION);
+  const members = membersOf(requested);
+  const errorCode =
+    checkEpochs(partition, brokerId, requested) ??
+    checkIsr(partition, requested, members) ??
+    (members.every((member) => isEligible(image, partition, member)) ? undefined : ErrorCode.INELIGIBLE_REPLICA);
+  if (errorCode !== undefined) return failed(requested, errorCode);
+  const target = {
+    isr: members.map((member) => member.brokerId),
+    leaderRecoveryState: requested.leaderRecoveryState,
+    election: electionFor(rules),
+    // A leader that names only replicas that are not in sync has lost records, and must not stay eligible.
+    ...(members.every((member) => !partition.isr.includes(member.brokerId)) && { unclean: brokerId }),
+  };
+  const change = changePartition(topic, partitionIndex, target, rules);
+  const now = change?.partition ?? partition;
+  // A leader that cannot write is better than none.
+  if (now.leader === NO_LEADER) return failed(requested, ErrorCode.INELIGIBLE_REPLICA);
+  if (change !== undefined) changes.set(key, change.record);
+  // The leader gave up its leadership, or the change completes a reassignment that removes it. The change is committed,
+  // but another broker leads now.
+  if (now.leader !== brokerId) return failed(requested, ErrorCode.NEW_LEADER_ELECTED);
+  return {
+    partitionIndex,
+    errorCode: ErrorCode.NONE,
+    leaderId: now.leader,
+    leaderEpoch: now.leaderEpoch,
+    isr: [...now.isr],
+    leaderRecoveryState: now.leaderRecoveryState,
+    partitionEpoch: now.partitionEpoch,
+  };
+}
+
+function failed({ partitionIndex }: PartitionRequest, errorCode: ErrorCode): PartitionResult {
+  return { partitionIndex, errorCode, leaderId: 0, leaderEpoch: 0, isr: [], partitionEpoch: 0 };
+}
+
+interface Member {
+  readonly brokerId: BrokerId;
+  /** -1 if the leader does not know it. */
+  readonly brokerEpoch: number;
+}
+
+/** Before version 3, the request has broker ids without epochs. */
+function membersOf({ newIsr, newIsrWithEpochs }: PartitionRequest): readonly Member[] {
+  if (newIsrWithEpochs.length > 0) return newIsrWithEpochs;
+  return newIsr.map((brokerId) => ({ brokerId, brokerEpoch: -1 }));
+}
+
+/** A leader with newer epochs has followed a newer controller, which it should ask. Older epochs are stale. */
+function checkEpochs(
+  partition: PartitionImage,
+  brokerId: BrokerId,
+  requested: PartitionRequest,
+): ErrorCode | undefined {
+  if (requested.leaderEpoch > partition.leaderEpoch) return ErrorCode.NOT_CONTROLLER;
+  if (requested.partitionEpoch > partition.partitionEpoch) return ErrorCode.NOT_CONTROLLER;
+  if (requested.leaderEpoch < partition.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH;
+  if (brokerId !== partition.leader) return ErrorCode.INVALID_REQUEST;
+  if (requested.partitionEpoch < partition.partitionEpoch) return ErrorCode.INVALID_UPDATE_VERSION;
+  return undefined;
+}
+
+function checkIsr(
+  partition: PartitionImage,
+  { leaderRecoveryState }: PartitionRequest,
+  members: readonly Member[],
+): ErrorCode | undefined {
+  const ids = members.map(({ brokerId }) => brokerId);
+  const areDistinctReplicas = new Set(ids).size === ids.length && ids.every((id) => partition.replicas.includes(id));
+  const { RECOVERED, RECOVERING } = LEADER_RECOVERY;
+  if (!areDistinctReplicas || ids.length === 0) return ErrorCode.INVALID_REQUEST;
+  // Unlike in Kafka, a leader that cannot write or has lost records may leave the in-sync replicas, and another replica then leads.
+  const mayLeave = leaderRecoveryState === RECOVERED && partition.leaderRecoveryState === RECOVERED;
+  if (!ids.includes(partition.leader) && !mayLeave) return ErrorCode.INVALID_REQUEST;
+  if (leaderRecoveryState !== RECOVERED && leaderRecoveryState !== RECOVERING) return ErrorCode.INVALID_REQUEST;
+  if (leaderRecoveryState !== RECOVERING) return undefined;
+  // No replica is in sync with a leader that recovers from an unclean election, and a recovered leader cannot recover
+  // again.
+  const mayRecover = ids.length === 1 && partition.leaderRecoveryState === RECOVERING;
+  return mayRecover ? undefined : ErrorCode.INVALID_REQUEST;
+}
+
+/**
+ * A replica must not join if its broker has restarted since the leader saw it in sync, because it may have lost records
+ * (KIP-903). A replica that started again in another log directory joins only when the controller knows the directory,
+ * because it could never lead otherwise.
+ */
+function isEligible(image: MetadataImage, partition: PartitionImage, { brokerId, brokerEpoch }: Member): boolean {
+  const broker = image.brokers.get(brokerId);
+  if (broker === undefined || broker.fenced || broker.inControlledShutdown) return false;
+  if (brokerEpoch !== -1 && brokerEpoch !== broker.epoch) return false;
+  return partition.isr.includes(brokerId) || isOnlineDirectory(image, brokerId, directoryOf(partition, brokerId));
+}

@@ -1,0 +1,148 @@
+/**
+ * What the active controller remembers about each broker without writing it to the metadata: the time of the last
+ * heartbeat, how far the broker has read the metadata, and when it may stop. A new controller starts without this state,
+ * and gives every broker a full session timeout before it fences one.
+ */
+import type { Clock } from '../../common/base/clock.ts';
+import type { BrokerId, Offset } from '../../common/base/units.ts';
+import type { ReplicationFactors } from '../config/system-topics.ts';
+import type { BrokerReference } from '../metadata/broker-registration.ts';
+import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
+
+interface Session {
+  readonly brokerEpoch: number;
+  /** Monotonic time of the last heartbeat; undefined if this registration has sent none. */
+  lastContactMs: number | undefined;
+  /** How far the broker has read the metadata; -1 if unknown. */
+  metadataOffset: Offset;
+  /** A broker that has read the metadata up to here knows that it is registered. */
+  readonly registrationOffset: Offset;
+  /** When all brokers have read the metadata up to here, they know the new leaders and the stopping broker may stop. */
+  controlledShutdownOffset: Offset | undefined;
+  /** Undefined before the first heartbeat. */
+  replicationFactors?: ReplicationFactors;
+}
+
+export class BrokerSessions {
+  readonly #clock: Clock;
+  readonly #sessions = new Map<BrokerId, Session>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Starts with the brokers of an image, when this broker becomes the active controller. */
+  restart(image: MetadataImage): void {
+    this.#sessions.clear();
+    for (const { id, epoch, fenced } of image.brokers.values()) {
+      this.#open({ brokerId: id, brokerEpoch: epoch }, image.offset, fenced ? undefined : this.#clock.monotonicMs());
+    }
+  }
+
+  /** Opens the session of a new registration, which `image` contains. */
+  register(broker: BrokerReference, image: MetadataImage): void {
+    if (this.#sessions.get(broker.brokerId)?.brokerEpoch === broker.brokerEpoch) return;
+    const fenced = image.brokers.get(broker.brokerId)?.fenced ?? true;
+    this.#open(broker, image.offset, fenced ? undefined : this.#clock.monotonicMs());
+  }
+
+  #open(
+    { brokerId, brokerEpoch }: BrokerReference,
+    registrationOffset: Offset,
+    lastContactMs: number | undefined,
+  ): Session {
+    const session = {
+      brokerEpoch,
+      lastContactMs,
+      metadataOffset: -1,
+      registrationOffset,
+      controlledShutdownOffset: undefined,
+    };
+    this.#sessions.set(brokerId, session);
+    return session;
+  }
+
+  /** The broker is no longer registered. */
+  remove(brokerId: BrokerId): void {
+    this.#sessions.delete(brokerId);
+  }
+
+  /** The broker has sent a heartbeat. */
+  recordContact(broker: BrokerReference, image: MetadataImage): void {
+    this.#sessionOf(broker, image).lastContactMs = this.#clock.monotonicMs();
+  }
+
+  /** The broker is gone, so its session ends now. */
+  clearContact({ brokerId, brokerEpoch }: BrokerReference): void {
+    const session = this.#sessions.get(brokerId);
+    if (session?.brokerEpoch === brokerEpoch) session.lastContactMs = undefined;
+  }
+
+  /** The broker has read the metadata up to `offset`. */
+  recordMetadataOffset(broker: BrokerReference, offset: Offset, image: MetadataImage): void {
+    const session = this.#sessionOf(broker, image);
+    session.metadataOffset = Math.max(session.metadataOffset, offset);
+  }
+
+  recordReplicationFactors(broker: BrokerReference, factors: ReplicationFactors, image: MetadataImage): void {
+    this.#sessionOf(broker, image).replicationFactors = factors;
+  }
+
+  replicationFactors(broker: BrokerReference, image: MetadataImage): ReplicationFactors | undefined {
+    return this.#sessionOf(broker, image).replicationFactors;
+  }
+
+  registrationOffset(broker: BrokerReference, image: MetadataImage): Offset {
+    return this.#sessionOf(broker, image).registrationOffset;
+  }
+
+  /** Remembers the offset at which other brokers became leaders. Only the first call for a shutdown counts. */
+  recordControlledShutdown(broker: BrokerReference, offset: Offset, image: MetadataImage): void {
+    this.#sessionOf(broker, image).controlledShutdownOffset ??= offset;
+  }
+
+  controlledShutdownOffset(broker: BrokerReference, image: MetadataImage): Offset | undefined {
+    return this.#sessionOf(broker, image).controlledShutdownOffset;
+  }
+
+  /** Opens a session for a broker that registered with an earlier controller. */
+  #sessionOf(broker: BrokerReference, image: MetadataImage): Session {
+    const known = this.#sessions.get(broker.brokerId);
+    return known?.brokerEpoch === broker.brokerEpoch ? known : this.#open(broker, image.offset, undefined);
+  }
+
+  hasSession(brokerId: BrokerId, timeoutMs: number): boolean {
+    const lastContactMs = this.#sessions.get(brokerId)?.lastContactMs;
+    return lastContactMs !== undefined && this.#clock.monotonicMs() - lastContactMs < timeoutMs;
+  }
+
+  /** Unfenced brokers whose session has expired. */
+  expired(image: MetadataImage, timeoutMs: number): BrokerReference[] {
+    const nowMs = this.#clock.monotonicMs();
+    return [...image.brokers.values()].flatMap(({ id: brokerId, epoch: brokerEpoch, fenced }) => {
+      if (fenced) return [];
+      const session = this.#sessionOf({ brokerId, brokerEpoch }, image);
+      // An unfenced broker has sent a heartbeat to this controller or to the previous one.
+      session.lastContactMs ??= nowMs;
+      return nowMs - session.lastContactMs >= timeoutMs ? [{ brokerId, brokerEpoch }] : [];
+    });
+  }
+
+  /** Extends all sessions by the time in which this process was suspended and could not receive heartbeats. */
+  extendAll(suspendedMs: number): void {
+    for (const session of this.#sessions.values()) {
+      if (session.lastContactMs !== undefined) session.lastContactMs += suspendedMs;
+    }
+  }
+
+  /** The metadata offset that all active brokers except `except` have reached; Infinity if there are none. */
+  lowestActiveOffset(image: MetadataImage, except: ReadonlySet<BrokerId>): Offset {
+    let lowest = Number.POSITIVE_INFINITY;
+    for (const { id, epoch } of image.brokers.values()) {
+      if (except.has(id) || !isActiveBroker(image, id)) continue;
+      const { metadataOffset } = this.#sessionOf({ brokerId: id, brokerEpoch: epoch }, image);
+      lowest = Math.min(lowest, metadataOffset);
+    }
+    return lowest;
+  }
+}

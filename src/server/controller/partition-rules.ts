@@ -1,0 +1,67 @@
+/** The rules for the partitions of a topic that follow from the image and the configuration. */
+
+import type { BrokerId } from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { resolveTopicConfig } from '../config/topic-config.ts';
+import { needsCleanElection } from '../config/topic-policy.ts';
+import {
+  configsOf,
+  isActiveBroker,
+  type MetadataImage,
+  RESOURCE_TYPE,
+  type TopicImage,
+  topicConfigsOf,
+} from '../metadata/image.ts';
+import { ELR_FEATURE, supports } from '../metadata/metadata-version.ts';
+import { defaultDirectory, isOnlineDirectory } from './log-directories.ts';
+
+export { ELR_FEATURE };
+
+export const MIN_IN_SYNC = 'min.insync.replicas';
+
+export interface PartitionRules {
+  /** `min.insync.replicas`, but at most the number of replicas. */
+  readonly minInSync: number;
+  readonly eligibleLeaders: boolean;
+  /** Whether the leader epoch rises when the in-sync replicas shrink. */
+  readonly isrShrinkEndsEpoch: boolean;
+  /** Whether the topic allows a leader that may miss records. */
+  readonly uncleanElection: boolean;
+  /** Whether the broker is active and registered with the log directory of the replica. */
+  mayLead(brokerId: BrokerId, directory: Uuid): boolean;
+  isRegistered(brokerId: BrokerId): boolean;
+  defaultDirectory(brokerId: BrokerId): Uuid;
+}
+
+export function keepsEligibleLeaders(image: MetadataImage): boolean {
+  return (image.features.get(ELR_FEATURE) ?? 0) >= 1;
+}
+
+/** The value that is stored for all brokers, if any. */
+export function clusterMinInSync(image: MetadataImage): number | undefined {
+  const stored = configsOf(image, RESOURCE_TYPE.BROKER, '').get(MIN_IN_SYNC);
+  return stored === undefined ? undefined : Number(stored);
+}
+
+/** `isUp` replaces the state in the image, for example while a broker is being fenced. */
+export function partitionRules(
+  image: MetadataImage,
+  topic: TopicImage,
+  config: BrokerConfig,
+  isUp: (brokerId: BrokerId) => boolean = (id) => isActiveBroker(image, id),
+): PartitionRules {
+  const own = topicConfigsOf(image, topic.name);
+  const topicConfig = resolveTopicConfig(config, own);
+  // `config` gets a new value of the cluster only when it is committed, but decisions must follow the order of the log.
+  const minInSync = (own.has(MIN_IN_SYNC) ? undefined : clusterMinInSync(image)) ?? topicConfig.get(MIN_IN_SYNC);
+  return {
+    minInSync: Math.min(minInSync, topic.partitions[0]?.replicas.length ?? 1),
+    eligibleLeaders: keepsEligibleLeaders(image),
+    isrShrinkEndsEpoch: !supports(image, 'isrShrinkInSameEpoch'),
+    uncleanElection: topicConfig.get('unclean.leader.election.enable') && !needsCleanElection(topic.name, own),
+    mayLead: (id, directory) => isUp(id) && isOnlineDirectory(image, id, directory),
+    isRegistered: (id) => image.brokers.has(id),
+    defaultDirectory: (id) => defaultDirectory(image, id),
+  };
+}

@@ -1,0 +1,71 @@
+/**
+ * Offsets of deleted topics. Each offset has the id of its topic, so responses leave it out from the moment of the deletion,
+ * whether or not its tombstone can be written. A tombstone needs more than a missing topic, which a repair may bring back:
+ * the shard has seen the deletion, or another topic has the name.
+ */
+import type { Uuid } from '../../../../common/base/uuid.ts';
+import type { MetadataDelta } from '../../../metadata/delta.ts';
+import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
+import type { GroupContext, GroupResult, GroupServices } from '../group-type.ts';
+import { OFFSET_COMMIT } from './committed-offsets.ts';
+
+const TASK_KEY = 'deleted-topics';
+
+export function isDeletedTopic({ image }: GroupServices, name: string, topicId: Uuid): boolean {
+  return image().topics.byName.get(name)?.id !== topicId;
+}
+
+export class DeletedTopicCleaner {
+  readonly #context: GroupContext;
+  /** What the task has to clean up: topic names, and the ids whose deletion this shard has seen. */
+  readonly #names = new Set<string>();
+  readonly #deletedIds = new Set<Uuid>();
+  /** Names that had offsets in the log, but no topic. */
+  readonly #missing = new Set<string>();
+
+  constructor(context: GroupContext) {
+    this.#context = context;
+  }
+
+  /** Finds the offsets that an earlier coordinator did not delete. */
+  onOffsetReplayed(name: string, topicId: Uuid): void {
+    const topic = this.#context.image().topics.byName.get(name);
+    if (topic === undefined) this.#missing.add(name);
+    if (topic === undefined || topic.id === topicId) return;
+    if (this.#forgetFinished()) this.#context.timers.schedule(TASK_KEY, 0, () => this.#clean());
+    this.#names.add(name);
+  }
+
+  onMetadataUpdate({ createdTopics, deletedTopics }: MetadataDelta): void {
+    const found = createdTopics.filter(({ name }) => this.#missing.delete(name));
+    const topics = [...deletedTopics, ...found];
+    if (topics.length === 0) return;
+    this.#forgetFinished();
+    for (const { name } of topics) this.#names.add(name);
+    for (const { id } of deletedTopics) this.#deletedIds.add(id);
+    this.#context.timers.runNow(TASK_KEY, () => this.#clean());
+  }
+
+  /** Returns false if the task is still to run. */
+  #forgetFinished(): boolean {
+    if (this.#context.timers.has(TASK_KEY)) return false;
+    this.#names.clear();
+    this.#deletedIds.clear();
+    return true;
+  }
+
+  #clean(): GroupResult<void> {
+    const { offsets, image } = this.#context;
+    const records: CoordinatorRecord[] = [];
+    for (const topic of this.#names) {
+      const currentId = image().topics.byName.get(topic)?.id;
+      const isDeleted = (id: Uuid): boolean => (currentId === undefined ? this.#deletedIds.has(id) : id !== currentId);
+      offsets.forEachOffsetOfTopic(topic, (group, partition) => {
+        // A tombstone deletes the committed offset and those of open transactions, and one may be of the new topic.
+        if (!offsets.topicIds(group, topic, partition).every(isDeleted)) return;
+        records.push(OFFSET_COMMIT.tombstone({ group, topic, partition }));
+      });
+    }
+    return { records, reply: undefined };
+  }
+}

@@ -1,0 +1,47 @@
+/** Remembers why each group last rebalanced. It is not stored, so a new coordinator knows nothing about earlier rebalances. */
+import type { Clock } from '../../../common/base/clock.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Timestamp } from '../../../common/base/units.ts';
+
+export interface Rebalance {
+  readonly at: Timestamp;
+  readonly reason: string;
+}
+
+/** Clients send text of any length (KIP-800). */
+const MAX_CLIENT_REASON_LENGTH = 255;
+
+export class Rebalances {
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #last = new Map<string, Rebalance>();
+
+  constructor({ clock, logger }: { readonly clock: Clock; readonly logger: Logger }) {
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  /** Call this once per rebalance. */
+  started(groupId: string, reason: string): void {
+    this.#last.set(groupId, { at: this.#clock.wallMs(), reason });
+    this.#logger.info('Group rebalances', { group: groupId, reason });
+  }
+
+  last(groupId: string): Rebalance | undefined {
+    return this.#last.get(groupId);
+  }
+
+  /** A group that changes its protocol is deleted and created again, so call this only for its final deletion. */
+  forget(groupId: string): void {
+    this.#last.delete(groupId);
+  }
+
+  forgetUnknown(groups: { get(groupId: string): unknown }): void {
+    for (const groupId of this.#last.keys()) if (groups.get(groupId) === undefined) this.#last.delete(groupId);
+  }
+}
+
+/** Adds what the client itself says about the reason. */
+export function withClientReason(what: string, clientReason: string | null | undefined): string {
+  return clientReason ? `${what}: ${clientReason.slice(0, MAX_CLIENT_REASON_LENGTH)}` : what;
+}

@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { systemClock } from '../../../common/base/clock.ts';
+import { buildRecords, newLog, withDirectory } from '../../storage/log/log.test-support.ts';
+import type { Log } from '../../storage/log/log.ts';
+import { MAX_STEPS, TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import { replayLog } from './replay-log.ts';
+
+const RECORDS = 3 * MAX_STEPS;
+const newBudget = () => TurnBudget.of({ ...systemClock, monotonicMs: () => 0 });
+
+function withLog(recordsPerBatch: number, run: (log: Log) => Promise<void>): Promise<void> {
+  return withDirectory(async (directory) => {
+    const log = newLog(directory);
+    const values = Array.from({ length: recordsPerBatch }, () => 'x');
+    while (log.endOffset < RECORDS) {
+      assert.ok(log.appendAsLeader(buildRecords({ values }), { leaderEpoch: 0, origin: 'coordinator' }).ok);
+    }
+    await run(log).finally(() => log.close());
+  });
+}
+
+async function replay(log: Log, budget: TurnBudget, onRecord: () => void, shouldContinue = () => true) {
+  const offsets: number[] = [];
+  const record = (_key: unknown, _value: unknown, { offset }: { offset: number }) => {
+    offsets.push(offset);
+    onRecord();
+  };
+  const options = { chunkBytes: 2 ** 20, shouldContinue, budget };
+  return { count: await replayLog(log, { record, endTransaction: () => undefined }, options), offsets };
+}
+
+for (const recordsPerBatch of [1, RECORDS]) {
+  test(`shards that load together share one limit of records for each turn (batches of ${recordsPerBatch})`, () =>
+    withLog(recordsPerBatch, async (log) => {
+      const budget = newBudget();
+      let inTurn = 0;
+      let maxInTurn = 0;
+      const endTurn = () => {
+        inTurn = 0;
+      };
+      const count = () => {
+        if (inTurn === 0) setImmediate(endTurn);
+        maxInTurn = Math.max(maxInTurn, ++inTurn);
+      };
+      const replays = await Promise.all([1, 2, 3].map(() => replay(log, budget, count)));
+      const offsets = Array.from({ length: RECORDS }, (_, offset) => offset);
+      for (const each of replays) assert.deepEqual(each, { count: RECORDS, offsets });
+      // The turns of this test can overlap two slices.
+      assert.ok(maxInTurn <= 2 * (MAX_STEPS + 1), String(maxInTurn));
+    }));
+}
+
+test('a replay that is stopped ends at its next wait', () =>
+  withLog(1, async (log) => {
+    let isWanted = true;
+    const stop = () => {
+      isWanted = false;
+    };
+    const { count, offsets } = await replay(log, newBudget(), stop, () => isWanted);
+    assert.equal(count, undefined);
+    assert.equal(offsets.length, MAX_STEPS);
+  }));

@@ -1,0 +1,86 @@
+/**
+ * Replays a coordinator's partition from start to end without blocking the event loop. It stops when there is nothing
+ * left to read instead of at the last known offset, because compaction may have removed the last records.
+ */
+import { readPart } from '../../../common/base/files/file-region.ts';
+import type { Offset, ProducerId } from '../../../common/base/units.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { PARTIAL, wholeBatchBytes } from '../../../common/records/bounds.ts';
+import { ControlType, controlTypeOf } from '../../../common/records/control.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import { type RecordView, readRecords } from '../../../common/records/reader.ts';
+import type { ReadableLog } from '../../storage/log/log-roles.ts';
+import type { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import type { RecordPosition } from './shard-state.ts';
+
+const ACTIVITY = 'loading a coordinator';
+
+export interface LogVisitor {
+  record(key: Buffer | null, value: Buffer | null, position: RecordPosition, headers: RecordView['headers']): void;
+  endTransaction(producerId: ProducerId, committed: boolean, offset: Offset): void;
+}
+
+export interface ReplayOptions {
+  /** Bytes to read at a time; a larger batch is read completely. */
+  readonly chunkBytes: number;
+  /** Called after each wait; the replay stops if it returns false. */
+  readonly shouldContinue: () => boolean;
+  readonly budget: TurnBudget;
+}
+
+/**
+ * Passes every record of `log` to `visitor`. Returns the number of records, or undefined if the caller stopped the
+ * replay. Rejects with CorruptRecords or with the error of the file system.
+ */
+export async function replayLog(
+  log: ReadableLog,
+  visitor: LogVisitor,
+  options: ReplayOptions,
+): Promise<number | undefined> {
+  let offset: Offset = log.startOffset;
+  let records = 0;
+  while (offset < log.endOffset) {
+    await log.warm(offset);
+    if (!options.shouldContinue()) return undefined;
+    const outcome = log.read(offset, { maxBytes: options.chunkBytes, minOneBatch: true, upTo: log.endOffset });
+    if (!outcome.ok) throw new CorruptRecords(`cannot read the log at offset ${offset}: ${outcome.message}`);
+    if (outcome.region === undefined) break;
+    const chunk = await readPart(outcome.region);
+    for (let at = 0; at < chunk.length; ) {
+      const size = wholeBatchBytes(chunk, at);
+      // The last batch of a chunk may be incomplete. The next chunk then starts with it.
+      if (size === PARTIAL && at > 0) break;
+      if (size <= 0) throw new CorruptRecords(`no complete batch at offset ${offset}`);
+      for (const record of readRecords(chunk, at)) {
+        // The first batch may start before the requested offset.
+        if (record.offset < offset) continue;
+        if (options.budget.isSpent()) {
+          await options.budget.next(ACTIVITY);
+          if (!options.shouldContinue()) return undefined;
+        }
+        visit(visitor, log.partition, record, chunk, at);
+        records++;
+      }
+      offset = Math.max(offset, batch.lastOffset(chunk, at) + 1);
+      at += size;
+    }
+    await options.budget.next(ACTIVITY);
+    if (!options.shouldContinue()) return undefined;
+  }
+  return records;
+}
+
+/** Passes a record of the batch at `at` to `visitor`. */
+function visit(visitor: LogVisitor, partition: number, record: RecordView, bytes: Buffer, at: number): void {
+  const { offset, key, value, headers } = record;
+  const bits = batch.attributes(bytes, at);
+  if (!batch.isControl(bits)) {
+    const producerId = batch.isTransactional(bits) ? batch.producerId(bytes, at) : batch.NO_PRODUCER_ID;
+    visitor.record(key, value, { offset, producerId, partition, leaderEpoch: batch.leaderEpoch(bytes, at) }, headers);
+    return;
+  }
+  const type = controlTypeOf(key);
+  if (type === ControlType.COMMIT || type === ControlType.ABORT) {
+    visitor.endTransaction(batch.producerId(bytes, at), type === ControlType.COMMIT, offset);
+  }
+}

@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
+import { CommitHolds, MAX_HOLD_MS } from './commit-holds.ts';
+
+test('a commit waits for one hold at most, also if nobody ends it', async () => {
+  const clock = new SimulatedClock();
+  const [holds, startMs] = [new CommitHolds(clock), clock.monotonicMs()];
+  holds.begin('a');
+  const waited = holds.run(async () => clock.monotonicMs() - startMs);
+  clock.advance(MAX_HOLD_MS - 1);
+  for (const id of ['a', 'b']) holds.begin(id);
+  assert.deepEqual([holds.isHeldBy('b'), holds.hasRunningCommits], [false, false]);
+  clock.advance(1);
+  assert.deepEqual([holds.isHeldBy('a'), holds.hasRunningCommits], [false, true]);
+  assert.equal(await waited, MAX_HOLD_MS);
+});

@@ -1,0 +1,258 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
+import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
+import { compactOnce } from '../../storage/cleaner/compaction.test-support.ts';
+import {
+  DELETE_TEST_TOPIC,
+  newLeader,
+  SimulatedTransactionBroker,
+  TEST_TOPIC,
+} from './simulated-coordinator.test-support.ts';
+
+const COMMIT = { committed: true, clientVersion: 2 };
+const ABORT = { committed: false, clientVersion: 2 };
+
+/** Broker, partitions and result of every marker. */
+const sent = ({ requests }: SimulatedTransactionBroker): string[] =>
+  requests.flatMap(({ broker, markers }) =>
+    markers.map(({ transactionResult, topics }) => {
+      return `${broker} ${topics[0]!.partitionIndexes.join()} ${transactionResult ? 'commit' : 'abort'}`;
+    }),
+  );
+
+describe('the transaction coordinator', () => {
+  it('answers when the decision is committed, and then sends markers to the leaders', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const producer = await broker.begin('t', 0, 1);
+    const end = broker.coordinator.endTransaction('t', producer, COMMIT);
+    const sentBeforeAnswer = end.then(() => sent(broker).length);
+    const next = await broker.immediately(end);
+    assert.deepEqual(next, { ...producer, producerEpoch: producer.producerEpoch + 1 });
+    assert.equal(await sentBeforeAnswer, 0);
+    assert.deepEqual(sent(broker), ['1 0 commit', '2 1 commit']);
+    assert.equal(await broker.status('t'), 'CompleteCommit');
+    assert.deepEqual(await broker.immediately(broker.coordinator.endTransaction('t', producer, COMMIT)), next);
+  });
+
+  it('lets an abort right after a commit wait for the markers of the commit', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const producer = await broker.begin('t', 0);
+    broker.answer = () => ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    const next = await broker.immediately(broker.coordinator.endTransaction('t', producer, COMMIT));
+    const abort = broker.coordinator.endTransaction('t', next, ABORT);
+    await broker.advance(200);
+    broker.answer = () => ErrorCode.NONE;
+    await broker.advance(300);
+    assert.deepEqual(await abort, { ...next, producerEpoch: next.producerEpoch + 1 });
+    assert.equal(await broker.status('t'), 'CompleteAbort');
+  });
+
+  it('completes a transaction after a crash between the decision and the markers', async () => {
+    for (const options of [COMMIT, ABORT]) {
+      const broker = await SimulatedTransactionBroker.create();
+      const producer = await broker.begin('t', 0, 1);
+      broker.answer = () => undefined;
+      await broker.immediately(broker.coordinator.endTransaction('t', producer, options));
+      assert.equal(await broker.status('t'), options.committed ? 'PrepareCommit' : 'PrepareAbort');
+      broker.answer = () => ErrorCode.NONE;
+      broker.requests.length = 0;
+      await broker.elect();
+      const result = options.committed ? 'commit' : 'abort';
+      assert.deepEqual(sent(broker), [`1 0 ${result}`, `2 1 ${result}`]);
+      assert.equal(await broker.status('t'), options.committed ? 'CompleteCommit' : 'CompleteAbort');
+    }
+  });
+
+  it('loads open and ending transactions from a compacted log', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const { log } = broker.partition;
+    const { coordinator } = broker;
+    // Compaction removes the records of these earlier transactions.
+    for (const id of ['open', 'committing', 'aborting'])
+      await broker.immediately(coordinator.endTransaction(id, await broker.begin(id, 1), ABORT));
+    const producer = await broker.begin('open', 0);
+    broker.answer = () => undefined;
+    await broker.immediately(coordinator.endTransaction('committing', await broker.begin('committing', 0), COMMIT));
+    await broker.immediately(coordinator.endTransaction('aborting', await broker.begin('aborting', 1), ABORT));
+    const loaded = async (): Promise<unknown> => {
+      await broker.elect();
+      return broker.immediately(broker.coordinator.list(() => true));
+    };
+    const before = await loaded();
+    log.roll();
+    const compaction = await broker.immediately(compactOnce(log, broker.clock));
+    assert.deepEqual([compaction?.recordsKept, compaction?.upTo], [3, log.endOffset]);
+    assert.deepEqual(await loaded(), before);
+    broker.answer = () => ErrorCode.NONE;
+    broker.requests.length = 0;
+    await broker.elect();
+    assert.deepEqual(sent(broker).toSorted(), ['1 0 commit', '2 1 abort']);
+    const { errorCode } = await broker.immediately(broker.coordinator.endTransaction('open', producer, COMMIT));
+    assert.equal(errorCode, ErrorCode.NONE);
+    assert.equal(sent(broker).at(-1), '1 0 commit');
+  });
+
+  it('waits for partitions without a leader and on a full disk, and skips deleted ones', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const producer = await broker.begin('t', 0, 2);
+    broker.answer = () => ErrorCode.KAFKA_STORAGE_ERROR;
+    await broker.immediately(broker.coordinator.endTransaction('t', producer, COMMIT));
+    await broker.advance(1000);
+    assert.equal(await broker.status('t'), 'PrepareCommit');
+    assert.ok(sent(broker).every((each) => each === '1 0 commit') && sent(broker).length > 3);
+    broker.answer = () => ErrorCode.NONE;
+    await broker.advance(200);
+    assert.equal(await broker.status('t'), 'PrepareCommit');
+    broker.change([newLeader(2, 2)]);
+    await broker.advance(200);
+    assert.equal(sent(broker).at(-1), '2 2 commit');
+    assert.equal(await broker.status('t'), 'CompleteCommit');
+
+    const another = await broker.begin('u', 2);
+    broker.answer = () => ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    await broker.immediately(broker.coordinator.endTransaction('u', another, COMMIT));
+    broker.change([DELETE_TEST_TOPIC]);
+    await broker.advance(200);
+    assert.equal(await broker.status('u'), 'CompleteCommit');
+  });
+
+  it('writes its leader epoch into markers, so that partitions can refuse those of an earlier coordinator', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const producer = await broker.begin('t', 0);
+    broker.answer = () => undefined;
+    await broker.immediately(broker.coordinator.endTransaction('t', producer, COMMIT));
+    await broker.elect();
+    const epochs = broker.requests.flatMap(({ markers }) => markers.map(({ coordinatorEpoch }) => coordinatorEpoch));
+    assert.deepEqual(epochs, [1, 2]);
+  });
+
+  it('neither reports a decision nor sends its markers before the decision is committed', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const { coordinator } = broker;
+    const producer = await broker.begin('t', 0);
+    broker.setInSyncReplicas([1, 2]);
+    let responses = 0;
+    const ended = coordinator.endTransaction('t', producer, COMMIT);
+    const described = coordinator.describe('t');
+    for (const each of [ended, described, coordinator.list(() => true), coordinator.verifyPartitions('t', producer)]) {
+      void each.then(() => responses++);
+    }
+    await broker.advance(500);
+    assert.deepEqual([responses, sent(broker)], [2, []]);
+    assert.equal(await broker.status('t'), 'Ongoing');
+    assert.deepEqual(await coordinator.list(() => true), [await described]);
+    broker.setInSyncReplicas([1]);
+    await broker.settle();
+    assert.deepEqual([responses, sent(broker)], [4, ['1 0 commit']]);
+  });
+
+  it('completes a transaction after its decision has timed out and its last record was refused', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const [producer, other] = [await broker.begin('t', 0), await broker.begin('other', 0)];
+    const { coordinator, partition } = broker;
+    broker.setInSyncReplicas([1, 2]);
+    void coordinator.endTransaction('t', producer, COMMIT);
+    await broker.advance(6000);
+    const verify = await broker.immediately(coordinator.verifyPartitions('other', other));
+    assert.equal(verify(TEST_TOPIC, 0), ErrorCode.NONE);
+    partition.update({ ...partition.state, partitionEpoch: partition.state.partitionEpoch + 1, inSyncReplicas: [1] });
+    partition.setMinInSyncReplicas(2);
+    await broker.advance(1000);
+    assert.deepEqual([sent(broker), await broker.status('t')], [['1 0 commit'], 'PrepareCommit']);
+    partition.setMinInSyncReplicas(1);
+    await broker.advance(300);
+    assert.equal(await broker.status('t'), 'CompleteCommit');
+  });
+
+  it('stops if there is a later coordinator', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const producer = await broker.begin('t', 0);
+    broker.answer = () => ErrorCode.TRANSACTION_COORDINATOR_FENCED;
+    await broker.immediately(broker.coordinator.endTransaction('t', producer, COMMIT));
+    await broker.advance(1000);
+    assert.equal(sent(broker).length, 1);
+  });
+
+  it('lets a request wait without a busy loop while a later coordinator completes the transaction', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const producer = await broker.begin('t', 0);
+    broker.answer = () => ErrorCode.TRANSACTION_COORDINATOR_FENCED;
+    await broker.immediately(broker.coordinator.endTransaction('t', producer, COMMIT));
+    let reads = 0;
+    broker.clock.monotonicMs = () => {
+      // A loop of microtasks would never end in simulated time.
+      if (++reads > 10_000) throw new Error('the coordinator repeats the request in a busy loop');
+      return SimulatedClock.prototype.monotonicMs.call(broker.clock);
+    };
+    const reply = broker.coordinator.initProducer('t', { timeoutMs: 60_000, expected: undefined });
+    await broker.advance(1500);
+    assert.equal(errorName((await reply).errorCode), 'CONCURRENT_TRANSACTIONS');
+  });
+
+  it('aborts the open transaction of a producer that is replaced, and fences it', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const zombie = await broker.begin('t', 0);
+    const options = { timeoutMs: 60_000, expected: undefined };
+    const successor = await broker.immediately(broker.coordinator.initProducer('t', options));
+    assert.equal(successor.errorCode, ErrorCode.NONE);
+    assert.ok(successor.producerEpoch > zombie.producerEpoch);
+    assert.deepEqual(sent(broker), ['1 0 abort']);
+    const refused = await broker.immediately(broker.coordinator.endTransaction('t', zombie, COMMIT));
+    assert.equal(errorName(refused.errorCode), 'PRODUCER_FENCED');
+  });
+
+  it('aborts transactions after their timeout, and forgets transactional ids that are not used', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const producer = await broker.begin('t', 0);
+    await broker.advance(50_000);
+    assert.equal(await broker.status('t'), 'Ongoing');
+    await broker.advance(21_000);
+    assert.equal(await broker.status('t'), 'CompleteAbort');
+    const late = await broker.immediately(broker.coordinator.endTransaction('t', producer, COMMIT));
+    assert.notEqual(late.errorCode, ErrorCode.NONE);
+    broker.clock.advance(3_600_000);
+    await broker.settle();
+    broker.clock.advance(600_000);
+    await broker.settle();
+    assert.equal(await broker.status('t'), undefined);
+    await broker.elect();
+    assert.equal(await broker.status('t'), undefined);
+  });
+
+  it('aborts a transaction after its timeout although the clock was set back', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    await broker.begin('t', 0);
+    broker.clock.jumpWall(-3_600_000);
+    await broker.advance(59_000);
+    assert.equal(await broker.status('t'), 'Ongoing');
+    await broker.advance(25_000);
+    assert.equal(await broker.status('t'), 'CompleteAbort');
+  });
+
+  it('sends the markers of transactions that end together in few requests', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const ids = Array.from({ length: 3000 }, (_, index) => `t${index}`);
+    const producers = await Promise.all(ids.map((id) => broker.begin(id, 0)));
+    const ended = ids.map((id, index) => broker.coordinator.endTransaction(id, producers[index]!, COMMIT));
+    const results = await broker.immediately(Promise.all(ended));
+    assert.ok(results.every(({ errorCode }) => errorCode === ErrorCode.NONE));
+    assert.equal(sent(broker).length, ids.length);
+    assert.ok(broker.requests.length < 10, `${broker.requests.length} requests`);
+    const open = await broker.immediately(broker.coordinator.list(({ status }) => status !== 'CompleteCommit'));
+    assert.deepEqual(open, []);
+  });
+
+  it('knows which partitions belong to a transaction', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const producer = await broker.begin('t', 0);
+    const errorOf = await broker.immediately(broker.coordinator.verifyPartitions('t', producer));
+    assert.deepEqual(
+      [0, 1].map((partition) => errorName(errorOf(TEST_TOPIC, partition))),
+      ['NONE', 'TRANSACTION_ABORTABLE'],
+    );
+    const other = { ...producer, producerEpoch: 9 };
+    const refused = await broker.immediately(broker.coordinator.verifyPartitions('t', other));
+    assert.equal(errorName(refused(TEST_TOPIC, 0)), 'PRODUCER_FENCED');
+  });
+});

@@ -1,0 +1,67 @@
+/**
+ * Refuses requests that another web page sends from the user's browser. A browser adds the headers that show this, and a page cannot
+ * change them.
+ */
+import type { IncomingHttpHeaders } from 'node:http';
+import { isLoopback } from '../../common/base/ip-address.ts';
+import type { Exchange } from './listener.ts';
+import { RequestError } from './request-error.ts';
+
+/** Throws a RequestError if a listener on the loopback interface is used through DNS rebinding. */
+export function checkHost({ request, isLocalListener }: Exchange): void {
+  if (!isLocalListener || isAllowedHost(request.headers.host)) return;
+  throw new RequestError(403, 'WRONG_HOST', 'This address serves only its own machine. Use localhost in the URL.');
+}
+
+/**
+ * Throws a RequestError if a console without a login is used from another machine, or through DNS rebinding. `allowsRemote` is
+ * for a forwarded port, so the URL must still name the browser's own machine.
+ */
+export function checkLocal(
+  { request: { headers, socket }, sender }: Exchange,
+  { allowsRemote = false }: { readonly allowsRemote?: boolean },
+): void {
+  const isForwardedFromOutside = sender.proxy !== 'none' && !isLoopback(sender.address ?? '');
+  if (!(allowsRemote || isLoopback(socket.localAddress ?? '')) || isForwardedFromOutside) {
+    throw new RequestError(
+      403,
+      'LOCAL_ONLY',
+      'The cluster has no authentication, so the console is served only to this machine.',
+      'Open it on the machine itself, through an SSH tunnel, or enable SASL on a listener (docs/security.md). In a container, see docs/containers.md.',
+    );
+  }
+  if (!isAllowedHost(headers.host)) {
+    const remedy = 'Use localhost in the URL.';
+    throw new RequestError(403, 'WRONG_HOST', 'This address serves only its own machine.', remedy);
+  }
+}
+
+/**
+ * With DNS rebinding, a page gives its own host name the address 127.0.0.1, and the browser then lets it read the responses.
+ * The Host header still has the name of the page.
+ */
+function isAllowedHost(header: string | undefined): boolean {
+  return header !== undefined && isLoopback(header.replace(/:\d+$/, ''));
+}
+
+/** Throws a RequestError for a request to the API that comes from a page of another site. */
+export function checkOrigin({ request: { method, headers } }: Exchange): void {
+  const site = headers['sec-fetch-site'];
+  const isRead = method === 'GET' || method === 'HEAD';
+  const isForeign = site !== undefined && site !== 'same-origin' && site !== 'none';
+  if (isForeign || (!isRead && !isSameOrigin(headers))) {
+    throw new RequestError(
+      403,
+      'FOREIGN_ORIGIN',
+      'Only pages of this console can use its API.',
+      'Behind a proxy, pass on the Host header of the browser. In a script, use the command line.',
+    );
+  }
+}
+
+function isSameOrigin({ origin, host }: IncomingHttpHeaders): boolean {
+  if (origin === undefined || host === undefined || !URL.canParse(origin)) return false;
+  const { protocol, host: originHost } = new URL(origin);
+  // URL leaves out the default port.
+  return URL.canParse(`${protocol}//${host}`) && new URL(`${protocol}//${host}`).host === originHost;
+}

@@ -1,0 +1,127 @@
+/** Opens an HTTP server with limits. It knows nothing of routes. */
+
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { TlsOptions } from 'node:tls';
+import type { Clock } from '../../common/base/clock.ts';
+import { formatEndpoint } from '../../common/base/endpoint.ts';
+import { messageOf, SluiceError, systemErrorCode } from '../../common/base/errors.ts';
+import { isLoopback } from '../../common/base/ip-address.ts';
+import type { Logger } from '../../common/base/logging/logger.ts';
+import { HttpConnections } from './connections.ts';
+import { sendPlainText } from './responses.ts';
+import { type Sender, TrustedProxies } from './sender.ts';
+import type { HttpSettings } from './settings.ts';
+
+export interface Address {
+  readonly host: string;
+  /** 0 chooses a free port. */
+  readonly port: number;
+}
+
+export interface HttpServer {
+  readonly url: string;
+  readonly port: number;
+  /** In milliseconds since the Unix epoch. Only with TLS. */
+  readonly certificateExpiry?: (() => number | undefined) | undefined;
+  close(): Promise<void>;
+}
+
+export interface Exchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  /** Not decoded. */
+  readonly path: string;
+  readonly query: URLSearchParams;
+  readonly sender: Sender;
+  /** Whether the server listens only on the loopback interface. */
+  readonly isLocalListener: boolean;
+  /** Keeps the connection until the response ends, even if the server is full. Only for users who are admitted. */
+  readonly keepConnection: () => void;
+}
+
+export interface HttpServerDependencies {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export interface HttpServerOptions extends Address, HttpSettings {
+  /** For the error if the address cannot be used. */
+  readonly remedy: string;
+  /** Replaces `tls`, and may ask clients for certificates. It is called again to renew the certificate. */
+  readonly readTls?: (() => TlsOptions) | undefined;
+}
+
+/** `HttpConnections` limits the wait for headers. A file import can take long, and `readJson` limits JSON bodies. */
+const TIMEOUTS = { headersTimeout: 0, requestTimeout: 0 };
+
+/** Rejects with SluiceError LISTENER_PORT_IN_USE or LISTENER_FAILED, with this remedy, or with an error of the key store. */
+export async function openHttpServer(
+  options: HttpServerOptions,
+  handle: (exchange: Exchange) => Promise<void>,
+  dependencies: HttpServerDependencies,
+): Promise<HttpServer> {
+  const { trustedProxies = [], remedy } = options;
+  const secure = await createSecureServer(options, dependencies);
+  const server: Server = secure?.server ?? createServer(TIMEOUTS);
+  const connections = new HttpConnections(dependencies.clock);
+  const proxies = new TrustedProxies(trustedProxies);
+  const isLocalListener = isLoopback(options.host);
+  server.prependListener('connection', (socket) => connections.add(socket));
+  server.on('request', (request, response) => {
+    const keepConnection = connections.begin(request, response);
+    if (keepConnection === undefined) return;
+    const sender = proxies.senderOf(
+      { peer: request.socket.remoteAddress, isTls: secure !== undefined },
+      request.headers,
+    );
+    const [path = '/', search] = (request.url ?? '/').split(/\?(.*)/s, 2);
+    const query = new URLSearchParams(search);
+    handle({ request, response, path, query, sender, isLocalListener, keepConnection }).catch((error: unknown) => {
+      // Parameters can contain the code of a login.
+      dependencies.logger.warn('An HTTP request failed', { url: path, reason: messageOf(error) });
+      if (response.headersSent) response.destroy();
+      else sendPlainText(response, 500, 'The request failed. The log has the reason.');
+    });
+  });
+  const port = await listen(server, options, remedy);
+  return {
+    url: `${secure === undefined ? 'http' : 'https'}://${formatEndpoint({ host: options.host, port })}`,
+    port,
+    certificateExpiry: secure?.certificateExpiry,
+    close: async () => {
+      const closed = new Promise<void>((resolve) => {
+        server.close(() => resolve());
+      });
+      connections.closeAll();
+      await closed;
+    },
+  };
+}
+
+async function createSecureServer({ tls, readTls }: HttpServerOptions, dependencies: HttpServerDependencies) {
+  if (tls === undefined && readTls === undefined) return undefined;
+  const { createTlsServer, readCertificate } = await import('./tls.ts');
+  return createTlsServer(TIMEOUTS, readTls ?? (() => readCertificate(tls!)), dependencies);
+}
+
+function listen(server: Server, { host, port }: Address, remedy: string): Promise<number> {
+  return new Promise((resolve, reject) => {
+    server.once('error', (error) => {
+      const isInUse = systemErrorCode(error) === 'EADDRINUSE';
+      const where = formatEndpoint({ host, port });
+      reject(
+        new SluiceError(
+          isInUse ? 'LISTENER_PORT_IN_USE' : 'LISTENER_FAILED',
+          isInUse
+            ? `the HTTP address ${where} is in use by another program`
+            : `cannot listen on ${where}: ${error.message}`,
+          { remedy, cause: error },
+        ),
+      );
+    });
+    server.listen({ host: host === 'localhost' ? '127.0.0.1' : host, port }, () => {
+      const address = server.address();
+      resolve(typeof address === 'object' && address !== null ? address.port : port);
+    });
+  });
+}

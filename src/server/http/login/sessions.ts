@@ -1,0 +1,301 @@
+/** Sessions of users who have logged in. Each has its own connection to the cluster, so the cluster checks the user's ACLs. */
+
+import { createHash } from 'node:crypto';
+import type { SaslCredentials } from '../../../client/credentials.ts';
+import type { ClientDependencies } from '../../../client/dependencies.ts';
+import type { Clock } from '../../../common/base/clock.ts';
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import { limitLines } from '../../../common/base/logging/limited-logger.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import { clipText } from '../../../common/base/text/clip-text.ts';
+import { parseToken } from '../../../common/security/oauth/json-web-token.ts';
+import { invalidRequest, RequestError } from '../request-error.ts';
+import type { Origin, Sender } from '../sender.ts';
+import type { Access, Target } from './access.ts';
+import { AddressGuard } from './address-guard.ts';
+import { LoginLimits } from './login-limits.ts';
+import type { ProviderTokens } from './oidc-login.ts';
+import type { ConnectionClass, UserConnection } from './user-connection.ts';
+
+export interface UserSession<Connection> {
+  /** Null if the cluster needs no login. */
+  readonly user: string | null;
+  readonly connection: Connection;
+}
+
+export interface PasswordLogin {
+  readonly user: string;
+  readonly password: string;
+  readonly mechanism?: string;
+}
+
+export interface FailedLogin {
+  readonly method: 'password' | 'oidc';
+  /** As the browser has sent it. Undefined if the identity provider has named none. */
+  readonly user: string | undefined;
+  readonly sender: Sender;
+  readonly reason: string;
+}
+
+export interface SessionDependencies extends ClientDependencies {
+  readonly logger: Logger;
+  /** For the audit log of a broker. */
+  readonly onFailedLogin?: ((failure: FailedLogin) => void) | undefined;
+}
+
+export interface SessionUse {
+  readonly isChange: boolean;
+  readonly origin: Origin;
+}
+
+/** What a session needs to connect again. */
+interface Login {
+  readonly user: string;
+  /** Has the credentials. */
+  readonly target: Target;
+  readonly tokens?: ProviderTokens;
+}
+
+interface OpenSession<Connection> extends Login {
+  /** By the address of the browser, which can change. The least recently used one comes first. */
+  readonly connections: Map<string, Connection>;
+  readonly startedMs: number;
+  usedMs: number;
+  /** When the last check of the credentials began. */
+  checkedMs: number;
+  isValid: Promise<boolean>;
+}
+
+/** Each session has a connection to every broker. */
+const MAX_SESSIONS = 100;
+const MAX_SESSIONS_OF_USER = 10;
+const MAX_CONCURRENT_LOGINS = 4;
+const MAX_IDLE_MS = 60 * 60_000;
+const MAX_AGE_MS = 12 * 60 * 60_000;
+const CHECK_EVERY_MS = 60_000;
+/** A broker does not close the connections of a user who is deleted or gets another password. */
+const MAX_UNCHECKED_READ_MS = 10_000;
+const TOKEN_BYTES = 32;
+/** A browser may alternate between IPv4 and IPv6. */
+const MAX_ADDRESSES_OF_SESSION = 2;
+
+export class Sessions<Connection extends UserConnection> {
+  readonly #access: Access;
+  readonly #connectionClass: ConnectionClass<Connection>;
+  readonly #dependencies: SessionDependencies;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #limits: LoginLimits;
+  /** By the hash of the token, the least recently used one first. */
+  readonly #sessions = new Map<string, OpenSession<Connection>>();
+  readonly #expiry: { cancel(): void };
+  #logins = 0;
+
+  constructor(access: Access, connectionClass: ConnectionClass<Connection>, dependencies: SessionDependencies) {
+    this.#connectionClass = connectionClass;
+    this.#access = access;
+    this.#dependencies = dependencies;
+    this.#clock = dependencies.clock;
+    this.#logger = limitLines(dependencies.logger, this.#clock);
+    this.#limits = new LoginLimits(this.#clock);
+    this.#expiry = this.#clock.every(CHECK_EVERY_MS, () => this.#endExpired(), { keepsProcessAlive: false });
+  }
+
+  /** Returns the token of the new session. Tries each mechanism, because the user may have a password for only one. */
+  logIn({ user, password, mechanism }: PasswordLogin, sender: Sender): Promise<string> {
+    const { mechanisms } = this.#access;
+    return this.#attempt({ method: 'password', user, sender }, async () => {
+      if (mechanisms.length === 0) throw invalidRequest('this console accepts no passwords', 'Use single sign-on.');
+      if (mechanism !== undefined && !mechanisms.includes(mechanism))
+        throw invalidRequest(`mechanism must be one of ${mechanisms.join(', ')}`);
+      for (const each of mechanism === undefined ? (this.#access.mechanismsFor?.(user) ?? mechanisms) : [mechanism]) {
+        const target = withCredentials(this.#access, { mechanism: each, username: user, password });
+        const token = await this.#begin({ user, target }, sender);
+        if (token !== undefined) return token;
+      }
+      throw new RequestError(401, 'LOGIN_FAILED', 'The cluster does not accept this user and password.');
+    });
+  }
+
+  /** Like `logIn`. The brokers verify the access token and take the user's name from it. */
+  logInWithProvider(obtainTokens: () => Promise<ProviderTokens>, sender: Sender): Promise<string> {
+    const listener = this.#access.tokens!;
+    const attempt = { method: 'oidc' as const, user: undefined as string | undefined, sender };
+    return this.#attempt(attempt, async () => {
+      const tokens = await obtainTokens();
+      const claim = parseToken(await tokens.accessToken())?.claims[listener.userClaim];
+      attempt.user = typeof claim === 'string' ? claim : undefined;
+      const target = withCredentials(listener, { mechanism: 'OAUTHBEARER', token: () => tokens.accessToken() });
+      const token = await this.#begin({ user: attempt.user ?? '', target, tokens }, sender);
+      if (token !== undefined) return token;
+      throw new RequestError(
+        401,
+        'LOGIN_FAILED',
+        'The cluster does not accept the access token of the identity provider.',
+        'It must be a JWT with the issuer and audience that the brokers expect. Their log has the reason.',
+      );
+    });
+  }
+
+  /** Applies the limits for logins, and reports each failure. */
+  async #attempt(attempt: Omit<FailedLogin, 'reason'>, logIn: () => Promise<string>): Promise<string> {
+    const address = attempt.sender.address ?? attempt.sender.peer;
+    // A login at the provider must not clear failed guesses of the password of a user with the same name.
+    const name = (): string => `${attempt.method} ${attempt.user}`;
+    try {
+      this.#checkLimits(address);
+      this.#logins++;
+      const token = await logIn().finally(() => this.#logins--);
+      this.#limits.succeeded(address, name());
+      return token;
+    } catch (error) {
+      if (error instanceof RequestError && error.code === 'LOGIN_FAILED') this.#limits.failed(address, name());
+      this.reportFailure({ ...attempt, reason: messageOf(error) });
+      throw error;
+    }
+  }
+
+  #checkLimits(address: string): void {
+    const waitMs = this.#limits.waitMs(address);
+    if (waitMs > 0) {
+      const seconds = Math.ceil(waitMs / 1000);
+      throw new RequestError(429, 'TOO_MANY_LOGINS', 'Too many logins have failed.', `Try again in ${seconds} s.`);
+    }
+    if (this.#logins >= MAX_CONCURRENT_LOGINS) {
+      throw new RequestError(429, 'TOO_MANY_LOGINS', 'Other users are logging in.', 'Try again.');
+    }
+  }
+
+  /** Brokers see only some failed logins, and those with the address of the console. */
+  reportFailure(failure: FailedLogin): void {
+    const { method, user, sender, reason } = failure;
+    this.#dependencies.onFailedLogin?.(failure);
+    const fields = {
+      method,
+      user: user && clipText(user),
+      address: sender.address ?? sender.peer,
+      reason,
+    };
+    this.#logger.warn('A login to the console failed', fields);
+  }
+
+  /** Undefined if the cluster refuses the credentials. */
+  async #begin(login: Login, origin: Origin): Promise<string | undefined> {
+    const connection = this.#connect(login, origin);
+    try {
+      // Only a user with the right credentials may learn that ACLs for hosts apply.
+      if (this.#access.hostAcls?.kind !== 'broker' || origin.address === undefined)
+        await connection.cluster.connection('any');
+      await connection.guarded(() => connection.cluster.connection('any'));
+      return this.#add(login, new Map([[originKey(origin), connection]]));
+    } catch (error) {
+      await connection.close();
+      if (error instanceof SluiceError && error.code === 'AUTHENTICATION_FAILED') return undefined;
+      throw error;
+    }
+  }
+
+  #connect({ user, target, tokens }: Login, origin: Origin): Connection {
+    const { hostAcls } = this.#access;
+    // Other brokers may take the name from another claim of the token.
+    const guard = hostAcls && new AddressGuard(hostAcls, tokens === undefined ? user : undefined, origin);
+    return new this.#connectionClass(target, this.#dependencies, guard);
+  }
+
+  #add(login: Login, connections: Map<string, Connection>): string {
+    const token = this.#dependencies.random.bytes(TOKEN_BYTES).toString('base64url');
+    const nowMs = this.#clock.monotonicMs();
+    const ofUser = [...this.#sessions].filter(([, session]) => session.user === login.user);
+    const oldest = ofUser.length >= MAX_SESSIONS_OF_USER ? ofUser[0] : undefined;
+    if (oldest !== undefined) this.#end(oldest[0]);
+    else if (this.#sessions.size >= MAX_SESSIONS) this.#end(this.#sessions.keys().next().value!);
+    const times = { startedMs: nowMs, usedMs: nowMs, checkedMs: nowMs };
+    this.#sessions.set(keyOf(token), { ...login, ...times, connections, isValid: Promise.resolve(true) });
+    return token;
+  }
+
+  /** Ends the session if the cluster no longer accepts its credentials. Each change needs a new check. */
+  async find(
+    token: string | undefined,
+    { isChange, origin }: SessionUse,
+  ): Promise<UserSession<Connection> | undefined> {
+    const key = keyOf(token ?? '');
+    const session = this.#sessions.get(key);
+    if (session === undefined) return undefined;
+    const isValid = !this.#isExpired(session) && (await this.#isValid(session, { isChange, origin }));
+    if (!isValid) this.#end(key);
+    // It can also have ended during the check.
+    if (!this.#sessions.delete(key)) return undefined;
+    session.usedMs = this.#clock.monotonicMs();
+    this.#sessions.set(key, session);
+    return { user: session.user, connection: this.#connectionOf(session, origin) };
+  }
+
+  async #isValid(session: OpenSession<Connection>, { isChange, origin }: SessionUse): Promise<boolean> {
+    const nowMs = this.#clock.monotonicMs();
+    if (isChange || nowMs - session.checkedMs > MAX_UNCHECKED_READ_MS) {
+      session.checkedMs = nowMs;
+      session.isValid = this.#connectionOf(session, origin).mayLogIn();
+    }
+    const hasToken = session.tokens?.accessToken().then(
+      () => true,
+      () => false,
+    );
+    return (await session.isValid) && (await hasToken) !== false;
+  }
+
+  #connectionOf(session: OpenSession<Connection>, origin: Origin): Connection {
+    const address = originKey(origin);
+    const { connections } = session;
+    const connection = connections.get(address) ?? this.#connect(session, origin);
+    connections.delete(address);
+    connections.set(address, connection);
+    if (connections.size > MAX_ADDRESSES_OF_SESSION) {
+      const [oldAddress, old] = connections.entries().next().value!;
+      connections.delete(oldAddress);
+      void old.close();
+    }
+    return connection;
+  }
+
+  /** Returns the tokens of the identity provider, if the session has them. */
+  end(token: string | undefined): ProviderTokens | undefined {
+    return this.#end(keyOf(token ?? ''))?.tokens;
+  }
+
+  #end(key: string): OpenSession<Connection> | undefined {
+    const session = this.#sessions.get(key);
+    this.#sessions.delete(key);
+    for (const connection of session?.connections.values() ?? []) void connection.close();
+    return session;
+  }
+
+  #isExpired({ startedMs, usedMs }: OpenSession<Connection>): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    return nowMs - usedMs > MAX_IDLE_MS || nowMs - startedMs > MAX_AGE_MS;
+  }
+
+  #endExpired(): void {
+    for (const [key, session] of this.#sessions) if (this.#isExpired(session)) this.#end(key);
+  }
+
+  async close(): Promise<void> {
+    this.#expiry.cancel();
+    const open = [...this.#sessions.values()].flatMap(({ connections }) => [...connections.values()]);
+    this.#sessions.clear();
+    await Promise.all(open.map((connection) => connection.close()));
+  }
+}
+
+function originKey({ address, peer }: Origin): string {
+  return address ?? `behind ${peer}`;
+}
+
+function withCredentials({ options, currentTls }: Target, sasl: SaslCredentials): Target {
+  return { options: { ...options, sasl }, currentTls };
+}
+
+/** The tokens themselves are not kept in memory. */
+function keyOf(token: string): string {
+  return createHash('sha256').update(token).digest('base64');
+}

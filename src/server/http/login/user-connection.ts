@@ -1,0 +1,73 @@
+/** The connection of one user to the cluster. Without a login, all requests share one. */
+
+import { Admin } from '../../../client/admin/admin.ts';
+import { Cluster } from '../../../client/cluster.ts';
+import type { ClientDependencies } from '../../../client/dependencies.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { Target } from './access.ts';
+import type { AddressGuard } from './address-guard.ts';
+
+/** Short timeouts, because a user is waiting for the page and should soon learn that a broker does not respond. */
+const TIMEOUTS = { connectTimeoutMs: 4000, requestTimeoutMs: 15_000, operationTimeoutMs: 15_000, connectRetries: 1 };
+
+/** A subclass keeps what the routes remember for each user. */
+export type ConnectionClass<Connection> = new (
+  ...parameters: ConstructorParameters<typeof UserConnection>
+) => Connection;
+
+export class UserConnection {
+  readonly cluster: Cluster;
+  readonly admin: Admin;
+  /** The listener, with the credentials of the user. */
+  readonly target: Target;
+  readonly #connect: (guard?: AddressGuard) => Cluster;
+  readonly guard: AddressGuard | undefined;
+
+  constructor(target: Target, dependencies: ClientDependencies, guard?: AddressGuard) {
+    const { options, currentTls } = target;
+    this.target = target;
+    this.#connect = (admitting) => {
+      const connect: ClientDependencies['connect'] = async (given) => {
+        const channel = await dependencies.connect(currentTls === undefined ? given : { ...given, tls: currentTls() });
+        await admitting?.admit(channel);
+        return channel;
+      };
+      const cluster = new Cluster(
+        { ...TIMEOUTS, clientId: 'sluice-console', ...options },
+        { ...dependencies, connect },
+      );
+      cluster.skipsSlowBrokers = true;
+      return cluster;
+    };
+    this.guard = guard;
+    this.cluster = this.#connect(guard);
+    this.admin = new Admin(this.cluster);
+  }
+
+  /** Runs the work of one request of the browser. Rejects with a RequestError if ACLs for hosts cannot be judged. */
+  async guarded<T>(work: () => Promise<T>): Promise<T> {
+    await this.guard?.check(this.admin);
+    try {
+      return await work();
+    } catch (error) {
+      throw this.guard?.refusal ?? error;
+    }
+  }
+
+  /** False if the cluster refuses a new login. If no broker responds, the user's request will say so. */
+  async mayLogIn(): Promise<boolean> {
+    const cluster = this.#connect();
+    try {
+      await cluster.connection('any');
+      return true;
+    } catch (error) {
+      return !(error instanceof SluiceError) || error.code !== 'AUTHENTICATION_FAILED';
+    } finally {
+      await cluster.close(0);
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.cluster.close(0);
+  }
+}

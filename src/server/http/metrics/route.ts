@@ -1,0 +1,62 @@
+/** `GET /metrics`, for Prometheus. */
+import type { Clock } from '../../../common/base/clock.ts';
+import { isSameSecret } from '../../../common/security/sasl/exchange.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import { checkHost } from '../guards.ts';
+import type { Exchange } from '../listener.ts';
+import { RequestError } from '../request-error.ts';
+import { Download, sendDownload } from '../responses.ts';
+import type { HttpRoute } from '../routes.ts';
+import { CONTENT_TYPES, type Family, SCRAPE, writeExposition } from './exposition.ts';
+
+/** A scrape of thousands of partitions takes time that clients need. */
+const MAX_CONCURRENT_SCRAPES = 2;
+/** Otherwise a client that does not read would keep other scrapes out. */
+const MAX_SCRAPE_SEND_MS = 30_000;
+
+export function metricsRoute(
+  collect: () => Promise<Iterable<Family>>,
+  { metricsToken, clock }: { readonly metricsToken?: string | undefined; readonly clock: Clock },
+): HttpRoute {
+  let scrapes = 0;
+  const scrape = async ({ request, response }: Exchange): Promise<void> => {
+    const format = request.headers.accept?.includes('application/openmetrics-text') ? 'openmetrics' : 'prometheus';
+    const chunks = oneInEachTurn(writeExposition(await collect(), format), clock);
+    const timer = clock.after(MAX_SCRAPE_SEND_MS, () => response.destroy(), { keepsProcessAlive: false });
+    await sendDownload(response, new Download(CONTENT_TYPES[format], chunks)).finally(() => timer.cancel());
+  };
+  const handle = async (exchange: Exchange): Promise<void> => {
+    if (scrapes >= MAX_CONCURRENT_SCRAPES) throw new RequestError(503, 'BUSY', 'Other scrapes are still running.');
+    scrapes++;
+    await scrape(exchange).finally(() => scrapes--);
+  };
+  return { method: 'GET', path: '/metrics', admit: (exchange) => admitScrape(exchange, metricsToken), handle };
+}
+
+function admitScrape(exchange: Exchange, token: string | undefined): void {
+  const { request, response, sender, isLocalListener } = exchange;
+  if (token !== undefined) {
+    const given = /^bearer +(\S+)$/i.exec(request.headers.authorization ?? '')?.[1] ?? '';
+    if (isSameSecret(given, token)) return;
+    response.setHeader('www-authenticate', 'Bearer');
+    const text = 'The metrics need the header Authorization: Bearer, with the value of sluice.http.metrics.token.';
+    throw new RequestError(401, 'LOGIN_REQUIRED', text);
+  }
+  // A proxy for the console must not publish the metrics by accident.
+  if (sender.proxy === 'trusted' || (sender.proxy === 'untrusted' && isLocalListener)) {
+    throw new RequestError(
+      403,
+      'LOCAL_ONLY',
+      'Through a proxy, the metrics need a token. Set sluice.http.metrics.token.',
+    );
+  }
+  checkHost(exchange);
+}
+
+/** Lets the requests of clients run between the chunks. */
+async function* oneInEachTurn(chunks: Iterable<string>, clock: Clock): AsyncGenerator<string> {
+  for (const chunk of chunks) {
+    yield chunk;
+    await TurnBudget.of(clock).next(SCRAPE);
+  }
+}

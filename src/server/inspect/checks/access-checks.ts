@@ -1,0 +1,75 @@
+/** Checks who can use a cluster, and what the user of this command may do. */
+import type { Admin } from '../../../client/admin/admin.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import { createBrokerConfig } from '../../config/broker-config.ts';
+import { unauthenticatedListeners } from '../../config/listeners.ts';
+import {
+  allowedClusterOperations,
+  allowedTopicOperations,
+  mayReadGroup,
+  type OperationName,
+} from '../cluster/allowed-operations.ts';
+import type { Findings } from './findings.ts';
+
+/** The topics and groups for which this user's permissions are checked. */
+export interface UsedResources {
+  readonly topic: readonly string[];
+  readonly group: readonly string[];
+}
+
+export async function checkOpenListeners(admin: Admin, broker: BrokerId, findings: Findings): Promise<void> {
+  const [described] = await admin.describeConfigs([{ type: 'broker', name: String(broker) }]);
+  if (described?.ok !== true) return;
+  const given = described.entries.flatMap(({ name, value: text }) =>
+    text === null ? [] : [[name, { text, source: 'file', origin: '' }] as const],
+  );
+  const config = createBrokerConfig(new Map(given), { variables: [], options: new Map() });
+  const open = unauthenticatedListeners(config).map(({ listener, port }) => `${listener} on port ${port}`);
+  if (open.length === 0) return;
+  const message = `other machines can use broker ${broker} without authentication (${open.join(', ')})`;
+  const remedy = 'Let only trusted machines reach the port, or secure it as docs/security.md describes.';
+  findings.warning('open-listener', message, remedy, broker);
+}
+
+/** Some checks miss things that this user may not see. */
+export async function checkClusterRights(cluster: Cluster, findings: Findings): Promise<void> {
+  const allowed = await allowedClusterOperations(cluster);
+  if (allowed.includes('describe') && allowed.includes('describeConfigs')) return;
+  const message = 'this user may not describe the cluster and its configs, so some checks are incomplete';
+  const remedy = `Use a super user, or allow it: ${allow('--cluster', 'describe', 'describe-configs')}`;
+  findings.warning('rights', message, remedy);
+}
+
+/** Checks that this user may read and write the topics, and read as a member of the groups. */
+export async function checkUsedResources(
+  cluster: Cluster,
+  { topic: topics, group: groups }: UsedResources,
+  findings: Findings,
+): Promise<void> {
+  for (const topic of topics) await checkTopicRights(cluster, topic, findings);
+  for (const group of groups) {
+    if (await mayReadGroup(cluster, group)) findings.ok('rights', `this user may use the group ${group}`);
+    else {
+      const remedy = `Allow it: ${allow(`--group ${group}`, 'read')}`;
+      findings.error('rights', `this user may not read as a member of group ${group}`, remedy);
+    }
+  }
+}
+
+async function checkTopicRights(cluster: Cluster, topic: string, findings: Findings): Promise<void> {
+  const allowed = await allowedTopicOperations(cluster, topic).catch((error: unknown): OperationName[] => {
+    if (error instanceof SluiceError && error.code === 'TOPIC_AUTHORIZATION_FAILED') return [];
+    throw error;
+  });
+  const missing = (['read', 'write'] as const).filter((operation) => !allowed.includes(operation));
+  const remedy = `If it should, allow it: ${allow(`--topic ${topic}`, ...missing)}`;
+  if (missing.length === 0) findings.ok('rights', `this user may read and write topic ${topic}`);
+  else if (missing.length === 1) findings.note('rights', `this user may not ${missing[0]} topic ${topic}`, remedy);
+  else findings.error('rights', `this user may neither read nor write topic ${topic}`, remedy);
+}
+
+function allow(resource: string, ...operations: readonly string[]): string {
+  return `sluice acls create --user NAME ${resource} ${operations.map((each) => `--operation ${each}`).join(' ')}`;
+}

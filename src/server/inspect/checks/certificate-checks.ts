@@ -1,0 +1,62 @@
+/** Finds certificates that expire soon. Those that are already invalid fail the connection checks. */
+import { X509Certificate } from 'node:crypto';
+import type { ConnectionOptions as TlsOptions } from 'node:tls';
+import type { Endpoint } from '../../../client/bootstrap.ts';
+import type { ConnectionOptions } from '../../../client/options.ts';
+import { systemClock } from '../../../common/base/clock.ts';
+import { formatEndpoint } from '../../../common/base/endpoint.ts';
+import { formatCounted } from '../../../common/base/text/quantities.ts';
+import type { Timestamp } from '../../../common/base/units.ts';
+import { readTrustStore, splitCertificates } from '../../../common/security/tls/stores.ts';
+import { readPeerCertificate } from '../../connections/peer-certificate.ts';
+import type { Findings } from './findings.ts';
+
+const DAY_MS = 86_400_000;
+const WARN_BEFORE_DAYS = 30;
+
+/** Checks the certificates of these brokers and of this client. */
+export async function checkCertificates(
+  endpoints: readonly Endpoint[],
+  { tls, connectTimeoutMs: timeoutMs = 10_000 }: ConnectionOptions,
+  nowMs: Timestamp,
+  findings: Findings,
+): Promise<void> {
+  if (tls === undefined) return;
+  const distinct = new Map(endpoints.map((endpoint) => [formatEndpoint(endpoint), endpoint]));
+  const read = [...distinct].map(async ([address, endpoint]) => {
+    const certificate = await readPeerCertificate(endpoint, { tls, timeoutMs }, systemClock);
+    if (certificate === undefined) return;
+    const remedy = 'Create a new certificate. The broker reads the file again every minute, without a restart.';
+    checkValidity(`the certificate of ${address}`, certificate, { nowMs, remedy }, findings);
+  });
+  await Promise.all(read);
+  for (const certificate of ownCertificates(tls)) {
+    const name = `the certificate of this client (${certificate.subject.replaceAll('\n', ', ')})`;
+    checkValidity(name, certificate, { nowMs, remedy: 'Create a new one for this client.' }, findings);
+  }
+}
+
+export function checkValidity(
+  name: string,
+  { validFrom, validTo }: Pick<X509Certificate, 'validFrom' | 'validTo'>,
+  { nowMs, remedy }: { readonly nowMs: Timestamp; readonly remedy: string },
+  findings: Findings,
+): void {
+  const [fromMs, untilMs] = [Date.parse(validFrom), Date.parse(validTo)];
+  const days = Math.floor((untilMs - nowMs) / DAY_MS);
+  const until = new Date(untilMs).toISOString().slice(0, 10);
+  if (untilMs < nowMs) findings.error('certificate', `${name} expired on ${until}`, remedy);
+  else if (fromMs > nowMs) {
+    const message = `${name} is valid only from ${new Date(fromMs).toISOString()}`;
+    findings.error('certificate', message, 'Check the clocks of this machine and of the one that created it.');
+  } else if (days < WARN_BEFORE_DAYS) {
+    findings.warning('certificate', `${name} expires in ${formatCounted(days, 'day')}, on ${until}`, remedy);
+  } else findings.ok('certificate', `${name} is valid until ${until}`);
+}
+
+function ownCertificates({ cert, pfx, passphrase: password }: TlsOptions): X509Certificate[] {
+  if (Buffer.isBuffer(pfx)) {
+    return readTrustStore({ path: 'the key store', content: pfx, password }).map((pem) => new X509Certificate(pem));
+  }
+  return splitCertificates(typeof cert === 'string' ? cert : '').map((pem) => new X509Certificate(pem));
+}

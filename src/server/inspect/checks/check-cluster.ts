@@ -1,0 +1,147 @@
+/** Runs the checks of a cluster that `sluice doctor` prints and the web console shows. */
+
+import { Admin } from '../../../client/admin/admin.ts';
+import { availableBrokers, type ClusterState, readClusterState } from '../../../client/admin/cluster-state.ts';
+import { describeQuorum } from '../../../client/admin/quorum.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import { readMinIsr } from '../cluster/min-isr.ts';
+import { readAddingReplicas } from '../partition-health.ts';
+import { checkClusterRights, checkOpenListeners, checkUsedResources, type UsedResources } from './access-checks.ts';
+import { checkCertificates } from './certificate-checks.ts';
+import { checkOffsetTimestamps } from './clock-checks.ts';
+import {
+  checkBrokerOptions,
+  checkBrokers,
+  checkDisks,
+  checkPartitions,
+  checkReassignments,
+  checkVersions,
+} from './cluster-checks.ts';
+import { checkAdvertisedListeners, checkBootstrapServers, Prober } from './connection-checks.ts';
+import { checkFeatures } from './feature-checks.ts';
+import type { Findings } from './findings.ts';
+import { checkGroups } from './group-checks.ts';
+import { checkMirrors } from './mirror-checks.ts';
+import { checkQueues } from './queue-checks.ts';
+import { checkController, checkObservers } from './quorum-checks.ts';
+import { checkSchemasTopic } from './registry-checks.ts';
+import { checkRestores } from './restore-checks.ts';
+import { checkTier } from './tier-checks.ts';
+
+/** Returns the brokers that clients can reach, or undefined if no address responds. */
+export async function checkConnections(
+  cluster: Cluster,
+  findings: Findings,
+): Promise<ReadonlySet<BrokerId> | undefined> {
+  const { bootstrap, connection } = cluster.options;
+  // A probe here includes the login.
+  const limitMs = 2 * cluster.patienceMs;
+  const prober = new Prober({ ...connection, requestTimeoutMs: Math.min(connection.requestTimeoutMs, limitMs) });
+  const metadata = await checkBootstrapServers(bootstrap, prober, findings);
+  const brokers = metadata && (await checkAdvertisedListeners(metadata, bootstrap, prober, findings));
+  const endpoints = [...bootstrap, ...(metadata?.brokers ?? [])].filter((endpoint) => !prober.hangs(endpoint));
+  await checkCertificates(endpoints, connection, cluster.dependencies.clock.wallMs(), findings);
+  if (brokers === undefined) {
+    if (!findings.all.some(({ check }) => check === 'authentication')) await explainRefusal(cluster, findings);
+    return undefined;
+  }
+  checkVersions(brokers, findings);
+  return new Set(brokers.keys());
+}
+
+/** A broker that serves no clients still describes the quorum, which shows that address and login are right. */
+async function explainRefusal(cluster: Cluster, findings: Findings): Promise<void> {
+  const report = await describeQuorum(cluster, ['any']);
+  if (report.kind === 'unsupported' || (report.kind === 'leaderless' && !report.isReported)) return;
+  const remedy =
+    'It may be checking its logs, be cut off from the others, or have a full disk. Its log and /health/ready say why.';
+  findings.error('bootstrap', 'a broker runs at one of these addresses, but serves no clients at the moment', remedy);
+  if (report.kind === 'leaderless') checkController(-1, report, findings);
+}
+
+/** `name` is the value of `check` in the findings. */
+export type Check = readonly [name: string, run: () => Promise<void>];
+
+export interface CheckedCluster {
+  readonly admin: Admin;
+  readonly state: ClusterState;
+  /** The brokers that respond. */
+  readonly brokers: readonly BrokerId[];
+  readonly topics: readonly string[];
+}
+
+export interface ClusterCheckOptions {
+  /** The brokers that clients can reach, as `checkConnections` returns them. */
+  readonly reachable: ReadonlySet<BrokerId>;
+  readonly used?: UsedResources;
+  /** How long a group may stay at one offset. */
+  readonly stuckAfterMs?: number;
+  /** Checks to run last. */
+  readonly moreChecks?: (cluster: CheckedCluster) => readonly Check[];
+}
+
+/** Runs the remaining checks, after `checkConnections` has reached the cluster. */
+export async function checkCluster(
+  cluster: Cluster,
+  findings: Findings,
+  { reachable, used = { topic: [], group: [] }, stuckAfterMs, moreChecks = () => [] }: ClusterCheckOptions,
+): Promise<void> {
+  const admin = new Admin(cluster);
+  let state: ClusterState;
+  try {
+    state = await readClusterState(admin, { sizes: false });
+  } catch (error) {
+    const remedy = 'Solve the problems above first.';
+    findings.error('cluster', `cannot read the metadata of the cluster: ${messageOf(error)}`, remedy);
+    return;
+  }
+  // The connection checks have reported the others, and requests to them would only time out.
+  const brokers = availableBrokers(state).filter((id) => reachable.has(id));
+  const quorum = await describeQuorum(cluster, brokers);
+  const hasController = checkController(state.controllerId, quorum, findings);
+  const nodes = { registered: state.brokers.map(({ id }) => id), reachable: brokers };
+  // If this client reaches no broker at its advertised address, that says nothing about the brokers.
+  const silent = new Set(brokers.length === 0 ? [] : availableBrokers(state).filter((id) => !reachable.has(id)));
+  const outage = { silent, isFrozen: !hasController };
+  checkBrokers(state, findings, outage);
+  const topics = [...new Set(state.partitions.map(({ topic }) => topic))];
+  const withAdding = await readAddingReplicas(cluster, hasController ? state.partitions : []);
+  state = { ...state, partitions: state.partitions.map((each) => withAdding(each.topic, each)) };
+  const checks: Check[] = [
+    ['quorum', async () => (quorum.kind === 'led' ? checkObservers(admin, quorum, nodes, findings) : undefined)],
+    ['rights', () => checkClusterRights(cluster, findings)],
+    ['rights', () => checkUsedResources(cluster, used, findings)],
+    ['partitions', async () => checkPartitions(state, await readMinIsr(admin, topics), findings, outage)],
+    ...brokers.flatMap((id): Check[] => [
+      ['disk', async () => checkDisks(await admin.describeLogDirectories({ brokers: [id] }), findings)],
+      ['settings', () => checkBrokerOptions(admin, id, findings)],
+      ['open-listener', () => checkOpenListeners(admin, id, findings)],
+    ]),
+    ['clock', () => checkOffsetTimestamps(admin, brokers, cluster.dependencies.clock.wallMs(), findings)],
+  ];
+  if (brokers.length > 0) {
+    checks.push(['restore', () => checkRestores(admin, topics, findings)]);
+    checks.push(['stuck-group', () => checkGroups(cluster, { brokers, stuckAfterMs }, findings)]);
+    checks.push(['dead-letters', () => checkQueues(cluster, brokers, findings)]);
+    checks.push(['schemas', () => checkSchemasTopic(admin, { state, brokers }, findings)]);
+    checks.push(['tier-uploads', () => checkTier(cluster, brokers, findings)]);
+    // The coordinator of mirrors asks all leaders.
+    if (silent.size === 0) checks.push(['mirrors', () => checkMirrors(cluster, findings)]);
+    for (const id of brokers) checks.push(['features', () => checkFeatures(cluster, id, findings)]);
+  }
+  // Only the controller lists reassignments, and a throttle can only be removed while all brokers respond.
+  if (hasController && silent.size === 0 && reachable.has(state.controllerId)) {
+    checks.push(['throttle', () => checkReassignments(admin, brokers, findings)]);
+  }
+  checks.push(...moreChecks({ admin, state, brokers, topics }));
+  for (const [name, run] of checks) {
+    await run().catch((error: unknown) => {
+      // The check of the rights has reported this.
+      if (error instanceof SluiceError && error.code === 'CLUSTER_AUTHORIZATION_FAILED') return;
+      const remedy = 'Run the command again. If it fails again, see the logs of the brokers.';
+      findings.warning(name, `the check "${name}" failed: ${messageOf(error)}`, remedy);
+    });
+  }
+}

@@ -1,0 +1,75 @@
+/** Compares the clocks of brokers with the clock of this machine. */
+import type { Admin } from '../../../client/admin/admin.ts';
+import type { Timestamp } from '../../../common/base/units.ts';
+import { OFFSETS_TOPIC } from '../../config/system-topics.ts';
+import type { Findings } from './findings.ts';
+
+/** The broker set `timestamp` between `sentMs` and `sentMs + roundTripMs` on the clock of this machine. */
+export interface ClockReading {
+  readonly broker: number;
+  readonly timestamp: Timestamp;
+  readonly sentMs: Timestamp;
+  readonly roundTripMs: number;
+}
+
+/** A larger difference makes it hard to compare logs and timestamps. */
+const MAX_SKEW_MS = 1000;
+/** Brokers reject records that are further in the future (message.timestamp.after.max.ms). */
+const REJECTED_SKEW_MS = 3_600_000;
+const REMEDY = 'Synchronize the clocks of all machines with chrony or systemd-timesyncd.';
+
+export function checkClock({ broker, timestamp, sentMs, roundTripMs }: ClockReading, findings: Findings): void {
+  const receivedMs = sentMs + roundTripMs;
+  const aheadMs = timestamp < sentMs ? timestamp - sentMs : Math.max(0, timestamp - receivedMs);
+  const skewMs = Math.abs(aheadMs);
+  const direction = aheadMs < 0 ? 'behind' : 'ahead of';
+  const message = `the clock of broker ${broker} is ${formatTime(skewMs)} ${direction} the clock of this machine`;
+  if (skewMs > REJECTED_SKEW_MS) findings.error('clock', message, REMEDY, broker);
+  else if (skewMs > MAX_SKEW_MS) findings.warning('clock', message, REMEDY, broker);
+  else {
+    const maxSkew = formatTime(skewMs + roundTripMs);
+    findings.ok('clock', `the clock of broker ${broker} differs by at most ${maxSkew} from this machine`, broker);
+  }
+}
+
+/** The broker's error may take this long to arrive, so a smaller difference does not count as clock skew. */
+const MAX_REFUSAL_MS = 10_000;
+
+/** What to do if a broker refuses a token because of its times. `brokerMs` is the time that the broker reported. */
+export function remedyForRefusedToken(brokerMs: Timestamp, nowMs: Timestamp): string {
+  const aheadMs = brokerMs - nowMs;
+  if (Math.abs(aheadMs) > MAX_REFUSAL_MS) {
+    const direction = aheadMs < 0 ? 'behind' : 'ahead of';
+    return `The clock of the broker is ${formatTime(Math.abs(aheadMs))} ${direction} the clock of this machine. ${REMEDY}`;
+  }
+  return 'The clocks of the broker and this machine agree. Get a new token, or correct the clock of the identity provider.';
+}
+
+/**
+ * Checks clocks without writing a record: brokers set the timestamps of committed offsets. A timestamp in the future shows a
+ * clock that is ahead. A clock that is behind stays unnoticed.
+ */
+export async function checkOffsetTimestamps(
+  admin: Admin,
+  reachable: readonly number[],
+  nowMs: Timestamp,
+  findings: Findings,
+): Promise<void> {
+  const topic = (await admin.listTopics()).find(({ name }) => name === OFFSETS_TOPIC);
+  const partitions = topic?.partitions.filter(({ leader }) => reachable.includes(leader)) ?? [];
+  if (partitions.length === 0) return;
+  const newest = await admin.listOffsets(
+    partitions.map(({ partition }) => ({ topic: OFFSETS_TOPIC, partition, at: 'max-timestamp' })),
+  );
+  const maxTimestamp = Math.max(...newest.map(({ timestamp }) => timestamp));
+  if (maxTimestamp <= nowMs + MAX_SKEW_MS) return;
+  const broker = partitions[newest.findIndex(({ timestamp }) => timestamp === maxTimestamp)]!.leader;
+  const ahead = formatTime(maxTimestamp - nowMs);
+  const message = `broker ${broker} has written a timestamp ${ahead} in the future: its clock or that of this machine is wrong`;
+  findings.warning('clock', message, `${REMEDY} sluice doctor --write finds the wrong clock.`, broker);
+}
+
+function formatTime(ms: number): string {
+  if (ms < 1000) return `${Math.ceil(ms)} ms`;
+  return ms < 120_000 ? `${(ms / 1000).toFixed(1)} s` : `${Math.round(ms / 60_000)} min`;
+}

@@ -1,0 +1,231 @@
+/** Checks of a cluster that need only its metadata and configuration. */
+
+import type { Admin } from '../../../client/admin/admin.ts';
+import { formatPartitions, isUnavailable } from '../../../client/admin/availability.ts';
+import type { LogDirectory } from '../../../client/admin/brokers.ts';
+import { availableBrokers, type ClusterPartition, type ClusterState } from '../../../client/admin/cluster-state.ts';
+import { COORDINATOR_TOPICS } from '../../../client/admin/coordinators.ts';
+import type { Outcome } from '../../../client/admin/outcome.ts';
+import type { BrokerVersions } from '../../../client/api-versions.ts';
+import { formatBytes, formatCounted } from '../../../common/base/text/quantities.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import type { MinIsrByTopic } from '../cluster/min-isr.ts';
+import { type PartitionHealth, partitionHealth } from '../partition-health.ts';
+import type { Advice, Findings } from './findings.ts';
+
+const RECOMMENDED_REPLICAS = 3;
+
+export function checkVersions(
+  brokers: ReadonlyMap<BrokerId, { readonly versions: BrokerVersions }>,
+  findings: Findings,
+): void {
+  const brokersByVersions = new Map<string, BrokerId[]>();
+  for (const [id, { versions }] of brokers) {
+    const ranges = [...versions.ranges].map(([key, { from, to }]) => `${key}:${from}-${to}`);
+    const text = ranges.sort().join(' ');
+    brokersByVersions.set(text, [...(brokersByVersions.get(text) ?? []), id]);
+  }
+  if (brokersByVersions.size > 1) {
+    const groups = [...brokersByVersions.values()].map((ids) => ids.join(', ')).join(' and ');
+    const remedy = 'If an upgrade is in progress, finish it. Clients use the versions that all brokers support.';
+    findings.warning('versions', `brokers support different API versions (${groups} differ)`, remedy);
+  } else if (brokersByVersions.size === 1) findings.ok('versions', 'all brokers support the same API versions');
+  const [first] = brokers.values();
+  const features = first?.versions.features.map(({ name, level }) => `${name}=${level}`) ?? [];
+  if (features.length > 0) findings.ok('features', `features: ${features.join(', ')}`);
+}
+
+/** What the metadata does not show. */
+export interface Outage {
+  /** The brokers that it lists as serving, but that do not respond. */
+  readonly silent: ReadonlySet<BrokerId>;
+  /** There is no controller, so leaders and in-sync replicas stay as they are, and no command can change them. */
+  readonly isFrozen: boolean;
+}
+
+const NO_OUTAGE: Outage = { silent: new Set(), isFrozen: false };
+const MAX_SUGGESTED_ELECTIONS = 5;
+
+export function checkBrokers(state: ClusterState, findings: Findings, outage: Outage = NO_OUTAGE): void {
+  const { brokers, partitions } = state;
+  const remedyFor = (id: BrokerId): string | Advice => {
+    const others = availableBrokers(state).filter((other) => other !== id).length;
+    // A move copies from the leader to a broker that has no replica yet.
+    const canMove = ({ leader, replicas }: ClusterPartition) =>
+      !replicas.includes(id) || (leader >= 0 && replicas.length <= others);
+    if (outage.isFrozen || outage.silent.size > 0 || !partitions.every(canMove)) return `Start broker ${id}.`;
+    const commands = [{ words: ['cluster', 'drain', '--execute', '--watch'], name: `${id}` }];
+    if (brokers.some((broker) => broker.id === id)) commands.push({ words: ['cluster', 'unregister'], name: `${id}` });
+    return { remedy: `Start broker ${id}. If it is gone for good, remove it from the cluster.`, commands };
+  };
+  for (const { id } of brokers.filter(({ fenced }) => fenced)) {
+    findings.warning(
+      'broker',
+      `broker ${id} is registered, but fenced: it is down, or cut off from the controller`,
+      remedyFor(id),
+      id,
+    );
+  }
+  const registered = new Set(brokers.map(({ id }) => id));
+  const missing = new Set(partitions.flatMap(({ replicas }) => replicas.filter((id) => !registered.has(id))));
+  for (const id of missing)
+    findings.warning('broker', `broker ${id} has replicas, but is not registered`, remedyFor(id), id);
+}
+
+export function checkPartitions(
+  state: ClusterState,
+  minIsr: MinIsrByTopic,
+  findings: Findings,
+  outage: Outage = NO_OUTAGE,
+): void {
+  const { silent, isFrozen } = outage;
+  const { partitions } = state;
+  const unavailable = partitions.filter((partition) => isUnavailable(partition, silent));
+  const withLeader = partitions.filter((partition) => !isUnavailable(partition, silent));
+  // While there is a controller, a broker that stays in the ISR may be unreachable only from here.
+  const healthOf = (each: ClusterPartition): PartitionHealth =>
+    partitionHealth(each, { minIsr: minIsr.get(each.topic), silent: isFrozen ? silent : undefined });
+  const underReplicated = withLeader.filter((each) => healthOf(each).isUnderReplicated);
+  const underMinIsr = withLeader.filter((each) => healthOf(each).isUnderMinIsr);
+  if (unavailable.length > 0) reportUnavailable(unavailable, state, outage, findings);
+  if (underMinIsr.length > 0) {
+    const remedy = 'Start the missing brokers. Until then, producers with acks=all cannot write to these partitions.';
+    const message = `${formatPartitions(underMinIsr)} with fewer in-sync replicas than min.insync.replicas`;
+    findings.error('min-in-sync', message, remedy);
+  }
+  if (underReplicated.length > 0) {
+    const remedy = isFrozen
+      ? 'Start the missing brokers. No controller can remove them from the in-sync replicas, so producers with acks=all wait.'
+      : {
+          remedy: 'Check that their brokers run and have free disk space. This command shows the replicas.',
+          commands: [{ words: ['topics', 'describe', '--under-replicated'] }],
+        };
+    findings.warning('replicas', `${formatPartitions(underReplicated)} with replicas that are not in sync`, remedy);
+  }
+  if (unavailable.length + underReplicated.length === 0) {
+    findings.ok('replicas', `all ${partitions.length} partitions have a leader, and all replicas are in sync`);
+  }
+  checkReplication(state, minIsr, findings);
+}
+
+function reportUnavailable(
+  unavailable: readonly ClusterPartition[],
+  state: ClusterState,
+  { silent, isFrozen }: Outage,
+  findings: Findings,
+): void {
+  // People know their own topics best, so those are named first.
+  const sorted = unavailable.toSorted((left, right) => Number(left.internal) - Number(right.internal));
+  const running = availableBrokers(state).filter((id) => !silent.has(id));
+  const leaderless = sorted.filter(({ leader }) => leader < 0);
+  const reason = leaderless.length === sorted.length ? 'without a leader' : 'without a leader that responds';
+  const missing = [...new Set(sorted.flatMap(({ replicas }) => replicas.filter((id) => !running.includes(id))))];
+  const start =
+    missing.length === 0
+      ? 'See the logs of the brokers that have their replicas.'
+      : `Bring back broker ${missing.sort((left, right) => left - right).join(', ')}.`;
+  const electable = isFrozen
+    ? []
+    : leaderless.filter(({ replicas }) => missing.length > 0 && replicas.some((id) => running.includes(id)));
+  const selection = electable
+    .slice(0, MAX_SUGGESTED_ELECTIONS)
+    .flatMap(({ topic, partition }) => ['--topic', `${topic}:${partition}`]);
+  const commands = [{ words: ['topics', 'describe', '--unavailable'] }];
+  if (electable.length > 0) commands.push({ words: ['cluster', 'elect-leaders', '--unclean', ...selection] });
+  const more =
+    electable.length === 0
+      ? 'This command lists the partitions.'
+      : 'The first command lists the partitions. If the brokers are lost for good, the second elects replicas that may lack records.';
+  findings.error('leaders', `${formatPartitions(sorted)} ${reason} cannot be read or written`, {
+    remedy: `${start} ${more}`,
+    commands,
+  });
+  for (const [kind, topic] of Object.entries(COORDINATOR_TOPICS)) {
+    const count = unavailable.filter((each) => each.topic === topic).length;
+    if (count === 0) continue;
+    const total = state.partitions.filter((each) => each.topic === topic).length;
+    const message = `the ${kind}s in ${count} of ${formatCounted(total, 'partition')} of ${topic} have no coordinator: they cannot commit, and lists lack them`;
+    findings.error('coordinators', message, start);
+  }
+}
+
+/** In a cluster that is large enough, a partition should survive the loss of a broker. */
+function checkReplication({ partitions, brokers }: ClusterState, minIsr: MinIsrByTopic, findings: Findings): void {
+  if (brokers.length < RECOMMENDED_REPLICAS) return;
+  const single = partitions.filter(({ replicas }) => replicas.length === 1);
+  if (single.length > 0) {
+    const remedy = 'Create topics with --replication-factor 3, and set default.replication.factor=3 for new ones.';
+    const message = `${formatPartitions(single)} with only one replica: if its disk fails, the records are lost`;
+    findings.warning('safety', message, remedy);
+  }
+  const weak = partitions.filter(
+    ({ topic, replicas }) => replicas.length >= RECOMMENDED_REPLICAS && minIsr.get(topic) === 1,
+  );
+  if (weak.length > 0) {
+    const remedy = 'Set min.insync.replicas=2, so that an acknowledged record is on at least two brokers.';
+    findings.note('safety', `${formatPartitions(weak)} with min.insync.replicas=1`, remedy);
+  }
+}
+
+/** Space is low if it is below both limits: a small disk can be half empty, and a large one at 90 % has room for days. */
+const LOW_SPACE = { ratio: 0.15, bytes: 10 * 2 ** 30 };
+const CRITICAL_SPACE = { ratio: 0.03, bytes: 2 ** 30 };
+
+export function checkDisks(directories: readonly Outcome<LogDirectory>[], findings: Findings): void {
+  for (const directory of directories) {
+    const { broker, path, totalBytes, usableBytes } = directory;
+    const name = `log directory ${path} of broker ${broker}`;
+    if (!directory.ok) {
+      const remedy =
+        'Repair or replace the disk, then restart the broker (docs/operations.md, "A full or failing disk").';
+      findings.error('disk', `${name} is offline: ${directory.error.message}`, remedy, broker);
+      continue;
+    }
+    // Older brokers do not report the size.
+    if (totalBytes <= 0 || usableBytes < 0) continue;
+    const message = `${name} has ${formatBytes(usableBytes)} of ${formatBytes(totalBytes)} free`;
+    const isBelow = ({ ratio, bytes }: typeof LOW_SPACE) => usableBytes < bytes && usableBytes < totalBytes * ratio;
+    const remedy = 'Reduce retention, move partitions to other brokers, or enlarge the disk.';
+    if (isBelow(CRITICAL_SPACE)) findings.error('disk', message, remedy, broker);
+    else if (isBelow(LOW_SPACE)) findings.warning('disk', message, remedy, broker);
+    else findings.ok('disk', message, broker);
+  }
+}
+
+const RISKY_OPTIONS: readonly (readonly [option: string, value: string, risk: string])[] = [
+  ['unclean.leader.election.enable', 'true', 'a replica that lacks records can become leader, and they are lost'],
+  ['controlled.shutdown.enable', 'false', 'clients see errors while the broker stops'],
+];
+
+export async function checkBrokerOptions(admin: Admin, broker: BrokerId, findings: Findings): Promise<void> {
+  const options = RISKY_OPTIONS.map(([option]) => option);
+  const [described] = await admin.describeConfigs([{ type: 'broker', name: String(broker), options }]);
+  if (described?.ok !== true) return;
+  for (const [option, value, risk] of RISKY_OPTIONS) {
+    if (described.entries.find(({ name }) => name === option)?.value !== value) continue;
+    const remedy = `Set ${option}=${value === 'true' ? 'false' : 'true'}.`;
+    findings.warning('settings', `broker ${broker} has ${option}=${value}: ${risk}`, remedy, broker);
+  }
+}
+
+const THROTTLES = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'];
+
+/** Finds a throttle that an interrupted reassignment left behind, because it slows down all replication. */
+export async function checkReassignments(
+  admin: Admin,
+  brokers: readonly BrokerId[],
+  findings: Findings,
+): Promise<void> {
+  const count = (await admin.ongoingReassignments()).length;
+  if (count > 0) {
+    findings.note('moving', `${formatCounted(count, 'partition')} being reassigned`, null);
+    return;
+  }
+  const resources = brokers.map((id) => ({ type: 'broker' as const, name: String(id), options: THROTTLES }));
+  for (const each of await admin.describeConfigs(resources)) {
+    if (!each.ok || !each.entries.some(({ source }) => source === 'broker')) continue;
+    const remedy = 'Remove the throttle: sluice cluster rebalance --cancel.';
+    const message = `broker ${each.name} throttles replication, but no reassignment is in progress`;
+    findings.warning('throttle', message, remedy, Number(each.name));
+  }
+}

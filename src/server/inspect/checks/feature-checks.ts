@@ -1,0 +1,27 @@
+/** Asks a broker what its features cannot do. */
+import type { Cluster } from '../../../client/cluster.ts';
+import { brokerError } from '../../../client/errors.ts';
+import { visibleText } from '../../../common/base/text/visible-text.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import { sluiceQuery } from '../../../common/protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import type { Findings } from './findings.ts';
+
+const FIRST_VERSION = 4;
+
+/** Call it after the checks that judge a feature by its figures. Their findings say more, and are not repeated. */
+export async function checkFeatures(cluster: Cluster, broker: BrokerId, findings: Findings): Promise<void> {
+  const connection = await cluster.connection(broker);
+  const { versions } = connection;
+  if (!versions.serves(sluiceQuery) || versions.choose(sluiceQuery) < FIRST_VERSION) return;
+  const { errorCode, problems } = await connection.request(sluiceQuery, { wantsProblems: true });
+  if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, `broker ${broker}`);
+  const known = findings.all.filter(
+    (each) => (each.broker ?? broker) === broker && (each.severity === 'warning' || each.severity === 'error'),
+  );
+  for (const { check, isError, summary, affects, reason, remedy, commands } of problems ?? []) {
+    if (known.some((each) => each.check === check)) continue;
+    const message = visibleText(`broker ${broker}: ${summary} (${affects}): ${reason}`);
+    findings[isError ? 'error' : 'warning'](check, message, { remedy: visibleText(remedy), commands }, broker);
+  }
+}

@@ -1,0 +1,21 @@
+/** Shows the lag of each mirror. The brokers report what fails, as problems of the feature. */
+import { listAnyMirrors } from '../../../client/admin/mirrors.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { formatCounted } from '../../../common/base/text/quantities.ts';
+import type { Findings } from './findings.ts';
+
+export async function checkMirrors(cluster: Cluster, findings: Findings): Promise<void> {
+  for (const { name, state, topicCount, lagRecords, lagSeconds } of await listAnyMirrors(cluster)) {
+    if (state === 'switched') continue;
+    if (topicCount === 0 && state === 'mirroring') {
+      findings.note('mirrors', `mirror ${name} copies no topics`, 'Check its patterns, and its rights at the source.');
+      continue;
+    }
+    const seconds = lagSeconds === null ? '' : ` and ${formatCounted(Math.round(lagSeconds), 'second')}`;
+    const lag = lagRecords === null ? 'unknown' : `${formatCounted(lagRecords, 'record')}${seconds}`;
+    const message = `mirror ${name} ${state === 'failed' ? 'has' : 'is'} ${state}; its lag is ${lag}`;
+    if (state === 'mirroring') findings.ok('mirrors', message);
+    else
+      findings.note('mirrors', message, `Run "sluice mirrors ${state === 'paused' ? 'resume' : 'describe'} ${name}".`);
+  }
+}

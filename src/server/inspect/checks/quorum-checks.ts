@@ -1,0 +1,88 @@
+/** Checks whether the cluster has an active controller, and whether each voter follows it. */
+import type { Admin } from '../../../client/admin/admin.ts';
+import {
+  type LedQuorum,
+  type QuorumReplica,
+  type QuorumReport,
+  quorumProblem,
+  spareVoters,
+} from '../../../client/admin/quorum.ts';
+import { formatEndpoint } from '../../../common/base/endpoint.ts';
+import { formatCounted } from '../../../common/base/text/quantities.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import type { Findings } from './findings.ts';
+
+const MAJORITY_REMEDY =
+  'Start the missing controllers, or repair the network between them. Until then, leaders and topics cannot change. If the disks of a majority are lost: docs/recovery.md, "A lost majority".';
+
+const OBSERVER_REMEDY =
+  'If it should vote and controller.quorum.voters names it, restart it. If not named there, add it with kafka-metadata-quorum add-controller.';
+const ROLE_OPTIONS = ['process.roles', 'controller.quorum.voters'];
+
+/** `controllerId` is the one that brokers give to clients. Returns whether the cluster has an active controller. */
+export function checkController(controllerId: BrokerId, report: QuorumReport, findings: Findings): boolean {
+  const problem = quorumProblem(report);
+  if (problem !== undefined) findings.error('controller', problem, MAJORITY_REMEDY);
+  else if (report.kind === 'led') {
+    findings.ok('controller', `node ${report.leaderId} is the controller, in epoch ${report.epoch}`);
+  } else if (controllerId < 0) {
+    const remedy = 'Until there is one, leaders and topics cannot change. sluice cluster describe shows the quorum.';
+    findings.error('controller', 'the cluster has no controller', remedy);
+  } else if (report.kind === 'unsupported') findings.ok('controller', `broker ${controllerId} is the controller`);
+  if (report.kind === 'forbidden') {
+    const remedy = 'To check them, allow the operation Describe on the cluster.';
+    findings.note('quorum', 'this user may not see the state of the controllers', remedy);
+  }
+  if (report.kind === 'led') checkVoters(report, findings);
+  if (report.kind === 'leaderless') for (const voter of report.voters) noteLeaderless(voter, findings);
+  return problem === undefined && (report.kind === 'led' || controllerId >= 0);
+}
+
+function checkVoters(quorum: LedQuorum, findings: Findings): void {
+  const risk = spareVoters(quorum) === 0 ? ' If one more controller fails, the majority is lost.' : '';
+  for (const voter of quorum.voters) {
+    const { id, state, lag, lastFetchMs } = voter;
+    const lagText = lag === null ? '' : `, lag ${formatCounted(lag, 'record')}`;
+    if (state === 'silent') {
+      const since = lastFetchMs === null ? 'since the last election' : `for ${Math.round(lastFetchMs / 1000)} s`;
+      const message = `${nameOf(voter)} has not fetched the metadata ${since}${lagText}`;
+      findings.warning('quorum', message, `Start it, or check the network between the controllers.${risk}`, id);
+    } else if (state === 'behind') {
+      const remedy = 'If the lag does not fall, see its log, and check that its metadata disk is not full or slow.';
+      findings.warning('quorum', `${nameOf(voter)} is behind${lagText}`, remedy, id);
+    } else if (state === 'follower') findings.ok('quorum', `${nameOf(voter)} follows${lagText}`, id);
+  }
+}
+
+/** Finds controllers that follow the log without a vote. An observer that is no broker can only be a controller. */
+export async function checkObservers(
+  admin: Pick<Admin, 'describeConfigs'>,
+  { observers }: LedQuorum,
+  brokers: { readonly registered: readonly BrokerId[]; readonly reachable: readonly BrokerId[] },
+  findings: Findings,
+): Promise<void> {
+  const running = observers.filter(({ state }) => state === 'follower').map(({ id }) => id);
+  const isController = async (id: BrokerId): Promise<boolean> => {
+    if (!brokers.reachable.includes(id)) return !brokers.registered.includes(id);
+    const [described] = await admin.describeConfigs([{ type: 'broker', name: String(id), options: ROLE_OPTIONS }]);
+    const [roles, voters] = ROLE_OPTIONS.map((option) => {
+      const value = described?.ok === true ? described.entries.find(({ name }) => name === option)?.value : undefined;
+      return (value ?? '').split(',').map((each) => each.trim());
+    });
+    return roles!.includes('controller') || voters!.some((voter) => voter.startsWith(`${id}@`));
+  };
+  const areControllers = await Promise.all(running.map(isController));
+  for (const id of running.filter((_, at) => areControllers[at])) {
+    findings.warning('quorum', `controller ${id} runs, but is not a voter`, OBSERVER_REMEDY, id);
+  }
+}
+
+function noteLeaderless(voter: QuorumReplica, findings: Findings): void {
+  const { id, state, logEndOffset } = voter;
+  const text = state === 'waiting' ? `runs, and its metadata ends at offset ${logEndOffset}` : 'has an unknown state';
+  findings.note('quorum', `${nameOf(voter)} ${text}`, null, id);
+}
+
+function nameOf({ id, host, port }: QuorumReplica): string {
+  return host === null || port === null ? `controller ${id}` : `controller ${id} at ${formatEndpoint({ host, port })}`;
+}

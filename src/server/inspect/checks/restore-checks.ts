@@ -1,0 +1,22 @@
+/** Finds the topics that a restore has created and not yet opened. They lack records, and take no writes. */
+import type { Admin } from '../../../client/admin/admin.ts';
+import { RESTORE_ID_CONFIG } from '../../config/topic-policy.ts';
+import type { Findings } from './findings.ts';
+
+const MAX_NAMES = 10;
+
+export async function checkRestores(admin: Admin, topics: readonly string[], findings: Findings): Promise<void> {
+  const described = await admin.describeConfigs(
+    topics.map((name) => ({ type: 'topic', name, options: [RESTORE_ID_CONFIG] })),
+  );
+  const unfinished = described
+    .filter((each) => each.ok && each.entries.some(({ name, value }) => name === RESTORE_ID_CONFIG && value))
+    .map(({ name }) => name);
+  if (unfinished.length === 0) return;
+  const more = unfinished.length > MAX_NAMES ? ` and ${unfinished.length - MAX_NAMES} more` : '';
+  findings.error(
+    'restore',
+    `a restore has not finished, so these topics take no writes: ${unfinished.slice(0, MAX_NAMES).join(', ')}${more}`,
+    'Wait if it still runs. Otherwise run the same command again, which continues it. Start consumers only afterwards.',
+  );
+}

@@ -1,0 +1,193 @@
+/** Checks that the brokers keep up with their uploads to object storage, and can read what is there. */
+import { formatPartitions } from '../../../client/admin/availability.ts';
+import {
+  describeTieredStorage,
+  type TieredBrokerDescription,
+  type TieredPartitionDescription,
+  type TieredStorageDescription,
+} from '../../../client/admin/tiered-storage.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { formatBytes, formatCounted } from '../../../common/base/text/quantities.ts';
+import { visibleText } from '../../../common/base/text/visible-text.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import { SOLE_CLUSTER_MARKER } from '../../config/remote-log-topic.ts';
+import type { Findings } from './findings.ts';
+
+const MINUTE_MS = 60_000;
+/** The limit of the alert SluiceUploadsBehind. */
+const MAX_UPLOAD_WAIT_MS = 15 * MINUTE_MS;
+/** The limits of the alert SluiceUploadsFillDisk. */
+const MIN_UPLOAD_WAIT_MS = MINUTE_MS;
+const MIN_TIME_TO_FULL_MS = 30 * MINUTE_MS;
+const RECENT_ERROR_MS = 5 * MINUTE_MS;
+/** A broker does not learn that an object was repaired, so the finding ends when no read has met one for this long. */
+const RECENT_CORRUPTION_MS = 24 * 60 * MINUTE_MS;
+const MAX_CAUSES = 3;
+
+const DISKS_FILL = 'Meanwhile the disks fill up, because a segment stays until it is uploaded.';
+
+/** `brokers` are those that respond. */
+export async function checkTier(cluster: Cluster, brokers: readonly BrokerId[], findings: Findings): Promise<void> {
+  judgeTier(await describeTieredStorage(cluster, { brokers }), findings);
+}
+
+export function judgeTier(description: TieredStorageDescription, findings: Findings): void {
+  const { brokers, partitions } = description;
+  if (brokers.length === 0) return;
+  const before = findings.all.length;
+  checkUrls(description, findings);
+  for (const broker of brokers.filter(({ url }) => url !== '')) {
+    const led = partitions.filter(({ leader }) => leader === broker.broker);
+    checkUploads(broker.broker, led, findings);
+    checkBroker(broker, led, findings);
+    checkObjects(broker, findings);
+    checkKept(broker, findings);
+  }
+  if (findings.all.length > before) return;
+  const isUntried =
+    partitions.length > 0 &&
+    brokers.every(({ uploads }) => uploads === 0) &&
+    partitions.every(({ remoteSegments, waitingBytes }) => !remoteSegments && waitingBytes === 0);
+  if (isUntried) {
+    findings.note(
+      'tier-uploads',
+      'nothing is uploaded yet: a segment must first reach segment.bytes or segment.ms, or be past the local retention',
+      'A wrong store shows only then. To test it now, run "sluice doctor --config FILE --write" beside a broker.',
+    );
+  } else findings.ok('tier-uploads', `uploads keep up in ${formatCounted(partitions.length, 'tiered partition')}`);
+}
+
+/** The brokers notice a wrong URL only when they miss an object, which can take days. */
+function checkUrls({ brokers, brokersWithoutStore }: TieredStorageDescription, findings: Findings): void {
+  for (const broker of brokersWithoutStore) {
+    const message = `broker ${broker} has no store, so it neither uploads nor reads old records, and its partitions are missing in the sizes`;
+    findings.warning('tier-store', message, 'Set sluice.remote.storage.url, and restart the broker.', broker);
+  }
+  const users = new Map<string, BrokerId[]>();
+  for (const { broker, url } of brokers) {
+    const place = url.replace(/\/\*?$/, '');
+    if (url !== '') users.set(place, [...(users.get(place) ?? []), broker]);
+  }
+  if (users.size < 2) return;
+  const places = [...users].map(
+    ([url, ids]) => `${url} (${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')})`,
+  );
+  findings.warning(
+    'tier-store',
+    visibleText(`the brokers have different stores: ${places.join(', ')}`),
+    'Give all the same sluice.remote.storage.url, restart them, and move misplaced objects there.',
+  );
+}
+
+function checkUploads(broker: BrokerId, partitions: readonly TieredPartitionDescription[], findings: Findings): void {
+  const warn = (message: string, remedy: string): void =>
+    findings.warning('tier-uploads', visibleText(message), visibleText(`${remedy} ${DISKS_FILL}`), broker);
+  const failing = partitions.filter(({ uploadError }) => uploadError !== null);
+  // A damaged file must not hide behind a store that is away, so each cause has its finding.
+  const remedies = [...new Set(failing.map(({ uploadRemedy }) => uploadRemedy))];
+  for (const remedy of remedies.slice(0, MAX_CAUSES)) {
+    const alike = failing.filter(({ uploadRemedy }) => uploadRemedy === remedy);
+    const message = `broker ${broker} cannot upload ${backlogOf(alike)}: ${alike[0]!.uploadError}`;
+    warn(message, `${remedy ?? "Repair the object store, or the broker's access to it."} The broker tries again.`);
+  }
+  const fullInMs = timeToFullMs(partitions);
+  const isUrgent = fullInMs < MIN_TIME_TO_FULL_MS;
+  const maxWaitMs = isUrgent ? MIN_UPLOAD_WAIT_MS : MAX_UPLOAD_WAIT_MS;
+  const late = partitions.filter(({ uploadError, waitingMs }) => uploadError === null && waitingMs > maxWaitMs);
+  const urgency = isUrgent ? `, and its disk is full in about ${minutesOf(fullInMs)}` : '';
+  const behind = (some: readonly TieredPartitionDescription[]): string => {
+    const waitingMs = some.reduce((most, each) => Math.max(most, each.waitingMs), 0);
+    return `broker ${broker} is ${minutesOf(waitingMs)} behind with the upload of ${backlogOf(some)}${urgency}`;
+  };
+  const held = late.filter(({ openTransactionOffset }) => openTransactionOffset !== null);
+  if (held[0] !== undefined) {
+    const { topic, partition, openTransactionOffset } = held[0];
+    warn(
+      `${behind(held)}: a transaction is open from offset ${openTransactionOffset} of ${topic}-${partition}`,
+      'Find it with "sluice transactions list" or "find-hanging", and end it with "sluice transactions terminate" or "abort".',
+    );
+  }
+  const slow = late.filter(({ openTransactionOffset }) => openTransactionOffset === null);
+  if (slow.length > 0) {
+    warn(
+      behind(slow),
+      'Check the network to the store, remote.log.manager.copy.max.bytes.per.second, and the leaders of __remote_log_metadata.',
+    );
+  }
+}
+
+/** Assumes that the partitions share the fullest disk, and that their backlogs keep growing as they have. */
+function timeToFullMs(partitions: readonly TieredPartitionDescription[]): number {
+  let bytesPerMs = 0;
+  let leastFreeBytes = Number.POSITIVE_INFINITY;
+  for (const { waitingBytes, waitingSegments, waitingMs, freeBytes } of partitions) {
+    if (waitingMs <= MIN_UPLOAD_WAIT_MS || freeBytes === null) continue;
+    // The oldest segment was full when the wait began.
+    bytesPerMs += (waitingBytes * (1 - 1 / waitingSegments)) / waitingMs;
+    leastFreeBytes = Math.min(leastFreeBytes, freeBytes);
+  }
+  return bytesPerMs > 0 ? leastFreeBytes / bytesPerMs : Number.POSITIVE_INFINITY;
+}
+
+function minutesOf(durationMs: number): string {
+  return formatCounted(Math.max(1, Math.floor(durationMs / MINUTE_MS)), 'minute');
+}
+
+function checkBroker(
+  description: TieredBrokerDescription,
+  partitions: readonly TieredPartitionDescription[],
+  findings: Findings,
+): void {
+  const { broker, lastError, lastErrorAgeMs, blockedFollowers, followerError, followerRemedy } = description;
+  if (description.isCacheDiskFull) {
+    const message = `broker ${broker} cannot read old records, because the disk of its cache is full`;
+    const remedy = 'Free some space there, or set sluice.remote.storage.cache.dir to a directory on another disk.';
+    findings.error('tier-cache', message, remedy, broker);
+  }
+  if (blockedFollowers > 0) {
+    const message = `broker ${broker} cannot free the disk of ${formatCounted(blockedFollowers, 'follower')}: ${followerError}`;
+    const remedy = `${followerRemedy ?? 'Check its access to the store, and the leaders of __remote_log_metadata.'} Until then, this disk fills up.`;
+    findings.warning('tier-store', visibleText(message), visibleText(remedy), broker);
+    return;
+  }
+  const isRecent = lastErrorAgeMs !== null && lastErrorAgeMs < RECENT_ERROR_MS;
+  if (!isRecent || partitions.some(({ uploadError }) => uploadError !== null)) return;
+  const message = `broker ${broker} had an error in tiered storage ${Math.round(lastErrorAgeMs / 1000)} s ago: ${lastError}`;
+  findings.note(
+    'tier-store',
+    visibleText(message),
+    'If this continues, uploads, removals and reads of old records wait.',
+    broker,
+  );
+}
+
+function backlogOf(partitions: readonly TieredPartitionDescription[]): string {
+  const bytes = partitions.reduce((sum, { waitingBytes }) => sum + waitingBytes, 0);
+  return `${formatBytes(bytes)} of ${formatPartitions(partitions)}`;
+}
+
+function checkObjects(
+  { broker, corruptObject, corruptObjectAgeMs }: TieredBrokerDescription,
+  findings: Findings,
+): void {
+  if (corruptObjectAgeMs === null || corruptObjectAgeMs >= RECENT_CORRUPTION_MS) return;
+  findings.error(
+    'tier-corrupt',
+    visibleText(`broker ${broker} has found the object ${corruptObject} corrupt or missing, and does not serve it`),
+    "Check this broker's URL and mount first. If they are right, put back an intact copy, such as an earlier version in the bucket. Without one, move the consumers past its offsets. This finding ends a day after the last such read, with a restart, or when the topic is deleted.",
+    broker,
+  );
+}
+
+function checkKept({ broker, url, foreignObject, lostLogs }: TieredBrokerDescription, findings: Findings): void {
+  if (foreignObject !== null) {
+    const message = `broker ${broker} removes nothing from ${url}, because ${foreignObject} is not from this cluster: a clone of the disks writes there too, the disks were rolled back, a leader had a wrong URL, or __remote_log_metadata has lost records`;
+    const remedy = `Stop the clone, or give it a copy of the objects at another URL. Restore what you need of the unknown segments with sluice tier restore (after a loss of the disks with --lost-records), because they will go. Then run "sluice tier take-ownership ${url}", which writes the empty object ${SOLE_CLUSTER_MARKER} there. Do the same for the copy, while its cluster runs.`;
+    findings.error('tier-shared', visibleText(message), remedy, broker);
+  }
+  if (lostLogs.length > 0) {
+    const message = `${formatPartitions(lostLogs)} began again at offset 0 after a loss of all replicas, and only the store has the earlier records`;
+    const remedy = `Copy them to another cluster with: sluice tier restore ${url} --topic ${lostLogs[0]!.topic} --lost-records. They stay until retention.ms has passed, or the topic is deleted.`;
+    findings.warning('tier-lost', visibleText(message), visibleText(remedy), broker);
+  }
+}

@@ -1,0 +1,176 @@
+/** All groups of a cluster with their members and offsets, with few requests. */
+
+import { classicGroup, consumerGroup, type GroupMember, shareGroup } from '../../../client/admin/describe-groups.ts';
+import { streamsGroupMembers } from '../../../client/admin/describe-streams-groups.ts';
+import type { ListedGroup } from '../../../client/admin/groups.ts';
+import type { BrokerConnection } from '../../../client/broker-connection.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { brokerError } from '../../../client/errors.ts';
+import { unlessSilent } from '../../../client/silent-brokers.ts';
+import type { BrokerId, Offset, Timestamp, TopicPartition } from '../../../common/base/units.ts';
+import { consumerGroupDescribe } from '../../../common/protocol/apis/consumer-group-describe.ts';
+import { describeGroups } from '../../../common/protocol/apis/describe-groups.ts';
+import { describeShareGroupOffsets } from '../../../common/protocol/apis/describe-share-group-offsets.ts';
+import { listGroups } from '../../../common/protocol/apis/list-groups.ts';
+import { offsetFetch } from '../../../common/protocol/apis/offset-fetch.ts';
+import { shareGroupDescribe } from '../../../common/protocol/apis/share-group-describe.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+
+export interface GroupOverview extends ListedGroup {
+  readonly coordinator: BrokerId;
+  /** Undefined if this client cannot describe groups of this type. */
+  readonly members: readonly GroupMember[] | undefined;
+  readonly offsets: readonly TimedOffset[];
+}
+
+export interface TimedOffset extends TopicPartition {
+  readonly offset: Offset;
+  /** Since when the group has committed no other offset. Only Sluice brokers report it. */
+  readonly unchangedSince?: Timestamp;
+  /** Of a share group, which may have finished records after `offset`. */
+  readonly lag?: number | undefined;
+}
+
+/** A broker blocks other clients while it describes the groups of one request. */
+const MAX_GROUPS_PER_REQUEST = 200;
+
+/** Sorted by id. Leaves out the groups of brokers that do not respond. Rejects if no broker responds. */
+export function allGroups(cluster: Cluster, brokers?: readonly BrokerId[]): Promise<GroupOverview[]> {
+  return fromAllBrokers(cluster, groupsOf, brokers);
+}
+
+/** Like `allGroups`, but without members and offsets, which take much longer. */
+export function listedGroups(cluster: Cluster, brokers?: readonly BrokerId[]): Promise<GroupOverview[]> {
+  return fromAllBrokers(cluster, listedGroupsOf, brokers);
+}
+
+async function fromAllBrokers(
+  cluster: Cluster,
+  read: typeof groupsOf,
+  brokers?: readonly BrokerId[],
+): Promise<GroupOverview[]> {
+  await cluster.fetchMetadata([]);
+  const results = await Promise.allSettled(
+    (brokers ?? cluster.brokers.map(({ id }) => id)).map((id) =>
+      unlessSilent(cluster, id, async () => read(await cluster.connection(id), id)),
+    ),
+  );
+  const found = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+  const failure = results.find((result) => result.status === 'rejected');
+  if (found.length === 0 && failure !== undefined) throw failure.reason;
+  return found.flat().sort((left, right) => (left.id < right.id ? -1 : 1));
+}
+
+type Members = Map<string, readonly GroupMember[]>;
+type Offsets = Map<string, GroupOverview['offsets']>;
+
+async function listedGroupsOf(connection: BrokerConnection, coordinator: BrokerId): Promise<GroupOverview[]> {
+  const response = await connection.request(listGroups, { statesFilter: [], typesFilter: [] });
+  if (response.errorCode !== ErrorCode.NONE)
+    throw brokerError(response.errorCode, `the groups of broker ${coordinator}`);
+  return response.groups.map(({ groupId: id, groupType, groupState: state, protocolType }) => {
+    return { id, type: groupType || 'classic', state, protocolType, coordinator, members: undefined, offsets: [] };
+  });
+}
+
+async function groupsOf(connection: BrokerConnection, coordinator: BrokerId): Promise<GroupOverview[]> {
+  const listed = await listedGroupsOf(connection, coordinator);
+  const members: Members = new Map();
+  const offsets: Offsets = new Map();
+  const idsOf = (type: string): string[] => listed.filter((group) => group.type === type).map(({ id }) => id);
+  for (const ids of batchesOf(idsOf('classic'))) await describeClassic(connection, ids, members);
+  for (const ids of batchesOf(idsOf('consumer'))) await describeConsumer(connection, ids, members);
+  for (const ids of batchesOf(idsOf('share'))) await describeShare(connection, ids, { members, offsets });
+  for (const ids of batchesOf(idsOf('streams'))) {
+    for (const [id, ofGroup] of await streamsGroupMembers(connection, ids)) members.set(id, ofGroup);
+  }
+  const withOffsets = listed.filter(({ type }) => type !== 'share').map(({ id }) => id);
+  for (const ids of batchesOf(withOffsets)) await readOffsets(connection, ids, offsets);
+  return listed.map(({ id, type, state, protocolType }) => {
+    return { id, type, state, protocolType, coordinator, members: members.get(id), offsets: offsets.get(id) ?? [] };
+  });
+}
+
+function batchesOf(ids: readonly string[]): string[][] {
+  const batches: string[][] = [];
+  for (let from = 0; from < ids.length; from += MAX_GROUPS_PER_REQUEST) {
+    batches.push(ids.slice(from, from + MAX_GROUPS_PER_REQUEST));
+  }
+  return batches;
+}
+
+async function describeClassic(connection: BrokerConnection, groups: string[], members: Members): Promise<void> {
+  const response = await connection.request(describeGroups, { groups, includeAuthorizedOperations: false });
+  for (const group of response.groups) {
+    if (group.errorCode === ErrorCode.NONE) members.set(group.groupId, classicGroup(group).members);
+  }
+}
+
+async function describeConsumer(connection: BrokerConnection, groupIds: string[], members: Members): Promise<void> {
+  const request = { groupIds, includeAuthorizedOperations: false };
+  for (const group of (await connection.request(consumerGroupDescribe, request)).groups) {
+    if (group.errorCode === ErrorCode.NONE) members.set(group.groupId, consumerGroup(group).members);
+  }
+}
+
+async function describeShare(
+  connection: BrokerConnection,
+  groupIds: string[],
+  { members, offsets }: { readonly members: Members; readonly offsets: Offsets },
+): Promise<void> {
+  const request = { groupIds, includeAuthorizedOperations: false };
+  for (const group of (await connection.request(shareGroupDescribe, request)).groups) {
+    if (group.errorCode === ErrorCode.NONE) members.set(group.groupId, shareGroup(group).members);
+  }
+  const groups = groupIds.map((groupId) => ({ groupId, topics: null }));
+  for (const group of (await connection.request(describeShareGroupOffsets, { groups })).groups) {
+    const known = group.topics.flatMap(({ topicName: topic, partitions }) =>
+      partitions.map(({ partitionIndex: partition, startOffset: offset, lag }) => ({
+        topic,
+        partition,
+        offset,
+        lag: lag < 0 ? undefined : lag,
+      })),
+    );
+    offsets.set(
+      group.groupId,
+      known.filter(({ offset }) => offset >= 0),
+    );
+  }
+}
+
+/** The committed offsets of one group, from its coordinator. Does not retry. */
+export async function timedOffsets(
+  cluster: Cluster,
+  id: string,
+  coordinator: BrokerId,
+): Promise<readonly TimedOffset[]> {
+  const offsets: Offsets = new Map();
+  await readOffsets(await cluster.connection(coordinator), [id], offsets);
+  return offsets.get(id) ?? [];
+}
+
+async function readOffsets(connection: BrokerConnection, ids: readonly string[], offsets: Offsets): Promise<void> {
+  const settings = { atMostVersion: offsetFetch.before.topicIds };
+  const takesList = connection.versions.choose(offsetFetch, offsetFetch.before.topicIds) >= offsetFetch.since.groupList;
+  const bodies = takesList
+    ? [{ groupId: '', topics: [], groups: ids.map((groupId) => ({ groupId, topics: null, includeTimes: true })) }]
+    : ids.map((groupId) => ({ groupId, topics: null, groups: [] }));
+  for (const body of bodies) {
+    const response = await connection.request(offsetFetch, body, settings);
+    for (const { groupId, topics } of takesList ? response.groups : [{ ...response, groupId: body.groupId }]) {
+      const known = topics.flatMap(({ name: topic, partitions }) =>
+        partitions.map((each) => ({
+          topic,
+          partition: each.partitionIndex,
+          offset: Number(each.committedOffset),
+          unchangedSince: 'unchangedSince' in each && each.unchangedSince >= 0 ? each.unchangedSince : undefined,
+        })),
+      );
+      offsets.set(
+        groupId,
+        known.filter(({ offset }) => offset >= 0),
+      );
+    }
+  }
+}

@@ -1,0 +1,86 @@
+/** The offsets of all partitions of many topics, with few requests. */
+
+import type { Cluster } from '../../../client/cluster.ts';
+import type { TopicInfo } from '../../../client/metadata-cache.ts';
+import { unlessSilent } from '../../../client/silent-brokers.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
+import type { BrokerId, Offset, Timestamp } from '../../../common/base/units.ts';
+import { listOffsets as api } from '../../../common/protocol/apis/list-offsets.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+
+/** `newest` finds the record with the highest timestamp. */
+export type OffsetPlace = 'earliest' | 'latest' | 'newest';
+
+export interface PartitionOffset {
+  /** -1 if there is no record. */
+  readonly offset: Offset;
+  /** Of the record; -1 for an end of the log. */
+  readonly timestamp: Timestamp;
+}
+
+/** By topic and partition. Undefined if the partition has no leader, or if the leader does not respond. */
+export type OffsetsByTopic = ReadonlyMap<string, readonly (PartitionOffset | undefined)[]>;
+
+/** Values of the protocol. */
+const TIMESTAMPS: Readonly<Record<OffsetPlace, number>> = { latest: -1, earliest: -2, newest: -3 };
+/** A broker blocks other clients while it looks up the partitions of one request. */
+const MAX_PARTITIONS_PER_REQUEST = 1000;
+/** How long a broker may look for the newest record in its object store. Later responses on the connection wait for it. */
+const TIER_TIMEOUT_MS = 1000;
+
+interface TopicPartitions {
+  readonly name: string;
+  readonly partitions: { readonly partitionIndex: number; readonly timestamp: number }[];
+}
+
+/** Unlike `listOffsets`, it neither retries nor fails if some partitions are not available. */
+export async function allOffsets(
+  cluster: Cluster,
+  topics: readonly TopicInfo[],
+  place: OffsetPlace,
+): Promise<OffsetsByTopic> {
+  const found = new Map<string, (PartitionOffset | undefined)[]>(
+    topics.map(({ name, partitions }) => [name, partitions.map(() => undefined)]),
+  );
+  await Promise.all(
+    [...batchesByLeader(topics, TIMESTAMPS[place])]
+      .map(([leader, batches]) =>
+        unlessSilent(cluster, leader, async () => {
+          const connection = await cluster.connection(leader);
+          if (place === 'newest' && connection.versions.choose(api) < api.since.maxTimestamp) return;
+          for (const batch of batches) {
+            const request = { replicaId: -1, isolationLevel: 0, topics: batch, timeoutMs: TIER_TIMEOUT_MS };
+            const response = await connection.request(api, request);
+            for (const { name, partitions } of response.topics) {
+              const offsets = found.get(name);
+              for (const { partitionIndex, errorCode, offset, timestamp } of partitions) {
+                if (offsets !== undefined && errorCode === ErrorCode.NONE)
+                  offsets[partitionIndex] = { offset, timestamp: Number(timestamp) };
+              }
+            }
+          }
+        }),
+      )
+      .map((request) => request.catch(recoverWith(undefined))),
+  );
+  return found;
+}
+
+function batchesByLeader(topics: readonly TopicInfo[], timestamp: number): Map<BrokerId, TopicPartitions[][]> {
+  const byLeader = new Map<BrokerId, TopicPartitions[][]>();
+  const sizes = new Map<BrokerId, number>();
+  for (const { name, partitions } of topics) {
+    for (const { partition, leader } of partitions) {
+      if (leader < 0) continue;
+      const size = sizes.get(leader) ?? 0;
+      sizes.set(leader, size + 1);
+      const batches = byLeader.get(leader) ?? [];
+      byLeader.set(leader, batches);
+      if (size % MAX_PARTITIONS_PER_REQUEST === 0) batches.push([]);
+      const batch = batches.at(-1)!;
+      if (batch.at(-1)?.name !== name) batch.push({ name, partitions: [] });
+      batch.at(-1)!.partitions.push({ partitionIndex: partition, timestamp });
+    }
+  }
+  return byLeader;
+}

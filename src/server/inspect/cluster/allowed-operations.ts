@@ -1,0 +1,57 @@
+/** Asks brokers what this client may do (KIP-430). */
+import { withCoordinator } from '../../../client/admin/groups.ts';
+import type { CallSettings } from '../../../client/admin/topics.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { brokerError } from '../../../client/errors.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { describeCluster } from '../../../common/protocol/apis/describe-cluster.ts';
+import { heartbeat } from '../../../common/protocol/apis/heartbeat.ts';
+import { metadata } from '../../../common/protocol/apis/metadata.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { Operation } from '../../../common/security/operations.ts';
+
+export type OperationName = keyof typeof Operation;
+
+/** Without access control, all operations. */
+export async function allowedClusterOperations(
+  cluster: Cluster,
+  settings: CallSettings = {},
+): Promise<OperationName[]> {
+  const request = { includeClusterAuthorizedOperations: true };
+  const { errorCode, errorMessage, ...found } = await cluster.call('any', describeCluster, request, settings);
+  if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, 'the cluster', errorMessage);
+  return operationsIn(found.clusterAuthorizedOperations);
+}
+
+/** Rejects with TOPIC_AUTHORIZATION_FAILED if the client may not even describe the topic. */
+export async function allowedTopicOperations(
+  cluster: Cluster,
+  name: string,
+  settings: CallSettings = {},
+): Promise<OperationName[]> {
+  const request = { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
+  const { topics } = await cluster.call('any', metadata, request, settings);
+  const code = topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  if (code !== ErrorCode.NONE) throw brokerError(code, `topic ${name}`);
+  return operationsIn(topics[0]!.topicAuthorizedOperations);
+}
+
+/**
+ * Whether the client may join the group, which need not exist. The heartbeat of an unknown member needs the same right and
+ * changes nothing.
+ */
+export async function mayReadGroup(cluster: Cluster, id: string, settings: CallSettings = {}): Promise<boolean> {
+  try {
+    return await withCoordinator(cluster, id, settings, async (connection) => {
+      const member = { groupId: id, memberId: 'none', generationId: 0 };
+      return (await connection.request(heartbeat, member)).errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED;
+    });
+  } catch (error) {
+    if (error instanceof SluiceError && error.code === 'GROUP_AUTHORIZATION_FAILED') return false;
+    throw error;
+  }
+}
+
+function operationsIn(bits: number): OperationName[] {
+  return (Object.keys(Operation) as OperationName[]).filter((name) => (bits & (1 << Operation[name])) !== 0);
+}

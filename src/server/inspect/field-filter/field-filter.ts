@@ -1,0 +1,67 @@
+/** Filters on the fields of records in the Common Expression Language (CEL), such as `value.orderId == 4711`. */
+import { isUtf8 } from 'node:buffer';
+import { Condition, withMaps } from '../../../common/schemas/cel/condition.ts';
+import { Decimal } from '../../../common/schemas/decimal.ts';
+import { parseExactJson } from '../../../common/schemas/exact-json.ts';
+
+const VARIABLES = ['key', 'value', 'headers', 'partition', 'offset', 'timestamp'] as const;
+type Variable = (typeof VARIABLES)[number];
+
+/** The JSON text of a decoded key or value, or its bytes. */
+export type FilteredField = { readonly json: string } | Buffer | null;
+
+export interface FilteredRecord {
+  readonly key: FilteredField;
+  readonly value: FilteredField;
+  readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
+  readonly partition: number;
+  readonly offset: number | bigint;
+  readonly timestamp: number | bigint;
+}
+
+export interface FieldFilter {
+  /** Whether the expression reads this part of a record. A part that it does not read need not be decoded. */
+  uses(variable: Variable): boolean;
+  /** False also if a field is missing or has another type. Throws INVALID_ARGUMENT if the record needs too much work. */
+  matches(record: FilteredRecord): boolean;
+}
+
+/** Throws INVALID_ARGUMENT with the place of the mistake. */
+export function compileFieldFilter(expression: string): FieldFilter {
+  const condition = new Condition({ kind: 'filter', text: expression, variables: VARIABLES });
+  const used = VARIABLES.filter((name) => condition.variables.has(name));
+  return {
+    uses: (variable) => used.includes(variable),
+    matches(record) {
+      const variables: Record<string, unknown> = {};
+      for (const name of used) variables[name] = READERS[name](record);
+      // An error is no match, because a topic holds records of many shapes.
+      return condition.evaluate(variables) === true;
+    },
+  };
+}
+
+const READERS: Record<Variable, (record: FilteredRecord) => unknown> = {
+  key: ({ key }) => fieldValue(key),
+  value: ({ value }) => fieldValue(value),
+  headers: ({ headers }) => new Map(headers.map(({ key, value }) => [key, value && textOrBytes(value)])),
+  partition: ({ partition }) => BigInt(partition),
+  offset: ({ offset }) => BigInt(offset),
+  timestamp: ({ timestamp }) => new Date(Number(timestamp)),
+};
+
+function fieldValue(field: FilteredField): unknown {
+  if (field === null) return null;
+  const text = 'json' in field ? field.json : textOrBytes(field);
+  // A key such as 4711 stays text, so that it has a prefix and a length. It still compares as a number.
+  if (typeof text !== 'string' || !('json' in field || /^\s*[{["]/.test(text))) return text;
+  try {
+    return withMaps(parseExactJson(text, { number: Decimal.fromJson }));
+  } catch {
+    return text;
+  }
+}
+
+function textOrBytes(bytes: Buffer): string | Uint8Array {
+  return isUtf8(bytes) ? bytes.toString() : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+}

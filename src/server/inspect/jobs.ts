@@ -1,0 +1,87 @@
+/** The jobs of a queue as the command line and the console use them: with bytes as values, and with null for what a job lacks. */
+import type { Cluster } from '../../client/cluster.ts';
+import { buffer } from '../../client/public/serializers.ts';
+import { JobQueue } from '../../client/queue/job-queue.ts';
+import type { JobInfo, ScheduleInfo } from '../../client/queue/queue.ts';
+import { QueueSetup } from '../../client/queue/queue-setup.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+
+export type QueueAction<T> = (queue: JobQueue<Buffer, unknown>, setup: QueueSetup, cluster: Cluster) => Promise<T>;
+
+/** It creates nothing, so a misspelt name is an error. */
+export async function withQueue<T>(
+  cluster: Cluster,
+  topic: string,
+  groupId: string | undefined,
+  action: QueueAction<T>,
+): Promise<T> {
+  const options = { groupId, setup: false };
+  const setup = new QueueSetup(cluster, topic, options, cluster.closing);
+  await setup.require('this action');
+  const queue = new JobQueue<Buffer, unknown>(cluster, topic, { ...options, value: buffer });
+  try {
+    return await action(queue, setup, cluster);
+  } finally {
+    await queue.close();
+  }
+}
+
+/** Workers decode JSON by default, so anything else would become a dead letter. */
+export function checkedValue(value: string, { raw }: { readonly raw?: boolean }): Buffer {
+  try {
+    if (!raw) JSON.parse(value);
+    return Buffer.from(value);
+  } catch (cause) {
+    throw new SluiceError('INVALID_ARGUMENT', 'the value of the job is not JSON', {
+      cause,
+      remedy: 'Put text in double quotes. If the workers do not expect JSON, use --raw.',
+    });
+  }
+}
+
+export function jobNotFound(id: string, kind: 'job' | 'unfinished job'): SluiceError {
+  return new SluiceError('JOB_NOT_FOUND', `the queue has no ${kind} ${id}`, {
+    remedy: 'Check the id. A finished job is forgotten after sluice.queue.keep.finished.ms.',
+  });
+}
+
+export function scheduleNotFound(name: string): SluiceError {
+  return new SluiceError('RESOURCE_NOT_FOUND', `the queue has no schedule ${name}`, {
+    remedy: 'sluice queues schedules shows the names.',
+  });
+}
+
+export function shownJob(job: JobInfo<Buffer, unknown>) {
+  const { id, partition, offset, state, attempts, priority } = job;
+  const { uid = null, name = null, key = null, reason = null, progress = null, result = null } = job;
+  const { addedAt = null, dueAt = null, finishedAt = null } = job;
+  return {
+    id,
+    uid,
+    partition,
+    offset,
+    state,
+    name,
+    priority,
+    attempts,
+    addedAt,
+    dueAt,
+    finishedAt,
+    key,
+    value: job.value?.toString() ?? null,
+    reason,
+    progress,
+    result,
+  };
+}
+
+export function shownSchedule({ name, cron, timeZone, everyMs, nextAt, problem }: ScheduleInfo) {
+  return {
+    name,
+    cron: cron ?? null,
+    timeZone: timeZone ?? null,
+    everyMs: everyMs ?? null,
+    nextAt,
+    problem: problem ?? null,
+  };
+}

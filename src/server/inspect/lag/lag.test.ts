@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
+import { buildBatch } from '../../../common/records/builder.ts';
+import { firstUnread, lagSeconds } from './lag.ts';
+import { UnreadRecords } from './unread-records.ts';
+
+function batchAt(baseOffset: number, timestamps: number[], control = false): Buffer {
+  return buildBatch({
+    baseOffset,
+    control,
+    records: timestamps.map((timestamp) => ({ key: null, value: null, timestamp })),
+  });
+}
+
+test('a group in the middle of a batch is as far behind as its next record is old', () => {
+  const bytes = batchAt(0, [1000, 7000, 99_000]);
+  assert.deepEqual(
+    [0, 1, 2].map((offset) => lagSeconds(firstUnread(bytes, offset), 3, 10_000)),
+    [9, 3, 0],
+  );
+});
+
+test('a record without a timestamp has no age', () => {
+  assert.equal(lagSeconds(firstUnread(batchAt(0, [-1]), 0), 1, 10_000), undefined);
+});
+
+test('a marker is no lag, and each batch is read once while the log grows and is trimmed', async () => {
+  const clock = new SimulatedClock();
+  clock.advance(9000);
+  const log = [9000, 5000, 2000].map((ageMs, offset) => batchAt(offset, [clock.wallMs() - ageMs], offset === 0));
+  const unread = new UnreadRecords(clock);
+  const reads: number[] = [];
+  const measure = async (start: number, end: number) => {
+    const position = { topic: 'a', topicId: ZERO_UUID, partition: 0, committed: 0, start, end };
+    await unread.find(unread.retain([position], 1), async (_, offset) => {
+      reads.push(offset);
+      return log[offset];
+    });
+    return unread.secondsOf(position);
+  };
+  assert.deepEqual([await measure(0, 1), await measure(0, 2), await measure(0, 3), await measure(2, 3)], [0, 5, 5, 2]);
+  assert.deepEqual(reads, [0, 1, 2]);
+});
+
+test('a group that stands still gets its turn beside one that moves with a larger lag', async () => {
+  const unread = new UnreadRecords(new SimulatedClock());
+  const at = (committed: number) => ({ topic: 'a', topicId: ZERO_UUID, partition: 0, committed, start: 0, end: 100 });
+  for (const moving of [0, 1])
+    await unread.find(unread.retain([at(moving), at(99)], 1), async (_, offset) => batchAt(offset, [0]));
+  assert.notEqual(unread.secondsOf(at(99)), undefined);
+});

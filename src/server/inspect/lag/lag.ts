@@ -1,0 +1,49 @@
+/** How far a group is behind in a partition. Metrics, the console, the command line and `doctor` all use these rules. */
+import type { Offset, Timestamp } from '../../../common/base/units.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { wholeBatchBytes } from '../../../common/records/bounds.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import { ageSeconds, firstTimestamp } from '../../../common/records/max-timestamp.ts';
+import { openRecords } from '../../../common/records/reader.ts';
+
+/** The first record that a group has not read. Without `timestamp`, it is only known that there is none before `offset`. */
+export interface FirstUnread {
+  readonly offset: Offset;
+  readonly timestamp?: Timestamp;
+}
+
+/** A batch that spans less time, or is larger, is judged by its header. */
+const MIN_SEARCHED_SPAN_MS = 1000;
+const MAX_SEARCHED_BYTES = 4 * 2 ** 20;
+
+/** The age of that record: 0 if there is none before `end`, and undefined if it is not found yet or has no timestamp. */
+export function lagSeconds({ offset, timestamp = -1 }: FirstUnread, end: Offset, nowMs: Timestamp): number | undefined {
+  if (offset >= end) return 0;
+  return timestamp < 0 ? undefined : ageSeconds(timestamp, nowMs);
+}
+
+/** `bytes` were read at `from`. Transaction markers, and batches that compaction has emptied, have nothing to read. */
+export function firstUnread(bytes: Buffer, from: Offset): FirstUnread {
+  let offset = from;
+  for (let at = 0; wholeBatchBytes(bytes, at) > 0; at += batch.batchBytes(bytes, at)) {
+    if (batch.magic(bytes, at) !== batch.MAGIC_V2) return { offset, timestamp: batch.NO_TIMESTAMP };
+    const hasRecords = !batch.isControl(batch.attributes(bytes, at)) && batch.recordCount(bytes, at) > 0;
+    const timestamp = hasRecords ? timestampIn(bytes, at, offset) : undefined;
+    if (timestamp !== undefined) return { offset: Math.max(offset, batch.baseOffset(bytes, at)), timestamp };
+    offset = Math.max(offset, batch.lastOffset(bytes, at) + 1);
+  }
+  return { offset };
+}
+
+function timestampIn(bytes: Buffer, at: number, from: Offset): Timestamp | undefined {
+  const first = firstTimestamp(bytes, at);
+  if (from <= batch.baseOffset(bytes, at) || batch.maxTimestamp(bytes, at) - first < MIN_SEARCHED_SPAN_MS) return first;
+  try {
+    const records = openRecords(bytes, at, { maxUncompressedBytes: MAX_SEARCHED_BYTES });
+    while (records.next()) if (records.offset >= from) return records.timestamp;
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof CorruptRecords)) throw error;
+    return first;
+  }
+}

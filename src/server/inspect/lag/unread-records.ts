@@ -1,0 +1,85 @@
+/** Finds the first records that groups have not read, and remembers them, because each costs the transfer of a batch. */
+import type { Clock } from '../../../common/base/clock.ts';
+import type { Offset, TopicPartition } from '../../../common/base/units.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { type FirstUnread, firstUnread, lagSeconds } from './lag.ts';
+
+export interface GroupPosition extends TopicPartition {
+  readonly topicId: Uuid;
+  readonly committed: Offset;
+  /** Of the log. A group that is behind it reads from here. */
+  readonly start: Offset;
+  readonly end: Offset;
+}
+
+/** The batch at the offset, or undefined if it cannot be read now. */
+type ReadBatch = (position: GroupPosition, offset: Offset) => Promise<Buffer | undefined>;
+
+/** The limits are for one call of `find`. A broker holds a read back while its object store is slow or away. */
+const MAX_TOPIC_WAIT_MS = 400;
+const MAX_WAIT_MS = 1500;
+const MAX_BYTES = 64 * 2 ** 20;
+const MAX_BATCHES_PER_POSITION = 16;
+
+export class UnreadRecords {
+  readonly #clock: Clock;
+  readonly #found = new Map<string, FirstUnread>();
+  /** Missing at the last `retain` and not tried since. They come first, or groups that move could use up every call. */
+  #passedOver = new Set<string>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  secondsOf(position: GroupPosition): number | undefined {
+    return lagSeconds(this.#firstOf(position), position.end, this.#clock.wallMs());
+  }
+
+  /** Forgets all other positions, and returns at most `maxCount` that `find` has to look up, the largest lag first. */
+  retain<Position extends GroupPosition>(positions: readonly Position[], maxCount: number): Position[] {
+    const byKey = new Map(positions.map((each) => [keyOf(each), each]));
+    for (const key of this.#found.keys()) if (!byKey.has(key)) this.#found.delete(key);
+    const missing = [...byKey]
+      .filter(([, each]) => this.#isMissing(each))
+      .map(([key, each]) => ({ key, each, waits: Number(this.#passedOver.has(key)), lag: each.end - each.committed }))
+      .sort((left, right) => right.waits - left.waits || right.lag - left.lag);
+    this.#passedOver = new Set(missing.map(({ key }) => key));
+    return missing.slice(0, maxCount).map(({ each }) => each);
+  }
+
+  /** For positions at one broker. Rejects if `read` does. */
+  async find(positions: readonly GroupPosition[], read: ReadBatch): Promise<void> {
+    const waitsMs = new Map<string, number>();
+    let [totalWaitMs, totalBytes] = [0, 0];
+    for (const each of positions) {
+      const topicWaitMs = waitsMs.get(each.topic) ?? 0;
+      for (let count = 0; count < MAX_BATCHES_PER_POSITION && this.#isMissing(each); count++) {
+        if (topicWaitMs >= MAX_TOPIC_WAIT_MS || totalWaitMs >= MAX_WAIT_MS || totalBytes >= MAX_BYTES) break;
+        const [{ offset }, beganMs] = [this.#firstOf(each), this.#clock.monotonicMs()];
+        this.#passedOver.delete(keyOf(each));
+        const bytes = await read(each, offset);
+        if (bytes === undefined || bytes.length === 0) {
+          const waitMs = this.#clock.monotonicMs() - beganMs;
+          waitsMs.set(each.topic, topicWaitMs + waitMs);
+          totalWaitMs += waitMs;
+          break;
+        }
+        totalBytes += bytes.length;
+        this.#found.set(keyOf(each), firstUnread(bytes, offset));
+      }
+    }
+  }
+
+  #firstOf(position: GroupPosition): FirstUnread {
+    return this.#found.get(keyOf(position)) ?? { offset: Math.max(position.committed, position.start) };
+  }
+
+  #isMissing(position: GroupPosition): boolean {
+    const { offset, timestamp } = this.#firstOf(position);
+    return timestamp === undefined && offset < position.end;
+  }
+}
+
+function keyOf({ topic, topicId, partition, committed, start }: GroupPosition): string {
+  return `${Math.max(committed, start)} ${partition} ${topicId} ${topic}`;
+}

@@ -1,0 +1,59 @@
+/** Writes records as JSON. */
+import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
+import type { DecodedPart, DecodedRecord } from '../../../client/schemas/record-decoder.ts';
+import type { Int64 } from '../../../common/base/bytes/int64.ts';
+import { exactTimestampOf } from '../../../common/base/exact-values.ts';
+import { stringifyWithBigints } from '../../../common/base/text/json-number.ts';
+
+/** A record as a line of `consume --json`, which `parseJsonRecord` reads. */
+export function jsonLine(record: ConsumedRecord): Uint8Array {
+  const { topic, partition, offset, headers } = record;
+  const timestamp = exactTimestampOf(record);
+  const line = {
+    topic,
+    partition,
+    offset,
+    timestamp,
+    key: jsonValue(record.key),
+    value: jsonValue(record.value),
+    headers: jsonHeaders(headers),
+  };
+  return Buffer.from(`${stringify(line)}\n`);
+}
+
+/** Like `jsonLine`, with decoded parts as JSON values, and the field `decoded` for their schemas and errors. */
+export function decodedJsonLine(record: ConsumedRecord, { key, value }: DecodedRecord): Uint8Array {
+  const { topic, partition, offset, headers } = record;
+  const timestamp = exactTimestampOf(record);
+  const before = stringify({ topic, partition, offset, timestamp }).slice(0, -1);
+  const decoded = { key: key && schemaOf(key), value: value && schemaOf(value) };
+  const after = JSON.stringify({ headers: jsonHeaders(headers), decoded }).slice(1);
+  return Buffer.from(
+    `${before},"key":${jsonText(record.key, key)},"value":${jsonText(record.value, value)},${after}\n`,
+  );
+}
+
+function stringify<Line extends { readonly timestamp: Int64 }>(line: Line): string {
+  return typeof line.timestamp === 'bigint' ? stringifyWithBigints(line) : JSON.stringify(line);
+}
+
+function schemaOf(part: DecodedPart): object {
+  const { id, guid } = part;
+  return part.kind === 'decoded' ? { type: part.type, name: part.name, id, guid } : { id, guid, error: part.reason };
+}
+
+/** The decoded text is not parsed again, which would lose digits. */
+export function jsonText(bytes: Buffer | null, part: DecodedPart | undefined): string {
+  return part?.kind === 'decoded' ? part.json : JSON.stringify(jsonValue(bytes));
+}
+
+export function jsonHeaders(headers: ConsumedRecord['headers']) {
+  return headers.map(({ key, value }) => ({ key, value: jsonValue(value) }));
+}
+
+/** Bytes that are not UTF-8 become `{"base64": ...}`, so that no information is lost. */
+export function jsonValue(bytes: Buffer | null): string | { readonly base64: string } | null {
+  if (bytes === null) return null;
+  const decoded = bytes.toString('utf8');
+  return Buffer.from(decoded, 'utf8').equals(bytes) ? decoded : { base64: bytes.toString('base64') };
+}

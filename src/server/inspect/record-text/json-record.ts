@@ -1,0 +1,174 @@
+/**
+ * Parses a line of `produce --format json`. It accepts the output of `consume --json` and simpler objects that people and
+ * programs write. An unknown field is an error, because the record would lose it.
+ */
+import { isUtf8 } from 'node:buffer';
+import { type Int64, parseInt64 } from '../../../common/base/bytes/int64.ts';
+import { messageOf } from '../../../common/base/errors.ts';
+import { wholeNumberFromJson } from '../../../common/base/text/json-number.ts';
+import { parseDate } from '../../../common/base/text/parse-date.ts';
+import { badEncoding, shownText } from '../../system/files/text-source.ts';
+import { badInput, type InputRecord } from './input-record.ts';
+import { elementsOf, memberOf, membersOf } from './json-source.ts';
+
+const FIELDS = new Set(['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers']);
+/** The value that `consume --json` prints for a record without a timestamp. */
+const NO_TIMESTAMP = -1;
+/** Decoding replaces bytes that are not UTF-8 with this character. */
+const REPLACEMENT = '\ufffd';
+const LONE_SURROGATE = /\p{Cs}/u;
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const ENCODING_REMEDY = 'Give the encoding, as in --encoding windows-1252.';
+
+/**
+ * Throws BAD_INPUT, or BAD_ENCODING with `encodingRemedy` for a line that is not UTF-8. Runs once per record, so the common case
+ * is short.
+ */
+export function parseJsonRecord(line: Buffer, encodingRemedy: string = ENCODING_REMEDY): InputRecord {
+  const text = line.toString('utf8');
+  if (text.includes(REPLACEMENT) && !isUtf8(line)) {
+    throw badEncoding('a line is not UTF-8', line, encodingRemedy);
+  }
+  const fields = parsed(text, line);
+  for (const name in fields) {
+    if (!FIELDS.has(name) && !isDecodedField(name, fields))
+      throw badInput(`unknown field "${name}": ${shownText(line)}`, FIELDS_REMEDY);
+  }
+  const { topic, partition, timestamp, key, value, headers } = fields;
+  // Half of a surrogate pair cannot be encoded as UTF-8. It can only come from an escape.
+  if (text.includes('\\u')) refuseLoneSurrogates(fields);
+  const record: { -readonly [Name in keyof InputRecord]: InputRecord[Name] } = {
+    key: typeof key === 'string' ? Buffer.from(key) : bytesOf(key, text, 'key'),
+    value: typeof value === 'string' ? Buffer.from(value) : bytesOf(value, text, 'value'),
+  };
+  for (const part of fields['decoded'] === undefined ? [] : (['key', 'value'] as const)) {
+    // A decoded part is JSON also if it is a string, null, or an object with the field base64.
+    const isDecoded = (fields['decoded'] as Record<string, Fields | undefined>)[part]?.['type'] !== undefined;
+    if (isDecoded && part in fields) record[part] = Buffer.from(memberOf(text, part));
+  }
+  if (isGiven(topic)) record.topic = topicOf(topic);
+  if (isGiven(partition)) record.partition = partitionOf(partition);
+  if (isGiven(timestamp) && timestamp !== NO_TIMESTAMP) record.timestamp = timestampOf(timestamp, text);
+  if (isGiven(headers)) record.headers = headersOf(headers, text);
+  return record;
+}
+
+/** `consume --json --decode` adds it. */
+function isDecodedField(name: string, { decoded }: Fields): boolean {
+  return name === 'decoded' && typeof decoded === 'object' && decoded !== null;
+}
+
+const FIELDS_REMEDY = `Use only ${[...FIELDS].join(', ')}. To send whole lines as values, leave out --format json.`;
+
+function parsed(text: string, line: Buffer): Fields {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (error) {
+    throw badInput(`a line is not JSON (${messageOf(error)}): ${shownText(line)}`, remedyFor(text));
+  }
+  if (typeof value === 'object' && value !== null && 'value' in value) return value as Fields;
+  throw badInput(`a line is not an object with a "value": ${shownText(line)}`, FIELDS_REMEDY);
+}
+
+/** The remedy for common mistakes. */
+function remedyFor(text: string): string | undefined {
+  if (text.includes('\0')) return 'The input looks like UTF-16: add --encoding utf-16le.';
+  const isPartOfArray = /^\s*[[{]\s*$|^\s*[[{].*,\s*$/.test(text);
+  if (isPartOfArray) {
+    return "Put each record on its own line. jq -c '.[]' does that for an array.";
+  }
+  return undefined;
+}
+
+function refuseLoneSurrogates(value: unknown): void {
+  if (typeof value === 'string' && LONE_SURROGATE.test(value)) {
+    throw badInput(`half of a surrogate pair is not valid text: ${JSON.stringify(value)}`);
+  }
+  if (typeof value === 'object' && value !== null) Object.values(value).forEach(refuseLoneSurrogates);
+}
+
+function isGiven(value: unknown): boolean {
+  return value !== undefined && value !== null;
+}
+
+function topicOf(topic: unknown): string {
+  if (typeof topic === 'string') return topic;
+  throw badInput(`topic: ${JSON.stringify(topic)} is not a name`);
+}
+
+function partitionOf(partition: unknown): number {
+  const number = wholeNumberFromJson(partition);
+  if (number !== undefined) return number;
+  throw badInput(`partition: ${JSON.stringify(partition)} is not a partition number`);
+}
+
+function timestampOf(timestamp: unknown, text: string): Int64 {
+  // `JSON.parse` has rounded a number beyond 2^53, so its digits come from the line.
+  const time =
+    wholeNumberFromJson(timestamp) ??
+    (typeof timestamp === 'string'
+      ? (parseInt64(timestamp) ?? parseDate(timestamp))
+      : parseInt64(memberOf(text, 'timestamp')));
+  if (time !== undefined && time >= 0) return time;
+  throw badInput(
+    `timestamp: ${JSON.stringify(timestamp)} is not a time`,
+    'Give milliseconds since 1970, or a time such as 2026-05-01T12:00:00Z.',
+  );
+}
+
+/** Accepts `[{"key": "h", "value": "x"}]` and `{"h": "x"}`. */
+function headersOf(headers: unknown, text: string): InputRecord['headers'] {
+  if (Array.isArray(headers)) {
+    if (headers.length === 0) return headers;
+    const sources = elementsOf(memberOf(text, 'headers'));
+    return headers.map((header, at) => headerOf(header, sources[at]!));
+  }
+  if (typeof headers !== 'object')
+    throw badInput(`headers: ${JSON.stringify(headers)} is neither an array nor an object`);
+  return membersOf(memberOf(text, 'headers')).map(([key, source]) => ({
+    key,
+    value: bytesOf(JSON.parse(source), source),
+  }));
+}
+
+/** Parses the headers of a record, as `jsonHeaders` writes them. Throws BAD_INPUT. */
+export function headersFromJson(text: string): InputRecord['headers'] {
+  let headers: unknown;
+  try {
+    headers = JSON.parse(text);
+  } catch (error) {
+    throw badInput(`the headers are not JSON (${messageOf(error)}): ${text.slice(0, 60)}`);
+  }
+  return headersOf(headers, `{"headers":${text}}`);
+}
+
+function headerOf(header: unknown, source: string): { key: string; value: Buffer | null } {
+  const { key, value, ...rest } = (header ?? {}) as Fields;
+  if (typeof key !== 'string') throw badInput(`a header has no key: ${source}`);
+  if (Object.keys(rest).length > 0) throw badInput(`a header can have only a key and a value: ${source}`);
+  return { key, value: bytesOf(value, source, 'value') };
+}
+
+/**
+ * The bytes of a key or a value: of a string, or of `{"base64": ...}`. Other JSON is kept exactly as it is written, so that
+ * no digits are lost. `text` is the source of the value, or of the object that has it as `member`.
+ */
+function bytesOf(value: unknown, text: string, member?: string): Buffer | null {
+  if (value === null || value === undefined) return null;
+  if (typeof value === 'string') return Buffer.from(value);
+  const { base64 } = value as { readonly base64?: unknown };
+  if (typeof base64 === 'string' && Object.keys(value as object).length === 1) return bytesFromBase64(base64);
+  return Buffer.from(member === undefined ? text : memberOf(text, member));
+}
+
+/** Throws BAD_INPUT. `Buffer.from` alone ignores characters that are not base64. */
+export function bytesFromBase64(text: string): Buffer {
+  const bytes = Buffer.from(text, 'base64');
+  const digits = /^([A-Za-z0-9+/_-]*)={0,2}$/.exec(text)?.[1];
+  if (digits !== undefined && Math.floor((digits.length * 3) / 4) === bytes.length && digits.length % 4 !== 1)
+    return bytes;
+  throw badInput(`"${text.slice(0, 60)}" is not base64`);
+}

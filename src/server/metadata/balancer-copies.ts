@@ -1,0 +1,49 @@
+/**
+ * The reassignments that the balancer has started. They are a dynamic option of all brokers, because every quorum stores
+ * those. The list tells the next balancer which reassignments it may cancel, and a broker which replicas it must throttle.
+ * So the balancer never writes Kafka's throttle options, which belong to the operator.
+ */
+import type { BrokerId, TopicPartition } from '../../common/base/units.ts';
+import { configsOf, isActiveBroker, type MetadataImage, RESOURCE_TYPE } from './image.ts';
+
+export const COPIES_OPTION = 'sluice.balancer.running.copies';
+
+export interface BalancerCopy extends TopicPartition {
+  readonly from: BrokerId;
+  readonly to: BrokerId;
+  /** The rate at which the partition was written when the copy began. The copy must be faster, or it never ends. */
+  readonly bytesInPerSecond: number;
+}
+
+export function formatCopy({ topic, partition, from, to, bytesInPerSecond }: BalancerCopy): string {
+  return [topic, partition, from, to, bytesInPerSecond].join(':');
+}
+
+/** Skips malformed entries, because an operator can write the option, too. */
+export function parseCopies(entries: readonly string[]): BalancerCopy[] {
+  return entries.flatMap((entry) => {
+    const match = /^([^:]+):(\d{1,10}):(\d{1,10}):(\d{1,10}):(\d{1,15})$/.exec(entry);
+    if (match === null) return [];
+    const [partition, from, to, bytesInPerSecond] = match.slice(2).map(Number) as [number, number, number, number];
+    return [{ topic: match[1]!, partition, from, to, bytesInPerSecond }];
+  });
+}
+
+/** The value of the option; empty if it is not set. */
+export function recordedCopies(image: MetadataImage): string {
+  return configsOf(image, RESOURCE_TYPE.BROKER, '').get(COPIES_OPTION) ?? '';
+}
+
+/** The recorded copies that have not finished, and that no operator has cancelled or replaced. */
+export function runningCopies(image: MetadataImage): BalancerCopy[] {
+  return parseCopies(recordedCopies(image).split(',')).filter(({ topic, partition, from, to }) => {
+    const state = image.topics.byName.get(topic)?.partitions[partition];
+    return state?.addingReplicas.join() === String(to) && state.removingReplicas.join() === String(from);
+  });
+}
+
+/** The broker that runs the balancer: the active one with the lowest id. */
+export function balancerId(image: MetadataImage): BrokerId | undefined {
+  const active = [...image.brokers.keys()].filter((id) => isActiveBroker(image, id));
+  return active.length === 0 ? undefined : Math.min(...active);
+}

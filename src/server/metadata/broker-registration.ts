@@ -1,0 +1,44 @@
+/** The registration of a broker. */
+import type { BrokerId } from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import type { BrokerEndpoint } from './image.ts';
+
+export interface BrokerRegistration {
+  readonly brokerId: BrokerId;
+  readonly clusterId: string;
+  /** New for every start of the broker. */
+  readonly incarnationId: Uuid;
+  readonly endpoints: readonly BrokerEndpoint[];
+  readonly rack: string | null;
+  readonly logDirs: readonly Uuid[];
+  readonly features?: readonly {
+    readonly name: string;
+    readonly minSupportedVersion: number;
+    readonly maxSupportedVersion: number;
+  }[];
+  /** The broker epoch before the last clean stop. Missing or -1 after an unclean one. */
+  readonly previousBrokerEpoch?: number;
+  /** Whether the broker is unfenced at once. True if no heartbeats follow. */
+  readonly unfenced: boolean;
+}
+
+/** A broker with the epoch of one registration. */
+export interface BrokerReference {
+  readonly brokerId: BrokerId;
+  readonly brokerEpoch: number;
+}
+
+/** A live broker with the epoch of its registration. */
+export interface LiveBroker {
+  readonly registration: BrokerRegistration;
+  readonly brokerEpoch: number;
+}
+
+/** Reports live brokers from ZooKeeper instead of heartbeats. */
+export interface BrokerWatch {
+  /**
+   * Calls the listener with all live brokers: at once if this broker is the active controller, and after each change
+   * while it is. Returns a function that removes the listener.
+   */
+  watchBrokers(listener: (brokers: readonly LiveBroker[]) => void): () => void;
+}

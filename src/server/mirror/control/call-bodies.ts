@@ -1,0 +1,81 @@
+/** Checks the body of a SluiceMirrors request. Messages name fields and never values, which may be secrets. */
+
+import type { MirrorCalls } from '../../../client/admin/mirror-types.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { MAX_MIRROR_BODY_BYTES } from '../../../common/protocol/apis/sluice-mirrors.ts';
+import { isMirrorConfig, MIRROR_NAME, parseStored } from '../../config/mirrors.ts';
+
+export type Call = {
+  [Action in keyof MirrorCalls]: { action: Action; body: MirrorCalls[Action][0] };
+}[keyof MirrorCalls];
+
+/** Two lists of patterns, those of a switch, the configs and a refusal must fit into one stored value. */
+const MAX_FIELD_BYTES = 7000;
+
+type Rule = readonly [isValid: (value: unknown) => boolean, wanted: string];
+
+const isText = (value: unknown): value is string => typeof value === 'string';
+const isObject = (value: unknown): value is object =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+const isPositive = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) > 0;
+const fits = (value: unknown): boolean => Buffer.byteLength(JSON.stringify(value)) <= MAX_FIELD_BYTES;
+const matching = (pattern: RegExp, wanted: string): Rule => [(value) => isText(value) && pattern.test(value), wanted];
+const FLAG: Rule = [(value) => typeof value === 'boolean', 'true or false'];
+const COUNT: Rule = [isPositive, 'a whole number above 0'];
+const PATTERNS: Rule = [
+  (value) => Array.isArray(value) && value.every((each) => isText(each) && /^[\w.*-]+$/.test(each)) && fits(value),
+  `names of topics without commas, in which * stands for any text, of at most ${MAX_FIELD_BYTES} bytes together`,
+];
+
+const RULES: Readonly<Record<string, Rule>> = {
+  name: matching(MIRROR_NAME, 'up to 64 letters, digits, _ and -, and begin with a letter or digit'),
+  id: matching(/^[\w-]{1,64}$/, 'up to 64 letters, digits, _ and -'),
+  from: matching(/^[\w.:,%/[\] -]{1,1000}$/, 'HOST:PORT, or several with commas between them'),
+  login: [(value) => isObject(value) && Object.values(value).every(isObject), 'an object with tls, sasl or registry'],
+  topics: PATTERNS,
+  exclude: PATTERNS,
+  configs: [
+    (value) =>
+      isObject(value) &&
+      Object.entries(value).every(([name, text]) => isText(text) && !isMirrorConfig(name)) &&
+      fits(value),
+    `topic configs as texts, of at most ${MAX_FIELD_BYTES} bytes together`,
+  ],
+  replicationFactor: COUNT,
+  maxBytesPerSecond: [(value) => value === null || isPositive(value), COUNT[1]],
+  timeoutMs: COUNT,
+  cursor: [(value) => value === null || isText(value), 'a text'],
+  acls: FLAG,
+  schemas: FLAG,
+  reverse: FLAG,
+  replaceSchemas: FLAG,
+  dryRun: FLAG,
+  full: FLAG,
+};
+
+const REQUIRED: Readonly<Record<keyof MirrorCalls, readonly string[]>> = {
+  plan: ['name', 'from'],
+  create: ['name', 'from', 'id'],
+  list: [],
+  describe: ['name'],
+  alter: ['name'],
+  pause: ['name'],
+  resume: ['name'],
+  verify: ['name', 'cursor'],
+  promote: ['name', 'id'],
+  failover: ['name', 'id'],
+  delete: ['name'],
+};
+
+export function readCall(action: string, bytes: Buffer): Call {
+  if (!Object.hasOwn(REQUIRED, action))
+    throw new SluiceError('INVALID_REQUEST', 'this broker does not know the action');
+  if (bytes.length > MAX_MIRROR_BODY_BYTES)
+    throw new SluiceError('INVALID_REQUEST', `the request has more than ${MAX_MIRROR_BODY_BYTES} bytes`);
+  const body = parseStored<Record<string, unknown>>(bytes.toString()) ?? {};
+  for (const [field, [isValid, wanted]] of Object.entries(RULES)) {
+    if (body[field] === undefined && !REQUIRED[action as keyof MirrorCalls].includes(field)) continue;
+    if (!isValid(body[field])) throw new SluiceError('INVALID_REQUEST', `${field} must be ${wanted}`);
+  }
+  return { action, body } as unknown as Call;
+}

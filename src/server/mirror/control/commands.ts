@@ -1,0 +1,371 @@
+/** The actions of SluiceMirrors. A client may repeat each of them, also at another coordinator. */
+import { isDeepStrictEqual } from 'node:util';
+import type {
+  MirrorCalls,
+  MirrorChange,
+  MirrorLogin,
+  MirrorPlan,
+  MirrorSwitch,
+  NewMirror,
+} from '../../../client/admin/mirror-types.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import type { SluiceMirrorsRequest, SluiceMirrorsResponse } from '../../../common/protocol/apis/sluice-mirrors.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { hasSecret, isRunning, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
+import { mirrorNames, whyNoMirrors } from '../../metadata/mirrors.ts';
+import { failureOf } from '../../system/problem.ts';
+import { deletedAtSource } from '../follow/deleted-records.ts';
+import { type Call, readCall } from './call-bodies.ts';
+import type { Coordinator } from './coordinator.ts';
+import { failure, success } from './frames.ts';
+import { type Control, type Job, openJob } from './job.ts';
+import { mirroringBrokers } from './peers.ts';
+import { quietEnds } from './promotion.ts';
+import { byPartition, idsOf, Refusal, silentBroker, topicsOfSwitch, whyNoSwitch } from './switch-topics.ts';
+import { descriptionOf, summaryOf, switchOf, textOfProblems } from './views.ts';
+
+const DEFAULT_SWITCH_MS = 300_000;
+const CONTACT_MS = 8000;
+const MAX_CONNECT_RETRIES = 2;
+const MAX_JOB_MS = 25_000;
+/** Of commands that connect to a source at the same time. */
+const MAX_JOBS = 8;
+const MAX_REPLACED = 16;
+const MAX_MESSAGE_LENGTH = 4000;
+/** Any other error may be one of the source, which a client must not take for one of this cluster. */
+const ERROR_CODES = new Map<string, ErrorCode>([
+  ['RESOURCE_NOT_FOUND', ErrorCode.RESOURCE_NOT_FOUND],
+  ['DUPLICATE_RESOURCE', ErrorCode.DUPLICATE_RESOURCE],
+  ['POLICY_VIOLATION', ErrorCode.POLICY_VIOLATION],
+  ['COORDINATOR_NOT_AVAILABLE', ErrorCode.COORDINATOR_NOT_AVAILABLE],
+  ['INVALID_UPDATE_VERSION', ErrorCode.COORDINATOR_NOT_AVAILABLE],
+]);
+
+const NO_LOGIN_REMEDY = 'Check the address. If the source needs TLS or a login, give them with --from-config.';
+
+const refused = (why: string): SluiceError => new SluiceError('POLICY_VIOLATION', why);
+
+export class Commands {
+  readonly #control: Control;
+  readonly #coordinator: Coordinator;
+  /** For the plan of a mirror with a login. */
+  readonly #loginNotes: readonly string[];
+  #jobs = 0;
+
+  constructor(control: Control, coordinator: Coordinator, loginNotes: readonly string[]) {
+    this.#control = control;
+    this.#coordinator = coordinator;
+    this.#loginNotes = loginNotes;
+  }
+
+  async respond({ action, body }: SluiceMirrorsRequest): Promise<SluiceMirrorsResponse> {
+    const { image, brokerId, stopping } = this.#control;
+    const coordinator = mirroringBrokers(image())[0] ?? -1;
+    if (coordinator !== brokerId)
+      return { ...failure(ErrorCode.NOT_COORDINATOR, 'another broker coordinates the mirrors'), coordinator };
+    try {
+      const call = readCall(action, body);
+      const isSwitch = call.action === 'promote' || call.action === 'failover';
+      const isRepeated = isSwitch && this.#find(call.body.name).switch?.id === call.body.id;
+      const result = await this.#run(call);
+      return { ...success(Buffer.from(JSON.stringify(result ?? null))), coordinator, isRepeated };
+    } catch (error) {
+      const { message, remedy } = failureOf(error);
+      const known =
+        error instanceof SluiceError
+          ? (ERROR_CODES.get(error.code) ?? ErrorCode.INVALID_REQUEST)
+          : ErrorCode.UNKNOWN_SERVER_ERROR;
+      const text = (remedy ? `${message}. ${remedy}` : message).slice(0, MAX_MESSAGE_LENGTH);
+      return { ...failure(stopping.aborted ? ErrorCode.COORDINATOR_NOT_AVAILABLE : known, text), coordinator };
+    }
+  }
+
+  async #run({ action, body }: Call): Promise<unknown> {
+    const control = this.#control;
+    switch (action) {
+      case 'plan':
+        return this.#plan(body, 'plan');
+      case 'create':
+        return this.#create(body);
+      case 'list': {
+        const mirrors = mirrorNames(control.image())
+          .sort()
+          .flatMap((name) => control.store.definition(name) ?? []);
+        return Promise.all(mirrors.map(async (mirror) => summaryOf(control, mirror, await this.#reports(mirror))));
+      }
+      case 'describe': {
+        const reports = await this.#reports(this.#find(body.name));
+        const mirror = this.#find(body.name);
+        return { ...descriptionOf(control, mirror, reports), ...this.#coordinator.statusOf(mirror) };
+      }
+      case 'alter':
+        return this.#alter(this.#find(body.name), body);
+      case 'pause':
+        return this.#save(withoutSwitch(this.#findActive(body.name)), { isPaused: true });
+      case 'resume':
+        return this.#resume(withoutSwitch(this.#findActive(body.name)));
+      case 'verify':
+        return this.#withJob(this.#find(body.name), undefined, (job) => control.following.verify(job, body));
+      case 'promote':
+        return this.#withNotes(this.#find(body.name), await this.#switch(action, body));
+      case 'failover':
+        return this.#switch(action, body);
+      case 'delete':
+        return this.#delete(withoutSwitch(this.#find(body.name)));
+    }
+  }
+
+  #find(name: string): MirrorDefinition {
+    const mirror = this.#control.store.definition(name);
+    if (mirror === undefined) throw new SluiceError('RESOURCE_NOT_FOUND', `there is no mirror ${name}`);
+    return mirror;
+  }
+
+  #findActive(name: string): MirrorDefinition {
+    const mirror = this.#find(name);
+    if (mirror.isFinished) throw refused(`all topics of ${name} have switched already`);
+    return mirror;
+  }
+
+  async #reports(mirror: MirrorDefinition) {
+    return byPartition(mirror.isFinished ? [] : await this.#control.peers.reports({ ...mirror, revision: 0 }));
+  }
+
+  /** The brokers that respond obey the change when it resolves. */
+  async #save(mirror: MirrorDefinition, change: Partial<MirrorDefinition>, login?: MirrorLogin): Promise<void> {
+    if (login !== undefined && hasSecret(login)) await this.#control.store.keepLogPrivate(mirror, { dryRun: false });
+    await this.#control.store.save(mirror, change, login);
+    await this.#control.peers.askAll(this.#find(mirror.name));
+  }
+
+  async #withJob<Result>(
+    mirror: MirrorDefinition,
+    login: MirrorLogin | undefined,
+    work: (job: Job) => Promise<Result>,
+  ): Promise<Result> {
+    if (this.#jobs >= MAX_JOBS)
+      throw new SluiceError('COORDINATOR_NOT_AVAILABLE', 'too many commands for mirrors are running');
+    const job = openJob(this.#control, mirror, login);
+    this.#jobs++;
+    try {
+      return await withTimeout(job.clock, MAX_JOB_MS, work(job), (): never => {
+        throw new SluiceError(
+          'REQUEST_TIMED_OUT',
+          `${mirror.from} or a broker of this cluster does not respond in time`,
+        );
+      });
+    } finally {
+      this.#jobs--;
+      job.end();
+    }
+  }
+
+  #clusterIdOf(mirror: MirrorDefinition, login: MirrorLogin): Promise<string> {
+    return this.#withJob(mirror, login, async ({ source, signal }) => {
+      const limits = { signal, timeoutMs: CONTACT_MS, connectRetries: MAX_CONNECT_RETRIES };
+      const { clusterId } = await source
+        .retrying(limits, () => source.fetchMetadata([]))
+        .catch((error: unknown) => {
+          throw new SluiceError(
+            'INVALID_REQUEST',
+            `broker ${this.#control.brokerId} cannot read the source: ${failureOf(error).message}`,
+            { remedy: (login.tls ?? login.sasl) ? failureOf(error).remedy : NO_LOGIN_REMEDY },
+          );
+        });
+      if (!clusterId) throw refused(`${mirror.from} has no cluster id`);
+      if (clusterId === this.#control.image().clusterId) throw refused(`${mirror.from} has the id of this cluster`);
+      return clusterId;
+    });
+  }
+
+  async #plan(wanted: NewMirror, id: string): Promise<MirrorPlan> {
+    const { store, image, following, wayBack } = this.#control;
+    const { name, login = {} } = wanted;
+    if ((store.definition(name)?.id ?? id) !== id)
+      throw new SluiceError('DUPLICATE_RESOURCE', `the mirror ${name} exists already`);
+    const why = whyNoMirrors(image());
+    if (why !== undefined) throw refused(why);
+    const draft = draftOf(wanted, id);
+    if (hasSecret(login)) await store.keepLogPrivate(draft, { dryRun: true });
+    const sourceClusterId = await this.#clusterIdOf(draft, login);
+    return this.#withJob({ ...draft, sourceClusterId }, login, async (job) => {
+      const plan = await following.plan(job);
+      const back = draft.reverse ? await wayBack.plan(job, wanted) : { tails: [], conflicts: [], notes: [] };
+      const notes = [...plan.notes, ...back.notes, ...(hasSecret(login) ? this.#loginNotes : [])];
+      return { ...plan, sourceClusterId, tails: back.tails, conflicts: [...plan.conflicts, ...back.conflicts], notes };
+    });
+  }
+
+  async #create(wanted: MirrorCalls['create'][0]): Promise<MirrorPlan> {
+    const plan = await this.#plan(wanted, wanted.id);
+    // The response to the first attempt was lost.
+    if (this.#control.store.definition(wanted.name)?.id === wanted.id) return { ...plan, conflicts: [] };
+    const problems = [...plan.missingRights, ...plan.conflicts];
+    if (problems.length > 0) throw refused(textOfProblems(problems));
+    const { sourceClusterId, schemas } = plan;
+    await this.#save(draftOf(wanted, wanted.id), { sourceClusterId, schemas }, wanted.login ?? {});
+    return plan;
+  }
+
+  async #alter(mirror: MirrorDefinition, change: MirrorChange): Promise<void> {
+    const { from = mirror.from, exclude = mirror.exclude, maxBytesPerSecond = mirror.maxBytesPerSecond } = change;
+    // The brokers and the registry have addresses of their own, so the login for one stays if the other changes.
+    const { registry: storedRegistry, ...stored } = this.#control.store.login(mirror.name);
+    const { registry, ...given } = change.login ?? {};
+    const isKept = change.login === undefined || (registry !== undefined && Object.keys(given).length === 0);
+    if (from !== mirror.from && isKept && hasSecret(stored)) {
+      throw new SluiceError(
+        'INVALID_REQUEST',
+        'a stored login is not sent to another address. Give the login again with --from-config',
+      );
+    }
+    const login = { ...(isKept ? stored : given), registry: registry ?? storedRegistry };
+    if (from !== mirror.from || !isKept) {
+      const clusterId = await this.#clusterIdOf({ ...mirror, from }, login);
+      if (clusterId !== mirror.sourceClusterId)
+        throw refused(`${from} is another cluster: ${clusterId}, not ${mirror.sourceClusterId}`);
+    }
+    const schemas = registry === undefined ? mirror.schemas : 'registry';
+    if (schemas !== mirror.schemas) withoutSwitch(this.#findActive(mirror.name));
+    if (schemas !== mirror.schemas || !isDeepStrictEqual(login.registry, storedRegistry))
+      await this.#checkRegistry({ ...mirror, from, schemas }, login);
+    await this.#save(mirror, { from, exclude, maxBytesPerSecond, schemas }, change.login && login);
+  }
+
+  async #checkRegistry(mirror: MirrorDefinition, login: MirrorLogin): Promise<void> {
+    const onlySchemas = { ...mirror, revision: 0, exclude: ['*'], acls: false };
+    const plan = await this.#withJob(onlySchemas, login, (job) => job.following.plan(job));
+    const problems = [...plan.missingRights, ...plan.conflicts].filter(({ subject }) => subject === 'schemas');
+    if (problems.length > 0) throw refused(textOfProblems(problems));
+  }
+
+  async #resume(mirror: MirrorDefinition): Promise<void> {
+    const { store } = this.#control;
+    const cutting = store.topicsOf(mirror).find(({ state }) => state?.phase === 'cutting');
+    if (mirror.hasForgottenSwitch && cutting !== undefined) {
+      const remedy = `sluice mirrors failover ${mirror.name} --topic ${cutting.name}`;
+      throw new SluiceError(
+        'POLICY_VIOLATION',
+        `${cutting.name} would lose its records since the last switch. First run: ${remedy}`,
+      );
+    }
+    const changes = store.topicsOf(mirror).flatMap((topic) => {
+      const { stopped, ...state } = topic.state!;
+      return stopped === undefined ? [] : [{ topic, state }];
+    });
+    await store.changeTopics(mirror, changes);
+    await this.#save(mirror, { isPaused: false, hasForgottenSwitch: false });
+  }
+
+  async #delete(mirror: MirrorDefinition): Promise<void> {
+    const { store, following } = this.#control;
+    const [topic] = store.topicsOf(mirror);
+    if (topic !== undefined) {
+      throw refused(
+        `topics such as ${topic.name} are still mirrored. Promote them, fail over, or pause the mirror and delete them`,
+      );
+    }
+    if (mirror.schemas !== 'registry' || mirror.isFinished) return store.remove(mirror);
+    // Otherwise the next round could make the registry read-only again.
+    await store.save(mirror, { isPaused: true });
+    const paused = this.#find(mirror.name);
+    await this.#withJob(paused, undefined, (job) => following.release(job));
+    await store.remove(paused);
+  }
+
+  async #switch(kind: Switch['kind'], request: MirrorCalls['promote'][0]): Promise<MirrorSwitch> {
+    const control = this.#control;
+    const { name, id, topics = [], timeoutMs = DEFAULT_SWITCH_MS } = request;
+    if (this.#find(name).switch?.id === id) return this.#progressOf(this.#find(name));
+    const earlier = this.#earlierSwitch(this.#find(name), kind, id);
+    if (earlier !== undefined) return earlier;
+    const mirror = this.#findActive(name);
+    if (kind === 'promote') withoutSwitch(mirror);
+    const step = kind === 'promote' ? 'draining' : 'stopping';
+    const deadline = control.clock.wallMs() + timeoutMs;
+    const replaced = isRunning(mirror.switch) ? idsOf(mirror.switch!).slice(0, MAX_REPLACED) : [];
+    const change: Switch = { id, kind, topics, step, deadline, refusal: null, replaced };
+    const refusal =
+      whyNoSwitch(control, mirror, change) ??
+      (request.dryRun && kind === 'promote' ? await this.#rehearse(mirror, change) : undefined);
+    if (refusal !== undefined) return { id, kind, step: 'refused', refusal, topics: [] };
+    if (!request.dryRun) await control.store.save(mirror, { switch: change });
+    return {
+      ...switchOf(control, mirror, change, await this.#reports(mirror)),
+      step: request.dryRun ? 'planned' : step,
+    };
+  }
+
+  /** A failure here must not hide that the promotion is done. */
+  async #withNotes(mirror: MirrorDefinition, view: MirrorSwitch): Promise<MirrorSwitch> {
+    if (view.step !== 'done' && view.step !== 'planned') return view;
+    const topics = view.topics.flatMap(({ name }) => this.#control.store.topic(name) ?? []);
+    const find = (job: Job) =>
+      withTimeout(job.clock, CONTACT_MS, deletedAtSource(job, topics), (): never => {
+        throw new SluiceError('REQUEST_TIMED_OUT', 'a broker does not respond in time');
+      });
+    const notes = await this.#withJob({ ...mirror, revision: 0 }, undefined, find).catch((error: unknown) => {
+      const message = `records that the source has deleted may still be here: ${failureOf(error).message}`;
+      return [{ subject: `mirror ${mirror.name}`, message, remedy: `Run sluice mirrors verify ${mirror.name}.` }];
+    });
+    return notes.length > 0 ? { ...view, notes } : view;
+  }
+
+  /** A client that still asks about its switch must not begin it again. */
+  #earlierSwitch(mirror: MirrorDefinition, kind: Switch['kind'], id: string): MirrorSwitch | undefined {
+    if (mirror.switch?.replaced?.includes(id)) {
+      const refusal = `a later failover has taken over. Follow it with: sluice mirrors describe ${mirror.name}`;
+      return { id, kind, step: 'refused', refusal, topics: [] };
+    }
+    const ended: Switch = { id, kind, topics: [], step: 'done', deadline: 0, refusal: null };
+    const view = switchOf(this.#control, mirror, ended, new Map());
+    return view.topics.length > 0 ? view : undefined;
+  }
+
+  async #rehearse(mirror: MirrorDefinition, change: Switch): Promise<string | undefined> {
+    try {
+      await this.#withJob(mirror, undefined, (job) => quietEnds(job, change, topicsOfSwitch(job, mirror, change)));
+      return undefined;
+    } catch (error) {
+      if (error instanceof Refusal) return error.message;
+      throw error;
+    }
+  }
+
+  async #progressOf(mirror: MirrorDefinition): Promise<MirrorSwitch> {
+    const view = switchOf(this.#control, mirror, mirror.switch!, await this.#reports(mirror));
+    if (view.step !== 'done') return view;
+    // A leader takes writes only when it knows of the end.
+    return (await silentBroker(this.#control, mirror)) === undefined ? view : { ...view, step: 'opening' };
+  }
+}
+
+function withoutSwitch(mirror: MirrorDefinition): MirrorDefinition {
+  if (!isRunning(mirror.switch)) return mirror;
+  const kind = mirror.switch?.kind === 'promote' ? 'promotion' : 'failover';
+  throw refused(`a ${kind} is running. Follow it with: sluice mirrors describe ${mirror.name}`);
+}
+
+function draftOf(wanted: NewMirror, id: string): MirrorDefinition {
+  const { name, from, topics = [], exclude = [], acls = false, configs = {}, reverse = false } = wanted;
+  const schemas = wanted.login?.registry === undefined ? 'topic' : 'registry';
+  return {
+    name,
+    id,
+    revision: 0,
+    from,
+    sourceClusterId: '',
+    topics,
+    exclude,
+    acls,
+    schemas: wanted.schemas === false ? 'none' : schemas,
+    configs,
+    replicationFactor: wanted.replicationFactor ?? null,
+    maxBytesPerSecond: wanted.maxBytesPerSecond ?? null,
+    reverse,
+    isPaused: false,
+    isFinished: false,
+    switch: null,
+  };
+}

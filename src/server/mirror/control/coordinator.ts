@@ -1,0 +1,216 @@
+/** One broker does for all mirrors what the leaders of partitions do not do. Another one can continue at any moment. */
+import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
+import { sleep } from '../../../common/base/scheduling/waiting.ts';
+import type { BrokerId, Timestamp } from '../../../common/base/units.ts';
+import { isRunning, type MirrorDefinition } from '../../config/mirrors.ts';
+import { mirrorNames, whyNoMirrors } from '../../metadata/mirrors.ts';
+import { failureOf, type Problem, type ProblemKind } from '../../system/problem.ts';
+import type { Following, LocalTopic } from '../parts.ts';
+import { type Control, type Job, openJob } from './job.ts';
+import { LateWrites } from './late-writes.ts';
+import { mirroringBrokers } from './peers.ts';
+import { continueTopics, runStep } from './switch.ts';
+
+const FOLLOW_MS = 5000;
+const RETRY_MS = 500;
+const RATE_MS = 1000;
+const SLOW_STEP_MS = 10_000;
+const LATE_WRITES_MS = 10_000;
+
+const NOT_FOLLOWING: ProblemKind = {
+  check: 'mirror-follow',
+  severity: 'warning',
+  summary: 'A mirror cannot copy some topics, groups, schemas or ACLs',
+  remedy: 'See the details: sluice mirrors describe NAME',
+};
+const SLOW_SWITCH: ProblemKind = {
+  check: 'mirror-switch',
+  severity: 'error',
+  summary: 'A promotion or failover does not finish',
+  remedy: 'Start the brokers that are down. Each partition needs a leader and enough in-sync replicas.',
+};
+const LATE_WRITES: ProblemKind = {
+  check: 'mirror-late-writes',
+  severity: 'error',
+  summary: 'The former source has records that this cluster lacks',
+  remedy:
+    'Move its producers here, and copy the records that you need. To end this check, run: sluice mirrors delete NAME',
+};
+const OTHER_BROKERS: ProblemKind = {
+  check: 'mirror-brokers',
+  severity: 'error',
+  summary: 'Mirrors have stopped, because a broker would let producers write to their topics',
+  remedy: 'Upgrade that broker, or stop and unregister it.',
+};
+const FORGOTTEN_SWITCH: ProblemKind = {
+  check: 'mirror-older-metadata',
+  severity: 'error',
+  summary: 'A mirror is paused, because the metadata is older than its last switch',
+  remedy:
+    'Open the topics that had switched with sluice mirrors failover NAME. If others remain, then resume the mirror.',
+};
+
+interface Task {
+  readonly kind: ProblemKind;
+  readonly delayMs?: number;
+  pauseMs(): number;
+  work(): Promise<readonly MirrorProblem[]>;
+}
+
+interface Run {
+  readonly job: Job;
+  readonly beganMs: number;
+  /** Of the last round, by task. */
+  readonly problems: Map<Task, readonly MirrorProblem[]>;
+  followedAt: Timestamp | null;
+}
+
+export class Coordinator {
+  readonly #control: Control;
+  readonly #runs = new Map<string, Run>();
+
+  constructor(control: Control) {
+    this.#control = control;
+  }
+
+  onMetadataUpdate(): void {
+    const { brokerId, image, store, clock, stopping } = this.#control;
+    const names = mirroringBrokers(image())[0] === brokerId && !stopping.aborted ? mirrorNames(image()) : [];
+    for (const name of new Set([...this.#runs.keys(), ...names])) {
+      const mirror = names.includes(name) ? store.definition(name) : undefined;
+      const former = this.#runs.get(name);
+      if (former?.job.mirror === mirror) continue;
+      former?.job.end();
+      this.#runs.delete(name);
+      if (mirror === undefined) continue;
+      const followedAt = former?.followedAt ?? null;
+      const run: Run = {
+        job: openJob({ ...this.#control, following: oneRoundAtATime(this.#control.following) }, mirror),
+        beganMs: clock.monotonicMs(),
+        problems: new Map(),
+        followedAt,
+      };
+      this.#runs.set(name, run);
+      // Nothing may ask the controller while it publishes an image.
+      clock.afterTurn(() => {
+        for (const task of tasksOf(run)) void repeat(run, task);
+      });
+    }
+  }
+
+  statusOf({ name }: MirrorDefinition): { followedAt: Timestamp | null; problems: MirrorProblem[] } {
+    const run = this.#runs.get(name);
+    const problems = (run ? problemsOf(run) : []).map(({ kind, subject, failure }) => ({
+      subject,
+      message: failure.message,
+      remedy: failure.remedy ?? (kind === NOT_FOLLOWING ? null : kind.remedy),
+    }));
+    return { followedAt: run?.followedAt ?? null, problems };
+  }
+
+  *problems(): Iterable<Problem> {
+    for (const [name, run] of this.#runs) {
+      const command = { words: ['mirrors', 'describe'], name };
+      for (const problem of problemsOf(run)) yield { ...problem, fields: { mirror: name }, command };
+    }
+  }
+}
+
+function problemsOf({ job: { mirror, image, clock }, beganMs, problems }: Run): Problem[] {
+  const why = mirror.isFinished ? undefined : whyNoMirrors(image());
+  if (why !== undefined) return [{ kind: OTHER_BROKERS, subject: `mirror ${mirror.name}`, failure: { message: why } }];
+  if (mirror.hasForgottenSwitch && !mirror.isFinished && !isRunning(mirror.switch)) {
+    const failure = { message: 'the metadata is from before its last promotion or failover' };
+    return [{ kind: FORGOTTEN_SWITCH, subject: `mirror ${mirror.name}`, failure }];
+  }
+  const isSlow = clock.monotonicMs() - beganMs >= SLOW_STEP_MS;
+  return [...problems]
+    .filter(([{ kind }]) => kind !== SLOW_SWITCH || isSlow)
+    .flatMap(([{ kind }, found]) =>
+      found.map(({ subject, message, remedy }) => ({
+        kind,
+        subject,
+        failure: { message, remedy: remedy ?? undefined },
+      })),
+    );
+}
+
+/** A promotion runs rounds too, and one round would take the commits of another for those of local consumers. */
+function oneRoundAtATime(following: Following): Following {
+  const turn = new Semaphore(1);
+  return {
+    follow: (job) => turn.run(() => following.follow(job)),
+    finish: (job, topics) => turn.run(() => following.finish(job, topics)),
+    plan: following.plan.bind(following),
+    obstacles: following.obstacles.bind(following),
+    release: following.release.bind(following),
+    verify: following.verify.bind(following),
+  };
+}
+
+function* tasksOf(run: Run): Generator<Task> {
+  const { job } = run;
+  const { mirror, store } = job;
+  const isSwitching = isRunning(mirror.switch);
+  const every = (pauseMs: number, work: () => Promise<void>): Task => ({
+    kind: isSwitching ? SLOW_SWITCH : NOT_FOLLOWING,
+    pauseMs: () => pauseMs,
+    work: () => work().then(() => []),
+  });
+  const lateWrites = new LateWrites(job);
+  if (!isSwitching) yield { kind: LATE_WRITES, pauseMs: () => LATE_WRITES_MS, work: () => lateWrites.find() };
+  if (mirror.isFinished) return;
+  if (!store.isOwn(mirror)) return yield every(RETRY_MS, () => store.save(mirror, {}));
+  if (mirror.maxBytesPerSecond !== null) yield every(RATE_MS, rateSharing(job));
+  if (isSwitching) yield every(RETRY_MS, () => runStep(job));
+  const mayCopy = (): boolean => !mirror.isPaused && whyNoMirrors(job.image()) === undefined;
+  const isMirroring = ({ state }: LocalTopic): boolean => state?.phase === 'mirroring';
+  const follow = async () => {
+    if (!isSwitching) await continueTopics(job, []);
+    if (!mayCopy() || (isSwitching && !store.topicsOf(mirror).some(isMirroring))) return [];
+    const problems = await job.following.follow(job);
+    run.followedAt = job.clock.wallMs();
+    return problems;
+  };
+  yield { kind: NOT_FOLLOWING, delayMs: isSwitching ? FOLLOW_MS : 0, pauseMs: () => FOLLOW_MS, work: follow };
+  if (!mirror.reverse || isSwitching) return;
+  yield {
+    kind: NOT_FOLLOWING,
+    pauseMs: () => (store.topicsOf(mirror).every(isMirroring) ? FOLLOW_MS : RETRY_MS),
+    work: async () => (mayCopy() ? job.wayBack.advance(job) : []),
+  };
+}
+
+async function repeat({ job, problems }: Run, task: Task): Promise<void> {
+  const pause = (ms: number) => sleep(job.clock, ms, { signals: [job.signal], keepsProcessAlive: false });
+  if (task.delayMs) await pause(task.delayMs);
+  while (!job.signal.aborted) {
+    try {
+      problems.set(task, await task.work());
+    } catch (error) {
+      const { message, remedy = null } = failureOf(error);
+      const isOutdated = error instanceof SluiceError && error.code === 'INVALID_UPDATE_VERSION';
+      if (!isOutdated) problems.set(task, [{ subject: `mirror ${job.mirror.name}`, message, remedy }]);
+    }
+    await pause(task.pauseMs());
+  }
+}
+
+/** Divides the limit among the brokers that have something to copy. */
+function rateSharing({ peers, mirror }: Job): () => Promise<void> {
+  const copied = new Map<BrokerId, number>();
+  let shares = 0;
+  return async () => {
+    const leaders = (await peers.askAll(mirror, shares)).filter(({ reports }) => reports?.length !== 0);
+    shares = 0;
+    for (const { brokerId, reports } of leaders) {
+      const bytes = reports?.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0) ?? 0;
+      if (reports === undefined || bytes !== copied.get(brokerId) || reports.some(({ isThrottled }) => isThrottled))
+        shares++;
+      copied.set(brokerId, bytes);
+    }
+    shares ||= leaders.length;
+  };
+}

@@ -1,0 +1,78 @@
+/** A mirror only reads its source, so it cannot keep producers away after a switch. It reports their records instead. */
+import { describeConfigs } from '../../../client/admin/configs.ts';
+import { allOrThrow } from '../../../client/admin/outcome.ts';
+import { listOffsetsAt } from '../../../client/list-offsets.ts';
+import type { FoundOffset } from '../../../client/offset-request.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { MIRROR_CONFIG, type MirroredTopic, ORIGIN_CONFIG, parseStored } from '../../config/mirrors.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
+import { attemptEach, type Problems } from '../follow/problems.ts';
+import { isSameTopic, readSourceTopics } from '../follow/source-topics.ts';
+import type { LocalTopic } from '../parts.ts';
+import type { Job } from './job.ts';
+import { hasOnlyOwnWrites } from './promotion.ts';
+import { nameOf, partitionsOf } from './switch-topics.ts';
+
+export class LateWrites {
+  readonly #job: Job;
+  /** By partition: no producer has written between the switch and this offset. */
+  readonly #quietTo = new Map<string, Offset>();
+  /** By topic. */
+  readonly #found = new Map<string, Problems>();
+
+  constructor(job: Job) {
+    this.#job = job;
+  }
+
+  /** A former source is expected to go away. What was found until then stays. */
+  async find(): Promise<Problems> {
+    const { store, mirror } = this.#job;
+    // A registry that still runs at the source writes whenever it elects a leader.
+    const switched = store
+      .allTopics()
+      .filter(({ name, state, origin }) => name !== SCHEMAS_TOPIC && !state && origin?.mirrorId === mirror.id);
+    try {
+      if (switched.length > 0) await this.#look(switched);
+    } catch (error) {
+      if (!(error instanceof SluiceError)) throw error;
+    }
+    return switched.flatMap(({ name }) => this.#found.get(name) ?? []);
+  }
+
+  async #look(switched: readonly LocalTopic[]): Promise<void> {
+    const job = this.#job;
+    const { source, signal } = job;
+    const listed = await readSourceTopics(job);
+    await attemptEach(job, switched, String, async (topic) => {
+      const there = listed.get(topic.name);
+      const partitions = isSameTopic(there, topic.origin!.sourceTopicId) ? there!.partitions.length : 0;
+      const ends = await listOffsetsAt(source, partitionsOf([{ ...topic, partitions }]), 'latest', { signal });
+      this.#found.set(topic.name, await this.#firstLateWrite(topic, ends));
+      return [];
+    });
+  }
+
+  async #firstLateWrite(topic: LocalTopic, ends: readonly FoundOffset[]): Promise<Problems> {
+    for (const end of ends) {
+      const subject = nameOf(end);
+      const copiedTo = topic.origin!.ends[end.partition] ?? 0;
+      const from = this.#quietTo.get(subject) ?? copiedTo;
+      if (end.offset <= from) continue;
+      if (await this.#isCopiedBack(topic)) return [];
+      if (!(await hasOnlyOwnWrites(this.#job, end, from, end.offset))) {
+        const message = `the source has records from offset ${copiedTo} on, which were not copied before the switch`;
+        return [{ subject, message, remedy: null }];
+      }
+      this.#quietTo.set(subject, end.offset);
+    }
+    return [];
+  }
+
+  async #isCopiedBack({ name, id }: LocalTopic): Promise<boolean> {
+    const { source, signal } = this.#job;
+    const resource = { type: 'topic', name, options: [MIRROR_CONFIG, ORIGIN_CONFIG] } as const;
+    const [found] = allOrThrow(await describeConfigs(source, [resource], { signal }));
+    return found!.entries.some(({ value }) => parseStored<MirroredTopic>(value)?.sourceTopicId === id);
+  }
+}

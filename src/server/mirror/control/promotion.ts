@@ -1,0 +1,220 @@
+/** What makes a promotion lose and repeat nothing. Each check throws a `Refusal`. */
+
+import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import { sharePartitionsOf } from '../../../client/admin/queue-counts.ts';
+import { type Isolation, listOffsetsAt } from '../../../client/list-offsets.ts';
+import type { FoundOffset } from '../../../client/offset-request.ts';
+import { messageOf } from '../../../common/base/errors.ts';
+import { sleep } from '../../../common/base/scheduling/waiting.ts';
+import type { Offset, TopicPartition } from '../../../common/base/units.ts';
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
+import { DEAD_LETTER_TOPIC_CONFIG } from '../../../common/config-names/queues.ts';
+import { batchBytes, lastOffset } from '../../../common/records/batch.ts';
+import { holdsCopies, holdsScheduledJobs } from '../../../common/records/delivery-time.ts';
+import { factsIn } from '../../../common/records/fact-batch.ts';
+import type { Switch } from '../../config/mirrors.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
+import { resourceOfConfigKey } from '../../metadata/config-resource.ts';
+import { batchesOf } from '../copy/compare-logs.ts';
+import { titleOf } from '../follow/group-scope.ts';
+import { attemptEach, hasCode, isDenied } from '../follow/problems.ts';
+import { selectsTopic } from '../follow/source-topics.ts';
+import type { LocalTopic, PartitionReport } from '../parts.ts';
+import type { Job } from './job.ts';
+import { isInSwitch, nameOf, partitionsOf, Refusal, reportsWhen, topicsOfSwitch } from './switch-topics.ts';
+import { textOfProblems } from './views.ts';
+
+/** How long the source must not grow. */
+const QUIET_MS = 3000;
+const SOURCE_TIMEOUT_MS = 15_000;
+/** An election in either cluster can make the last round fail. */
+const MAX_LAST_ROUNDS = 3;
+const LAST_ROUND_PAUSE_MS = 1000;
+
+export async function drain(job: Job, change: Switch): Promise<void> {
+  // It refuses at once if the source is away.
+  await sourceTopics(job);
+  await job.following.follow(job);
+  const topics = topicsOfSwitch(job, job.mirror, change);
+  await untilCopied(job, topics, await quietEnds(job, change, topics));
+}
+
+/** It changes nothing, so a dry run uses it too. */
+export async function quietEnds(job: Job, change: Switch, topics: readonly LocalTopic[]): Promise<FoundOffset[]> {
+  const names = new Set(topics.map(({ name }) => name));
+  for (const report of await job.reports()) if (names.has(report.topic)) refuseFailed(report);
+  const before = await checkedEnds(job, change, topics);
+  await sleep(job.clock, QUIET_MS, { signals: [job.signal] });
+  const ends = await sourceEnds(job, topics, 'read_uncommitted');
+  for (const [at, end] of ends.entries()) await refuseGrowth(job, before[at]!.offset, end);
+  return ends;
+}
+
+/** The topics are in the phase `stopping`. */
+export async function confirmPromotion(job: Job, change: Switch, topics: readonly LocalTopic[]): Promise<void> {
+  const stoppedReports = () =>
+    reportsWhen(job, topics, (report) => {
+      refuseFailed(report);
+      return report.isSettled && report.isChecked && report.endOffset !== null;
+    });
+  await stoppedReports();
+  const schemas = job.store
+    .topicsOf(job.mirror)
+    .filter(({ name, state }) => name === SCHEMAS_TOPIC && state?.phase === 'mirroring');
+  await untilCopied(job, schemas, await sourceEnds(job, schemas, 'read_uncommitted'));
+  await lastRound(job, topics);
+  const ends = await checkedEnds(job, change, topics);
+  const reports = await stoppedReports();
+  for (const end of ends) {
+    const { endOffset, openTransactions } = reports.get(nameOf(end))!;
+    await refuseGrowth(job, endOffset!, end);
+    if (openTransactions.length > 0) throw new Refusal(`the copy of ${nameOf(end)} lacks the end of a transaction`);
+  }
+}
+
+async function lastRound(job: Job, topics: readonly LocalTopic[]): Promise<void> {
+  for (let round = 1; ; round++) {
+    const problems = await job.following.finish(
+      job,
+      topics.map(({ name }) => name),
+    );
+    if (problems.length === 0 || round === MAX_LAST_ROUNDS) return refuseProblems(problems);
+    await sleep(job.clock, LAST_ROUND_PAUSE_MS, { signals: [job.signal] });
+  }
+}
+
+async function untilCopied(job: Job, topics: readonly LocalTopic[], ends: readonly FoundOffset[]): Promise<void> {
+  const wanted = new Map(ends.map((end) => [nameOf(end), end.offset]));
+  await reportsWhen(job, topics, (report) => {
+    refuseFailed(report);
+    return (report.endOffset ?? -1) >= wanted.get(nameOf(report))!;
+  });
+}
+
+/** The ends are read after the groups have left, so they include what workers have written about their jobs. */
+async function checkedEnds(job: Job, change: Switch, topics: readonly LocalTopic[]): Promise<FoundOffset[]> {
+  const difference = differenceOf(job, change, topics, await sourceTopics(job));
+  if (difference !== undefined) throw new Refusal(difference);
+  refuseProblems(await splitDeadLetters(job, topics));
+  refuseProblems(
+    await job.following.obstacles(
+      job,
+      topics.map(({ name }) => name),
+    ),
+  );
+  const ends = await sourceEnds(job, topics, 'read_uncommitted');
+  const open = (await sourceEnds(job, topics, 'read_committed')).find(({ offset }, at) => offset < ends[at]!.offset);
+  if (open !== undefined)
+    throw new Refusal(`${nameOf(open)} has an open transaction at the source. Let its producer end it`);
+  return ends;
+}
+
+/** Dead letters cannot be written here to a mirrored topic, and those that the source writes to a promoted one are lost. */
+async function splitDeadLetters(job: Job, topics: readonly LocalTopic[]): Promise<readonly MirrorProblem[]> {
+  const mirrored = new Set(job.store.topicsOf(job.mirror).map(({ name }) => name));
+  const selected = new Set(topics.map(({ name }) => name));
+  if (selected.size === mirrored.size) return [];
+  const groups = [...job.image().configs].flatMap(([key, configs]) => {
+    const target = configs.get(DEAD_LETTER_TOPIC_CONFIG);
+    return target && mirrored.has(target) ? [{ id: resourceOfConfigKey(key).resourceName, target }] : [];
+  });
+  return attemptEach(job, groups, titleOf, async ({ id, target }) => {
+    const read = await sharePartitionsOf(job.source, id).catch((error: unknown) => {
+      if (isDenied(error) || hasCode(error, 'GROUP_ID_NOT_FOUND', 'UNSUPPORTED_VERSION')) return [];
+      throw error;
+    });
+    // The group of a queue has its name, also before its first worker starts.
+    const other = [id, ...read.map(({ topic }) => topic)].find(
+      (name) => mirrored.has(name) && selected.has(name) !== selected.has(target),
+    );
+    if (other === undefined) return [];
+    const message = `it writes the dead letters of ${other} to ${target}`;
+    return [{ subject: titleOf({ id }), message, remedy: 'Promote both topics together.' }];
+  });
+}
+
+async function sourceTopics({ source, signal, mirror }: Job) {
+  const { clusterId, topics } = await source
+    .retrying({ signal, timeoutMs: SOURCE_TIMEOUT_MS }, () => source.fetchMetadata(undefined))
+    .catch(refuseUnread);
+  if (clusterId !== mirror.sourceClusterId) throw new Refusal(`${mirror.from} is another cluster now`);
+  return new Map(topics.map((topic) => [topic.name ?? '', topic]));
+}
+
+function differenceOf(
+  { store, mirror }: Job,
+  change: Switch,
+  topics: readonly LocalTopic[],
+  listed: Awaited<ReturnType<typeof sourceTopics>>,
+): string | undefined {
+  for (const { name, partitions, state } of topics) {
+    const there = listed.get(name);
+    if (there === undefined)
+      return `the source does not show ${name} any more. Delete the copy, or fail that topic over`;
+    if (![ZERO_UUID, there.topicId].includes(state!.sourceTopicId)) return `the source has created ${name} again`;
+    if (there.partitions.length !== partitions)
+      return `${name} has ${partitions} partitions here, and ${there.partitions.length} at the source`;
+    if (store.topic(name)?.state?.mayLackTombstones)
+      return `${name} may lack tombstones. Delete the copy, so that it is copied again`;
+  }
+  // The mirror ends with its last topics.
+  const isLast = topics.length === store.topicsOf(mirror).length;
+  for (const [name, { isInternal }] of listed) {
+    if (isInternal || !selectsTopic(mirror, name) || !(isLast || isInSwitch(change, name))) continue;
+    const here = store.topic(name);
+    if (here?.state?.mirrorId === mirror.id || here?.origin?.mirrorId === mirror.id) continue;
+    return `${name} is not mirrored. See why with sluice mirrors describe ${mirror.name}, or exclude it`;
+  }
+  return undefined;
+}
+
+function sourceEnds(
+  { source, signal }: Job,
+  topics: readonly LocalTopic[],
+  isolation: Isolation,
+): Promise<FoundOffset[]> {
+  return listOffsetsAt(source, partitionsOf(topics), 'latest', {
+    isolation,
+    signal,
+    timeoutMs: SOURCE_TIMEOUT_MS,
+  }).catch(refuseUnread);
+}
+
+async function refuseGrowth(job: Job, from: Offset, end: FoundOffset): Promise<void> {
+  if (end.offset === from) return;
+  if (end.offset < from) throw new Refusal(`the source has lost records of ${nameOf(end)}`);
+  if (await hasOnlyOwnWrites(job, end, from, end.offset).catch(refuseUnread)) return;
+  throw new Refusal(`${nameOf(end)} still grows at the source. Stop its producers first`);
+}
+
+/** A Sluice broker writes these without a producer, and this cluster makes them again. */
+export async function hasOnlyOwnWrites(
+  job: Job,
+  partition: TopicPartition,
+  from: Offset,
+  to: Offset,
+): Promise<boolean> {
+  const read = batchesOf(job.source, partition, job.signal);
+  for (let next = from; next < to; ) {
+    const offset = next;
+    const bytes = await read(offset);
+    for (let at = 0; at < bytes.length; at += batchBytes(bytes, at)) {
+      if (!holdsCopies(bytes, at) && !holdsScheduledJobs(bytes, at) && factsIn(bytes, at) === undefined) return false;
+      next = lastOffset(bytes, at) + 1;
+    }
+    if (next <= offset) return false;
+  }
+  return true;
+}
+
+function refuseFailed(report: PartitionReport): void {
+  if (report.state === 'failed') throw new Refusal(`${nameOf(report)} has failed: ${report.reason}`);
+}
+
+function refuseProblems(problems: readonly MirrorProblem[]): void {
+  if (problems.length > 0) throw new Refusal(textOfProblems(problems));
+}
+
+function refuseUnread(error: unknown): never {
+  throw new Refusal(`the source cannot be read: ${messageOf(error)}. If it is lost, use sluice mirrors failover`);
+}

@@ -1,0 +1,123 @@
+/** The topics of a promotion or failover, and what their leaders say. */
+import { SluiceError } from '../../../common/base/errors.ts';
+import { sleep } from '../../../common/base/scheduling/waiting.ts';
+import { type BrokerId, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { matchesAny } from '../../backup/job.ts';
+import { isRunning, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
+import { NO_LEADER } from '../../metadata/image.ts';
+import { whyNoMirrors } from '../../metadata/mirrors.ts';
+import type { LocalTopic, MirrorContext, MirrorJob, PartitionReport } from '../parts.ts';
+import type { Control } from './job.ts';
+
+const POLL_MS = 100;
+/** Reports about many partitions take time to make and to read. */
+const POLL_MS_PER_REPORT = 0.1;
+
+/** Ends a switch that has not begun to seal. */
+export class Refusal extends Error {}
+
+export function isInSwitch({ topics }: Switch, name: string): boolean {
+  return topics.length === 0 || matchesAny(topics, name);
+}
+
+/** Its own id, and those of the switches that it has replaced. */
+export function idsOf({ id, replaced = [] }: Switch): string[] {
+  return [id, ...replaced];
+}
+
+/**
+ * `_schemas` goes with the last topic, because both clusters would give out the same ids. A topic that a replaced switch has
+ * begun to seal cannot go back.
+ */
+export function topicsOfSwitch(
+  { store }: MirrorContext,
+  mirror: MirrorDefinition,
+  change: Switch,
+): readonly LocalTopic[] {
+  const all = store.topicsOf(mirror);
+  const others = all.filter(({ name }) => name !== SCHEMAS_TOPIC);
+  const selected = others.filter(({ name, state }) => isInSwitch(change, name) || state?.phase === 'sealing');
+  return selected.length === others.length ? all : selected;
+}
+
+export function partitionsOf(topics: readonly LocalTopic[]): TopicPartition[] {
+  return topics.flatMap(({ name: topic, partitions: length }) =>
+    Array.from({ length }, (_, partition) => ({ topic, partition })),
+  );
+}
+
+export const nameOf = ({ topic, partition }: TopicPartition): string => partitionName(topic, partition);
+
+export function byPartition(reports: readonly PartitionReport[]): ReadonlyMap<string, PartitionReport> {
+  return new Map(reports.map((report) => [nameOf(report), report]));
+}
+
+/** Why the switch cannot begin, as far as the metadata shows. */
+export function whyNoSwitch(context: Control, mirror: MirrorDefinition, change: Switch): string | undefined {
+  const image = context.image();
+  const topics = topicsOfSwitch(context, mirror, change);
+  // The same command can be repeated while it runs, although some of its topics are open.
+  const known = [
+    ...topics,
+    ...context.store.allTopics().filter(({ origin }) => origin && idsOf(change).includes(origin.switchId)),
+  ];
+  const unmatched = change.topics.find((pattern) => !known.some(({ name }) => matchesAny([pattern], name)));
+  if (unmatched === SCHEMAS_TOPIC) return `${SCHEMAS_TOPIC} switches with the last topic`;
+  if (unmatched !== undefined) return `no mirrored topic matches ${unmatched}`;
+  if (topics.length === 0 && change.kind === 'failover' && !isRunning(mirror.switch))
+    return `no topic is mirrored. See why with sluice mirrors describe ${mirror.name}`;
+  for (const { name, state } of topics) {
+    if (state?.phase === 'sealing') continue;
+    const leaderless = image.topics.byName.get(name)!.partitions.findIndex(({ leader }) => leader === NO_LEADER);
+    if (leaderless >= 0)
+      return `${partitionName(name, leaderless)} has no leader. Start its brokers, or select other topics`;
+  }
+  return whyNotNow(context, mirror, change);
+}
+
+/** The reasons that also end a running switch. */
+export function whyNotNow(context: MirrorContext, mirror: MirrorDefinition, change: Switch): string | undefined {
+  const isPlanned = change.kind === 'promote';
+  const aligning = topicsOfSwitch(context, mirror, change).find(
+    ({ state }) =>
+      (state?.phase === 'cutting' && !mirror.hasForgottenSwitch) || (isPlanned && state?.phase === 'saving'),
+  );
+  if (aligning !== undefined)
+    return `${aligning.name} is still being aligned with the source. Wait, or select other topics`;
+  if (!isPlanned) return undefined;
+  return mirror.isPaused
+    ? `the mirror is paused. Run: sluice mirrors resume ${mirror.name}`
+    : whyNoMirrors(context.image());
+}
+
+/** Asks the leaders until `isReady` holds for all partitions of the topics. It sees every report, so it may throw. */
+export async function reportsWhen(
+  job: MirrorJob,
+  topics: readonly LocalTopic[],
+  isReady: (report: PartitionReport) => boolean,
+): Promise<ReadonlyMap<string, PartitionReport>> {
+  const names = partitionsOf(topics).map(nameOf);
+  for (;;) {
+    job.signal.throwIfAborted();
+    const reports = byPartition(await job.reports());
+    const changed = topics.find(
+      ({ name, id, partitions }) =>
+        job.store.topic(name)?.id !== id || job.store.topic(name)?.partitions !== partitions,
+    );
+    // The step begins again.
+    if (changed !== undefined) throw new SluiceError('INVALID_UPDATE_VERSION', `the topic ${changed.name} has changed`);
+    if (names.filter((name) => reports.has(name) && isReady(reports.get(name)!)).length === names.length)
+      return reports;
+    await pauseAfter(job, reports);
+  }
+}
+
+export function pauseAfter({ clock, signal }: MirrorJob, reports: ReadonlyMap<string, PartitionReport>): Promise<void> {
+  return sleep(clock, POLL_MS + reports.size * POLL_MS_PER_REPORT, { signals: [signal] });
+}
+
+/** An unfenced broker that does not confirm this revision. */
+export async function silentBroker({ peers }: Control, mirror: MirrorDefinition): Promise<BrokerId | undefined> {
+  return (await peers.askAll(mirror)).find(({ reports }) => reports === undefined)?.brokerId;
+}

@@ -1,0 +1,159 @@
+/** The steps of a promotion or failover. Each can be repeated, and ends by storing the next one. */
+import { SluiceError } from '../../../common/base/errors.ts';
+import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import { someOf } from '../../backup/job.ts';
+import type { Switch, TopicOrigin, TopicPhase } from '../../config/mirrors.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
+import type { LocalTopic, PartitionReport, TopicChange } from '../parts.ts';
+import type { Job } from './job.ts';
+import { confirmPromotion, drain } from './promotion.ts';
+import {
+  byPartition,
+  nameOf,
+  partitionsOf,
+  pauseAfter,
+  Refusal,
+  silentBroker,
+  topicsOfSwitch,
+  whyNotNow,
+} from './switch-topics.ts';
+import { outcomeOf } from './views.ts';
+
+const MAX_REFUSAL_LENGTH = 1000;
+/** The step then says what it waits for, and begins again. */
+const MAX_SEAL_WAIT_MS = 3000;
+
+export async function runStep(job: Job): Promise<void> {
+  const { mirror, store } = job;
+  const change = mirror.switch!;
+  let next: Switch;
+  try {
+    next = { ...change, step: await workOn(job, change) };
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    next = { ...change, step: 'refused', refusal: error.message.slice(0, MAX_REFUSAL_LENGTH) };
+  }
+  job.signal.throwIfAborted();
+  await store.save(mirror, { switch: next, isFinished: next.step === 'done' && store.topicsOf(mirror).length === 0 });
+  job.logger.info('A switch of a mirror has reached its next step', {
+    mirror: mirror.name,
+    kind: next.kind,
+    step: next.step,
+    reason: next.refusal ?? undefined,
+  });
+}
+
+function workOn(job: Job, change: Switch): Promise<Switch['step']> {
+  if (change.step === 'sealing') return seal(job, change);
+  if (change.step === 'opening') return open(job);
+  const why = whyNotNow(job, job.mirror, change);
+  if (why !== undefined) throw new Refusal(why);
+  if (change.kind === 'failover') return stop(job, change);
+  const giveUp = (): never => {
+    throw new Refusal(
+      `the time has run out in the step ${change.step}. See the lag: sluice mirrors describe ${job.mirror.name}`,
+    );
+  };
+  const leftMs = change.deadline - job.clock.wallMs();
+  if (leftMs <= 0) giveUp();
+  return withTimeout(job.clock, leftMs, change.step === 'draining' ? catchUp(job, change) : stop(job, change), giveUp);
+}
+
+async function catchUp(job: Job, change: Switch): Promise<Switch['step']> {
+  await continueTopics(job, []);
+  await drain(job, change);
+  return 'stopping';
+}
+
+/** Topics that a refused or replaced switch has stopped are copied again. */
+export function continueTopics(job: Job, except: readonly LocalTopic[]): Promise<void> {
+  const kept = new Set(except.map(({ id }) => id));
+  const changes = inPhase(job, 'stopping')
+    .filter(({ id }) => !kept.has(id))
+    .map((topic) => {
+      const { switchId: _, ...state } = topic.state!;
+      return { topic, state: { ...state, phase: 'mirroring' as const } };
+    });
+  return job.store.changeTopics(job.mirror, changes);
+}
+
+async function stop(job: Job, change: Switch): Promise<Switch['step']> {
+  const selected = topicsOfSwitch(job, job.mirror, change);
+  await continueTopics(job, selected);
+  const changes = selected
+    .filter(({ state }) => state!.switchId !== change.id && state!.phase !== 'sealing')
+    // A topic in `saving` still has all its own records, and no others.
+    .map((topic) => ({
+      topic,
+      state:
+        topic.state!.phase === 'saving' ? null : { ...topic.state!, phase: 'stopping' as const, switchId: change.id },
+    }));
+  await job.store.changeTopics(job.mirror, changes);
+  if (change.kind === 'promote') await confirmPromotion(job, change, inPhase(job, 'stopping'));
+  return 'sealing';
+}
+
+/** Each topic goes on by itself, so that a partition without enough replicas does not keep the others closed. */
+async function seal(job: Job, change: Switch): Promise<Switch['step']> {
+  const { mirror, store, clock } = job;
+  // It could still take a group's offsets from an earlier revision, after the group has moved on here.
+  const silent = await silentBroker(job, mirror);
+  if (silent !== undefined) throw waitingFor(`broker ${silent}`);
+  const untilMs = clock.monotonicMs() + MAX_SEAL_WAIT_MS;
+  for (;;) {
+    job.signal.throwIfAborted();
+    const [stopped, sealing] = [inPhase(job, 'stopping'), inPhase(job, 'sealing')];
+    const reports = byPartition(await job.reports());
+    const unsettled = partitionsOf([...stopped, ...sealing]).filter((each) => !reports.get(nameOf(each))?.isSettled);
+    if (stopped.length + unsettled.length === 0) return 'opening';
+    const waiting = new Set(unsettled.map(({ topic }) => topic));
+    if (stopped.some(({ name }) => waiting.has(name))) waiting.add(SCHEMAS_TOPIC);
+    const ready = (topics: readonly LocalTopic[]) => topics.filter(({ name }) => !waiting.has(name));
+    // Topics open together unless that takes long.
+    const isLate = clock.monotonicMs() >= untilMs;
+    await store.changeTopics(mirror, [
+      ...ready(stopped).map((topic) => beginSealing(job, topic, change, reports)),
+      ...ready(isLate ? sealing : []).map((topic) => ({ topic, state: null })),
+    ]);
+    if (isLate && unsettled.length > 0) throw waitingFor(someOf(unsettled.map(nameOf)));
+    await pauseAfter(job, reports);
+  }
+}
+
+function beginSealing(
+  { mirror }: Job,
+  topic: LocalTopic,
+  change: Switch,
+  reports: ReadonlyMap<string, PartitionReport>,
+): TopicChange {
+  const origin: TopicOrigin = {
+    topicId: topic.id,
+    mirrorId: mirror.id,
+    switchId: change.id,
+    previousSwitchId: topic.state!.previousSwitchId,
+    savedEpochs: topic.state!.savedEpochs,
+    kind: change.kind,
+    sourceClusterId: mirror.sourceClusterId,
+    sourceTopicId: topic.state!.sourceTopicId,
+    ...outcomeOf(topic, change, reports),
+  };
+  return { topic, origin, state: { ...topic.state!, phase: 'sealing' } };
+}
+
+function waitingFor(what: string): SluiceError {
+  return new SluiceError('REQUEST_TIMED_OUT', `the switch waits for ${what}`);
+}
+
+async function open(job: Job): Promise<Switch['step']> {
+  const sealed = inPhase(job, 'sealing');
+  if (sealed.length === job.store.topicsOf(job.mirror).length) await job.following.release(job);
+  await job.store.changeTopics(
+    job.mirror,
+    sealed.map((topic) => ({ topic, state: null })),
+  );
+  return 'done';
+}
+
+function inPhase({ store, mirror }: Job, phase: TopicPhase): LocalTopic[] {
+  return store.topicsOf(mirror).filter(({ state }) => state?.phase === phase);
+}

@@ -1,0 +1,147 @@
+/** What clients see of a mirror. Nothing here reads its secret. */
+import type {
+  MirrorDescription,
+  MirrorPartition,
+  MirrorProblem,
+  MirrorState,
+  MirrorSummary,
+  MirrorSwitch,
+} from '../../../client/admin/mirror-types.ts';
+import { isRunning, MAX_LISTED, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
+import type { LocalTopic, PartitionReport } from '../parts.ts';
+import type { Control } from './job.ts';
+import { idsOf, nameOf, partitionsOf, topicsOfSwitch } from './switch-topics.ts';
+
+type Reports = ReadonlyMap<string, PartitionReport>;
+
+const WORST_FIRST: readonly MirrorState[] = ['failed', 'paused', 'waiting', 'switching', 'aligning'];
+const MAX_NAMED_PROBLEMS = 5;
+const UNKNOWN = {
+  state: 'waiting',
+  lagRecords: null,
+  lagSeconds: null,
+  completeAt: null,
+  endOffset: null,
+  sourceEndOffset: null,
+  reason: 'its leader does not report',
+} as const;
+
+export function textOfProblems(problems: readonly MirrorProblem[]): string {
+  const named = problems
+    .slice(0, MAX_NAMED_PROBLEMS)
+    .map(({ subject, message, remedy }) => `${subject}: ${message}${remedy ? ` (${remedy})` : ''}`);
+  return named.join('; ') + (problems.length > named.length ? `; and ${problems.length - named.length} more` : '');
+}
+
+function partitionViews(topics: readonly LocalTopic[], reports: Reports): MirrorPartition[] {
+  return partitionsOf(topics).map((each) => {
+    const { state, lagRecords, lagSeconds, completeAt, endOffset, sourceEndOffset, reason } =
+      reports.get(nameOf(each)) ?? UNKNOWN;
+    return { ...each, state, lagRecords, lagSeconds, completeAt, endOffset, sourceEndOffset, reason };
+  });
+}
+
+/** Unknown if one value is, or if there is none. */
+function combine(
+  partitions: readonly MirrorPartition[],
+  field: 'lagRecords' | 'lagSeconds' | 'completeAt',
+  join: (left: number, right: number) => number,
+): number | null {
+  if (partitions.length === 0) return null;
+  return partitions
+    .map((each) => each[field])
+    .reduce((left, right) => (left === null || right === null ? null : join(left, right)));
+}
+
+const add = (left: number, right: number): number => left + right;
+
+function stateOf(mirror: MirrorDefinition, partitions: readonly MirrorPartition[]): MirrorState {
+  if (mirror.isFinished) return 'switched';
+  if (isRunning(mirror.switch)) return 'switching';
+  const states = new Set(partitions.map(({ state }) => state));
+  if (mirror.isPaused) states.add('paused');
+  return WORST_FIRST.find((state) => states.has(state)) ?? 'mirroring';
+}
+
+export function summaryOf({ store }: Control, mirror: MirrorDefinition, reports: Reports): MirrorSummary {
+  const { name, from, sourceClusterId } = mirror;
+  const topics = store.topicsOf(mirror);
+  const partitions = partitionViews(topics, reports);
+  return {
+    name,
+    from,
+    sourceClusterId,
+    topicCount: topics.length,
+    state: stateOf(mirror, partitions),
+    lagRecords: combine(partitions, 'lagRecords', add),
+    lagSeconds: combine(partitions, 'lagSeconds', Math.max),
+    completeAt: combine(partitions, 'completeAt', Math.min),
+  };
+}
+
+export function descriptionOf(
+  control: Control,
+  mirror: MirrorDefinition,
+  reports: Reports,
+): Omit<MirrorDescription, 'followedAt' | 'problems'> {
+  const { topics, exclude, acls, schemas, maxBytesPerSecond } = mirror;
+  const mirrored = control.store.topicsOf(mirror);
+  return {
+    ...summaryOf(control, mirror, reports),
+    topics,
+    exclude,
+    acls,
+    schemas,
+    maxBytesPerSecond,
+    partitions: partitionViews(mirrored, reports),
+    gaps: mirrored.flatMap(({ name: topic, state }) => state?.gaps?.map((gap) => ({ topic, ...gap })) ?? []),
+    savedTails: mirrored.flatMap(({ name: topic, state }) =>
+      state?.savedIn ? [{ topic, savedIn: state.savedIn }] : [],
+    ),
+    lastSwitch: mirror.switch && switchOf(control, mirror, mirror.switch, reports),
+  };
+}
+
+/** What the topic has, lacks and aborts if it switches now. */
+export function outcomeOf(
+  topic: LocalTopic,
+  { kind }: Switch,
+  reports: Reports,
+): Omit<MirrorSwitch['topics'][number], 'name'> {
+  const partitions = partitionViews([topic], reports);
+  const missing = partitions.flatMap(({ endOffset, sourceEndOffset }) =>
+    endOffset === null || sourceEndOffset === null ? [] : [Math.max(0, sourceEndOffset - endOffset)],
+  );
+  const { gaps = [], mayLackTombstones, stopped } = topic.state!;
+  const isFaithful = gaps.length === 0 && !mayLackTombstones && stopped === undefined;
+  const known = [...missing, ...gaps.map(({ from, to }) => to - from)].reduce(add, 0);
+  // Zero would claim that nothing is missing.
+  const atLeast = known === 0 && (missing.length < partitions.length || !isFaithful) ? null : known;
+  const aborted = (kind === 'promote' ? [] : partitions).flatMap((each) =>
+    (reports.get(nameOf(each))?.openTransactions ?? []).map(({ producerId, firstOffset }) => ({
+      partition: each.partition,
+      producerId,
+      firstOffset,
+    })),
+  );
+  return {
+    ends: partitions.map(({ endOffset }) => endOffset ?? -1),
+    missingRecords: kind === 'promote' ? 0 : atLeast,
+    completeAt: isFaithful ? combine(partitions, 'completeAt', Math.min) : null,
+    abortedCount: aborted.length,
+    aborted: aborted.slice(0, MAX_LISTED),
+  };
+}
+
+export function switchOf(control: Control, mirror: MirrorDefinition, change: Switch, reports: Reports): MirrorSwitch {
+  const { id, kind, step, refusal } = change;
+  const pending = new Set(isRunning(change) ? topicsOfSwitch(control, mirror, change) : []);
+  const topics = control.store.allTopics().flatMap((topic) => {
+    const { name, origin } = topic;
+    if (origin === undefined || !idsOf(change).includes(origin.switchId))
+      return pending.has(topic) ? [{ name, ...outcomeOf(topic, change, reports) }] : [];
+    const { ends, missingRecords, completeAt, abortedCount, aborted } = origin;
+    return [{ name, ends, missingRecords, completeAt, abortedCount, aborted }];
+  });
+  return { id, kind, step, refusal, topics };
+}

@@ -1,0 +1,317 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { silentLogger } from '../../../common/base/logging/logger.ts';
+import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
+import { baseOffset } from '../../../common/records/batch.ts';
+import type { MirroredTopic } from '../../config/mirrors.ts';
+import { Partition } from '../../replication/partition.ts';
+import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
+import { buildRecords, newLog, withDirectory } from '../../storage/log/log.test-support.ts';
+import type { LogConfig, QueueConfig } from '../../storage/log/log-config.ts';
+import type { Copier, MirrorContext, PartitionReport, TopicChange } from '../parts.ts';
+import { createCopier } from './copier.ts';
+import { FakeSource } from './fake-source.test-support.ts';
+import { readLocal, sealAgain } from './local-log.ts';
+
+const MAX_STEPS = 50_000;
+const DAY_MS = 86_400_000;
+
+class Site {
+  readonly source = new FakeSource();
+  readonly clock = new SimulatedClock();
+  readonly partition: Partition;
+  mirror = {
+    name: 'm',
+    id: 'id',
+    revision: 1,
+    sourceClusterId: 'source',
+    isPaused: false,
+    maxBytesPerSecond: null as number | null,
+  };
+  state: MirroredTopic = { mirror: 'm', mirrorId: 'id', sourceTopicId: this.source.topicId, phase: 'mirroring' };
+  copier: Copier | undefined;
+
+  constructor(directory: string) {
+    const log = newLog(directory, { policy: { copyId: 'id' } });
+    const state = { leader: 1, leaderEpoch: 0, partitionEpoch: 0, replicas: [1], inSyncReplicas: [1] };
+    this.partition = new Partition({ topicId: 'local', log, brokerId: 1, state, minInSyncReplicas: 1 }, SOLE_REPLICA);
+  }
+
+  /** As a new leader, which remembers nothing. */
+  async lead(): Promise<void> {
+    await this.copier?.close();
+    const { clock } = this;
+    const store = {
+      definition: () => this.mirror,
+      login: () => ({}),
+      topic: () => ({ id: 'local', state: this.state }),
+      topicsOf: () => [],
+      changeTopics: async (_: unknown, [change]: TopicChange[]) => this.change(change!.state!),
+    };
+    const context = {
+      clock,
+      logger: silentLogger,
+      store,
+      image: () => ({ brokers: new Map() }),
+      openSource: () => this.source.open(clock),
+    };
+    this.copier = createCopier(context as unknown as MirrorContext, () => assert.fail('nothing is cut'));
+    this.copier.onPartitionChanged(this.partition);
+  }
+
+  change(state: Partial<MirroredTopic>): void {
+    this.state = { ...this.state, ...state };
+    this.copier!.onMetadataUpdate();
+  }
+
+  revise(change: Partial<Site['mirror']>): void {
+    this.mirror = { ...this.mirror, ...change, revision: this.mirror.revision + 1 };
+    this.copier!.onMetadataUpdate();
+  }
+
+  configure(config: Partial<LogConfig>): void {
+    this.partition.log.setConfig({ ...this.partition.log.config, ...config });
+  }
+
+  async until(expected: Partial<PartitionReport>): Promise<PartitionReport> {
+    for (let step = 0; ; step++) {
+      this.clock.advance(20);
+      this.clock.endTurn();
+      await setImmediate();
+      const report = [...this.copier!.reports('m')][0]!;
+      if (Object.entries(expected).every(([key, value]) => report[key as keyof PartitionReport] === value))
+        return report;
+      if (step === MAX_STEPS) assert.fail(JSON.stringify(report));
+    }
+  }
+
+  /** With a batch for each value. */
+  async copy(...values: string[]): Promise<void> {
+    for (const value of values) this.source.write([value]);
+    await this.until({ state: 'mirroring', endOffset: this.source.end, lagRecords: 0 });
+  }
+
+  get findings(): string[] {
+    return [...this.copier!.problems()].map(({ kind }) => kind.check);
+  }
+}
+
+function scenario(title: string, run: (site: Site, source: FakeSource) => Promise<void>): void {
+  it(title, () =>
+    withDirectory(async (directory) => {
+      const site = new Site(directory);
+      await site.lead();
+      try {
+        await run(site, site.source);
+      } finally {
+        await site.copier!.close();
+        await site.partition.log.close();
+      }
+    }),
+  );
+}
+
+describe('the copier', () => {
+  scenario('begins inside a batch, fills gaps, and goes on after elections on both sides', async (site, source) => {
+    source.end = 10;
+    source.write(['a', 'b']);
+    source.start = 11;
+    source.end += 5;
+    await site.copy('c'.repeat(700_000), 'd'.repeat(700_000));
+    source.elect();
+    await site.lead();
+    await site.copy('e');
+    assert.equal(site.partition.startOffset, 11);
+    assert.deepEqual(
+      site.partition.activeProducers().map(({ producerId }) => producerId),
+      [2 ** 52 + 7],
+    );
+    assert.deepEqual(site.findings, []);
+  });
+
+  for (const values of [[], ['x'], ['x', 'y']]) {
+    scenario(`stops if ${values.length} records replace a copied one, also after resume`, async (site, source) => {
+      await site.copy('a', 'b');
+      source.elect(1);
+      if (values.length > 0) source.write(values);
+      await site.lead();
+      await site.until({ state: 'failed' });
+      site.change({ stopped: {} });
+      await site.until({ state: 'failed', endOffset: 2 });
+      assert.deepEqual([site.state.stopped, site.findings], [{ diverged: [0] }, ['mirror-stopped']]);
+    });
+  }
+
+  scenario('finds by the epochs a truncation that compaction hides', async (site, source) => {
+    await site.copy('a', 'b');
+    source.elect(1);
+    source.end = 2;
+    source.write(['y']);
+    assert.match((await site.until({ state: 'failed', endOffset: 2 })).reason!, /truncated to offset 1/);
+  });
+
+  scenario('trusts the epochs if compaction has removed the last copied batch', async (site, source) => {
+    source.elect();
+    await site.copy('a', 'b');
+    source.batches.pop();
+    source.elect();
+    await site.lead();
+    await site.copy('c');
+    assert.deepEqual(site.findings, []);
+  });
+
+  for (const side of ['source', 'copy']) {
+    scenario(`goes on with a new leader if all records have expired only in the ${side}`, async (site, source) => {
+      source.elect();
+      await site.copy('a', 'b');
+      source.elect();
+      site.clock.jumpWall(8 * DAY_MS);
+      if (side === 'source') source.start = 2;
+      else assert.equal(site.partition.log.applyRetention(site.clock.wallMs()), 1);
+      await site.lead();
+      await site.copy();
+      await site.copy('c');
+      assert.deepEqual(site.findings, []);
+    });
+  }
+
+  for (const days of [0, 2]) {
+    scenario(`tells whether a copy of old records may lack tombstones after ${days} days`, async (site, source) => {
+      site.configure({ compactPolicy: true });
+      site.clock.jumpWall(100 * DAY_MS);
+      site.change({ createdAt: site.clock.wallMs() });
+      await site.copy('a');
+      await site.lead();
+      site.clock.jumpWall(days * DAY_MS);
+      source.end += 5;
+      await site.copy('b');
+      assert.deepEqual(site.findings, days === 0 ? [] : ['mirror-gaps']);
+    });
+  }
+
+  scenario('keeps the records of a queue for as long as the source does', async (site, source) => {
+    const { log } = site.partition;
+    site.configure({ queue: {} as QueueConfig, policy: { copyId: 'id', retentionHolds: ['jobs'] } });
+    await site.copy('a', 'b');
+    log.roll();
+    assert.equal(log.applyRetention(site.clock.wallMs() + 8 * DAY_MS), 0);
+    source.start = 2;
+    await site.copy('c');
+    log.applyRetention(site.clock.wallMs() + 8 * DAY_MS);
+    assert.equal(log.startOffset, 2);
+  });
+
+  scenario('refuses a transaction whose producer id the log cannot keep', async (site, source) => {
+    source.write(['a'], { transactional: true, producerId: 2 ** 60 });
+    assert.match((await site.until({ state: 'failed', endOffset: 0 })).reason!, /producer id/);
+  });
+
+  scenario('checks again after a pause, but not after each revision', async (site, source) => {
+    await site.copy('a');
+    site.revise({});
+    assert.equal([...site.copier!.reports('m')][0]!.isChecked, true);
+    site.revise({ isPaused: true });
+    Object.assign(source, { batches: [], end: 0 });
+    source.write(['x']);
+    source.write(['y']);
+    site.revise({ isPaused: false });
+    await site.until({ state: 'failed', endOffset: 1 });
+  });
+
+  scenario('stops until resume if new records may have replaced expired ones', async (site, source) => {
+    await site.copy('a', 'b');
+    site.clock.jumpWall(8 * DAY_MS);
+    site.partition.log.applyRetention(site.clock.wallMs());
+    source.elect(1);
+    source.write(['x'], { timestamp: site.clock.wallMs() });
+    await site.lead();
+    await site.until({ state: 'failed' });
+    assert.deepEqual(site.state.stopped, { unverified: [0] });
+    site.change({ stopped: {} });
+    await site.copy('c');
+  });
+
+  for (const values of [['x'], ['x', 'y']]) {
+    scenario(`stops until resume if ${values.length} replacing records have expired unseen`, async (site, source) => {
+      await site.copy('a', 'b');
+      source.elect(1);
+      source.write(values);
+      source.start = source.end;
+      site.clock.jumpWall(8 * DAY_MS);
+      await site.until({ state: 'failed', endOffset: 2 });
+      assert.deepEqual(site.state.stopped, { unverified: [0] });
+      site.change({ stopped: {} });
+      await site.copy('c');
+    });
+  }
+
+  scenario('writes its first batch at the cut, also if the source has a gap there', async (site, source) => {
+    site.configure({ compactPolicy: true });
+    site.change({ savedEpochs: [0] });
+    source.end = 10;
+    await site.copy('a');
+    assert.equal(baseOffset(await readLocal(site.partition, 0), 0), 0);
+  });
+
+  scenario('stores a gap, and aborts the transactions that were open before it', async (site, source) => {
+    source.write(['a'], { transactional: true, producerId: 3 });
+    await site.copy();
+    Object.assign(source, { start: 9, end: 9, stable: undefined });
+    await site.copy('b');
+    assert.deepEqual([site.state.gaps, site.findings], [[{ partition: 0, from: 1, to: 9 }], ['mirror-gaps']]);
+    assert.equal(site.partition.lastStableOffset, 10);
+  });
+
+  scenario('stops if compaction has removed a marker', async (site, source) => {
+    source.write(['a'], { transactional: true, producerId: 3 });
+    await site.copy();
+    Object.assign(source, { end: 2, stable: undefined });
+    source.write(['b']);
+    await site.until({ state: 'failed' });
+    assert.deepEqual(site.state.stopped, { 'markers-lost': [0] });
+  });
+
+  for (const id of ['clusterId', 'topicId'] as const) {
+    scenario(`copies nothing from a source with another ${id}`, async (site, source) => {
+      await site.copy('a');
+      source[id] = 'AAAAAAAAAAAAAAAAAAAACA';
+      source.elect();
+      source.write(['b']);
+      assert.equal((await site.until({ state: 'failed' })).endOffset, 1);
+    });
+  }
+
+  scenario('appends nothing while it stops, and aborts transactions when it seals', async (site, source) => {
+    const spec = { transactional: true, producerId: 3, producerEpoch: 0, baseSequence: 0 };
+    // As on the way back: the first transaction began here, and a producer of the source has the same id.
+    site.partition.log.appendAsFollower(buildRecords({ ...spec, values: ['a'] }));
+    source.write(['a'], { ...spec, producerId: 2 ** 52 + 3 });
+    source.write(['b'], spec);
+    await site.copy();
+    site.change({ phase: 'stopping' });
+    source.write(['late']);
+    const { openTransactions } = await site.until({ isSettled: true, isChecked: true, endOffset: 2 });
+    assert.deepEqual(
+      openTransactions.map(({ firstOffset }) => firstOffset),
+      [0, 1],
+    );
+    site.change({ phase: 'sealing' });
+    await site.until({ isSettled: true });
+    assert.equal(site.partition.lastStableOffset, 4);
+  });
+
+  scenario('aborts a copied transaction whose marker an election has lost', async (site, source) => {
+    source.write(['a'], { transactional: true });
+    await site.copy();
+    assert.deepEqual([sealAgain(site.partition), sealAgain(site.partition)], [false, true]);
+    assert.equal(site.partition.lastStableOffset, 2);
+  });
+
+  scenario('keeps to its rate', async (site) => {
+    site.mirror.maxBytesPerSecond = 1000;
+    const beganMs = site.clock.monotonicMs();
+    await site.copy(...Array.from({ length: 4 }, () => 'x'.repeat(930)));
+    assert.ok(site.clock.monotonicMs() - beganMs >= 3000);
+  });
+});

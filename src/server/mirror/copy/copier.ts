@@ -1,0 +1,180 @@
+/** Keeps a `PartitionCopy` for each mirrored partition that this broker leads, and a `SourceLink` for each of their mirrors. */
+import type { Timer } from '../../../common/base/clock.ts';
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
+import type { MirrorDefinition } from '../../config/mirrors.ts';
+import { whyNoMirrors } from '../../metadata/mirrors.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { abandonedTransactions } from '../../replication/restored-batches.ts';
+import type { Problem } from '../../system/problem.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import type { Copier, CreateCopier, CutLog, MirrorContext, PartitionReport } from '../parts.ts';
+import { sealAgain } from './local-log.ts';
+import { type CopyContext, PartitionCopy, type StateChange } from './partition-copy.ts';
+import { type LinkContext, SourceLink } from './source-link.ts';
+
+const MAINTAIN_MS = 200;
+
+export const createCopier: CreateCopier = (context, cutLog) => new LeaderCopier(context, cutLog);
+
+class LeaderCopier implements Copier {
+  readonly #context: LinkContext & CopyContext;
+  readonly #led = new Set<Partition>();
+  readonly #copies = new Map<Partition, PartitionCopy>();
+  /** By the id of the mirror. */
+  readonly #links = new Map<string, SourceLink>();
+  readonly #closing = new Set<Promise<void>>();
+  /** Partitions of formerly mirrored topics that lack abort markers. */
+  readonly #unsealed = new Set<Partition>();
+  /** By the name of the mirror. */
+  readonly #shares = new Map<string, number>();
+  readonly #stateChanges = new Semaphore(1);
+  #timer: Timer | undefined;
+  /** The cluster has a broker that would accept writes. The coordinator reports that. */
+  #isBlocked: boolean;
+  #isClosed = false;
+
+  constructor(context: MirrorContext, cutLog: CutLog) {
+    this.#context = {
+      ...context,
+      cutLog,
+      changeState: (partition, change) => this.#stateChanges.run(() => this.#changeState(partition, change)),
+      loopCount: () => [...this.#links.values()].reduce((sum, link) => sum + link.loopCount, 0),
+      rateShares: (mirror) => getOrCreate(this.#shares, mirror.name, () => this.#countLeaders(mirror)),
+    };
+    this.#isBlocked = whyNoMirrors(context.image()) !== undefined;
+  }
+
+  onPartitionChanged(partition: Partition): void {
+    if (this.#isClosed) return;
+    if (!partition.isLeader) {
+      this.onPartitionRemoved(partition);
+      return;
+    }
+    this.#led.add(partition);
+    this.#reconcile(partition);
+    if (abandonedTransactions(partition).length === 0) return;
+    this.#unsealed.add(partition);
+    this.#schedule(0);
+  }
+
+  onPartitionRemoved(partition: Partition): void {
+    this.#led.delete(partition);
+    this.#unsealed.delete(partition);
+    this.#drop(partition);
+  }
+
+  onMetadataUpdate(): void {
+    this.#isBlocked = whyNoMirrors(this.#context.image()) !== undefined;
+    this.#shares.clear();
+    for (const partition of this.#led) this.#reconcile(partition);
+  }
+
+  *reports(mirror: string): Iterable<PartitionReport> {
+    for (const copy of this.#copies.values()) {
+      if (copy.state.mirror === mirror && copy.partition.isLeader)
+        yield copy.report(this.#links.get(copy.state.mirrorId)?.isThrottled ?? false);
+    }
+  }
+
+  setRateShares(mirror: string, shares: number): void {
+    this.#shares.set(mirror, Math.max(1, shares));
+  }
+
+  *problems(): Iterable<Problem> {
+    for (const copy of this.#copies.values()) yield* copy.problems();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    for (const partition of this.#led) this.onPartitionRemoved(partition);
+    await Promise.all(this.#closing);
+  }
+
+  #mirrorOf(partition: Partition) {
+    const { store } = this.#context;
+    const topic = store.topic(partition.topic);
+    if (topic?.state === undefined || topic.id !== partition.topicId || !partition.isLeader) return undefined;
+    const mirror = store.definition(topic.state.mirror);
+    return mirror?.id === topic.state.mirrorId ? { topic, state: topic.state, mirror } : undefined;
+  }
+
+  #reconcile(partition: Partition): void {
+    const found = this.#mirrorOf(partition);
+    const known = this.#copies.get(partition);
+    // In an epoch that this broker has missed, another one may have led.
+    if (known && (known.state.mirrorId !== found?.mirror.id || partition.state.leaderEpoch > known.leaderEpoch + 1))
+      this.#drop(partition);
+    if (found === undefined) return;
+    const { state, mirror } = found;
+    this.#unsealed.delete(partition);
+    const copy = getOrCreate(this.#copies, partition, () => new PartitionCopy(partition, state, this.#context));
+    copy.update(state, mirror.isPaused || this.#isBlocked);
+    this.#linkOf(mirror).add(copy);
+    this.#schedule(0);
+  }
+
+  #linkOf(mirror: MirrorDefinition): SourceLink {
+    const known = this.#links.get(mirror.id);
+    if (known?.adopt(mirror) === true) return known;
+    if (known !== undefined) this.#closeLink(known);
+    const link = new SourceLink(mirror, this.#context);
+    this.#links.set(mirror.id, link);
+    for (const copy of this.#copies.values()) if (copy.state.mirrorId === mirror.id) link.add(copy);
+    return link;
+  }
+
+  #drop(partition: Partition): void {
+    const copy = this.#copies.get(partition);
+    if (copy === undefined) return;
+    this.#copies.delete(partition);
+    copy.close();
+    const link = this.#links.get(copy.state.mirrorId);
+    link?.remove(copy);
+    if (link?.isEmpty === true) this.#closeLink(link);
+  }
+
+  #closeLink(link: SourceLink): void {
+    this.#links.delete(link.mirror.id);
+    const closing: Promise<void> = link.close().finally(() => this.#closing.delete(closing));
+    this.#closing.add(closing);
+  }
+
+  #schedule(delayMs: number): void {
+    this.#timer ??= this.#context.clock.after(delayMs, () => void this.#maintain(), { keepsProcessAlive: false });
+  }
+
+  async #maintain(): Promise<void> {
+    const budget = TurnBudget.of(this.#context.clock);
+    for (const link of this.#links.values()) link.maintain();
+    await budget.map('maintaining mirrored partitions', this.#copies.keys(), (partition) => {
+      if (partition.isLeader) this.#copies.get(partition)?.maintain();
+      else this.#drop(partition);
+    });
+    await budget.map('ending mirrored transactions', this.#unsealed, (partition) => {
+      if (!partition.isLeader || sealAgain(partition)) this.#unsealed.delete(partition);
+    });
+    this.#timer = undefined;
+    if (this.#copies.size + this.#unsealed.size > 0) this.#schedule(MAINTAIN_MS);
+  }
+
+  async #changeState(partition: Partition, change: StateChange): Promise<void> {
+    const found = this.#copies.has(partition) ? this.#mirrorOf(partition) : undefined;
+    if (found === undefined)
+      throw new SluiceError('NOT_LEADER_OR_FOLLOWER', 'this broker no longer copies the partition');
+    const state = change(found.state);
+    if (JSON.stringify(state) !== JSON.stringify(found.state))
+      await this.#context.store.changeTopics(found.mirror, [{ topic: found.topic, state }]);
+    if (this.#led.has(partition)) this.#reconcile(partition);
+  }
+
+  #countLeaders(mirror: MirrorDefinition): number {
+    const { store, image } = this.#context;
+    const partitions = store
+      .topicsOf(mirror)
+      .flatMap(({ name }) => [...(image().topics.byName.get(name)?.partitions.values() ?? [])]);
+    return Math.max(1, new Set(partitions.map(({ leader }) => leader).filter((leader) => leader >= 0)).size);
+  }
+}

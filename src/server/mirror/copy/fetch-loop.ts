@@ -1,0 +1,173 @@
+/** Copies the partitions that one broker of the source leads, with one connection, fetch session and buffer. */
+import type { BrokerConnection } from '../../../client/broker-connection.ts';
+import { FetchResponseIndex, maxFetchVersion } from '../../../client/consumer/fetch-request.ts';
+import { FetchSession } from '../../../client/consumer/fetch-session.ts';
+import { brokerError } from '../../../client/errors.ts';
+import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
+import { backoffMs, Sleeper } from '../../../common/base/scheduling/waiting.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import { fetch } from '../../../common/protocol/apis/fetch.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { ResponseMemory } from '../../replication/fetcher/response-memory.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import type { MirrorContext } from '../parts.ts';
+import { LeaderLog } from './leader-log.ts';
+import type { PartitionCopy } from './partition-copy.ts';
+
+const WAIT_MS = 500;
+/** While a partition is left out for a moment. */
+const SHORT_WAIT = { firstMs: 2, maxMs: 100 };
+/** The batch that this limit cuts is sent twice, so it is several times the size of a large batch. */
+const MAX_PARTITION_BYTES = 4 * 2 ** 20;
+const MAX_CHECKS = 8;
+/** A fetch costs time for each partition, also an idle one. After a small response, records gather for a moment. */
+const GATHERING = { belowBytes: 64 * 1024, minMs: 5, msPerPartition: 0.02, maxMs: 50 };
+
+export interface LoopContext extends Pick<MirrorContext, 'clock'> {
+  /** Rejects if the broker belongs to another cluster. */
+  connect(broker: BrokerId, name: string): Promise<BrokerConnection>;
+  maxResponseBytes(): number;
+  /** Resolves when the rate allows the next fetch. */
+  throttle(bytes: number): Promise<void> | undefined;
+}
+
+export class FetchLoop {
+  /** In the order of a request without a session: those that got records last are at the end. */
+  readonly copies = new Set<PartitionCopy>();
+  readonly #broker: BrokerId;
+  readonly #context: LoopContext;
+  readonly #session = new FetchSession();
+  readonly #memory = new ResponseMemory();
+  readonly #checks = new Semaphore(MAX_CHECKS);
+  readonly #sleeper = new Sleeper();
+  readonly #done: Promise<void>;
+  #connection: BrokerConnection | undefined;
+  #shortWaits = 0;
+  #isClosed = false;
+
+  constructor(broker: BrokerId, context: LoopContext) {
+    this.#broker = broker;
+    this.#context = context;
+    this.#done = this.#run();
+  }
+
+  wake(): void {
+    this.#sleeper.wake();
+  }
+
+  /** The caller closes the connections. */
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.copies.clear();
+    this.wake();
+    return this.#done;
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#isClosed) {
+      try {
+        await this.#step();
+      } catch (error) {
+        this.#session.onFailure();
+        for (const copy of this.copies) if (copy.source !== undefined) copy.fail(error);
+      }
+    }
+  }
+
+  async #step(): Promise<void> {
+    const ready: PartitionCopy[] = [];
+    let isAnyWaiting = false;
+    for (const copy of this.copies) {
+      const step = copy.nextStep();
+      if (step === 'none') continue;
+      if (this.#connection?.usable !== true) return this.#connect();
+      if (step === 'check') void this.#check(copy);
+      if (step === 'fetch') ready.push(copy);
+      else isAnyWaiting = true;
+    }
+    this.#shortWaits = isAnyWaiting ? this.#shortWaits + 1 : 0;
+    const waitMs = isAnyWaiting ? backoffMs(SHORT_WAIT, this.#shortWaits) : WAIT_MS;
+    if (ready.length === 0) return this.#sleep(waitMs);
+    const { clock } = this.#context;
+    const { belowBytes, minMs, msPerPartition, maxMs } = GATHERING;
+    const gatheredAtMs = clock.monotonicMs() + Math.min(maxMs, minMs + msPerPartition * ready.length);
+    const bytes = await this.#fetch(this.#connection!, ready, waitMs);
+    if (bytes > 0) {
+      this.#shortWaits = 0;
+      await this.#context.throttle(bytes);
+    }
+    const restMs = Math.floor(gatheredAtMs - clock.monotonicMs());
+    if (bytes < belowBytes && restMs > 0 && !isAnyWaiting && !this.#isClosed) await this.#sleep(restMs);
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return this.#sleeper.sleep(this.#context.clock, ms, { keepsProcessAlive: false });
+  }
+
+  /** The broker may have started again with other data. */
+  async #connect(): Promise<void> {
+    this.#connection = await this.#context.connect(this.#broker, 'copy');
+    this.#session.onFailure();
+    for (const copy of this.copies) copy.doubt();
+  }
+
+  async #check(copy: PartitionCopy): Promise<void> {
+    const { generation, source } = copy;
+    const { topic, partition } = copy.partition;
+    const target = { topic, topicId: source!.id, partition, leaderEpoch: source!.partitions[partition]!.leaderEpoch };
+    copy.isBusy = true;
+    try {
+      await this.#checks.run(async () => {
+        if (generation !== copy.generation) return;
+        const connection = await this.#context.connect(this.#broker, 'check');
+        if (generation === copy.generation) await copy.check(new LeaderLog(connection, target));
+      });
+    } catch (error) {
+      if (generation === copy.generation) copy.fail(error);
+    }
+    copy.isBusy = false;
+    this.wake();
+  }
+
+  /** Resolves with the size of the records. The connection itself waits if the source throttles it. */
+  async #fetch(connection: BrokerConnection, copies: readonly PartitionCopy[], maxWaitMs: number): Promise<number> {
+    const { clock } = this.#context;
+    const at = clock.wallMs();
+    const targets = copies.map((copy) => {
+      const { topic, partition, log } = copy.partition;
+      const position = { topic, partition, next: log.nextOffset };
+      return { copy, topic: copy.source!, position, generation: copy.generation, offset: position.next, at };
+    });
+    const { sessionId, sessionEpoch, topics, forgottenTopicsData } = this.#session.request(
+      targets,
+      MAX_PARTITION_BYTES,
+    );
+    const maxBytes = this.#context.maxResponseBytes();
+    const body = { sessionId, sessionEpoch, topics, forgottenTopicsData, maxWaitMs, minBytes: 1, maxBytes };
+    const options = { atMostVersion: maxFetchVersion(targets), memory: this.#memory.lease() };
+    const response = await connection.request(fetch, body, options);
+    if (this.#session.onResponse(response) && sessionEpoch !== 0) return 0;
+    if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, 'a fetch from the source');
+    const index = new FetchResponseIndex(response);
+    const budget = TurnBudget.of(clock);
+    let bytes = 0;
+    for (const target of targets) {
+      const { copy } = target;
+      const found = index.get(target);
+      if (found === undefined && response.throttleTimeMs > 0) continue;
+      const size = found?.records?.length ?? 0;
+      if (size > 0) {
+        if (bytes > 0 && budget.isSpent()) await budget.next('copying mirrored records', 'urgent');
+        if (this.copies.delete(copy)) this.copies.add(copy);
+        bytes += size;
+      }
+      try {
+        copy.accept(found, target);
+      } catch (error) {
+        copy.fail(error);
+      }
+    }
+    options.memory.release();
+    return bytes;
+  }
+}

@@ -1,0 +1,61 @@
+/** What a mirror does with the log of a partition that this broker leads. */
+import { brokerError } from '../../../client/errors.ts';
+import { type Offset, partitionName } from '../../../common/base/units.ts';
+import { LOAD_BYTES, loadBatches } from '../../replication/load-batches.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { abandonedTransactions, abortMarkers, movedProducerId } from '../../replication/restored-batches.ts';
+import type { ActiveProducer } from '../../storage/producers/producer-state.ts';
+import { NO_BATCHES } from './leader-log.ts';
+
+/** Whole batches, also uncommitted and tiered ones. */
+export async function readLocal(partition: Partition, offset: Offset, maxBytes = LOAD_BYTES): Promise<Buffer> {
+  const from = Math.max(offset, partition.startOffset);
+  await partition.load(from);
+  const read = partition.readRecords(from, { maxBytes, minOneBatch: true, upTo: partition.log.endOffset }, false);
+  if (!read.ok) throw localError(partition, read);
+  const records = read.copy ?? read.region;
+  return records === undefined ? NO_BATCHES : Buffer.from(loadBatches(records));
+}
+
+/** Changes the runs in place, and keeps no reference to them. Throws if one is refused. */
+export function appendRuns(partition: Partition, copyId: string, runs: Iterable<Buffer>): void {
+  let previousEndOffset = partition.log.nextOffset;
+  for (const run of runs) {
+    const outcome = partition.restore(run, { copyId, previousEndOffset });
+    if (!outcome.ok) throw localError(partition, outcome);
+    // After a failed write the log ends earlier, and the records are fetched again.
+    outcome.durable?.catch(() => undefined);
+    previousEndOffset = outcome.lastOffset + 1;
+  }
+}
+
+/** As far as the log is written. */
+export function openTransactions(partition: Partition): ActiveProducer[] {
+  if (partition.lastStableOffset === partition.log.endOffset && partition.startOffset < partition.log.endOffset)
+    return [];
+  return partition.activeProducers().filter(({ transactionStartOffset }) => transactionStartOffset >= 0);
+}
+
+/** No write may be pending. */
+export function abortOpenTransactions(partition: Partition, copyId: string): void {
+  // `restore` gives the first marker of a moved id to the transaction with the original id, if that is open.
+  const open = openTransactions(partition)
+    .sort((left, right) => left.producerId - right.producerId)
+    .map((producer) => ({ ...producer, producerId: movedProducerId(producer.producerId) }));
+  if (open.length > 0) appendRuns(partition, copyId, [abortMarkers(open, partition.log.nextOffset)]);
+}
+
+/** Returns true if no abandoned transaction is left. */
+export function sealAgain(partition: Partition): boolean {
+  const open = abandonedTransactions(partition);
+  for (const producer of open) {
+    if (!partition.log.hasOpenTransaction(producer.producerId)) continue;
+    const outcome = partition.append(abortMarkers([producer], 0), { origin: 'coordinator', transactionVersion: 0 }, -1);
+    if (outcome.ok) outcome.durable?.catch(() => undefined);
+  }
+  return open.length === 0;
+}
+
+function localError({ topic, partition }: Partition, refusal: { errorCode: number; message: string }): Error {
+  return brokerError(refusal.errorCode, `the copy of ${partitionName(topic, partition)}`, refusal.message);
+}

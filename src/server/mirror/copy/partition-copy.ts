@@ -1,0 +1,443 @@
+/**
+ * A mirrored partition while this broker leads it. The end of its log is the position. Records are appended only after a check
+ * has shown that the source continues the log, and until something puts that in doubt.
+ */
+import type { MirrorState } from '../../../client/admin/mirror-types.ts';
+import type { PartitionResponse } from '../../../client/consumer/fetch-request.ts';
+import { brokerError } from '../../../client/errors.ts';
+import type { TopicInfo } from '../../../client/metadata-cache.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { backoffMs } from '../../../common/base/scheduling/waiting.ts';
+import { type LeaderEpoch, type Offset, partitionName, type Timestamp } from '../../../common/base/units.ts';
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { emptyBatches, runsFrom } from '../../../common/records/batch-runs.ts';
+import { MAX_LISTED, type MirroredTopic, type StopReason } from '../../config/mirrors.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { originalProducerId } from '../../replication/restored-batches.ts';
+import { type Failure, failureOf, type Problem, type ProblemKind } from '../../system/problem.ts';
+import type { CutLog, MirrorContext, PartitionReport } from '../parts.ts';
+import { type Continuation, checkEnd, type SourceLog } from './check-end.ts';
+import { GAPS, LAGGING, STOPPED, STOPS, WAITING } from './findings.ts';
+import { Lag, type SourceSample } from './lag.ts';
+import { NO_BATCHES, usableBatches } from './leader-log.ts';
+import { abortOpenTransactions, appendRuns, openTransactions, readLocal } from './local-log.ts';
+import { PhaseWork } from './phase-work.ts';
+
+const MAX_UNCOMMITTED_BYTES = 8 * 2 ** 20;
+const RETRY = { firstMs: 100, maxMs: 3000 };
+/** Elections and restarts are no findings. */
+const QUIET_WAIT_MS = 10_000;
+/** A shorter time is an ordinary election, whose winner may have applied its retention earlier. */
+const MIN_UNWATCHED_MS = 60_000;
+const MAX_LAG_SECONDS = 300;
+const STOP_REASONS = Object.keys(STOPS) as StopReason[];
+const NEEDS_OPERATOR: ReadonlySet<string> = new Set([
+  'CORRUPT_MESSAGE',
+  'INVALID_RECORD',
+  'INCONSISTENT_CLUSTER_ID',
+  'TOPIC_AUTHORIZATION_FAILED',
+  'UNSUPPORTED_VERSION',
+]);
+
+export type StateChange = (state: MirroredTopic) => MirroredTopic;
+
+export interface CopyContext extends Pick<MirrorContext, 'clock'> {
+  readonly cutLog: CutLog;
+  changeState(partition: Partition, change: StateChange): Promise<void>;
+}
+
+export class PartitionCopy {
+  readonly partition: Partition;
+  readonly lag = new Lag();
+  /** Undefined after a failure, until new metadata confirms the topic and names a leader. */
+  source: TopicInfo | undefined;
+  /** Rises with each doubt. A response to an earlier request is then ignored. */
+  generation = 0;
+  /** A check or a change of the topic's state is running. */
+  isBusy = false;
+  leaderEpoch: LeaderEpoch;
+  readonly #context: CopyContext;
+  readonly #name: string;
+  readonly #work: PhaseWork;
+  #state: MirroredTopic;
+  #isPaused = false;
+  #isChecked = false;
+  #checkedEpoch: LeaderEpoch | undefined;
+  /** The last one that was taken while a check held. */
+  #checkedSample: SourceSample | undefined;
+  #lastBatch: { readonly end: Offset; readonly epoch: LeaderEpoch | undefined } | undefined;
+  /** An end of the log that needs no proof. */
+  #acceptedEnd: Offset = -1;
+  /** Stands in for the time at which the copy was last complete, until that is known. */
+  #assumedCompleteAt: Timestamp | undefined;
+  #wantedStart: Offset = 0;
+  #stop: { readonly reason: StopReason; readonly detail?: string; isStored: boolean } | undefined;
+  #trouble: { failure: Failure; isFailed: boolean; sinceMs: number; count: number; retryAtMs: number } | undefined;
+  #copiedBytes = 0;
+  #committedBytes = 0;
+  readonly #uncommitted: { readonly end: Offset; readonly copiedBytes: number }[] = [];
+
+  constructor(partition: Partition, state: MirroredTopic, context: CopyContext) {
+    this.partition = partition;
+    this.leaderEpoch = partition.state.leaderEpoch;
+    this.#state = state;
+    this.#context = context;
+    this.#name = partitionName(partition.topic, partition.partition);
+    this.#work = new PhaseWork(partition, context.cutLog);
+  }
+
+  get state(): MirroredTopic {
+    return this.#state;
+  }
+
+  /** Call it after the constructor too. */
+  update(state: MirroredTopic, isPaused: boolean): void {
+    const {
+      log,
+      partition,
+      state: { leaderEpoch },
+    } = this.partition;
+    if (leaderEpoch !== this.leaderEpoch || state.phase !== this.#state.phase || (this.#isPaused && !isPaused))
+      this.doubt();
+    // The way back has compared the logs before the cut.
+    if (this.#state.phase === 'cutting') this.#acceptedEnd = log.nextOffset;
+    this.leaderEpoch = leaderEpoch;
+    this.#state = state;
+    this.#isPaused = isPaused;
+    const reason = STOP_REASONS.find((each) => state.stopped?.[each]?.includes(partition));
+    if (reason !== undefined) {
+      this.#stop = { ...this.#stop, reason, isStored: true };
+      this.doubt();
+    } else if (this.#stop?.isStored === true) {
+      if (this.#stop.reason === 'unverified') this.#acceptedEnd = log.nextOffset;
+      this.#stop = undefined;
+    }
+    this.#work.advance(state, isPaused);
+  }
+
+  close(): void {
+    this.doubt();
+    this.source = undefined;
+    this.#work.close();
+  }
+
+  get usesSource(): boolean {
+    return this.#stop === undefined && (this.#state.phase === 'mirroring' || this.#state.phase === 'stopping');
+  }
+
+  get needsMetadata(): boolean {
+    return this.usesSource && this.source === undefined && this.#isRetryDue;
+  }
+
+  get #isRetryDue(): boolean {
+    return this.#trouble === undefined || this.#context.clock.monotonicMs() >= this.#trouble.retryAtMs;
+  }
+
+  get #mayAppend(): boolean {
+    const { isLeader, state } = this.partition;
+    return this.#state.phase === 'mirroring' && !this.#isPaused && isLeader && state.leaderEpoch === this.leaderEpoch;
+  }
+
+  /** `wait` is expected to end soon. */
+  nextStep(): 'none' | 'wait' | 'check' | 'fetch' {
+    if (!this.usesSource || this.source === undefined || this.#isPaused) return 'none';
+    if (this.isBusy || !this.#isRetryDue) return 'wait';
+    if (!this.#isChecked) return 'check';
+    if (!this.#mayAppend) return 'none';
+    this.#noteCommitted();
+    const { pressure, log } = this.partition;
+    const hasRoom = this.#copiedBytes - this.#committedBytes < MAX_UNCOMMITTED_BYTES;
+    return hasRoom && pressure.hasRoom && !log.isBacklogFull ? 'fetch' : 'wait';
+  }
+
+  assign(source: TopicInfo): void {
+    const before = this.source?.partitions[this.partition.partition];
+    const { leader, leaderEpoch } = source.partitions[this.partition.partition]!;
+    if (before?.leader !== leader || before.leaderEpoch !== leaderEpoch) this.doubt();
+    this.source = source;
+    if (this.#isPaused) this.#trouble = undefined;
+  }
+
+  doubt(): void {
+    this.generation++;
+    this.#isChecked = false;
+    this.lag.commit(this.partition.highWatermark);
+    this.lag.forgetPending();
+  }
+
+  fail(error: unknown, isFailed = error instanceof SluiceError && NEEDS_OPERATOR.has(error.code)): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    const { sinceMs = nowMs, count = 0 } = this.#trouble ?? {};
+    const retryAtMs = nowMs + backoffMs(RETRY, count + 1);
+    this.#trouble = { failure: failureOf(error), isFailed, sinceMs, count: count + 1, retryAtMs };
+    this.source = undefined;
+    this.doubt();
+  }
+
+  /** Whether the partition has had failures for longer than an election takes. */
+  get hasWaitedLong(): boolean {
+    return this.#trouble !== undefined && this.#context.clock.monotonicMs() - this.#trouble.sinceMs >= QUIET_WAIT_MS;
+  }
+
+  /** The caller sets `isBusy`, and passes a rejection to `fail`. */
+  async check(source: SourceLog): Promise<void> {
+    const { partition, generation } = this;
+    await partition.log.pendingWrite();
+    const at = this.#context.clock.wallMs();
+    const { startOffset, nextOffset: end, config } = partition.log;
+    const last = startOffset < end ? await readLocal(partition, end - 1, 1) : NO_BATCHES;
+    const isEmpty =
+      startOffset >= end || (last.length === batch.BATCH_HEADER_BYTES && batch.baseOffset(last, 0) <= startOffset);
+    if (last.length > 0) this.#noteTimestamp(last, 0);
+    const seen = this.#checkedSample;
+    const found = await checkEnd(source, {
+      start: isEmpty ? end : startOffset,
+      end,
+      read: (offset, maxBytes) => readLocal(partition, offset, maxBytes),
+      checkedEpoch: this.#checkedEpoch,
+      batchEpoch: this.#lastBatch?.end === end ? this.#lastBatch.epoch : undefined,
+      expiredBefore: config.deletePolicy && config.retentionMs >= 0 ? at - config.retentionMs : -Infinity,
+      wasUnwatched: !isEmpty && seen !== undefined && seen.start < end && at - seen.at >= MIN_UNWATCHED_MS,
+      isAccepted: this.#acceptedEnd === end,
+    });
+    const isCurrent = (): boolean => generation === this.generation && partition.log.nextOffset === end;
+    if (!isCurrent()) return;
+    if (found.verdict !== 'continues') return this.#halt(found.verdict, found.detail);
+    this.#assumedCompleteAt ??= Math.max(Math.min(this.lag.lastTimestamp ?? at, at), this.#state.createdAt ?? 0);
+    this.#lastBatch = { end, epoch: found.batchEpoch };
+    if (found.start > end && !(await this.#skipDeleted(found, isCurrent))) return;
+    this.#checkedEpoch = source.leaderEpoch;
+    this.#isChecked = true;
+    // Otherwise only the next fetch shows that the trouble is over.
+    if (!this.#mayAppend) this.#trouble = undefined;
+    this.#noteSource({ at, start: found.start, stable: -1, end: found.end });
+  }
+
+  /** Brings the log to the source's start, which can lie inside a batch. Returns false if the check no longer holds. */
+  async #skipDeleted({ start, following }: Continuation, isCurrent: () => boolean): Promise<boolean> {
+    if (!this.#mayAppend) return true;
+    const { partition } = this;
+    const from = partition.log.nextOffset;
+    const to = following.length > 0 ? Math.min(start, batch.baseOffset(following, 0)) : start;
+    const isFirst = from === 0 && this.#checkedEpoch === undefined;
+    if (to > from && !isFirst) {
+      const detail = `the source has deleted the offsets ${from} to ${to - 1}`;
+      if (this.#state.sourceTopicId === ZERO_UUID && this.#acceptedEnd !== from)
+        this.#halt('unverified', `${detail}, or has created the topic again`);
+      else if (openTransactions(partition).length > to - from) this.#halt('markers-lost', detail);
+      else await this.#context.changeState(partition, withGap({ partition: partition.partition, from, to }));
+      if (!isCurrent() || !this.#mayAppend) return false;
+      // A later commit of the same producer must not stand in for a marker in the gap.
+      abortOpenTransactions(partition, this.#state.mirrorId);
+    }
+    if (from === 0) this.#wantedStart = start;
+    appendRuns(partition, this.#state.mirrorId, emptyBatches(partition.log.nextOffset, to));
+    if (to < start && partition.log.nextOffset === to) this.#append(following);
+    return true;
+  }
+
+  /** `response` is undefined if the fetch session says that nothing has changed. Throws if the partition has an error. */
+  accept(response: PartitionResponse | undefined, sent: { generation: number; offset: Offset; at: Timestamp }): void {
+    if (sent.generation !== this.generation) return;
+    const { at } = sent;
+    if (response === undefined) {
+      const { latest } = this.lag;
+      this.#trouble = undefined;
+      if (latest !== undefined) this.#noteSource({ at, start: latest.start, stable: latest.stable, end: latest.end });
+      return;
+    }
+    if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, `${this.#name} at the source`);
+    this.#noteSource({
+      at,
+      start: response.logStartOffset,
+      stable: response.lastStableOffset,
+      end: response.highWatermark,
+    });
+    if (!this.#mayAppend || this.partition.log.nextOffset !== sent.offset) return;
+    const batches = usableBatches(response.records, this.#name);
+    if (batches.length > 0) {
+      if (this.#mayHaveMissedTombstones(batches, at)) this.#store((state) => ({ ...state, mayLackTombstones: true }));
+      else this.#append(batches);
+    }
+    this.#trouble = undefined;
+  }
+
+  #noteSource(sample: SourceSample): void {
+    if (this.#isChecked) this.#checkedSample = sample;
+    if (this.#isChecked) this.lag.add(sample);
+    else this.lag.latest = sample;
+  }
+
+  #append(batches: Buffer): void {
+    const { log } = this.partition;
+    let lastAt = 0;
+    for (let at = 0; at < batches.length; at += batch.batchBytes(batches, at)) {
+      lastAt = at;
+      // The log would round the id, and consumers would then get aborted records.
+      if (batch.isTransactional(batch.attributes(batches, at)) && !Number.isSafeInteger(batch.producerId(batches, at)))
+        throw brokerError(ErrorCode.INVALID_RECORD, this.#name, 'a transaction has a producer id of 2^53 or more');
+    }
+    // The append replaces it by the local epoch.
+    const epoch = batch.leaderEpoch(batches, lastAt);
+    // Followers learn where an epoch begins from its first batch, and the one after a cut must begin at the cut.
+    if (this.#state.savedEpochs !== undefined && log.startOffset === log.nextOffset)
+      appendRuns(this.partition, this.#state.mirrorId, emptyBatches(log.nextOffset, batch.baseOffset(batches, 0)));
+    appendRuns(this.partition, this.#state.mirrorId, runsFrom(batches, log.nextOffset, log.config.compactPolicy));
+    this.#lastBatch = { end: batch.lastOffset(batches, lastAt) + 1, epoch };
+    this.#noteTimestamp(batches, lastAt);
+    this.#copiedBytes += batches.length;
+    this.#uncommitted.push({ end: log.nextOffset, copiedBytes: this.#copiedBytes });
+  }
+
+  #noteTimestamp(batches: Buffer, at: number): void {
+    const timestamp = batch.maxTimestamp(batches, at);
+    if (timestamp >= 0) this.lag.lastTimestamp = timestamp;
+  }
+
+  #mayHaveMissedTombstones(batches: Buffer, now: Timestamp): boolean {
+    const { config, nextOffset, startOffset } = this.partition.log;
+    if (!config.compactPolicy || this.#state.mayLackTombstones === true || startOffset === nextOffset) return false;
+    if (now - (this.lag.complete?.at ?? this.#assumedCompleteAt ?? now) <= config.deleteRetentionMs) return false;
+    for (let at = 0, end = nextOffset; at < batches.length; at += batch.batchBytes(batches, at)) {
+      if (batch.showsCompaction(batches, at, end)) return true;
+      end = batch.lastOffset(batches, at) + 1;
+    }
+    return false;
+  }
+
+  #noteCommitted(): void {
+    const { log, highWatermark } = this.partition;
+    // The ends of dropped writes are not reached.
+    const committed = highWatermark === log.nextOffset ? Infinity : highWatermark;
+    while (this.#uncommitted.length > 0 && this.#uncommitted[0]!.end <= committed)
+      this.#committedBytes = this.#uncommitted.shift()!.copiedBytes;
+    this.lag.commit(highWatermark);
+    if (this.#wantedStart > log.startOffset && this.#wantedStart <= highWatermark)
+      log.advanceStartOffset(this.#wantedStart);
+  }
+
+  /** Call it periodically. It also repeats what has failed. */
+  maintain(): void {
+    const { partition } = this;
+    this.#noteCommitted();
+    this.#work.advance(this.#state, this.#isPaused);
+    if (this.#stop?.isStored === false && !this.isBusy && this.#isRetryDue)
+      this.#store(withStop(this.#stop.reason, partition.partition));
+    if (!this.#isChecked || !this.usesSource || this.lag.complete === undefined) return;
+    const { start, stable } = this.lag.complete;
+    // A mirrored queue has no ledger, but the source deletes only what its ledger no longer needs.
+    if (partition.log.config.queue !== undefined && start >= 0) partition.log.retainFrom('jobs', start);
+    // A last stable offset is never below the start, even if an open transaction is.
+    if (stable <= start || partition.lastStableOffset >= stable) return;
+    const lost = openTransactions(partition).find(({ transactionStartOffset }) => transactionStartOffset < stable);
+    if (lost !== undefined) this.#halt('markers-lost', `it begins at offset ${lost.transactionStartOffset}`);
+  }
+
+  #halt(reason: StopReason, detail: string): void {
+    this.#stop = { reason, detail, isStored: false };
+    this.#trouble = undefined;
+    this.doubt();
+  }
+
+  #store(change: StateChange): void {
+    this.isBusy = true;
+    void this.#context
+      .changeState(this.partition, change)
+      .catch((error: unknown) => this.fail(error))
+      .finally(() => {
+        this.isBusy = false;
+      });
+  }
+
+  #status(): { state: MirrorState; failure?: Failure | undefined } {
+    const { phase } = this.#state;
+    if (phase === 'saving' || phase === 'cutting') return { state: 'aligning', failure: this.#work.failure };
+    if (phase === 'sealing') return { state: 'switching', failure: this.#work.failure };
+    if (this.#stop !== undefined) {
+      const { reason, detail, isStored } = this.#stop;
+      const { message, remedy } = STOPS[reason];
+      const failure = { message: detail === undefined ? message : `${message} (${detail})`, remedy };
+      // `resume` can end a stop only after it is stored.
+      return { state: isStored ? 'failed' : 'waiting', failure };
+    }
+    const failure = this.#trouble?.failure ?? this.#work.failure;
+    if (this.#trouble?.isFailed === true) return { state: 'failed', failure };
+    if (phase === 'stopping') return { state: 'switching', failure };
+    if (this.#isPaused) return { state: 'paused' };
+    if (failure !== undefined) return { state: 'waiting', failure };
+    return { state: this.#isChecked ? 'mirroring' : 'aligning' };
+  }
+
+  report(isThrottled: boolean): PartitionReport {
+    this.maintain();
+    const { topic, topicId, partition, highWatermark } = this.partition;
+    const { state, failure } = this.#status();
+    const lag = state === 'failed' ? undefined : this.lag.measure(highWatermark, this.#context.clock.wallMs());
+    return {
+      topic,
+      topicId,
+      partition,
+      state,
+      reason: failure?.message ?? null,
+      lagRecords: lag?.lagRecords ?? null,
+      lagSeconds: lag?.lagSeconds ?? null,
+      completeAt: this.lag.complete?.at ?? null,
+      endOffset: highWatermark,
+      sourceEndOffset: this.lag.latest?.end ?? null,
+      leaderEpoch: this.leaderEpoch,
+      phase: this.#state.phase,
+      switchId: this.#state.switchId ?? null,
+      isSettled: this.#work.isSettled(this.#state),
+      isChecked: this.#isChecked,
+      openTransactions: openTransactions(this.partition).map(({ producerId, transactionStartOffset }) => ({
+        producerId: originalProducerId(producerId),
+        firstOffset: transactionStartOffset,
+      })),
+      copiedBytes: this.#copiedBytes,
+      isThrottled,
+    };
+  }
+
+  *problems(): Generator<Problem> {
+    const { topic, partition, highWatermark, startOffset } = this.partition;
+    const { mirror, gaps, mayLackTombstones } = this.#state;
+    const problem = (kind: ProblemKind, { message, remedy }: Failure, subject = this.#name): Problem => ({
+      kind,
+      subject,
+      failure: { message: `mirror ${mirror}: ${message}`, remedy },
+      fields: { mirror, topic, partition },
+    });
+    const { state, failure } = this.#status();
+    const { lagSeconds } = this.lag.measure(highWatermark, this.#context.clock.wallMs());
+    if (failure !== undefined) {
+      if (state === 'failed' || failure === this.#work.failure) yield problem(STOPPED, failure);
+      else if (this.hasWaitedLong) yield problem(WAITING, failure);
+    } else if ((lagSeconds ?? 0) > MAX_LAG_SECONDS) {
+      const remedy = this.#isPaused ? `Run sluice mirrors resume ${mirror}.` : undefined;
+      yield problem(LAGGING, { message: `the copy is more than ${MAX_LAG_SECONDS} seconds behind`, remedy });
+    }
+    const gap = gaps?.findLast((each) => each.partition === partition && each.to >= startOffset);
+    if (gap !== undefined)
+      yield problem(GAPS, {
+        message: `the offsets ${gap.from} to ${gap.to - 1} are missing, and a truncation of the source before them cannot be ruled out`,
+      });
+    if (mayLackTombstones === true && partition === 0)
+      yield problem(GAPS, { message: 'tombstones and transaction markers may be missing' }, topic);
+  }
+}
+
+function withGap(gap: NonNullable<MirroredTopic['gaps']>[number]): StateChange {
+  return (state) => {
+    const others = (state.gaps ?? []).filter(({ partition, from }) => partition !== gap.partition || from !== gap.from);
+    return { ...state, gaps: [...others, gap].slice(-MAX_LISTED) };
+  };
+}
+
+function withStop(reason: StopReason, partition: number): StateChange {
+  return (state) => ({
+    ...state,
+    stopped: { ...state.stopped, [reason]: [...new Set(state.stopped?.[reason]).add(partition)] },
+  });
+}

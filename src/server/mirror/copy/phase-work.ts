@@ -1,0 +1,64 @@
+import type { MirroredTopic } from '../../config/mirrors.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { type Failure, failureOf } from '../../system/problem.ts';
+import type { CutLog } from '../parts.ts';
+import { abortOpenTransactions, openTransactions } from './local-log.ts';
+
+/** What a leader does once in each phase in which nothing is copied. A new leader epoch repeats it. */
+export class PhaseWork {
+  failure: Failure | undefined;
+  readonly #partition: Partition;
+  readonly #cutLog: CutLog;
+  #running: { readonly key: string; readonly stop: AbortController } | undefined;
+  #doneKey: string | undefined;
+  #isClosed = false;
+
+  constructor(partition: Partition, cutLog: CutLog) {
+    this.#partition = partition;
+    this.#cutLog = cutLog;
+  }
+
+  isSettled(state: MirroredTopic): boolean {
+    return this.#doneKey === this.#keyOf(state) && this.#partition.isSettled;
+  }
+
+  /** Begins the work, unless it is done or running. A paused mirror cuts nothing: its metadata may be older than the log. */
+  advance(state: MirroredTopic, isPaused: boolean): void {
+    const hasNoWork = state.phase === 'mirroring' || (state.phase === 'cutting' && isPaused);
+    const key = hasNoWork || this.#isClosed ? undefined : this.#keyOf(state);
+    if (this.#running?.key !== key) this.#running?.stop.abort();
+    if (key !== this.#doneKey) this.#doneKey = undefined;
+    if (key === undefined) this.failure = undefined;
+    else if (this.#running === undefined && this.#doneKey === undefined) void this.#run(state, key);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#running?.stop.abort();
+  }
+
+  #keyOf({ phase, switchId, cutAt }: MirroredTopic): string {
+    return `${phase}/${switchId}/${cutAt?.[this.#partition.partition]}/${this.#partition.state.leaderEpoch}`;
+  }
+
+  async #run({ phase, cutAt, lowestCuts, mirrorId }: MirroredTopic, key: string): Promise<void> {
+    const partition = this.#partition;
+    this.#running = { key, stop: new AbortController() };
+    const { signal } = this.#running.stop;
+    try {
+      await partition.log.pendingWrite();
+      if (signal.aborted) return;
+      const cut = cutAt?.[partition.partition];
+      if (phase === 'cutting' && cut !== undefined)
+        await this.#cutLog(partition, cut, signal, lowestCuts?.[partition.partition]);
+      if (phase === 'sealing') abortOpenTransactions(partition, mirrorId);
+      await partition.log.flush();
+      this.failure = undefined;
+      if (!signal.aborted && (phase !== 'sealing' || openTransactions(partition).length === 0)) this.#doneKey = key;
+    } catch (error) {
+      if (!signal.aborted) this.failure = failureOf(error);
+    } finally {
+      this.#running = undefined;
+    }
+  }
+}

@@ -1,0 +1,232 @@
+/** This broker's connections to the source of one mirror. It confirms what the source is, and gives each partition to a loop. */
+import { isDeepStrictEqual } from 'node:util';
+import type { MirrorLogin } from '../../../client/admin/mirror-types.ts';
+import type { BrokerConnection } from '../../../client/broker-connection.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { brokerError } from '../../../client/errors.ts';
+import { listOffsetsAt } from '../../../client/list-offsets.ts';
+import { type TopicInfo, topicInfo } from '../../../client/metadata-cache.ts';
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
+import { metadata } from '../../../common/protocol/apis/metadata.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import type { MirrorDefinition } from '../../config/mirrors.ts';
+import { ByteRate } from '../../system/scheduling/byte-rate.ts';
+import type { MirrorContext } from '../parts.ts';
+import { FetchLoop, type LoopContext } from './fetch-loop.ts';
+import type { PartitionCopy } from './partition-copy.ts';
+
+const REFRESH_MS = 4000;
+const MAX_RESPONSE_BYTES = 8 * 2 ** 20;
+/** Of the responses to all loops of a broker. */
+const MAX_BYTES_IN_FLIGHT = 64 * 2 ** 20;
+const THROTTLED_FOR_MS = 1000;
+
+export interface LinkContext extends MirrorContext {
+  /** Of all mirrors. */
+  loopCount(): number;
+  /** How many brokers share the mirror's rate. */
+  rateShares(mirror: MirrorDefinition): number;
+}
+
+export class SourceLink implements LoopContext {
+  readonly clock: MirrorContext['clock'];
+  mirror: MirrorDefinition;
+  readonly #login: MirrorLogin;
+  readonly #context: LinkContext;
+  readonly #copies = new Map<PartitionCopy, FetchLoop | undefined>();
+  readonly #loops = new Map<BrokerId, FetchLoop>();
+  readonly #confirmed = new WeakSet<BrokerConnection>();
+  readonly #stop = new AbortController();
+  readonly #rate: ByteRate;
+  #cluster: Cluster | undefined;
+  #isRefreshing = false;
+  #isMeasuring = false;
+  #refreshedMs = -Infinity;
+  #throttledLoops = 0;
+  #throttledMs = -Infinity;
+
+  constructor(mirror: MirrorDefinition, context: LinkContext) {
+    this.clock = context.clock;
+    this.mirror = mirror;
+    this.#login = context.store.login(mirror.name);
+    this.#context = context;
+    this.#rate = new ByteRate(context.clock, () => this.#bytesPerSecond);
+  }
+
+  /** Returns false if the revision has another address, login or rate. A new link must check each partition again. */
+  adopt(mirror: MirrorDefinition): boolean {
+    const { revision, from, maxBytesPerSecond } = this.mirror;
+    if (mirror.revision === revision) return true;
+    if (mirror.from !== from || mirror.maxBytesPerSecond !== maxBytesPerSecond) return false;
+    if (!isDeepStrictEqual(this.#context.store.login(mirror.name), this.#login)) return false;
+    this.mirror = mirror;
+    this.#refreshedMs = -Infinity;
+    return true;
+  }
+
+  get isEmpty(): boolean {
+    return this.#copies.size === 0;
+  }
+
+  get loopCount(): number {
+    return this.#loops.size;
+  }
+
+  get isThrottled(): boolean {
+    return this.#throttledLoops > 0 || this.clock.monotonicMs() - this.#throttledMs < THROTTLED_FOR_MS;
+  }
+
+  add(copy: PartitionCopy): void {
+    if (this.#copies.has(copy)) this.#copies.get(copy)?.wake();
+    else this.#copies.set(copy, undefined);
+  }
+
+  remove(copy: PartitionCopy): void {
+    this.#copies.get(copy)?.copies.delete(copy);
+    this.#copies.delete(copy);
+    copy.source = undefined;
+    copy.doubt();
+  }
+
+  async close(): Promise<void> {
+    this.#stop.abort();
+    for (const copy of this.#copies.keys()) this.remove(copy);
+    await Promise.allSettled([...[...this.#loops.values()].map((loop) => loop.close()), this.#cluster?.close(0)]);
+  }
+
+  /** Call it periodically. */
+  maintain(): void {
+    if (this.#isRefreshing) return;
+    const isDue = this.clock.monotonicMs() - this.#refreshedMs >= REFRESH_MS;
+    if (isDue) this.#refreshedMs = this.clock.monotonicMs();
+    const copies = [...this.#copies.keys()].filter((copy) => (isDue ? copy.usesSource : copy.needsMetadata));
+    if (copies.length > 0) void this.#refresh(copies);
+  }
+
+  get #source(): Cluster {
+    this.#stop.signal.throwIfAborted();
+    this.#cluster ??= this.#context.openSource(this.mirror.from, this.#login);
+    return this.#cluster;
+  }
+
+  async #refresh(copies: readonly PartitionCopy[]): Promise<void> {
+    this.#isRefreshing = true;
+    try {
+      const response = await this.#source.fetchMetadata([...new Set(copies.map(({ partition }) => partition.topic))]);
+      this.#requireCluster(response.clusterId);
+      const topics = new Map(
+        response.topics.map((each) => [
+          each.name,
+          each.errorCode === ErrorCode.NONE ? topicInfo(each, each.name ?? '') : each.errorCode,
+        ]),
+      );
+      for (const copy of copies) if (this.#copies.has(copy)) this.#assign(copy, topics.get(copy.partition.topic));
+      if (!this.#isMeasuring) void this.#measureQuiet();
+    } catch (error) {
+      // The loops of the others notice by themselves if their brokers are away.
+      for (const copy of copies) if (this.#copies.has(copy) && copy.source === undefined) copy.fail(error);
+    }
+    this.#isRefreshing = false;
+  }
+
+  #assign(copy: PartitionCopy, topic: TopicInfo | number = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION): void {
+    const { sourceTopicId } = copy.state;
+    const leader = typeof topic === 'number' ? undefined : topic.partitions[copy.partition.partition]?.leader;
+    if (typeof topic === 'number' && topic !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+      copy.fail(brokerError(topic, 'the source'));
+    } else if (typeof topic !== 'number' && sourceTopicId !== ZERO_UUID && topic.id !== sourceTopicId) {
+      copy.fail(
+        new SluiceError('INCONSISTENT_TOPIC_ID', 'the source has deleted the topic and created it again'),
+        true,
+      );
+    } else if (typeof topic === 'number' || leader === undefined) {
+      // A broker that has just started may not know the topic yet.
+      const message = typeof topic === 'number' ? 'the source has deleted the topic' : 'the source lacks the partition';
+      copy.fail(new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', message), copy.hasWaitedLong);
+    } else if (leader < 0) {
+      copy.fail(brokerError(ErrorCode.LEADER_NOT_AVAILABLE, 'the source'));
+    } else {
+      const loop = getOrCreate(this.#loops, leader, () => new FetchLoop(leader, this));
+      if (!loop.copies.has(copy)) this.#copies.get(copy)?.copies.delete(copy);
+      this.#copies.set(copy, loop);
+      copy.assign(topic);
+      loop.copies.add(copy);
+      loop.wake();
+    }
+  }
+
+  /** Keeps the lag known while partitions are not fetched, as in a pause. */
+  async #measureQuiet(): Promise<void> {
+    const at = this.clock.wallMs();
+    const quiet = [...this.#copies.keys()].filter(
+      ({ usesSource, source, lag: { latest } }) =>
+        usesSource && source !== undefined && (this.mirror.isPaused || at - (latest?.at ?? at) >= REFRESH_MS / 2),
+    );
+    if (quiet.length === 0) return;
+    this.#isMeasuring = true;
+    try {
+      const ends = await listOffsetsAt(
+        this.#source,
+        quiet.map(({ partition }) => partition),
+        'latest',
+        { timeoutMs: REFRESH_MS },
+      );
+      this.#requireCluster(this.#source.clusterId);
+      for (const [index, { lag }] of quiet.entries()) {
+        if (at >= (lag.latest?.at ?? at)) lag.latest = { at, start: -1, stable: -1, end: ends[index]!.offset };
+      }
+    } catch {
+      // The lag becomes unknown.
+    }
+    this.#isMeasuring = false;
+  }
+
+  async connect(broker: BrokerId, name: string): Promise<BrokerConnection> {
+    const connection = await this.#source.connection(broker, name);
+    if (!this.#confirmed.has(connection)) {
+      this.#requireCluster(
+        (await connection.request(metadata, { topics: [], allowAutoTopicCreation: false })).clusterId,
+      );
+      this.#confirmed.add(connection);
+    }
+    return connection;
+  }
+
+  #requireCluster(clusterId: string | null): void {
+    const { from, name, sourceClusterId } = this.mirror;
+    if ((clusterId ?? '') === sourceClusterId) return;
+    throw new SluiceError(
+      'INCONSISTENT_CLUSTER_ID',
+      `${from} is another cluster: ${clusterId}, not ${sourceClusterId}`,
+      {
+        remedy: `Correct the address with sluice mirrors alter ${name} --from. If the source is lost, run sluice mirrors failover ${name}.`,
+      },
+    );
+  }
+
+  get #bytesPerSecond(): number {
+    const limit = this.mirror.maxBytesPerSecond;
+    return limit === null ? Infinity : limit / this.#context.rateShares(this.mirror);
+  }
+
+  maxResponseBytes(): number {
+    const share = MAX_BYTES_IN_FLIGHT / this.#context.loopCount();
+    return Math.ceil(Math.min(MAX_RESPONSE_BYTES, share, this.#bytesPerSecond / this.#loops.size));
+  }
+
+  throttle(bytes: number): Promise<void> | undefined {
+    if (this.mirror.maxBytesPerSecond === null) return undefined;
+    // The size is known only afterwards, so the loop waits until these bytes are paid for too.
+    void this.#rate.throttle(bytes, this.#stop.signal);
+    const paid = this.#rate.throttle(0, this.#stop.signal);
+    if (paid === undefined) return undefined;
+    this.#throttledLoops++;
+    return paid.then(() => {
+      this.#throttledLoops--;
+      this.#throttledMs = this.clock.monotonicMs();
+    });
+  }
+}

@@ -1,0 +1,114 @@
+/** Copies the committed offsets of one group. */
+
+import {
+  allGroupOffsets,
+  commitGroupOffsets,
+  deleteGroupOffsets,
+  type ListedGroup,
+} from '../../../client/admin/groups.ts';
+import { allOrThrow } from '../../../client/admin/outcome.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { type Committed, exactOffsetOf, offsetFields } from '../../../common/base/exact-values.ts';
+import type { TopicPartition } from '../../../common/base/units.ts';
+import { type CopyResult, type GroupScope, keyOf, mayHaveMembers } from './group-scope.ts';
+import { hasCode } from './problems.ts';
+import type { WrittenPositions } from './written-positions.ts';
+
+export interface Commit extends TopicPartition, Committed {
+  readonly leaderEpoch: number;
+  readonly metadata: string;
+}
+
+export async function readCommits(
+  { job, topics, isLast }: GroupScope,
+  cluster: Cluster,
+  id: string,
+): Promise<Commit[]> {
+  try {
+    const all = await allGroupOffsets(cluster, id, { signal: job.signal, requireStable: isLast });
+    return all
+      .filter(({ topic, offset }) => offset >= 0 && topics.has(topic))
+      .map((each) => ({ ...each, ...offsetFields(each.offset) }));
+  } catch (error) {
+    if (hasCode(error, 'GROUP_ID_NOT_FOUND')) return [];
+    throw error;
+  }
+}
+
+/** After a failover, new records get the offsets from the local end on, and a group must not skip them. */
+export function capped(commits: readonly Commit[], ends: GroupScope['ends']): Commit[] {
+  return commits.flatMap((each) => {
+    const end = ends.get(keyOf(each));
+    if (end === undefined) return [];
+    // An offset beyond 2^53 is outside of the log in both clusters.
+    return [
+      { ...each, offset: each.exactOffset === undefined ? Math.min(each.offset, end) : each.offset, leaderEpoch: -1 },
+    ];
+  });
+}
+
+export async function copyCommits(
+  scope: GroupScope,
+  id: string,
+  { written, own }: { readonly written: WrittenPositions<Commit>; readonly own: ListedGroup | undefined },
+): Promise<CopyResult> {
+  const { job, ends, isLast } = scope;
+  const { local, signal } = job;
+  const commits = await readCommits(scope, job.source, id);
+  const wanted = capped(commits, ends);
+  if (wanted.length === 0 && own === undefined) return 'copied';
+  // A group that only this cluster has needs no entry in the list of local groups.
+  const ifUsedHere = wanted.length === 0 ? 'copied' : 'local';
+  if (mayHaveMembers(own)) return ifUsedHere;
+  const present = await readCommits(scope, local, id);
+  if (present.some(isOfClient) || written.hasMoved(present, commits, ({ offset }) => offset)) return ifUsedHere;
+  const kept = new Set(commits.map(keyOf));
+  const deleted = copiesAmong(scope, present, written).filter((each) => !kept.has(keyOf(each)));
+  if (deleted.length > 0) allOrThrow(await deleteGroupOffsets(local, id, deleted, { signal }));
+  // The last round commits everything, so that no offset expires right after the promotion.
+  const changed = isLast ? wanted : lacking(wanted, present);
+  await written.replace(wanted, signal, async () => {
+    if (changed.length > 0) allOrThrow(await commitGroupOffsets(local, id, changed, { signal }));
+  });
+  if (isLast) await confirm(scope, id);
+  return 'copied';
+}
+
+/** The mirror commits the leader epoch -1, and brokers store another one for each client. */
+export function isOfClient({ leaderEpoch }: Pick<Commit, 'leaderEpoch'>): boolean {
+  return leaderEpoch !== -1;
+}
+
+/** The local commits that are from the source. A way back begins with others, which the source may never have had. */
+export function copiesAmong(
+  { job, ends }: GroupScope,
+  present: readonly Commit[],
+  written: WrittenPositions<Commit> | undefined,
+): Commit[] {
+  if (present.some(isOfClient)) return [];
+  return present.filter((each) => ends.has(keyOf(each)) && (!job.mirror.reverse || written?.hasCopied(each)));
+}
+
+/** Reads the source again too, because consumers with assigned partitions commit without being members. */
+async function confirm(scope: GroupScope, id: string): Promise<void> {
+  const wanted = capped(await readCommits(scope, scope.job.source, id), scope.ends);
+  const [other] = lacking(wanted, await readCommits(scope, scope.job.local, id));
+  if (other === undefined) return;
+  throw new SluiceError('POLICY_VIOLATION', `its offset of ${keyOf(other)} still changes`, {
+    remedy: 'Stop its consumers, and promote again.',
+  });
+}
+
+function lacking(wanted: readonly Commit[], present: readonly Commit[]): Commit[] {
+  const byKey = new Map(present.map((each) => [keyOf(each), each]));
+  return wanted.filter((each) => {
+    const own = byKey.get(keyOf(each));
+    return (
+      own === undefined ||
+      exactOffsetOf(own) !== exactOffsetOf(each) ||
+      own.metadata !== each.metadata ||
+      isOfClient(own)
+    );
+  });
+}

@@ -1,0 +1,51 @@
+/** A mirror never removes a record because its source has, since it may hold the only copy. It names such records instead. */
+import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import { listOffsetsAt } from '../../../client/list-offsets.ts';
+import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
+import { partitionName } from '../../../common/base/units.ts';
+import { MAX_PARALLEL } from '../../backup/job.ts';
+import { topicConfigsOf } from '../../metadata/image.ts';
+import type { LocalTopic, MirrorJob } from '../parts.ts';
+import type { Problems } from './problems.ts';
+import { isSameTopic, readSourceTopics } from './source-topics.ts';
+
+const TIMEOUT_MS = 5000;
+
+export async function deletedAtSource(job: MirrorJob, topics: readonly LocalTopic[]): Promise<Problems> {
+  const listed = await readSourceTopics(job);
+  const same = topics.filter(({ name, state, origin }) =>
+    isSameTopic(listed.get(name), (state ?? origin)!.sourceTopicId),
+  );
+  const found = await inParallel(same, { limit: MAX_PARALLEL, signal: job.signal }, (topic) =>
+    deletedIn(job, topic, Math.min(topic.partitions, listed.get(topic.name)!.partitions.length)),
+  );
+  return found.flat();
+}
+
+async function deletedIn(job: MirrorJob, { name, state, origin }: LocalTopic, count: number): Promise<MirrorProblem[]> {
+  const settings = { signal: job.signal, timeoutMs: TIMEOUT_MS };
+  const partitions = Array.from({ length: count }, (_, partition) => ({ topic: name, partition }));
+  const trimmed = (await listOffsetsAt(job.source, partitions, 'earliest', settings)).filter(
+    ({ offset }) => offset > 0,
+  );
+  if (trimmed.length === 0) return [];
+  const kept = await listOffsetsAt(job.local, trimmed, firstUnexpired(job, name), settings);
+  const ends = await listOffsetsAt(job.local, trimmed, 'latest', settings);
+  return trimmed.flatMap(({ partition, offset }, at) => {
+    // After a switch, later offsets have the records of this cluster.
+    const before = Math.min(offset, state === undefined ? (origin!.ends[partition] ?? 0) : ends[at]!.offset);
+    if (kept[at]!.offset < 0 || kept[at]!.offset >= before) return [];
+    return {
+      subject: partitionName(name, partition),
+      message: `the source has deleted its records before offset ${before}; they can still be read here, and were not compared`,
+      remedy: `To delete them here too, run: sluice topics delete-records ${name} --partition ${partition} --before ${before}`,
+    };
+  });
+}
+
+/** Expired records are left out, because each cluster deletes them at its own pace. */
+function firstUnexpired({ image, clock }: MirrorJob, topic: string): number | 'earliest' {
+  const configs = topicConfigsOf(image(), topic);
+  const retentionMs = configs.get('cleanup.policy') === 'compact' ? -1 : Number(configs.get('retention.ms'));
+  return retentionMs >= 0 ? Math.max(0, Math.floor(clock.wallMs() - retentionMs)) : 'earliest';
+}

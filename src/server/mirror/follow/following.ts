@@ -1,0 +1,129 @@
+/** Makes everything but records follow the source: topics, configs, groups, schemas and ACLs. */
+import type { MirrorCalls, MirrorPlan } from '../../../client/admin/mirror-types.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { Following, MirrorJob } from '../parts.ts';
+import { followAcls } from './acls.ts';
+import { groupObstacles } from './compare-groups.ts';
+import { type GroupScope, groupScope, keyOf } from './group-scope.ts';
+import { GroupCopier } from './groups.ts';
+import { Planner } from './plan.ts';
+import { attempt, type Problems } from './problems.ts';
+import { followSchemas, type OpenRegistry, releaseSchemas } from './schemas.ts';
+import { followedTopics, partitionDifference, readSourceTopics, type SourceTopics } from './source-topics.ts';
+import { followConfigs } from './topic-configs.ts';
+import { followTopics } from './topics.ts';
+import { Verification } from './verify.ts';
+
+interface Dependencies {
+  readonly openRegistry: OpenRegistry;
+  readonly defaultReplicas: () => number;
+}
+
+interface Rounds {
+  /** Changes when another coordinator has written in between. */
+  readonly term: string;
+  readonly revision: number;
+  readonly groups: GroupCopier;
+  settingsDueMs: number;
+  settingsProblems: Problems;
+}
+
+const SETTINGS_INTERVAL_MS = 30_000;
+
+export class SourceFollower implements Following {
+  readonly #dependencies: Dependencies;
+  readonly #rounds = new Map<string, Rounds>();
+
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  plan(job: MirrorJob): Promise<MirrorPlan> {
+    return new Planner(job).plan(this.#dependencies.openRegistry, this.#dependencies.defaultReplicas());
+  }
+
+  /** Rejects if the source is away or another cluster. */
+  async follow(job: MirrorJob): Promise<Problems> {
+    if (job.mirror.isFinished) return [];
+    const rounds = this.#roundsOf(job);
+    const source = await readSourceTopics(job);
+    const ofTopics = await attempt(job, 'topics', () =>
+      followTopics(job, source, this.#dependencies.defaultReplicas()),
+    );
+    const scope = await groupScope(job, followedTopics(job, source));
+    const ofGroups = await attempt(job, 'groups', () => rounds.groups.copy(scope));
+    if (job.clock.monotonicMs() >= rounds.settingsDueMs) {
+      rounds.settingsProblems = await this.#followSettings(scope);
+      rounds.settingsDueMs = job.clock.monotonicMs() + SETTINGS_INTERVAL_MS;
+    }
+    return [...ofTopics, ...ofGroups, ...rounds.settingsProblems];
+  }
+
+  async obstacles(job: MirrorJob, names: readonly string[]): Promise<Problems> {
+    const source = await readSourceTopics(job);
+    const scope = await scopeOf(job, source, names, false);
+    const ofTopics = [...scope.topics.values()].flatMap((topic) => partitionDifference(topic, source));
+    return [...ofTopics, ...(await attempt(job, 'groups', () => groupObstacles(scope)))];
+  }
+
+  async finish(job: MirrorJob, names: readonly string[]): Promise<Problems> {
+    const scope = await scopeOf(job, await readSourceTopics(job), names, true);
+    const incomplete = names.flatMap((name) => whyIncomplete(scope, name));
+    if (incomplete.length > 0) return incomplete;
+    const ofSettings = await this.#followSettings(scope);
+    return [...ofSettings, ...(await attempt(job, 'groups', () => this.#roundsOf(job).groups.copy(scope)))];
+  }
+
+  release(job: MirrorJob): Promise<void> {
+    this.#rounds.delete(job.mirror.name);
+    return releaseSchemas(job, this.#dependencies.openRegistry);
+  }
+
+  verify(job: MirrorJob, request: MirrorCalls['verify'][0]): Promise<MirrorCalls['verify'][1]> {
+    return new Verification(job, request).run(this.#dependencies.openRegistry);
+  }
+
+  async #followSettings({ job, topics, isLast }: GroupScope): Promise<Problems> {
+    return [
+      ...(await attempt(job, 'configs', () => followConfigs(job, [...topics.values()]))),
+      ...(await attempt(job, 'ACLs', () => followAcls(job))),
+      ...(await attempt(job, 'schemas', () => followSchemas(job, this.#dependencies.openRegistry, isLast))),
+    ];
+  }
+
+  #roundsOf(job: MirrorJob): Rounds {
+    job.signal.throwIfAborted();
+    const { name, id, revision, writerSince } = job.mirror;
+    const term = `${id} ${writerSince}`;
+    const former = this.#rounds.get(name);
+    if (former?.term === term && former.revision === revision) return former;
+    const groups = former?.term === term ? former.groups : new GroupCopier(job);
+    const rounds = { term, revision, groups, settingsDueMs: -Infinity, settingsProblems: [] };
+    this.#rounds.set(name, rounds);
+    return rounds;
+  }
+}
+
+function scopeOf(job: MirrorJob, source: SourceTopics, names: readonly string[], isLast: boolean): Promise<GroupScope> {
+  const wanted = new Set(names);
+  return groupScope(
+    job,
+    followedTopics(job, source).filter(({ name }) => wanted.has(name)),
+    isLast,
+  );
+}
+
+/** Throws while a leader changes, so that the step is repeated. */
+function whyIncomplete({ topics, ends }: GroupScope, topic: string): Problems {
+  const count = topics.get(topic)?.partitions;
+  if (count === undefined)
+    return [
+      { subject: topic, message: 'the source has deleted, recreated or hidden it', remedy: 'Fail this topic over.' },
+    ];
+  for (let partition = 0; partition < count; partition++) {
+    const key = keyOf({ topic, partition });
+    if (!ends.has(key))
+      throw new SluiceError('LEADER_NOT_AVAILABLE', `no leader reports the end of ${key}`, { retriable: true });
+  }
+  return [];
+}

@@ -1,0 +1,60 @@
+/** What one round knows about the groups and partitions of both clusters. */
+import { unlessAborted } from '../../../client/abort.ts';
+import { type ListedGroup, listAvailableGroups } from '../../../client/admin/groups.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import type { LocalTopic, MirrorJob } from '../parts.ts';
+import { hashOf, problemOf } from './problems.ts';
+
+export interface GroupScope {
+  readonly job: MirrorJob;
+  readonly topics: ReadonlyMap<string, LocalTopic>;
+  /** The local high watermarks by `keyOf`, without the partitions that have failed or have no leader. */
+  readonly ends: ReadonlyMap<string, Offset>;
+  /** The round before a promotion. */
+  readonly isLast: boolean;
+}
+
+/** `local` if consumers of this cluster use the group. */
+export type CopyResult = 'copied' | 'local';
+
+export async function groupScope(job: MirrorJob, followed: readonly LocalTopic[], isLast = false): Promise<GroupScope> {
+  const topics = new Map(followed.map((topic) => [topic.name, topic]));
+  const ends = new Map<string, Offset>();
+  for (const report of await job.reports()) {
+    if (report.state === 'failed' || report.endOffset === null) continue;
+    if (report.phase !== 'mirroring' && report.phase !== 'stopping') continue;
+    if (topics.get(report.topic)?.id === report.topicId) ends.set(keyOf(report), report.endOffset);
+  }
+  return { job, topics, ends, isLast };
+}
+
+export function keyOf({ topic, partition }: TopicPartition): string {
+  return partitionName(topic, partition);
+}
+
+/** The list may be incomplete if there are problems. */
+export async function groupsOf(job: MirrorJob, cluster: Cluster) {
+  const subject = cluster === job.source ? 'the groups of the source' : 'the groups of this cluster';
+  const { results, errors, uncoordinated } = await unlessAborted(listAvailableGroups(cluster), [job.signal]);
+  const problems = errors.map((error) => problemOf(subject, error));
+  if (uncoordinated !== undefined) problems.push({ subject, message: uncoordinated, remedy: null });
+  return { groups: new Map(results.map((group) => [group.id, group])), problems };
+}
+
+export function isShareGroup({ type }: ListedGroup): boolean {
+  return type.toLowerCase() === 'share';
+}
+
+/** Brokers before Kafka 2.6 list no state. */
+export function mayHaveMembers(group: ListedGroup | undefined): boolean {
+  return group !== undefined && !/^(empty|dead)$/i.test(group.state);
+}
+
+export function isLocal({ store, mirror }: MirrorJob, id: string): boolean {
+  return store.list(mirror, 'local-groups').has(hashOf(id));
+}
+
+export function titleOf({ id }: { readonly id: string }): string {
+  return `group ${id}`;
+}

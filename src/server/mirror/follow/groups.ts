@@ -1,0 +1,122 @@
+/** Copies groups until consumers of this cluster use them. */
+import type { ListedGroup } from '../../../client/admin/groups.ts';
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
+import { isQueue } from '../../../common/config-names/queues.ts';
+import type { ShareProgress } from '../../../common/protocol/apis/sluice-export-progress.ts';
+import { topicConfigsOf } from '../../metadata/image.ts';
+import type { MirrorJob } from '../parts.ts';
+import { positionsOf, whyBehind } from './compare-groups.ts';
+import { type Commit, copiesAmong, copyCommits, readCommits } from './consumer-groups.ts';
+import {
+  type CopyResult,
+  type GroupScope,
+  groupsOf,
+  isLocal,
+  isShareGroup,
+  mayHaveMembers,
+  titleOf,
+} from './group-scope.ts';
+import { attemptEach, hasCode, hashOf, isDenied, type Problems } from './problems.ts';
+import { copyGroupConfigs, copyProgress, followDeletedProgress, readProgress } from './share-groups.ts';
+import { WrittenPositions } from './written-positions.ts';
+
+interface Written {
+  readonly commits: WrittenPositions<Commit>;
+  readonly progress: WrittenPositions<ShareProgress>;
+}
+
+/** Serves a mirror until another coordinator takes over. */
+export class GroupCopier {
+  readonly #written = new Map<string, Written>();
+  /** By hash, whether a group is local, until the metadata has that. No group is copied before. */
+  readonly #unstored = new Map<string, boolean>();
+  readonly #mayRewind: (topic: string) => boolean;
+
+  constructor({ mirror, store }: MirrorJob) {
+    const followed = store
+      .topicsOf(mirror)
+      .filter(({ state }) => state?.phase !== 'saving' && state?.phase !== 'cutting');
+    const inherited = new Set(followed.map(({ name }) => name));
+    // The way back begins with the positions from before the switch.
+    this.#mayRewind = (topic) => mirror.reverse && !inherited.has(topic);
+  }
+
+  async copy(scope: GroupScope): Promise<Problems> {
+    const { job, topics, isLast } = scope;
+    if (topics.size === 0) return [];
+    await this.#storeLocalGroups(job);
+    const [source, local] = await Promise.all([groupsOf(job, job.source), groupsOf(job, job.local)]);
+    const all = new Map([...local.groups, ...source.groups]);
+    for (const id of this.#written.keys()) if (!all.has(id)) this.#written.delete(id);
+    // The group of a queue has its name, and has configs before its first worker starts.
+    const configured = new Set([...topics.keys()].filter((name) => isQueue(topicConfigsOf(job.image(), name))));
+    const ofGroups = await attemptEach(job, [...all.values()], titleOf, async (group) => {
+      const own = local.groups.get(group.id);
+      try {
+        // A list lacks a group without any sign if its coordinator changes at that moment, so the source is asked for it.
+        if (!isLast && !source.groups.has(group.id) && !(await this.#hasCopies(scope, group))) return [];
+        if (isLocal(job, group.id)) {
+          const isDeleted = own === undefined && (await positionsOf(scope, job.local, group)).length === 0;
+          if (!isDeleted) return await whyBehind(scope, group);
+          this.#unstored.set(hashOf(group.id), false);
+        }
+        if ((await this.#copyGroup(scope, group, own, configured)) === 'local') {
+          this.#unstored.set(hashOf(group.id), true);
+          job.logger.info('A group is used in this cluster, and no longer follows the source', { group: group.id });
+        }
+      } catch (error) {
+        if (source.groups.has(group.id) || !(isDenied(error) || hasCode(error, 'UNSUPPORTED_VERSION'))) throw error;
+      }
+      return [];
+    });
+    await this.#storeLocalGroups(job);
+    const ofConfigs = await attemptEach(
+      job,
+      [...configured],
+      (id) => titleOf({ id }),
+      (id) => copyGroupConfigs(scope, id, isLocal(job, id)),
+    );
+    return [...source.problems, ...local.problems, ...ofGroups, ...ofConfigs];
+  }
+
+  async #hasCopies(scope: GroupScope, group: ListedGroup): Promise<boolean> {
+    if (mayHaveMembers(group) || isLocal(scope.job, group.id)) return false;
+    const written = this.#written.get(group.id);
+    if (isShareGroup(group)) return written !== undefined;
+    return copiesAmong(scope, await readCommits(scope, scope.job.local, group.id), written?.commits).length > 0;
+  }
+
+  /** Adds a share group that reads these topics to `configured`. */
+  async #copyGroup(
+    scope: GroupScope,
+    group: ListedGroup,
+    own: ListedGroup | undefined,
+    configured: Set<string>,
+  ): Promise<CopyResult> {
+    const { id } = group;
+    const written = getOrCreate(this.#written, id, () => ({
+      commits: new WrittenPositions<Commit>(this.#mayRewind),
+      progress: new WrittenPositions<ShareProgress>(this.#mayRewind),
+    }));
+    try {
+      if (!isShareGroup(group)) return await copyCommits(scope, id, { written: written.commits, own });
+      const { progress } = await readProgress(scope, scope.job.source, id);
+      const hasMembers = mayHaveMembers(own);
+      if (own !== undefined && !hasMembers) await followDeletedProgress(scope, id, progress, written.progress);
+      if (progress.length === 0) return 'copied';
+      configured.add(id);
+      return hasMembers ? 'local' : await copyProgress(scope, id, progress, written.progress);
+    } catch (error) {
+      // A member has joined since the groups were listed.
+      if (hasCode(error, 'UNKNOWN_MEMBER_ID', 'NON_EMPTY_GROUP')) return 'local';
+      throw error;
+    }
+  }
+
+  async #storeLocalGroups({ store, mirror }: MirrorJob): Promise<void> {
+    if (this.#unstored.size === 0) return;
+    const hashes = [...store.list(mirror, 'local-groups'), ...this.#unstored.keys()];
+    await store.setList(mirror, 'local-groups', new Set(hashes.filter((hash) => this.#unstored.get(hash) !== false)));
+    this.#unstored.clear();
+  }
+}

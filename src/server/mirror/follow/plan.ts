@@ -1,0 +1,286 @@
+/** What a new mirror would copy, and what prevents it. It changes nothing in either cluster. */
+import { describeAcls } from '../../../client/admin/acls.ts';
+import { fromBrokers } from '../../../client/admin/availability.ts';
+import { describeLogDirectories } from '../../../client/admin/brokers.ts';
+import { groupOffsets } from '../../../client/admin/groups.ts';
+import type { MirrorPlan, MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import { createTopics } from '../../../client/admin/topics.ts';
+import { listOffsetsAt } from '../../../client/list-offsets.ts';
+import type { TopicInfo } from '../../../client/metadata-cache.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { wholeBatchBytes } from '../../../common/records/bounds.ts';
+import { fetchBatches } from '../../backup/fetch-batches.ts';
+import { matchesAny, someOf } from '../../backup/job.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
+import { mirrorNames } from '../../metadata/mirrors.ts';
+import type { MirrorJob } from '../parts.ts';
+import { readAcls } from './acls.ts';
+import { groupsOf, isShareGroup, keyOf, mayHaveMembers, titleOf } from './group-scope.ts';
+import { attempt, attemptEach, failuresOf, hasCode, isDenied, type Problems, problemOf } from './problems.ts';
+import { type OpenRegistry, planSchemas, schemaConflicts } from './schemas.ts';
+import { readGroupConfigs, readProgress } from './share-groups.ts';
+import { readSourceTopics, type SourceTopics } from './source-topics.ts';
+import { missingRight, readConfigs } from './topic-configs.ts';
+import { newTopic, sortTopics } from './topics.ts';
+
+const SAMPLE_BYTES = 64 * 1024;
+const SAMPLE_RECORDS = 100;
+const MEASURE_TIMEOUT_MS = 5000;
+
+export class Planner {
+  readonly #job: MirrorJob;
+  readonly #missingRights: MirrorProblem[] = [];
+  readonly #notes = [
+    'Topics and groups that the user may not describe at the source cannot be seen, and are not copied.',
+  ];
+
+  constructor(job: MirrorJob) {
+    this.#job = job;
+  }
+
+  async plan(openRegistry: OpenRegistry, defaultReplicas: number): Promise<MirrorPlan> {
+    const job = this.#job;
+    const source = await readSourceTopics(job);
+    const { selected, missing, conflicts } = await sortTopics(job, source);
+    await this.#checkPatterns(source);
+    const { wanted, denied, failed } = await readConfigs(job, selected);
+    const hidden = [...wanted].filter(([, { fallbacks }]) => Object.keys(fallbacks).length > 0).map(([name]) => name);
+    this.#note(
+      'The source hides retention configs of these topics. Hidden limits are off here until you set them',
+      hidden,
+    );
+    this.#note(
+      'These topic configs are not copied',
+      [...wanted.values()].flatMap(({ skipped }) => skipped),
+    );
+    const created = missing.map(({ name }) => name).filter((name) => wanted.has(name));
+    const refused = await attemptEach(job, created, String, async (name) => {
+      const topic = newTopic(job, source.get(name)!, wanted.get(name)!, defaultReplicas);
+      return failuresOf(await createTopics(job.local, [topic], { signal: job.signal, validateOnly: true }));
+    });
+    const ofSettings = created.some((name) => name !== SCHEMAS_TOPIC) ? [] : await this.#checkSettings();
+    const ofSchemas = await attempt(job, 'schemas', () => this.#checkSchemas(source, openRegistry));
+    const ofAcls = await attempt(job, 'ACLs', () => this.#checkAcls());
+    const topics = await this.#measure(selected);
+    const groups = await this.#countGroups(new Set(selected.map(({ name }) => name)));
+    return {
+      sourceClusterId: job.source.clusterId ?? '',
+      topics,
+      groups,
+      schemas: job.mirror.schemas,
+      tails: [],
+      missingRights: [...this.#missingRights, ...denied],
+      conflicts: [...conflicts, ...failed, ...refused, ...ofSettings, ...ofSchemas, ...ofAcls],
+      notes: this.#notes,
+    };
+  }
+
+  /** The configs and the replication factor must fit later topics too. */
+  async #checkSettings(): Promise<Problems> {
+    const { mirror, local, signal } = this.#job;
+    const { configs, replicationFactor } = mirror;
+    if (Object.keys(configs).length === 0 && replicationFactor === null) return [];
+    const topic = {
+      name: `of-mirror-${mirror.name}`,
+      partitions: 1,
+      replicationFactor: replicationFactor ?? undefined,
+      configs,
+    };
+    const failures = failuresOf(await createTopics(local, [topic], { signal, validateOnly: true }));
+    return failures.map((failure) => ({ ...failure, subject: 'new topics' }));
+  }
+
+  /** The source says that a topic is hidden only if it is asked for its name. */
+  async #checkPatterns(visible: SourceTopics): Promise<void> {
+    const { source, signal, mirror } = this.#job;
+    const names = [...visible.keys()];
+    const unmatched = mirror.topics.filter((pattern) => !names.some((name) => matchesAny([pattern], name)));
+    this.#note('The source shows no topics for these patterns yet', unmatched);
+    const exact = unmatched.filter((pattern) => !pattern.includes('*'));
+    if (exact.length === 0) return;
+    for (const { name, errorCode } of (await source.retrying(signal, () => source.fetchMetadata(exact))).topics)
+      if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.#missingRights.push(missingRight(name!, 'Read'));
+  }
+
+  async #measure(selected: readonly TopicInfo[]): Promise<MirrorPlan['topics']> {
+    const job = this.#job;
+    const sizes = await partitionSizes(job);
+    const measured = new Map<string, { records: number; estimatedBytes: number | null }>();
+    const failures = await attemptEach(
+      job,
+      selected,
+      ({ name }) => name,
+      async (topic) => {
+        try {
+          measured.set(topic.name, await measureTopic(job, topic, sizes));
+        } catch (error) {
+          if (!isDenied(error)) throw error;
+          this.#missingRights.push(missingRight(topic.name, 'Read'));
+        }
+        return [];
+      },
+    );
+    this.#note(
+      'Some topics cannot be read now, and are not counted',
+      failures.map(({ message }) => message),
+    );
+    return selected
+      .map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.length,
+        records: 0,
+        estimatedBytes: null,
+        ...measured.get(name),
+      }))
+      .sort((left, right) => (left.name < right.name ? -1 : 1));
+  }
+
+  async #countGroups(topics: ReadonlySet<string>): Promise<number> {
+    const job = this.#job;
+    const copied: string[] = [];
+    const inexact: string[] = [];
+    const hidden: string[] = [];
+    const failures = await attempt(job, 'groups', async () => {
+      const [source, local] = await Promise.all([groupsOf(job, job.source), groupsOf(job, job.local)]);
+      if (source.groups.size === 0)
+        this.#notes.push('The source shows no groups. If it has some, allow Describe on them.');
+      const ofGroups = await attemptEach(job, [...source.groups.values()], titleOf, async (group) => {
+        const { id } = group;
+        try {
+          const shared = isShareGroup(group) ? await readProgress({ job, topics }, job.source, id) : undefined;
+          const positions = shared?.progress ?? (await groupOffsets(job.source, id, { signal: job.signal }));
+          if (!positions.some(({ topic }) => topics.has(topic))) return [];
+          copied.push(id);
+          if (shared?.isExact === false) inexact.push(id);
+          if (shared !== undefined && (await readGroupConfigs(job, id)) === undefined) hidden.push(id);
+        } catch (error) {
+          if (!isDenied(error)) throw error;
+          this.#lacks('Describe', titleOf(group));
+        }
+        return [];
+      });
+      this.#note(
+        'These groups have members here, and do not follow',
+        copied.filter((id) => mayHaveMembers(local.groups.get(id))),
+      );
+      return [...source.problems, ...ofGroups];
+    });
+    this.#note(
+      'Some groups cannot be read, which prevents a promotion',
+      failures.map(({ message }) => message),
+    );
+    this.#note(
+      'Without ClusterAction, the source hides single finished records of these share groups. Let them finish all records before a promotion',
+      inexact,
+    );
+    this.#note(
+      'Without DescribeConfigs on these share groups, their configs are not copied. Set them here before a promotion',
+      hidden,
+    );
+    return copied.length;
+  }
+
+  async #checkSchemas(source: SourceTopics, openRegistry: OpenRegistry): Promise<Problems> {
+    const { mirror, store, image } = this.#job;
+    if (mirror.schemas === 'topic' && !source.has(SCHEMAS_TOPIC))
+      this.#notes.push(
+        'The source shows no topic _schemas. If it has a schema registry, name it with --from-registry.',
+      );
+    if (mirror.schemas !== 'registry') return [];
+    const importing = mirrorNames(image())
+      .flatMap((name) => store.definition(name) ?? [])
+      .find(({ schemas, isFinished }) => schemas === 'registry' && !isFinished);
+    const other = store.topic(SCHEMAS_TOPIC)?.state?.mirror ?? importing?.name;
+    if (other !== undefined)
+      return [{ subject: 'schemas', message: `mirror ${other} copies schemas already`, remedy: 'Use --no-schemas.' }];
+    this.#notes.push('The registry of this cluster takes no new schemas until the last topic is switched.');
+    try {
+      return schemaConflicts(await planSchemas(this.#job, openRegistry));
+    } catch (error) {
+      if (!(error instanceof SluiceError) || error.code !== 'REGISTRY_ACCESS_DENIED') throw error;
+      this.#missingRights.push(problemOf('schemas', error));
+      return [];
+    }
+  }
+
+  async #checkAcls(): Promise<Problems> {
+    const { mirror, source, local, signal } = this.#job;
+    if (!mirror.acls) return [];
+    try {
+      if ((await readAcls(source, signal)).length === 0) this.#notes.push('The source shows no ACLs.');
+      else await describeAcls(local, { resourceType: 'cluster' }, { signal });
+      this.#notes.push(
+        'Users and ACLs of the cluster are not copied. Copied ACLs with * or a prefix apply to local topics too.',
+      );
+    } catch (error) {
+      const conflict = (message: string): Problems => [{ subject: 'ACLs', message, remedy: 'Mirror without --acls.' }];
+      if (hasCode(error, 'UNSUPPORTED_VERSION')) return conflict('the source does not list ACLs');
+      if (hasCode(error, 'SECURITY_DISABLED')) return conflict('this cluster has no authorizer');
+      if (!isDenied(error)) throw error;
+      this.#lacks('Describe', 'the cluster');
+    }
+    return [];
+  }
+
+  #lacks(operation: string, subject: string): void {
+    const message = `the user at the source lacks ${operation} on ${subject}`;
+    this.#missingRights.push({ subject, message, remedy: 'Allow it at the source.' });
+  }
+
+  #note(text: string, names: readonly string[]): void {
+    if (names.length > 0) this.#notes.push(`${text}: ${someOf([...new Set(names)].sort())}`);
+  }
+}
+
+/** Empty without Describe on the cluster, and for services without disks. */
+async function partitionSizes(job: MirrorJob): Promise<Map<string, number>> {
+  const { source } = job;
+  const sizes = new Map<string, number>();
+  await attempt(job, 'sizes', async () => {
+    const { results } = await fromBrokers(
+      source,
+      source.brokers.map(({ id }) => id),
+      (id, signal) => describeLogDirectories(source, { brokers: [id], signal }),
+    );
+    for (const each of results.flatMap(({ replicas }) => replicas))
+      sizes.set(keyOf(each), Math.max(each.bytes, sizes.get(keyOf(each)) ?? 0));
+    return [];
+  });
+  return sizes;
+}
+
+/** The fetch of the sample also shows whether the user may read. */
+async function measureTopic(
+  { source, signal }: MirrorJob,
+  { name: topic, id, partitions }: TopicInfo,
+  sizes: ReadonlyMap<string, number>,
+) {
+  const all = partitions.map(({ partition }) => ({ topic, partition }));
+  const starts = await listOffsetsAt(source, all, 'earliest', { signal, timeoutMs: MEASURE_TIMEOUT_MS });
+  const ends = await listOffsetsAt(source, all, 'latest', { signal, timeoutMs: MEASURE_TIMEOUT_MS });
+  const counts = ends.map(({ offset }, at) => Math.max(0, offset - starts[at]!.offset));
+  const records = counts.reduce((sum, count) => sum + count, 0);
+  const largest = counts.indexOf(Math.max(...counts));
+  const fetchOffset = ends[largest]!.offset - Math.min(counts[largest]!, SAMPLE_RECORDS);
+  const { records: sample } = await fetchBatches(
+    { cluster: source, signal },
+    { ...all[largest]!, topicId: id, endOffset: 0 },
+    { fetchOffset, lastEpoch: -1, maxBytes: SAMPLE_BYTES },
+  );
+  const stored = all.reduce((sum, each) => sum + (sizes.get(keyOf(each)) ?? Number.NaN), 0);
+  if (records === 0 || stored > 0) return { records, estimatedBytes: records === 0 ? 0 : stored };
+  const estimate = Math.round(records * bytesPerOffset(sample ?? Buffer.alloc(0)));
+  return { records, estimatedBytes: Number.isFinite(estimate) ? estimate : null };
+}
+
+function bytesPerOffset(sample: Buffer): number {
+  let at = 0;
+  let offsets = 0;
+  for (let size = wholeBatchBytes(sample, 0); size > 0; size = wholeBatchBytes(sample, at)) {
+    offsets = batch.lastOffset(sample, at) + 1 - batch.baseOffset(sample, 0);
+    at += size;
+  }
+  return at / offsets;
+}

@@ -1,0 +1,70 @@
+/** The topics of the source, and which local topics are their copies. */
+import { type TopicInfo, topicInfo } from '../../../client/metadata-cache.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { matchesAny } from '../../backup/job.ts';
+import type { MirrorDefinition } from '../../config/mirrors.ts';
+import { SCHEMAS_TOPIC, SYSTEM_TOPICS } from '../../config/system-topics.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import type { LocalTopic, MirrorJob } from '../parts.ts';
+import type { Problems } from './problems.ts';
+
+export type SourceTopics = ReadonlyMap<string, TopicInfo>;
+
+/** They describe the service, and are copied only by their exact names. */
+const OF_VENDORS =
+  /^(__(amazon_msk|aiven|cluster_metadata|mirror_state|redpanda|strimzi|CruiseControl|KafkaCruiseControl)|_redpanda\.|_confluent(?!-ksql)[-_])/;
+
+/** Topics take their schemas along. */
+export function selectsTopic(mirror: Pick<MirrorDefinition, 'topics' | 'exclude' | 'schemas'>, name: string): boolean {
+  const { topics, exclude, schemas } = mirror;
+  if (name === SCHEMAS_TOPIC) return schemas === 'topic' && !exclude.includes(name);
+  if (SYSTEM_TOPICS.has(name) || matchesAny(exclude, name)) return false;
+  return OF_VENDORS.test(name) ? topics.includes(name) : topics.length === 0 || matchesAny(topics, name);
+}
+
+/** Without internal topics. Rejects if another cluster responds, unless the job is a plan. */
+export async function readSourceTopics({ source, signal, mirror, clock }: MirrorJob): Promise<SourceTopics> {
+  const { clusterId, topics } = await source.retrying(signal, () => source.fetchMetadata(undefined));
+  if (mirror.revision > 0 && (clusterId ?? '') !== mirror.sourceClusterId) {
+    const message = `${mirror.from} is now cluster ${clusterId}, but the source is ${mirror.sourceClusterId}`;
+    throw new SluiceError('INCONSISTENT_CLUSTER_ID', message, {
+      remedy: `Correct the address with sluice mirrors alter ${mirror.name} --from, or fail over.`,
+    });
+  }
+  const found = new Map<string, TopicInfo>();
+  await TurnBudget.of(clock).map('listing the topics of a mirror', topics, (topic) => {
+    if (topic.errorCode !== ErrorCode.NONE || topic.name === null || topic.isInternal) return;
+    if (topic.partitions.length > 0) found.set(topic.name, topicInfo(topic, topic.name));
+  });
+  return found;
+}
+
+/** A source gets topic ids with its upgrade to Kafka 2.8. */
+export function isSameTopic(found: TopicInfo | undefined, id: Uuid): boolean {
+  return found !== undefined && (found.id === id || id === ZERO_UUID || found.id === ZERO_UUID);
+}
+
+/** A topic that the source has deleted or recreated keeps its configs and groups. */
+export function followedTopics({ store, mirror }: MirrorJob, source: SourceTopics): LocalTopic[] {
+  return store.topicsOf(mirror).filter(({ name, state }) => {
+    // In later steps, a stopped topic can open during the round.
+    const isStopping = state?.phase === 'stopping' && mirror.switch?.step === 'stopping';
+    if (state?.phase !== 'mirroring' && !isStopping) return false;
+    const { diverged = [], unverified = [] } = state.stopped ?? {};
+    const mayBeRecreated = state.sourceTopicId === ZERO_UUID && diverged.length + unverified.length > 0;
+    return !mayBeRecreated && isSameTopic(source.get(name), state.sourceTopicId);
+  });
+}
+
+export function partitionDifference({ name, partitions }: LocalTopic, source: SourceTopics): Problems {
+  const count = source.get(name)?.partitions.length ?? partitions;
+  if (count === partitions) return [];
+  const message = `it has ${partitions} partitions here and ${count} at the source, so keys would move`;
+  const remedy =
+    count > partitions
+      ? 'Wait until the mirror has added them.'
+      : 'Add partitions at the source, or delete the topic here, so that it is copied again.';
+  return [{ subject: name, message, remedy }];
+}

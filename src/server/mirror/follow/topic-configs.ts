@@ -1,0 +1,111 @@
+/** Which configs the copy of a topic gets. */
+import { alterConfigs, type ConfigChange, type ConfigEntry, describeConfigs } from '../../../client/admin/configs.ts';
+import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import { inChunks } from '../../backup/job.ts';
+import { MIRROR_CONFIG, type MirroredTopic, parseStored } from '../../config/mirrors.ts';
+import { parseValue } from '../../config/option.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
+import { findTopicOption } from '../../config/topic-options.ts';
+import { topicConfigsOf } from '../../metadata/image.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import type { LocalTopic, MirrorJob } from '../parts.ts';
+import { failuresOf, hasCode, isDenied, MAX_PER_REQUEST, type Problems, problemOf } from './problems.ts';
+
+type Entry = Pick<ConfigEntry, 'name' | 'value' | 'source'>;
+
+export interface WantedConfigs {
+  readonly set: Readonly<Record<string, string>>;
+  /** Replace what the source hides, unless an operator has set a value here. */
+  readonly fallbacks: Readonly<Record<string, string>>;
+  /** The source says that the topic has no value of its own. */
+  readonly unset: readonly string[];
+  /** Unknown here, or with a value that is not allowed. */
+  readonly skipped: readonly string[];
+}
+
+/** They decide which records exist, so they are copied also if they are defaults of the source. */
+const EFFECTIVE =
+  /^(cleanup\.policy|retention\.(ms|bytes)|delete\.retention\.ms|(min|max)\.compaction\.lag\.ms|max\.message\.bytes|message\.timestamp\.type)$/;
+const OF_ONE_CLUSTER =
+  /\.throttled\.|^(min\.insync|unclean|remote|local\.retention)\.|^sluice\.(mirror|restore|attachment|system)\b/;
+/** An operator may set these for the local disks. */
+const OF_FILES = /^((internal\.)?segment|flush|index|file)\.|^preallocate$/;
+const KEEPS_EVERYTHING = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' };
+
+export function wantedConfigs(
+  topic: string,
+  entries: readonly Entry[],
+  overrides: Readonly<Record<string, string>>,
+): WantedConfigs {
+  const set: Record<string, string> = {};
+  const unset: string[] = [];
+  const skipped: string[] = [];
+  for (const { name, value, source } of entries) {
+    if (OF_ONE_CLUSTER.test(name) || (topic === SCHEMAS_TOPIC && name !== 'max.message.bytes')) continue;
+    const option = findTopicOption(name);
+    if (source !== 'topic' && !EFFECTIVE.test(name)) {
+      if (source !== 'unknown' && !OF_FILES.test(name) && !Object.hasOwn(overrides, name)) unset.push(name);
+    } else if (value !== null && option !== undefined && parseValue(option, value).ok) set[name] = value;
+    else skipped.push(name);
+  }
+  if (topic === SCHEMAS_TOPIC) return { set: { ...set, 'cleanup.policy': 'compact' }, fallbacks: {}, unset, skipped };
+  // The topic may be compacted, and then the source ignores its retention.
+  if (set['cleanup.policy'] === undefined) for (const name of Object.keys(KEEPS_EVERYTHING)) delete set[name];
+  Object.assign(set, overrides);
+  const fallbacks = Object.fromEntries(Object.entries(KEEPS_EVERYTHING).filter(([name]) => set[name] === undefined));
+  return { set, fallbacks, unset, skipped };
+}
+
+export function configChange(name: string, wanted: WantedConfigs, own: ReadonlyMap<string, string>): ConfigChange[] {
+  const local = new Set(parseStored<MirroredTopic>(own.get(MIRROR_CONFIG))?.localConfigs);
+  const set = [
+    ...Object.entries(wanted.fallbacks).filter(([key]) => !own.has(key)),
+    ...Object.entries(wanted.set).filter(([key, value]) => own.get(key) !== value && !local.has(key)),
+  ];
+  const remove = wanted.unset.filter((key) => own.has(key) && !local.has(key));
+  return set.length + remove.length === 0 ? [] : [{ type: 'topic', name, set: Object.fromEntries(set), remove }];
+}
+
+/** Each topic is in one of the three results. A service without DescribeConfigs counts as one that hides all configs. */
+export async function readConfigs({ source, signal, mirror, clock }: MirrorJob, topics: readonly { name: string }[]) {
+  const wanted = new Map<string, WantedConfigs>();
+  const denied: MirrorProblem[] = [];
+  const failed: MirrorProblem[] = [];
+  for (const chunk of inChunks(topics, MAX_PER_REQUEST)) {
+    const resources = chunk.map(({ name }) => ({ type: 'topic' as const, name }));
+    const outcomes = await describeConfigs(source, resources, { signal }).catch((error: unknown) => {
+      if (!hasCode(error, 'UNSUPPORTED_VERSION')) throw error;
+      return resources.map((each) => ({ ...each, entries: [], ok: true as const }));
+    });
+    await TurnBudget.of(clock).map('reading the configs of a mirror', outcomes, (each) => {
+      if (each.ok || hasCode(each.error, 'UNSUPPORTED_VERSION', 'INVALID_REQUEST', 'POLICY_VIOLATION'))
+        wanted.set(each.name, wantedConfigs(each.name, each.entries, mirror.configs));
+      else if (isDenied(each.error)) denied.push(missingRight(each.name, 'DescribeConfigs'));
+      else failed.push(problemOf(each.name, each.error));
+    });
+  }
+  return { wanted, denied, failed };
+}
+
+export function missingRight(topic: string, operation: string): MirrorProblem {
+  const other = topic === SCHEMAS_TOPIC ? 'use --from-registry or --no-schemas' : 'leave the topic out with --exclude';
+  const message = `the user at the source lacks ${operation} on topic ${topic}`;
+  return { subject: topic, message, remedy: `Allow it at the source, or ${other}.` };
+}
+
+export async function configChanges(job: MirrorJob, topics: readonly LocalTopic[]) {
+  const { wanted, denied, failed } = await readConfigs(job, topics);
+  const changes = await TurnBudget.of(job.clock).map('comparing the configs of a mirror', wanted, ([name, configs]) =>
+    configChange(name, configs, topicConfigsOf(job.image(), name)),
+  );
+  return { changes: changes.flat(), problems: [...denied, ...failed] };
+}
+
+export async function followConfigs(job: MirrorJob, topics: readonly LocalTopic[]): Promise<Problems> {
+  const { changes, problems } = await configChanges(job, topics);
+  for (const chunk of inChunks(changes, MAX_PER_REQUEST)) {
+    const mirrored = chunk.filter(({ name }) => job.store.topic(name)?.state?.mirrorId === job.mirror.id);
+    problems.push(...failuresOf(await alterConfigs(job.local, mirrored, { signal: job.signal })));
+  }
+  return problems;
+}

@@ -1,0 +1,218 @@
+/** Compares a mirror with its source, a few seconds in each call: first the records, then everything else. */
+import type { MirrorCalls, MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { listOffsets } from '../../../client/list-offsets.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { Offset, TopicPartition } from '../../../common/base/units.ts';
+import { matchesAny } from '../../backup/job.ts';
+import { batchesOf, compareLogs } from '../copy/compare-logs.ts';
+import type { LocalTopic, MirrorJob } from '../parts.ts';
+import { aclDifferences } from './acls.ts';
+import { groupDifferences } from './compare-groups.ts';
+import { deletedAtSource } from './deleted-records.ts';
+import { groupScope, keyOf } from './group-scope.ts';
+import { attempt, type Problems } from './problems.ts';
+import { type OpenRegistry, planSchemas, schemaConflicts } from './schemas.ts';
+import {
+  followedTopics,
+  isSameTopic,
+  partitionDifference,
+  readSourceTopics,
+  type SourceTopics,
+} from './source-topics.ts';
+import { configChanges } from './topic-configs.ts';
+import { sortTopics } from './topics.ts';
+
+type Request = MirrorCalls['verify'][0];
+/** The rest of a partition. Its end is fixed, so that the comparison of a growing log ends. */
+type Range = { readonly from: Offset; readonly to: Offset };
+
+const CALL_MS = 5000;
+const STEP_BYTES = 8 * 2 ** 20;
+const SAMPLE_BYTES = 2 ** 20;
+const SAMPLE_RECORDS = 100;
+const CURSOR = /^([\w.-]*):(\d{1,10})(?::(\d{1,16}):(\d{1,16}))?$/;
+const COPY_AGAIN = 'If the source is right, delete the topic here, so that it is copied again.';
+
+export class Verification {
+  readonly #job: MirrorJob;
+  readonly #request: Request;
+  #batches = 0;
+  #rest: Range | undefined;
+
+  constructor(job: MirrorJob, request: Request) {
+    this.#job = job;
+    this.#request = request;
+  }
+
+  async run(openRegistry: OpenRegistry): Promise<MirrorCalls['verify'][1]> {
+    const job = this.#job;
+    const start = parseCursor(this.#request.cursor);
+    const source = await readSourceTopics(job);
+    const deadlineMs = job.clock.monotonicMs() + CALL_MS;
+    const topics = this.#topics();
+    const found: Problems[] = [];
+    let partitions = 0;
+    const result = (cursor: string | null) => ({
+      partitions,
+      comparedBatches: this.#batches,
+      differences: found.flat(),
+      cursor,
+    });
+    for (const topic of topics.filter((each) => each.name >= start.topic && isComparable(each, source))) {
+      const { name } = topic;
+      const count = Math.min(topic.partitions, source.get(name)!.partitions.length);
+      let rest = name === start.topic ? start.rest : undefined;
+      for (let partition = name === start.topic ? start.partition : 0; partition < count; ) {
+        found.push(await attempt(job, keyOf({ topic: name, partition }), () => this.#step(topic, partition, rest)));
+        rest = this.#rest;
+        if (rest === undefined) {
+          partition++;
+          partitions++;
+        }
+        if (job.clock.monotonicMs() >= deadlineMs)
+          return result(`${name}:${partition}${rest ? `:${rest.from}:${rest.to}` : ''}`);
+      }
+    }
+    found.push(
+      topics.flatMap((topic) => topicDifferences(topic, source)),
+      await this.#settings(source),
+    );
+    found.push(await attempt(job, 'schemas', () => this.#schemas(openRegistry)));
+    found.push(await attempt(job, 'ACLs', () => aclDifferences(job)));
+    const aligned = topics.filter((topic) => !isAligning(topic));
+    const notes = await attempt(job, 'deleted records', () => deletedAtSource(job, aligned));
+    return { ...result(null), ...(notes.length > 0 && { notes }) };
+  }
+
+  /** Also those that were switched. */
+  #topics(): LocalTopic[] {
+    const { store, mirror, image } = this.#job;
+    const topics = [...image().topics.byName.keys()]
+      .filter((name) => this.#isWanted(name))
+      .sort()
+      .flatMap((name) => store.topic(name) ?? [])
+      .filter(({ state, origin }) => (state ?? origin)?.mirrorId === mirror.id);
+    if (topics.length > 0 || !this.#request.topics?.length) return topics;
+    throw new SluiceError(
+      'INVALID_REQUEST',
+      `no topic of mirror ${mirror.name} matches ${this.#request.topics.join(', ')}`,
+    );
+  }
+
+  #isWanted(name: string): boolean {
+    const { topics = [] } = this.#request;
+    return topics.length === 0 || matchesAny(topics, name);
+  }
+
+  /** Sets `#rest` if the partition needs another step. */
+  async #step({ name, state, origin }: LocalTopic, partition: number, rest: Range | undefined): Promise<Problems> {
+    const { source, local, signal } = this.#job;
+    const place = { topic: name, partition };
+    const subject = keyOf(place);
+    this.#rest = undefined;
+    // In this order, the copy of a growing log is never ahead.
+    const own = await boundsOf(local, place, signal);
+    const theirs = await boundsOf(source, place, signal);
+    const end = state === undefined || state.phase === 'sealing' ? (origin?.ends[partition] ?? 0) : own.to;
+    const problems: MirrorProblem[] = [];
+    if (rest === undefined && theirs.to < end)
+      problems.push({
+        subject,
+        message: `the source ends at offset ${theirs.to}, but the copy at ${end}`,
+        remedy: null,
+      });
+    if (rest === undefined && state === undefined && theirs.to > end) {
+      const message = `the source has the offsets ${end} to ${theirs.to - 1}, which were not copied before the switch`;
+      problems.push({ subject, message, remedy: 'Check whether a producer still writes there.' });
+    }
+    const from = Math.max(own.from, theirs.from, rest?.from ?? 0);
+    const to = Math.min(end, theirs.to, rest?.to ?? end);
+    if (from >= to) return problems;
+    const logs = { source: batchesOf(source, place, signal), local: batchesOf(local, place, signal) };
+    const { full } = this.#request;
+    const { differsAt, batches, next } = await compareLogs(logs, {
+      from,
+      to,
+      maxBytes: full ? STEP_BYTES : SAMPLE_BYTES,
+    });
+    this.#batches += batches;
+    if (differsAt !== undefined)
+      problems.push({
+        subject,
+        message: `the records differ at offset ${differsAt}`,
+        remedy: state ? COPY_AGAIN : null,
+      });
+    else if (next <= from) problems.push({ subject, message: `offset ${from} cannot be read`, remedy: 'Try again.' });
+    else if (next < to) this.#rest = { from: full ? next : Math.max(next, to - SAMPLE_RECORDS), to };
+    return problems;
+  }
+
+  async #settings(source: SourceTopics): Promise<Problems> {
+    const job = this.#job;
+    const remedy = `Changes follow within a minute. If this stays, see sluice mirrors describe ${job.mirror.name}.`;
+    const { missing, conflicts } = await sortTopics(job, source);
+    const absent = [
+      ...conflicts,
+      ...missing.map(({ name }) => ({ subject: name, message: 'it is missing here', remedy })),
+    ];
+    const topics = followedTopics(job, source).filter(({ name }) => this.#isWanted(name));
+    const { changes, problems } = await configChanges(job, topics);
+    for (const { name, set = {}, remove = [] } of changes)
+      problems.push({
+        subject: name,
+        message: `these configs differ: ${[...Object.keys(set), ...remove].join(', ')}`,
+        remedy,
+      });
+    const ofGroups = await attempt(job, 'groups', async () => groupDifferences(await groupScope(job, topics)));
+    return [...absent.filter(({ subject }) => this.#isWanted(subject)), ...problems, ...ofGroups];
+  }
+
+  async #schemas(openRegistry: OpenRegistry): Promise<Problems> {
+    if (this.#job.mirror.schemas !== 'registry' || this.#job.mirror.isFinished) return [];
+    const plan = await planSchemas(this.#job, openRegistry);
+    const count =
+      plan.versions.length +
+      plan.deletions.length +
+      plan.outdated.soft.length +
+      plan.configs.size +
+      plan.outdatedConfigs.length;
+    const message = `changes that are missing here: ${count}`;
+    const missing = count === 0 ? [] : [{ subject: 'schemas', message, remedy: 'They follow within a minute.' }];
+    return [...schemaConflicts(plan), ...missing];
+  }
+}
+
+function parseCursor(cursor: string | null): TopicPartition & { readonly rest: Range | undefined } {
+  const [, topic, partition, from, to] = CURSOR.exec(cursor ?? ':0') ?? [];
+  if (topic === undefined) throw new SluiceError('INVALID_REQUEST', 'the cursor is not from an earlier response');
+  return {
+    topic,
+    partition: Number(partition),
+    rest: from === undefined ? undefined : { from: Number(from), to: Number(to) },
+  };
+}
+
+function isAligning({ state }: LocalTopic): boolean {
+  return state?.phase === 'saving' || state?.phase === 'cutting';
+}
+
+function isComparable(topic: LocalTopic, source: SourceTopics): boolean {
+  return !isAligning(topic) && isSameTopic(source.get(topic.name), (topic.state ?? topic.origin)!.sourceTopicId);
+}
+
+function topicDifferences(topic: LocalTopic, source: SourceTopics): Problems {
+  const { name: subject, state } = topic;
+  if (state === undefined) return [];
+  if (isAligning(topic))
+    return [{ subject, message: 'it is not aligned with the source yet', remedy: 'Try again later.' }];
+  if (!isComparable(topic, source))
+    return [{ subject, message: 'the source has deleted, recreated or hidden it', remedy: null }];
+  return partitionDifference(topic, source);
+}
+
+async function boundsOf(cluster: Cluster, place: TopicPartition, signal: AbortSignal): Promise<Range> {
+  const requests = (['earliest', 'latest'] as const).map((at) => ({ ...place, at }));
+  const [start, end] = await listOffsets(cluster, requests, { signal, timeoutMs: CALL_MS });
+  return { from: start!.offset, to: end!.offset };
+}

@@ -1,0 +1,63 @@
+/** Tells the positions of a group that the mirror has written from those of consumers in this cluster. */
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { TopicPartition } from '../../../common/base/units.ts';
+import { keyOf } from './group-scope.ts';
+
+/** Writes that have failed, and may still take effect. */
+const MAX_UNCONFIRMED = 8;
+
+export class WrittenPositions<Position extends TopicPartition> {
+  readonly #mayRewind: (topic: string) => boolean;
+  /** What a partition can have if only the mirror has written since the last round. */
+  readonly #expected = new Map<string, readonly Position[]>();
+  /** Positions of unknown origin that are ahead of the source. */
+  readonly #held = new Set<string>();
+  readonly #copied = new Set<string>();
+
+  /** `mayRewind` if the source is right, whatever the group has here at first. */
+  constructor(mayRewind: (topic: string) => boolean) {
+    this.#mayRewind = mayRewind;
+  }
+
+  /**
+   * Whether somebody else has moved the group. Throws if it is ahead of the source and nothing shows why: a consumer may have
+   * read on here, or the source may have gone back. A wrong guess would repeat or skip records.
+   */
+  hasMoved(present: readonly Position[], source: readonly Position[], progressOf: (each: Position) => number): boolean {
+    const wanted = new Map(source.map((each) => [keyOf(each), progressOf(each)]));
+    let ahead: string | undefined;
+    for (const each of present) {
+      const [key, progress] = [keyOf(each), progressOf(each)];
+      const [expected, goal] = [this.#expected.get(key), wanted.get(key)];
+      if (progress !== goal && expected?.every((one) => progressOf(one) !== progress)) return true;
+      if (expected === undefined) this.#expected.set(key, [each]);
+      if (expected === undefined && !this.#mayRewind(each.topic)) this.#held.add(key);
+      if (goal === undefined) continue;
+      if (progress <= goal) this.#held.delete(key);
+      if (this.#held.has(key)) ahead = key;
+    }
+    if (ahead === undefined) return false;
+    throw new SluiceError('POLICY_VIOLATION', `it is further in ${ahead} here than at the source`, {
+      remedy: 'If the source is right, delete the group here. Otherwise set the same offsets at the source.',
+    });
+  }
+
+  hasCopied(partition: TopicPartition): boolean {
+    return this.#copied.has(keyOf(partition));
+  }
+
+  /** `write` makes these the positions of the group. */
+  async replace(positions: readonly Position[], signal: AbortSignal, write: () => Promise<void>): Promise<void> {
+    signal.throwIfAborted();
+    for (const each of positions) {
+      const [first = each, ...later] = this.#expected.get(keyOf(each)) ?? [];
+      this.#expected.set(keyOf(each), [first, ...[...later, each].slice(-MAX_UNCONFIRMED)]);
+      this.#held.delete(keyOf(each));
+      this.#copied.add(keyOf(each));
+    }
+    await write();
+    // The round of the next revision may have read the former positions already.
+    signal.throwIfAborted();
+    for (const each of positions) this.#expected.set(keyOf(each), [each]);
+  }
+}

@@ -1,0 +1,102 @@
+/** Connects to the source of a mirror with its stored login. */
+
+import type { ConnectionOptions } from 'node:tls';
+import { mirrorLogin } from '../../../client/admin/mirror-arguments.ts';
+import type { MirrorLogin } from '../../../client/admin/mirror-types.ts';
+import { checked } from '../../../client/arguments.ts';
+import { Cluster } from '../../../client/cluster.ts';
+import { type SaslCredentials, tokenSource } from '../../../client/credentials.ts';
+import type { ClientDependencies } from '../../../client/dependencies.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { shownUrl } from '../../../common/base/text/url-credentials.ts';
+import type { Environment } from '../../config/config-providers.ts';
+import {
+  lastingCredentials,
+  mskRegionOf,
+  mskToken,
+  ownCredentials,
+} from '../../object-store/credentials/msk-tokens.ts';
+
+const KEYS_REMEDY = 'Use an access key: set sasl.username to its id and sasl.password to its secret.';
+
+interface BrokerSettings {
+  /** sluice.mirror.token.endpoints */
+  readonly tokenEndpoints: readonly string[];
+  readonly env?: Environment;
+}
+
+/** It connects only when it is used. Throws a SluiceError without any secret if the login cannot be used. */
+export function openSource(
+  from: string,
+  login: MirrorLogin,
+  dependencies: ClientDependencies,
+  { tokenEndpoints, env = process.env }: BrokerSettings,
+): Cluster {
+  const { tls, sasl } = checked('login', login, mirrorLogin);
+  const { clock } = dependencies;
+  const open = (credentials: SaslCredentials | undefined, connect = dependencies.connect): Cluster =>
+    new Cluster(
+      {
+        bootstrapServers: from,
+        clientId: 'sluice-mirror',
+        pushMetrics: false,
+        tracing: false,
+        ...(tls && { tls: tlsOptions(tls) }),
+        ...(credentials && { sasl: credentials }),
+      },
+      { ...dependencies, connect },
+    );
+  if (sasl?.mechanism === 'OAUTHBEARER') {
+    const source = tokenSource(sasl);
+    checkEndpoint(new URL(sasl.tokenEndpoint), tokenEndpoints);
+    const token = async () => {
+      const found = await source();
+      return { value: typeof found === 'string' ? found : found.value, extensions: sasl.extensions };
+    };
+    return open({ mechanism: 'OAUTHBEARER', token });
+  }
+  if (sasl?.mechanism !== 'AWS_MSK_IAM') return open(sasl);
+
+  const { region, accessKeyId, secretAccessKey, sessionToken } = sasl;
+  if (accessKeyId && secretAccessKey) {
+    const keys = { accessKeyId, secretAccessKey, sessionToken };
+    return open({ mechanism: 'OAUTHBEARER', token: () => mskToken(region, keys, clock.wallMs()) });
+  }
+  if (accessKeyId || secretAccessKey || sessionToken) throw refusal('an access key needs both its id and its secret');
+  // Whoever gets a token can use it at any cluster of the region, so one with the broker's role goes only to AWS.
+  if (!tls || tls.ca || tls.checksHostName === false)
+    throw refusal(
+      "the brokers' own AWS credentials need TLS with the default authorities (no trust store) and the check of host names",
+    );
+  const credentials = ownCredentials(region, env, clock, () => cluster.closing);
+  const token = async (): Promise<string> =>
+    mskToken(region, await lastingCredentials(credentials, clock), clock.wallMs());
+  const cluster: Cluster = open({ mechanism: 'OAUTHBEARER', token }, async (options) => {
+    if (mskRegionOf(options.host) === region) return dependencies.connect(options);
+    throw refusal(`the brokers' own AWS credentials are only for Amazon MSK in ${region}, not for ${options.host}`);
+  });
+  return cluster;
+}
+
+/** A broker may reach services that the creator of a mirror cannot, and it passes their tokens on to the source. */
+function checkEndpoint(url: URL, allowed: readonly string[]): void {
+  if (allowed.some((each) => URL.canParse(each) && new URL(each).href === url.href)) return;
+  throw new SluiceError('POLICY_VIOLATION', `mirrors may not request tokens from ${shownUrl(url)}`, {
+    remedy: 'Add the whole URL to sluice.mirror.token.endpoints of each broker, and restart them.',
+  });
+}
+
+function tlsOptions({ ca, cert, key, passphrase, checksHostName }: NonNullable<MirrorLogin['tls']>): ConnectionOptions {
+  return {
+    rejectUnauthorized: true,
+    ...(ca && { ca, allowPartialTrustChain: true }),
+    ...(cert && { cert }),
+    ...(key && { key }),
+    ...(passphrase && { passphrase }),
+    ...(checksHostName === false && { checkServerIdentity: () => undefined }),
+  };
+}
+
+function refusal(message: string): SluiceError {
+  return new SluiceError('INVALID_OPTION', message, { remedy: KEYS_REMEDY });
+}

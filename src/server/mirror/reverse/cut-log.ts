@@ -1,0 +1,87 @@
+/** A leader's part of the way back: it removes the records that the coordinator has saved. */
+import { SluiceError } from '../../../common/base/errors.ts';
+import { type Offset, partitionName } from '../../../common/base/units.ts';
+import * as batch from '../../../common/records/batch.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { readLocal } from '../copy/local-log.ts';
+import type { CutLog } from '../parts.ts';
+import { conflict, tieredTail } from './conflicts.ts';
+
+interface Cut {
+  readonly end: Offset;
+  readonly truncate: () => void;
+}
+
+export const cutLog: CutLog = async (partition, offset, signal, lowest = 0) => {
+  const { log, leadership, topic } = partition;
+  const { startOffset } = log;
+  const name = partitionName(topic, partition.partition);
+  const cut = offset < log.nextOffset ? await prepareCut(partition, offset, signal) : undefined;
+  await log.flush();
+  signal.throwIfAborted();
+  const isUnchanged = partition.leadership === leadership && partition.log === log && log.startOffset === startOffset;
+  if (leadership === undefined || !isUnchanged) {
+    throw new SluiceError('NOT_LEADER_OR_FOLLOWER', `${name} has changed`, { retriable: true });
+  }
+  // Otherwise a replica that misses the cut would stay eligible as leader (KIP-966).
+  if (leadership.inSync.committed.length < partition.effectiveMinIsr) {
+    const message = `fewer replicas of ${name} than min.insync.replicas are in sync`;
+    throw new SluiceError('NOT_ENOUGH_REPLICAS', message, { retriable: true });
+  }
+  // A replica is empty for a moment before it continues after a remote segment.
+  if (log.nextOffset < lowest) {
+    const message = `the cut of ${name} was interrupted, and only the object store has its records below offset ${lowest}`;
+    throw conflict(
+      message,
+      `Save them with "sluice tier restore URL --topic ${topic} --as NAME", and delete ${topic}.`,
+    );
+  }
+  if (cut === undefined) return;
+  if (cut.end < lowest) throw tieredTail(partition, offset);
+  if (
+    leadership.epochStartOffset !== log.nextOffset ||
+    log.epochOf(log.endOffset - 1) >= leadership.state.leaderEpoch
+  ) {
+    throw new SluiceError('FENCED_LEADER_EPOCH', `${name} waits for a new leader epoch`, { retriable: true });
+  }
+  partition.cut(cut.truncate);
+  await log.flush();
+};
+
+/** The local files of a tiered log must begin after a whole remote segment, or no follower could start there. */
+async function prepareCut(partition: Partition, end: Offset, signal: AbortSignal): Promise<Cut> {
+  const { log, findRemoteCut } = partition;
+  const { startOffset, localStartOffset } = log;
+  const emptied = { end, truncate: () => log.truncateFullyAndStartAt(end) };
+  if (end <= startOffset) return emptied;
+  const onDisk = { end, truncate: () => void log.truncateTo(end) };
+  if (localStartOffset === startOffset) return onDisk;
+  if (findRemoteCut === undefined) throw new SluiceError('REPLICA_NOT_AVAILABLE', 'this broker has no remote storage');
+  const remote = await findRemoteCut(end, signal);
+  if (remote === undefined) {
+    const cut = await afterFirstBatch(partition);
+    // The log can begin with a gap that reaches beyond the cut.
+    return cut.end <= end ? cut : emptied;
+  }
+  return remote.offset >= localStartOffset
+    ? onDisk
+    : { end: remote.offset, truncate: () => log.startFromRemote(remote) };
+}
+
+/** The tier would take a log without any of its epochs for one whose disks were lost. */
+async function afterFirstBatch(partition: Partition): Promise<Cut> {
+  const { log, startOffset } = partition;
+  const batches = await readLocal(partition, startOffset, 1);
+  const first = batches.subarray(0, batch.batchBytes(batches, 0));
+  const end = batch.lastOffset(first, 0) + 1;
+  const truncate = (): void => {
+    log.truncateFullyAndStartAt(batch.baseOffset(first, 0));
+    const outcome = log.appendAsFollower(first);
+    if (!outcome.ok) throw new SluiceError('STORAGE_FAILED', outcome.message);
+    // The caller's flush reports a failure.
+    outcome.durable?.catch(() => undefined);
+    log.updateHighWatermark(end);
+    log.advanceStartOffset(startOffset);
+  };
+  return { end, truncate };
+}

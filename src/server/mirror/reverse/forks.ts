@@ -1,0 +1,164 @@
+/** Decides whether a topic of the source continues the local one with its name, and where their partitions part. */
+import type { MirrorRange } from '../../../client/admin/mirror-types.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { listOffsetsAt } from '../../../client/list-offsets.ts';
+import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { isQueue } from '../../../common/config-names/queues.ts';
+import { type ClusterJob, MAX_PARALLEL } from '../../backup/job.ts';
+import { describeAll } from '../../backup/save-settings.ts';
+import {
+  MAX_MIRRORED_PARTITIONS,
+  MIRROR_CONFIG,
+  ORIGIN_CONFIG,
+  parseStored,
+  type TopicOrigin,
+} from '../../config/mirrors.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
+import { topicPolicy } from '../../config/topic-policy.ts';
+import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
+import { batchesOf } from '../copy/compare-logs.ts';
+import type { LocalTopic, MirrorJob } from '../parts.ts';
+import { conflict, copyAgain } from './conflicts.ts';
+import { type Cut, findCut, type LogRange } from './find-cut.ts';
+
+export interface Fork {
+  readonly sourceTopicId: Uuid;
+  /** By partition. */
+  readonly cuts: readonly Cut[];
+  readonly tails: readonly MirrorRange[];
+  readonly isTiered: boolean;
+  /** Of the topic at the source. Undefined for a `_schemas` that was never used here. */
+  readonly origin: TopicOrigin | undefined;
+}
+
+type Configs = ReadonlyMap<string, string>;
+type Partitions = Pick<LocalTopic, 'name' | 'partitions'>;
+
+/** Only reads. Rejects with a conflict if the topic cannot be taken over. */
+export async function findFork(job: MirrorJob, topic: LocalTopic): Promise<Fork> {
+  const { signal } = job;
+  const { name } = topic;
+  job.source.forgetTopic(name);
+  const { id: sourceTopicId, partitions } = await job.source.topic(name, { signal });
+  const configs = await configsOf(job.local, name, signal);
+  const refusal = topic.state === undefined ? topicPolicy(name, configs).writeRefusal : undefined;
+  if (refusal !== undefined) throw conflict(refusal.message, `Leave it out with --exclude ${name}.`);
+  if (topic.partitions > Math.min(partitions.length, MAX_MIRRORED_PARTITIONS)) {
+    throw conflict(
+      `it has ${topic.partitions} partitions here, and ${partitions.length} at the source`,
+      copyAgain(name),
+    );
+  }
+  const local = await logsOf(job.local, topic, signal);
+  const isUnused = name === SCHEMAS_TOPIC && local.every(({ end }) => end === 0);
+  const theirs = await configsOf(job.source, name, signal);
+  const origin = isUnused ? undefined : originAtSource(job, topic, sourceTopicId, theirs);
+  if (name !== SCHEMAS_TOPIC) checkRetention(job, configs, theirs);
+  const source = await logsOf(job.source, topic, signal);
+  const onDisk = await listOffsetsAt(job.local, partitionsOf(topic), ListOffsetsTimestamp.earliestLocal, { signal });
+  const isCompacted = name === SCHEMAS_TOPIC || /compact/i.test(configs.get('cleanup.policy') ?? '');
+  const cuts = await inParallel(onDisk, { limit: MAX_PARALLEL, signal }, ({ partition, offset: diskStart }) => {
+    const logs = { local: local[partition]!, source: source[partition]! };
+    return findCut({
+      topic: name,
+      partition,
+      ...logs,
+      switchedAt: origin?.ends[partition] ?? 0,
+      diskStart,
+      isCompacted,
+      isQueue: isQueue(configs),
+    });
+  });
+  return {
+    sourceTopicId,
+    cuts,
+    tails: tailsOf(
+      name,
+      local,
+      cuts.map(({ cutAt }) => cutAt),
+    ),
+    isTiered: /true/i.test(configs.get('remote.storage.enable') ?? ''),
+    origin,
+  };
+}
+
+/** The configs of the source will follow, and a second site often keeps less than the first. */
+function checkRetention({ mirror }: MirrorJob, ours: Configs, theirs: Configs): void {
+  const policies = (configs: Configs): string[] => configs.get('cleanup.policy')?.match(/\w+/g) ?? [];
+  const limit = (value: string | undefined): number => (Number(value) >= 0 ? Number(value) : Number.POSITIVE_INFINITY);
+  const limits = policies(theirs).includes('delete') ? ['retention.ms', 'retention.bytes'] : [];
+  const stricter = limits.filter((key) => limit(theirs.get(key)) < limit(ours.get(key)));
+  if (policies(theirs).some((each) => !policies(ours).includes(each))) stricter.push('cleanup.policy');
+  const key = stricter.find((each) => mirror.configs[each] === undefined);
+  if (key === undefined) return;
+  throw conflict(
+    `the source's ${key}=${theirs.get(key)} would replace ${ours.get(key)}, and delete records here`,
+    `Give the topic the same ${key} on both clusters, or choose one for all topics with --config ${key}=VALUE.`,
+  );
+}
+
+function originAtSource(job: MirrorJob, topic: LocalTopic, sourceTopicId: Uuid, configs: Configs): TopicOrigin {
+  const exclude = `Or leave it out with --exclude ${topic.name}.`;
+  if (configs.get(MIRROR_CONFIG)) {
+    throw conflict('the source still mirrors it', `Run "sluice mirrors promote" or "failover" there first. ${exclude}`);
+  }
+  const origin = parseStored<TopicOrigin>(configs.get(ORIGIN_CONFIG));
+  const isCopy =
+    origin?.topicId === sourceTopicId &&
+    origin.sourceClusterId === job.image().clusterId &&
+    origin.sourceTopicId === topic.id;
+  if (!isCopy || !Array.isArray(origin.ends) || !origin.ends.every((end) => Number.isSafeInteger(end) && end >= 0)) {
+    throw conflict('the source has not mirrored it from this topic', `${copyAgain(topic.name)} ${exclude}`);
+  }
+  // After a switch in each direction, both topics have an origin.
+  if (topic.origin?.previousSwitchId === origin.switchId) {
+    throw conflict(
+      'its last switch was to this cluster, which has the newer records',
+      'Create the mirror on the other cluster.',
+    );
+  }
+  return origin;
+}
+
+/** Once the cut is chosen, no marker is written: a producer could commit records that are gone. */
+export async function requireEndedTransactions({ local, signal }: MirrorJob, topic: LocalTopic): Promise<void> {
+  const logs = await logsOf(local, topic, signal);
+  const stable = await listOffsetsAt(local, partitionsOf(topic), 'latest', { signal, isolation: 'read_committed' });
+  if (stable.every(({ offset }, at) => offset >= logs[at]!.end)) return;
+  throw conflict(
+    'it has an open transaction on this cluster',
+    'Wait for its timeout, or find it with "sluice transactions list" and run "sluice transactions terminate ID".',
+  );
+}
+
+export function tailsOf(topic: string, logs: readonly LogRange[], cutAt: readonly Offset[]): MirrorRange[] {
+  return logs
+    .map(({ start, end }, partition) => ({ topic, partition, from: Math.max(start, cutAt[partition] ?? 0), to: end }))
+    .filter(({ from, to }) => from < to);
+}
+
+export async function logsOf(cluster: Cluster, topic: Partitions, signal: AbortSignal): Promise<LogRange[]> {
+  const partitions = partitionsOf(topic);
+  const starts = await listOffsetsAt(cluster, partitions, 'earliest', { signal });
+  const ends = await listOffsetsAt(cluster, partitions, 'latest', { signal, isolation: 'read_uncommitted' });
+  return partitions.map((each, at) => ({
+    start: starts[at]!.offset,
+    end: ends[at]!.offset,
+    read: batchesOf(cluster, each, signal),
+  }));
+}
+
+function partitionsOf({ name, partitions }: Partitions) {
+  return Array.from({ length: partitions }, (_, partition) => ({ topic: name, partition }));
+}
+
+export async function configsOf(cluster: Cluster, name: string, signal: AbortSignal): Promise<Map<string, string>> {
+  const [described] = await cluster.retrying(signal, () => describeAll(quietJob(cluster, signal), 'topic', [{ name }]));
+  return new Map(described!.entries.map((entry) => [entry.name, entry.value ?? '']));
+}
+
+export function quietJob(cluster: Cluster, signal: AbortSignal): ClusterJob {
+  return { cluster, signal, note: () => undefined, onProgress: () => undefined };
+}

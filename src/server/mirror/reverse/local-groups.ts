@@ -1,0 +1,107 @@
+/** The groups of this cluster that have read the topics of a way back. */
+
+import { describeGroup } from '../../../client/admin/describe-groups.ts';
+import {
+  commitGroupOffsets,
+  type GroupOffset,
+  groupOffsets,
+  listAvailableGroups,
+} from '../../../client/admin/groups.ts';
+import { allOrThrow } from '../../../client/admin/outcome.ts';
+import { sharePartitionsOf } from '../../../client/admin/queue-counts.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
+import { offsetFields } from '../../../common/base/exact-values.ts';
+import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
+import type { Offset, TopicPartition } from '../../../common/base/units.ts';
+import { MAX_PARALLEL } from '../../backup/job.ts';
+import { endOfProgress, exportProgress, importProgress, progressBelow } from '../../backup/parts/share-progress.ts';
+import { isOfClient } from '../follow/consumer-groups.ts';
+import { groupsOf, isShareGroup } from '../follow/group-scope.ts';
+import type { MirrorJob } from '../parts.ts';
+
+/** By topic, one of the groups whose members read it now. */
+export async function activeReaders(job: MirrorJob): Promise<Map<string, string>> {
+  const readers = new Map<string, string>();
+  const active = (await allGroups(job)).filter(({ state }) => state !== 'Empty');
+  await inParallel(active, { limit: MAX_PARALLEL, signal: job.signal }, async ({ id }, signal) => {
+    const group = await describeGroup(job.local, id, { signal }).catch(recoverWith(undefined, 'GROUP_ID_NOT_FOUND'));
+    for (const { topic } of group?.members.flatMap(({ assignment }) => assignment) ?? []) readers.set(topic, id);
+  });
+  return readers;
+}
+
+/** The groups that have read one of these topics here, and that get no position in it from the source. */
+export async function groupsOnlyHere(job: MirrorJob, topics: ReadonlySet<string>): Promise<string[]> {
+  if (topics.size === 0) return [];
+  const { groups: ofSource } = await groupsOf(job, job.source);
+  const found = await inParallel(
+    await allGroups(job),
+    { limit: MAX_PARALLEL, signal: job.signal },
+    async (group, signal) => {
+      const topicsAt = async (cluster: Cluster): Promise<string[]> => {
+        const reading: Promise<readonly TopicPartition[]> = isShareGroup(group)
+          ? sharePartitionsOf(cluster, group.id)
+          : groupOffsets(cluster, group.id, { signal });
+        const read = await reading.catch(recoverWith([], 'GROUP_ID_NOT_FOUND', 'GROUP_AUTHORIZATION_FAILED'));
+        return read.map(({ topic }) => topic).filter((topic) => topics.has(topic));
+      };
+      const here = await topicsAt(job.local);
+      const there = new Set(here.length > 0 && ofSource.has(group.id) ? await topicsAt(job.source) : []);
+      return here.every((topic) => there.has(topic)) ? [] : [group.id];
+    },
+  );
+  return found.flat().sort();
+}
+
+/** Other records get the offsets from the cut on, and no group may skip them. */
+export async function rewindGroups(job: MirrorJob, cuts: ReadonlyMap<string, readonly Offset[]>): Promise<void> {
+  const { local: cluster, signal } = job;
+  const cutOf = ({ topic, partition }: TopicPartition): Offset =>
+    cuts.get(topic)?.[partition] ?? Number.POSITIVE_INFINITY;
+  const rewindOffsets = async (id: string): Promise<void> => {
+    const all = (await groupOffsets(cluster, id, { signal })).filter(({ topic }) => cuts.has(topic));
+    // No record gets an offset beyond 2^53.
+    const isAhead = (each: GroupOffset) => each.offset > cutOf(each) && each.offset <= Number.MAX_SAFE_INTEGER;
+    const ahead = all.filter(isAhead);
+    const offsets = ahead.map((each) => ({ ...each, offset: cutOf(each) }));
+    if (offsets.length > 0) allOrThrow(await commitGroupOffsets(cluster, id, offsets, { signal }));
+    // From now on, the commit of a client shows that a group is used here. One with members is so already.
+    const others = all
+      .filter((each) => !isAhead(each) && isOfClient(each))
+      .map((each) => ({ ...each, ...offsetFields(each.offset) }));
+    if (others.length > 0)
+      await commitGroupOffsets(cluster, id, others, { signal })
+        .then(allOrThrow)
+        .catch(recoverWith(undefined, 'UNKNOWN_MEMBER_ID'));
+  };
+  const rewindProgress = async (id: string): Promise<void> => {
+    const partitions = (await sharePartitionsOf(cluster, id)).filter(({ topic }) => cuts.has(topic));
+    const { progress } = await exportProgress({ cluster, signal }, id, partitions);
+    const rewound = progress
+      .filter((each) => endOfProgress(each) > cutOf(each))
+      .map((each) => progressBelow(each, cutOf(each)));
+    if (rewound.length > 0) await importProgress({ cluster, signal }, id, rewound);
+  };
+  await inParallel(await allGroups(job), { limit: MAX_PARALLEL, signal }, async ({ id, type }) => {
+    try {
+      await (type.toLowerCase() === 'share' ? rewindProgress(id) : rewindOffsets(id));
+    } catch (cause) {
+      if (!(cause instanceof SluiceError)) throw cause;
+      if (cause.code === 'GROUP_ID_NOT_FOUND') return;
+      const remedy = `If ${id} has members on this cluster, stop them.`;
+      throw new SluiceError(cause.code, `group ${id} cannot go back to the cut: ${cause.message}`, { cause, remedy });
+    }
+  });
+}
+
+/** Rejects if the list may lack a group. */
+function allGroups({ local, signal }: MirrorJob) {
+  return local.retrying(signal, async () => {
+    const { results, errors, uncoordinated } = await listAvailableGroups(local);
+    if (uncoordinated !== undefined)
+      throw new SluiceError('COORDINATOR_NOT_AVAILABLE', uncoordinated, { retriable: true });
+    if (errors.length > 0) throw errors[0];
+    return results;
+  });
+}

@@ -1,0 +1,135 @@
+/** Copies the records that the way back cuts into another topic, at their offsets. It continues after an interruption. */
+import type { MirrorRange } from '../../../client/admin/mirror-types.ts';
+import { createTopics } from '../../../client/admin/topics.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
+import { type Offset, partitionName } from '../../../common/base/units.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { MAX_PARALLEL } from '../../backup/job.ts';
+import { alterAll } from '../../backup/restore/settings.ts';
+import { restorePartition } from '../../backup/restore-partition.ts';
+import type { TopicOrigin } from '../../config/mirrors.ts';
+import { RESTORE_ID_CONFIG } from '../../config/topic-policy.ts';
+import { isActiveBroker } from '../../metadata/image.ts';
+import { originalProducerId } from '../../replication/restored-batches.ts';
+import { compareLogs } from '../copy/compare-logs.ts';
+import type { LocalTopic, MirrorJob, ReadBatches } from '../parts.ts';
+import { conflict } from './conflicts.ts';
+import type { LogRange } from './find-cut.ts';
+import { configsOf, logsOf, quietJob, tailsOf } from './forks.ts';
+
+const MAX_NAME_LENGTH = 249;
+const ID_LENGTH = 8;
+const CONFIGS = {
+  'cleanup.policy': 'delete',
+  'retention.ms': '-1',
+  'retention.bytes': '-1',
+  'unclean.leader.election.enable': 'false',
+  // The cut survives a power failure, so the copy must too.
+  'flush.messages': '1',
+};
+
+export function savedName({ name, id }: Pick<LocalTopic, 'name' | 'id'>, mirrorId: string): string {
+  const suffix = `.unmirrored-${mirrorId.replace(/[^A-Za-z0-9]/g, '').slice(0, ID_LENGTH)}`;
+  const room = MAX_NAME_LENGTH - suffix.length;
+  return (name.length <= room ? name : name.slice(0, room - id.length) + id) + suffix;
+}
+
+/** Resolves with the name of the copy when it has been compared, or with undefined if there is nothing to save. */
+export async function saveTails(job: MirrorJob, topic: LocalTopic): Promise<string | undefined> {
+  const { cutAt = [], aborted = [] } = topic.state!;
+  const { local, signal } = job;
+  // Later partitions have never taken a write.
+  const partitions = cutAt.length;
+  const logs = await logsOf(local, { name: topic.name, partitions }, signal);
+  const abortedIn = (partition: number) => aborted.filter((each) => each.partition === partition);
+  const tails = tailsOf(topic.name, logs, cutAt).map((tail) => {
+    const first = Math.min(tail.from, ...abortedIn(tail.partition).map(({ firstOffset }) => firstOffset));
+    return { ...tail, from: Math.max(first, logs[tail.partition]!.start) };
+  });
+  if (tails.length === 0) return undefined;
+  const name = savedName(topic, job.mirror.id);
+  const restoreId = topic.id;
+  const topicId = await createCopy(job, topic, name);
+  const limits = { limit: MAX_PARALLEL, signal };
+  if ((await configsOf(local, name, signal)).get(RESTORE_ID_CONFIG) === restoreId) {
+    const begun = await logsOf(local, { name, partitions }, signal);
+    await inParallel(tails, limits, ({ partition, from, to }, stop) => {
+      const file = { baseOffset: from, endOffset: to, leaderEpoch: -1, maxTimestamp: -1, bytes: 0, sha256: '' };
+      const saved = { startOffset: from, endOffset: to, completeAt: -1, files: [file] };
+      const plan = { topic: name, topicId, partition, restoreId, isCompacted: false, saved };
+      const rest = batchesBetween(logs[partition]!.read, Math.max(from, begun[partition]!.end), to);
+      const read = () => withoutCommon(rest, cutAt[partition]!, abortedIn(partition));
+      return restorePartition(quietJob(local, stop), plan, read, () => undefined);
+    });
+    await alterAll(quietJob(local, signal), [{ type: 'topic', name, remove: [RESTORE_ID_CONFIG] }]);
+  }
+  const copies = await logsOf(local, { name, partitions }, signal);
+  await inParallel(tails, limits, async (tail) => {
+    if (await hasTail(copies[tail.partition]!, logs[tail.partition]!, tail)) return;
+    const message = `${name} lacks records of ${partitionName(topic.name, tail.partition)}, so nothing is cut`;
+    throw conflict(message, `Delete the topic ${name}. The records are then saved again.`);
+  });
+  return name;
+}
+
+async function createCopy(job: MirrorJob, topic: LocalTopic, name: string): Promise<Uuid> {
+  const { local, signal } = job;
+  if (job.store.topic(name) === undefined) {
+    const { partitions } = await local.topic(topic.name, { signal });
+    const minInSync = (await configsOf(local, topic.name, signal)).get('min.insync.replicas') ?? '1';
+    // Some brokers may still be away. The cut needs only `minInSync` of them.
+    const running = [...job.image().brokers.keys()].filter((id) => isActiveBroker(job.image(), id)).length;
+    const possible = Math.max(running, Number(minInSync));
+    const replicationFactor = Math.min(possible, ...partitions.map(({ replicas }) => replicas.length));
+    const configs = { ...CONFIGS, 'min.insync.replicas': minInSync, [RESTORE_ID_CONFIG]: topic.id };
+    const [created] = await createTopics(local, [{ name, partitions: topic.partitions, replicationFactor, configs }], {
+      signal,
+    });
+    if (created?.ok === false && created.error.code !== 'TOPIC_ALREADY_EXISTS') throw created.error;
+  }
+  return local.retrying(signal, async () => {
+    await local.fetchMetadata([name]);
+    const id = local.knownTopic(name)?.id;
+    if (id !== undefined) return id;
+    throw new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', `the brokers do not know ${name} yet`, { retriable: true });
+  });
+}
+
+export async function* batchesBetween(read: ReadBatches, from: Offset, to: Offset): AsyncGenerator<Buffer> {
+  for (let next = from; next < to; ) {
+    const batches = await read(next);
+    // Without this, the rest would be filled with empty batches, and count as saved.
+    if (batches.length === 0) {
+      throw new SluiceError('OFFSET_NOT_AVAILABLE', `the leader returns no records at offset ${next}`, {
+        retriable: true,
+      });
+    }
+    for (let at = 0; at < batches.length; at += batch.batchBytes(batches, at)) next = batch.lastOffset(batches, at) + 1;
+    yield batches;
+  }
+}
+
+/** Below the cut, it keeps only the transactions that the failover has aborted. This cluster may have committed them. */
+async function* withoutCommon(
+  all: AsyncIterable<Buffer>,
+  cut: Offset,
+  aborted: TopicOrigin['aborted'],
+): AsyncGenerator<Buffer> {
+  for await (const batches of all) {
+    const kept: Buffer[] = [];
+    for (let at = 0; at < batches.length; at += batch.batchBytes(batches, at)) {
+      const [last, id] = [batch.lastOffset(batches, at), originalProducerId(batch.producerId(batches, at))];
+      if (last >= cut || aborted.some(({ producerId, firstOffset }) => producerId === id && firstOffset <= last))
+        kept.push(batches.subarray(at, at + batch.batchBytes(batches, at)));
+    }
+    yield Buffer.concat(kept);
+  }
+}
+
+async function hasTail(copy: LogRange, original: LogRange, { from, to }: MirrorRange): Promise<boolean> {
+  if (copy.start > from || copy.end < to) return false;
+  const range = { from, to, maxBytes: Number.POSITIVE_INFINITY };
+  return (await compareLogs({ source: original.read, local: copy.read }, range)).differsAt === undefined;
+}

@@ -1,0 +1,110 @@
+/** The coordinators of a broker. Each keeps its state in an internal topic, and runs where a partition of that is led. */
+
+import { writeTxnMarkers } from '../../common/protocol/apis/write-txn-markers.ts';
+import { ResourceType } from '../../common/security/acl-types.ts';
+import { Operation } from '../../common/security/operations.ts';
+import { type CoordinatorEntry, coordinatorOf, type RunningCoordinator } from '../broker/coordinators.ts';
+import type { BrokerServices } from '../broker/services.ts';
+import { MarkerWriter } from '../broker/transactions/marker-writer.ts';
+import { OFFSETS_TOPIC, SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from '../config/system-topics.ts';
+import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
+import { normalizeCoordinatorKey } from '../coordinator/share/share-calls.ts';
+import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
+import { ShareStateClient } from '../coordinator/share/share-state-client.ts';
+import { type TransactionContext, TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import type { NodeContext } from './node-context.ts';
+
+interface CoordinatorType extends Omit<CoordinatorEntry, 'coordinator'> {
+  /** Gets the context of every coordinator, with the additional services that any of them needs. */
+  readonly type: new (
+    context: TransactionContext,
+  ) => RunningCoordinator;
+}
+
+/**
+ * The table of coordinators. The broker creates their topics, finds them for clients, starts them, tells them about
+ * changes of leadership, and closes them.
+ */
+export const COORDINATORS: CoordinatorType[] = [
+  {
+    type: GroupCoordinator,
+    topic: OFFSETS_TOPIC,
+    lookup: { keyType: 0, operation: Operation.describe, resourceType: ResourceType.group },
+  },
+  {
+    type: TransactionCoordinator,
+    topic: TRANSACTION_STATE_TOPIC,
+    lookup: { keyType: 1, operation: Operation.describe, resourceType: ResourceType.transactionalId },
+  },
+  {
+    type: ShareCoordinator,
+    topic: SHARE_GROUP_STATE_TOPIC,
+    lookup: {
+      keyType: 2,
+      sinceVersion: 6,
+      operation: Operation.clusterAction,
+      resourceType: ResourceType.cluster,
+      normalizeKey: normalizeCoordinatorKey,
+    },
+  },
+];
+
+/** A share coordinator responds within its write timeout. This is the time for the way there and back. */
+const SHARE_REQUEST_MARGIN_MS = 2000;
+
+export function createCoordinators(
+  { nodeId: brokerId, staticConfig, config, clock, random, logger, nodes }: NodeContext,
+  {
+    quorum,
+    replicas,
+    producerIds,
+    internalTopics,
+  }: Pick<BrokerServices, 'quorum' | 'producerIds' | 'internalTopics'> & { readonly replicas: Replicas },
+): Pick<BrokerServices, 'coordinators' | 'groups' | 'transactions' | 'markerWriter' | 'shareStates'> {
+  const shareStates = new ShareStateClient(
+    {
+      brokerId,
+      requestTimeoutMs: staticConfig.get('share.coordinator.write.timeout.ms') + SHARE_REQUEST_MARGIN_MS,
+      retryForMs: staticConfig.get('request.timeout.ms'),
+    },
+    {
+      clock,
+      image: () => quorum.image(),
+      coordinator: (): ShareCoordinator => shareCoordinator,
+      brokers: nodes.brokers,
+      createTopic: () => void internalTopics.ensure(SHARE_GROUP_STATE_TOPIC),
+    },
+  );
+  const coordinators = COORDINATORS.map(({ type, topic, lookup }): CoordinatorEntry => {
+    const coordinator = new type({
+      brokerId,
+      topic,
+      config,
+      clock,
+      random,
+      logger,
+      image: () => quorum.image(),
+      findPartition: (partition) => replicas.find(topic, partition),
+      nextProducerId: () => producerIds.next(),
+      writeMarkers: (leader, markers) =>
+        leader === brokerId
+          ? markerWriter.write(markers)
+          : nodes.brokers.request(leader, writeTxnMarkers, { markers }, { lane: 'markers' }),
+    });
+    return { topic, lookup, coordinator };
+  });
+  const groups = coordinatorOf(coordinators, GroupCoordinator);
+  const shareCoordinator = coordinatorOf(coordinators, ShareCoordinator);
+  const markerWriter = new MarkerWriter(
+    { timeoutMs: staticConfig.get('request.timeout.ms') },
+    { clock, replicas, groups },
+  );
+  return {
+    coordinators,
+    groups,
+    transactions: coordinatorOf(coordinators, TransactionCoordinator),
+    markerWriter,
+    shareStates,
+  };
+}

@@ -1,0 +1,143 @@
+/** The directories of a node: reads what they say about it, locks them, and writes the identity of the node to them. */
+
+import { SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
+import type { DirectoryLock, FileSystem } from '../../../common/base/files/file-system.ts';
+import type { Random } from '../../../common/base/random.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import { newUuid, type Uuid } from '../../../common/base/uuid.ts';
+import { logDirectories } from '../../broker/log-options.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { METADATA_TOPIC, metadataLogDirectory, protectMetadata } from '../../metadata/quorums/metadata-log.ts';
+import { isFormatted, readStoredLog } from '../../metadata/quorums/raft/stored-log.ts';
+import { RECOVERY_POINT_FILE } from '../../storage/directories/log-directory.ts';
+import type { LogManager } from '../../storage/directories/log-manager.ts';
+import { readMetaProperties, writeMetaProperties } from '../../storage/directories/meta-properties.ts';
+import { parsePartitionDirectory } from '../../storage/log/log-files.ts';
+import { INCARNATIONS_FILE } from '../../storage/recovery/incarnations.ts';
+import { makeDurableDirectory } from '../../system/files/durable-directory.ts';
+import type { DirectoryState } from './identity.ts';
+import { unreadableMetadata } from './refusals.ts';
+
+/** The directory that contains `__cluster_metadata-0`. */
+export function metadataDirectory(config: BrokerConfig): string {
+  return config.get('metadata.log.dir') ?? logDirectories(config)[0]!;
+}
+
+/** The log directories and the directory of the metadata log. */
+export function nodeDirectories(config: BrokerConfig): string[] {
+  return [...new Set([...logDirectories(config), metadataDirectory(config)])];
+}
+
+/** Changes nothing. Throws a SluiceError if `meta.properties` or `quorum-state` is corrupt. */
+export function readDirectories(config: BrokerConfig, fileSystem: FileSystem): DirectoryState[] {
+  const home = metadataDirectory(config);
+  return nodeDirectories(config).map((path) => {
+    const nothing = { path, isForMetadata: path === home, properties: undefined, metadataLog: undefined };
+    const empty = { ...nothing, failure: undefined, isUsed: false, isFormatted: false };
+    try {
+      return fileSystem.exists(path) ? { ...empty, ...readContent(path, fileSystem) } : empty;
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      return { ...empty, failure: error };
+    }
+  });
+}
+
+function readContent(path: string, fileSystem: FileSystem): Partial<DirectoryState> {
+  const isUsed = fileSystem.list(path).some(({ name, directory }) => {
+    if (!directory) return name === INCARNATIONS_FILE || name === RECOVERY_POINT_FILE;
+    return parsePartitionDirectory(name) !== undefined && !name.startsWith(METADATA_TOPIC);
+  });
+  const logDirectory = metadataLogDirectory(path);
+  return {
+    properties: readMetaProperties(path, fileSystem),
+    isUsed,
+    isFormatted: isFormatted(logDirectory, fileSystem),
+    metadataLog: readStoredLog(logDirectory, fileSystem),
+  };
+}
+
+function isSystemError(error: unknown): error is Error {
+  return systemErrorCode(error) !== undefined && !(error instanceof SluiceError);
+}
+
+export interface NodeDirectoriesDependencies {
+  readonly logs: LogManager;
+  readonly fileSystem: FileSystem;
+  readonly random: Random;
+}
+
+export class NodeDirectories {
+  /** See `metadataDirectory`. */
+  readonly metadataPath: string;
+  readonly #config: BrokerConfig;
+  readonly #nodeId: BrokerId;
+  readonly #dependencies: NodeDirectoriesDependencies;
+  #lock: DirectoryLock | undefined;
+
+  constructor(config: BrokerConfig, nodeId: BrokerId, dependencies: NodeDirectoriesDependencies) {
+    this.metadataPath = metadataDirectory(config);
+    this.#config = config;
+    this.#nodeId = nodeId;
+    this.#dependencies = dependencies;
+  }
+
+  get #hasOwnMetadataDirectory(): boolean {
+    return !logDirectories(this.#config).includes(this.metadataPath);
+  }
+
+  /** Locks all directories and returns their state. Throws a SluiceError. */
+  lock({ withMetadata }: { readonly withMetadata: boolean }): DirectoryState[] {
+    const { logs, fileSystem } = this.#dependencies;
+    logs.lock();
+    if (withMetadata && this.#hasOwnMetadataDirectory) {
+      this.#lock = this.inMetadataDirectory(() => {
+        makeDurableDirectory(this.metadataPath, fileSystem);
+        return fileSystem.lock(this.metadataPath);
+      });
+    }
+    for (const path of nodeDirectories(this.#config)) protectMetadata(path, fileSystem);
+    const failures = new Map(logs.directories().map(({ path, failure }) => [path, failure]));
+    return readDirectories(this.#config, fileSystem).map((state) => ({
+      ...state,
+      failure: failures.get(state.path) ?? state.failure,
+    }));
+  }
+
+  /** Makes the log directories those of this node and cluster. Returns the id of the first one, if that is online. */
+  assignLogs(clusterId: string): Uuid | undefined {
+    const { logs } = this.#dependencies;
+    logs.assignIdentity(clusterId);
+    return logs.directories()[0]?.id;
+  }
+
+  /** Does the same for the directory of the metadata log, and returns its id. Call `assignLogs` before. */
+  assignMetadata(clusterId: string): Uuid {
+    const { logs, fileSystem, random } = this.#dependencies;
+    const path = this.metadataPath;
+    const failure = logs.directories().find((directory) => directory.path === path)?.failure;
+    if (failure !== undefined) throw unreadableMetadata(path, failure);
+    return this.inMetadataDirectory(() => {
+      const known = readMetaProperties(path, fileSystem)?.directoryId;
+      if (known !== undefined) return known;
+      const directoryId = newUuid(random);
+      writeMetaProperties(path, { clusterId, nodeId: this.#nodeId, directoryId }, fileSystem);
+      return directoryId;
+    });
+  }
+
+  /** Turns an error of the system into a SluiceError with a remedy. */
+  inMetadataDirectory<Result>(action: () => Result): Result {
+    try {
+      return action();
+    } catch (error) {
+      throw isSystemError(error) ? unreadableMetadata(this.metadataPath, error) : error;
+    }
+  }
+
+  /** Releases the directory of the metadata log. The log manager releases the others. */
+  release(): void {
+    this.#lock?.release();
+    this.#lock = undefined;
+  }
+}

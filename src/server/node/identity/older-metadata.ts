@@ -1,0 +1,44 @@
+/** Finds out whether the metadata is older than the log directories, as a backup is. A start would then set good logs aside. */
+import type { BrokerId, ProducerId, TopicPartition } from '../../../common/base/units.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import type { MetadataImage } from '../../metadata/image.ts';
+import type { Log } from '../../storage/log/log.ts';
+import { olderMetadata } from './refusals.ts';
+
+/** Ten thousand blocks. Ids that are further ahead come from a restore, or a client has made them up. */
+const MAX_FORGOTTEN_IDS = 10_000_000;
+
+type KnownLog = TopicPartition & { readonly topicId: Uuid | undefined };
+
+export interface StoredBroker {
+  readonly brokerId: BrokerId;
+  readonly logs: Iterable<KnownLog>;
+  /** Of the newest registration that a log directory knows of. */
+  readonly newestEpoch: () => number;
+}
+
+/** Throws SluiceError METADATA_MISSING. */
+export function refuseOlderMetadata(config: BrokerConfig, image: MetadataImage, broker: StoredBroker): void {
+  if (config.get('sluice.older.metadata.accept')) return;
+  const strays = [...broker.logs].filter((log) => isStrayLog(log, broker.brokerId, image));
+  // The epoch of a registration is its offset in the metadata log.
+  const knownEpoch = image.brokers.get(broker.brokerId)?.epoch ?? image.offset;
+  if (strays.length > 0 && broker.newestEpoch() > knownEpoch) throw olderMetadata(strays);
+}
+
+/** The producer ids in the logs that the metadata takes for unused, because it is older or was truncated. */
+export function forgottenProducerIds(logs: Iterable<Log>, { producerIds: { next } }: MetadataImage): ProducerId[] {
+  const forgotten = new Set<ProducerId>();
+  for (const log of logs)
+    for (const { producerId } of log.activeProducers())
+      if (producerId >= next && producerId < next + MAX_FORGOTTEN_IDS) forgotten.add(producerId);
+  return [...forgotten];
+}
+
+/** Returns true if the partition of a log is not assigned to this broker, for example after a crash during its deletion. */
+export function isStrayLog({ topic, partition, topicId }: KnownLog, brokerId: BrokerId, image: MetadataImage): boolean {
+  const known = image.topics.byName.get(topic);
+  const isAssigned = known?.partitions[partition]?.replicas.includes(brokerId) === true;
+  return !isAssigned || (topicId !== undefined && topicId !== known?.id);
+}

@@ -1,0 +1,41 @@
+/** Reports missing segment files. As in Kafka, consumers get no error for them. */
+import { partitionName } from '../../common/base/units.ts';
+import type { Feature } from '../broker/features/feature.ts';
+import type { MetadataImage } from '../metadata/image.ts';
+import type { Log } from '../storage/log/log.ts';
+import type { Problem, ProblemKind } from '../system/problem.ts';
+
+const GAP: ProblemKind = {
+  check: 'log-gap',
+  severity: 'warning',
+  summary: 'Readers have skipped records, because a segment is missing',
+  remedy:
+    'Stop the broker, put the file back from a copy, and start it. Then set the groups back. See docs/recovery.md, "Damaged files".',
+};
+const END: ProblemKind = {
+  check: 'log-end-lost',
+  severity: 'warning',
+  summary: 'A log has lost its newest records while the broker was stopped',
+  remedy:
+    'New records take their offsets, so reset the groups. Restore a backup under another name. This finding ends with a restart.',
+};
+
+export function watchLostRecords(logs: () => Iterable<Log>, image: () => MetadataImage): Feature {
+  let problems: Problem[] = [];
+  const look = (): void => {
+    problems = [...logs()].flatMap((log) => problemsOf(log, image()));
+  };
+  return { start: look, inspect: async () => look(), problems: () => problems };
+}
+
+function problemsOf({ topic, partition, lostRecords }: Log, { topics }: MetadataImage): Problem[] {
+  // Other replicas bring a lost end back, or keep a copy of it and report that.
+  const isSole = () => topics.byName.get(topic)?.partitions[partition]?.replicas.length === 1;
+  return lostRecords
+    .filter(({ wereLast }) => !wereLast || isSole())
+    .map(({ endOffset, wereLast }) => ({
+      kind: wereLast ? END : GAP,
+      subject: partitionName(topic, partition),
+      failure: { message: `records before offset ${endOffset} are missing` },
+    }));
+}

@@ -1,0 +1,140 @@
+/** Finds out who sends a request to the schema registry. Clients prove that as they do at one of the broker's listeners. */
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
+import { suppressRepeats } from '../../../common/base/logging/limited-logger.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import { sleep } from '../../../common/base/scheduling/waiting.ts';
+import { clipText } from '../../../common/base/text/clip-text.ts';
+import { subjectOf } from '../../../common/network/tls-acceptor.ts';
+import type { Access } from '../../../common/security/access.ts';
+import { ANONYMOUS, type Principal, userPrincipal } from '../../../common/security/principal.ts';
+import { SaslFailure } from '../../../common/security/sasl/exchange.ts';
+import { mapPrincipal, parseMappingRules } from '../../../common/security/tls/principal-mapping.ts';
+import { HttpCredentials, type HttpLogin } from '../../broker/authentication/http-credentials.ts';
+import { clientAddressOf, setPrincipal } from '../../broker/requests/connection-principal.ts';
+import type { BrokerServices } from '../../broker/services.ts';
+import { clientAuthOf, type Endpoint, usesSasl } from '../../config/listeners.ts';
+import { SessionSlots } from '../../connections/session-slots.ts';
+import type { Exchange } from '../../http/listener.ts';
+import { RegistryCode, RegistryError } from '../../registry/errors.ts';
+import type { NodeContext } from '../node-context.ts';
+import { LoginCache } from './login-cache.ts';
+
+export interface RegistryUser {
+  readonly principal: Principal;
+  /** The address that ACLs see. */
+  readonly host: string;
+  readonly access: Access;
+}
+
+/** In the audit log and in metrics. The names of Kafka's listeners are in upper case, so this one is free. */
+export const REGISTRY_LISTENER = 'registry';
+/** The console of a broker names its browser with `ISSUER:SECRET`. See `address-tickets.ts`. */
+const TICKET_HEADER = 'sluice-address-ticket';
+
+export class RegistryUsers {
+  readonly #endpoint: Endpoint;
+  readonly #services: BrokerServices;
+  readonly #logger: Logger;
+  readonly #credentials: HttpCredentials;
+  readonly #logins: LoginCache;
+  readonly #certificateUsers = new WeakMap<Socket, Principal>();
+  /** Access control keeps its decisions in them. */
+  readonly #sessions = new WeakMap<Principal, SessionSlots>();
+
+  constructor(endpoint: Endpoint, services: BrokerServices, { clock, config, logger, random }: NodeContext) {
+    this.#endpoint = endpoint;
+    this.#services = services;
+    this.#logger = suppressRepeats(logger, clock);
+    this.#credentials = new HttpCredentials(endpoint.listener, {
+      clock,
+      config,
+      image: () => services.quorum.image(),
+      authenticator: services.saslAuthenticator,
+    });
+    this.#logins = new LoginCache((authorization) => this.#credentials.verify(authorization), random.bytes(32));
+  }
+
+  /** Rejects with a RegistryError. */
+  async identify(exchange: Exchange): Promise<RegistryUser> {
+    const { request, sender } = exchange;
+    const remoteAddress = sender.address ?? sender.peer;
+    const byCertificate = this.#certificateUser(request.socket, remoteAddress);
+    const principal = usesSasl(this.#endpoint.protocol) ? (await this.#logIn(exchange)).principal : byCertificate;
+    const ticket = request.headers[TICKET_HEADER];
+    const state = ticket === undefined ? this.#sessionOf(principal) : await this.#redeem(String(ticket), principal);
+    const client = { state, remoteAddress };
+    return { principal, host: clientAddressOf(client), access: this.#services.accessControl.accessOf(client) };
+  }
+
+  async #logIn({ request, response, sender }: Exchange): Promise<HttpLogin> {
+    const { authorization } = request.headers;
+    let message = 'Log in as a user of the cluster.';
+    try {
+      if (authorization !== undefined) return await this.#logins.get(authorization, sender.address ?? sender.peer);
+    } catch (error) {
+      if (!(error instanceof SaslFailure)) throw error;
+      this.#report(sender.address ?? sender.peer, /^bearer /i.test(authorization!) ? 'Bearer' : 'Basic', error);
+      const { clock, config } = this.#services;
+      await sleep(clock, config().getForListener(this.#endpoint.listener, 'connection.failed.authentication.delay.ms'));
+      message = error.message;
+    }
+    const challenges = this.#credentials.schemes().map((scheme) => `${scheme} realm="Sluice"`);
+    response.setHeader('www-authenticate', challenges);
+    throw new RegistryError(RegistryCode.unauthorized, `Unauthorized. ${message}`);
+  }
+
+  #certificateUser(socket: Socket, host: string): Principal {
+    let principal = this.#certificateUsers.get(socket);
+    if (principal === undefined) {
+      const found = this.#readCertificate(socket as TLSSocket);
+      if (found instanceof SaslFailure) {
+        this.#report(host, 'certificate', found);
+        throw new RegistryError(RegistryCode.unauthorized, `Unauthorized. ${found.message}`);
+      }
+      principal = found;
+      this.#certificateUsers.set(socket, principal);
+    }
+    return principal;
+  }
+
+  #readCertificate(socket: TLSSocket): Principal | SaslFailure {
+    const config = this.#services.config();
+    const clientAuth = clientAuthOf(config, this.#endpoint);
+    if (clientAuth === 'none') return ANONYMOUS;
+    const subject = subjectOf(socket);
+    if (subject === undefined)
+      return clientAuth === 'required' ? new SaslFailure('The client needs a certificate.') : ANONYMOUS;
+    if (!socket.authorized) return new SaslFailure('The certificate is not trusted.', subject);
+    if (usesSasl(this.#endpoint.protocol)) return ANONYMOUS;
+    const rules = parseMappingRules(config.getForListener(this.#endpoint.listener, 'ssl.principal.mapping.rules'));
+    const name = typeof rules === 'string' ? undefined : mapPrincipal(rules, subject);
+    if (name !== undefined) return userPrincipal(name);
+    return new SaslFailure('No rule in ssl.principal.mapping.rules matches the certificate.', subject);
+  }
+
+  #sessionOf(principal: Principal): SessionSlots {
+    return getOrCreate(this.#sessions, principal, () => newSession(principal));
+  }
+
+  async #redeem(ticket: string, principal: Principal): Promise<SessionSlots> {
+    const [, issuer, secret = ''] = /^(\d{1,9}):([0-9a-f]+)$/.exec(ticket) ?? [];
+    const state = newSession(principal);
+    const shown = { issuer: Number(issuer), secret: Buffer.from(secret, 'hex') };
+    if ((await this.#services.addressTickets.accept({ state }, shown)) !== null) return state;
+    throw new RegistryError(RegistryCode.forbidden, `No broker confirms the header ${TICKET_HEADER}.`);
+  }
+
+  #report(host: string, method: string, { user, reason }: SaslFailure): void {
+    const listener = REGISTRY_LISTENER;
+    this.#services.auditLog.recordFailedLogin({ user: user ?? null, host, listener }, { method, reason });
+    this.#logger.warn('Authentication failed', { user: user && clipText(user), peer: host, listener, method, reason });
+  }
+}
+
+function newSession(principal: Principal): SessionSlots {
+  const state = new SessionSlots();
+  setPrincipal({ state }, principal);
+  return state;
+}

@@ -1,0 +1,29 @@
+import { formatEndpoint } from '../../common/base/endpoint.ts';
+import { hasNativeCrc32c } from '../../common/records/crc32c.ts';
+import { missingClientAuthOptions, unauthenticatedListeners } from '../config/listeners.ts';
+import { libc } from '../system/process/libc.ts';
+import type { NodeContext } from './node-context.ts';
+
+/** Logs that the broker has started, and what its operator should know about the configuration. */
+export function logBrokerStart({ nodeId, logs, logger, config, staticConfig }: NodeContext): void {
+  const sending = libc === undefined ? 'copying (koffi is not installed or not for this system)' : 'sendfile';
+  logger.info('Broker started', { brokerId: nodeId, clusterId: logs.clusterId, sending });
+  if (!hasNativeCrc32c) logger.warn('Checksums are slow, because the package @node-rs/crc32 cannot be loaded');
+  const open = unauthenticatedListeners(config()).map(({ listener, host, port }) => {
+    return `${listener}://${formatEndpoint({ host, port })}`;
+  });
+  if (open.length > 0) {
+    const remedy = 'Let only trusted machines reach these ports, or secure them as docs/security.md describes.';
+    logger.warn('Other machines can use this broker without authentication', { listeners: open, remedy });
+  }
+  const missing = missingClientAuthOptions(config());
+  if (missing.length > 0) {
+    const remedy = `If their clients need a certificate too, set ${missing.join(' and ')}.`;
+    logger.warn('ssl.client.auth does not apply to listeners with SASL', { remedy });
+  }
+  const ignored = staticConfig.withoutEffect().map(({ name, why }) => `${name}: ${why}`);
+  if (ignored.length > 0) logger.warn('Some options have no effect', { options: ignored });
+  for (const [variable, intended] of staticConfig.misspeltVariables) {
+    logger.warn('An environment variable sets no option', { variable, didYouMean: intended });
+  }
+}

@@ -1,0 +1,84 @@
+/** Reads the files of AWS's tools: profiles, tokens and certificates. */
+import { X509Certificate } from 'node:crypto';
+import { messageOf } from '../../../common/base/errors.ts';
+import { disk } from '../../system/files/disk.ts';
+import { decodeText } from '../../system/files/text-source.ts';
+import { storeMisconfigured } from '../object-store.ts';
+
+export type Profiles = Map<string, Map<string, string>>;
+
+const PEM_CERTIFICATE = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[^-]+-----END [A-Z\d ]+-----/g;
+
+/** A setting that is indented below `s3 =` gets the name `s3.NAME`. Values never appear in an error. */
+export function parseProfiles(bytes: Buffer): Profiles {
+  const profiles: Profiles = new Map();
+  let profile = new Map<string, string>();
+  let parent: { readonly name: string; readonly indent: number } | undefined;
+  for (const line of textOf(bytes).split(/\r\n?|\n/)) {
+    const section = /^\s*\[([^\]]*)\]/.exec(line)?.[1];
+    const [, name, text] = /^\s*([\w.-]+)\s*[=:](.*)$/s.exec(line) ?? [];
+    if (section !== undefined) {
+      const title = section
+        .replace(/["']/g, '')
+        .trim()
+        .replace(/\s+/g, ' ')
+        .replace(/^profile /, '');
+      profile = profiles.get(title) ?? new Map();
+      profiles.set(title, profile);
+      parent = undefined;
+    } else if (name !== undefined && text !== undefined) {
+      const [key, indent] = [name.toLowerCase(), line.search(/\S/)];
+      // A secret may begin with the sign of a comment, and a command may contain it.
+      const value = (key === 'credential_process' ? text : text.trim().replace(/\s[#;].*|^[#;]\s.*/s, '')).trim();
+      if (parent !== undefined && indent <= parent.indent) parent = undefined;
+      if (value !== '') profile.set(parent === undefined ? key : `${parent.name}.${key}`, value);
+      else parent ??= { name: key, indent };
+    }
+  }
+  return profiles;
+}
+
+export function readToken(path: string, what: string): string {
+  const token = textOf(readFile(path, what)).trim();
+  if (/^[ -~]+$/.test(token)) return token;
+  throw storeMisconfigured(`${path} does not contain ${what}`, 'The file must have the token alone, on one line.');
+}
+
+/** Returns the certificates as PEM. Node silently ignores those in another format. */
+export function readAuthorities(path: string): Buffer {
+  const bytes = readFile(path, 'the certificates of AWS_CA_BUNDLE');
+  const blocks = textOf(bytes)
+    .match(PEM_CERTIFICATE)
+    ?.map((block) => block.replace(/\s*[\r\n]\s*/g, '\n'));
+  try {
+    return Buffer.from((blocks ?? [bytes]).map((each) => new X509Certificate(each).toString()).join(''));
+  } catch (cause) {
+    const remedy = "Set AWS_CA_BUNDLE to a PEM file with the certificate of the store's authority.";
+    throw storeMisconfigured(`${path} has ${blocks ? 'a damaged' : 'no'} certificate`, remedy, cause);
+  }
+}
+
+function textOf(bytes: Buffer): string {
+  try {
+    return decodeText(bytes);
+  } catch {
+    // The error would quote the line. All values that count are ASCII.
+    return bytes.toString('latin1');
+  }
+}
+
+function readFile(path: string, what: string): Buffer {
+  try {
+    return disk.readFile(path);
+  } catch (error) {
+    throw unreadable(path, what, error);
+  }
+}
+
+export function unreadable(path: string, what: string, cause: unknown): Error {
+  return storeMisconfigured(
+    `cannot read ${what}: ${messageOf(cause)}`,
+    `Make ${path} a file that this user may read.`,
+    cause,
+  );
+}

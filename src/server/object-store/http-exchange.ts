@@ -1,0 +1,58 @@
+/** The HTTP client of a store: its limits, and what each failure means for the operator. */
+import type { SluiceError } from '../../common/base/errors.ts';
+import {
+  HttpClient,
+  HttpFailure,
+  type HttpRequest,
+  type HttpResponse,
+} from '../../common/base/http-client/http-client.ts';
+import { storeMisconfigured, storeUnavailable } from './object-store.ts';
+
+export type StoreRequest = Omit<HttpRequest, 'maxTextBytes' | 'tls'> & { readonly body?: Uint8Array | undefined };
+
+/** A page of 1,000 keys with 1,024 bytes each fits, also if they are escaped. */
+const MAX_TEXT_BYTES = 8 * 1024 * 1024;
+const ADDRESS_REMEDY = 'Check the address of the endpoint, and that this machine can reach it.';
+
+export class HttpConnections extends HttpClient {
+  exchange(request: StoreRequest): Promise<HttpResponse> {
+    // As in AWS's tools. A tunnel shows the proxy neither records nor credentials.
+    const usesProxyByDefault = request.url.protocol === 'https:';
+    return this.send({ ...request, usesProxyByDefault, maxTextBytes: MAX_TEXT_BYTES }).catch((error: unknown) => {
+      throw error instanceof HttpFailure ? storeErrorOf(request.url, error) : error;
+    });
+  }
+}
+
+function storeErrorOf(url: URL, { kind, message: reason, code = '', cause }: HttpFailure): SluiceError {
+  if (kind === 'stalled') return storeUnavailable(reason, { remedy: ADDRESS_REMEDY });
+  if (kind !== 'connection') return storeUnavailable(reason, { cause });
+  const message = `the connection to ${url.origin} failed: ${reason}`;
+  if (/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/.test(code))
+    return storeMisconfigured(message, "Renew the store's certificate, or correct the clock of this machine.", cause);
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return storeMisconfigured(message, "Use a host name of the store's certificate in the endpoint.", cause);
+  if (/CERT|SELF_SIGNED|UNABLE_TO_VERIFY/.test(code)) {
+    const remedy = "Set AWS_CA_BUNDLE to the file of the authority that has signed the store's certificate.";
+    return storeMisconfigured(message, remedy, cause);
+  }
+  if (/wrong.version.number|packet.length.too.long/i.test(message)) {
+    return storeMisconfigured(
+      `${url.origin} does not speak TLS`,
+      'Check the port, or start the address with http://.',
+      cause,
+    );
+  }
+  const bypass = reason.endsWith('_PROXY)') ? ` To go around the proxy, add ${url.hostname} to NO_PROXY.` : '';
+  return storeUnavailable(message, { cause, remedy: ADDRESS_REMEDY + bypass });
+}
+
+/** `source` names the option or variable, for the message. */
+export function parseHttpUrl(text: string, source: string): URL {
+  const url = /^https?:\/\//i.test(text) && URL.canParse(text) ? new URL(text) : undefined;
+  if (url !== undefined && url.username === '' && url.password === '') return url;
+  throw storeMisconfigured(
+    `${source} is not a valid address`,
+    'Write https://host:port or http://host:port, without a user.',
+  );
+}

@@ -1,0 +1,52 @@
+import { percentDecoded } from '../../common/base/text/percent-decoded.ts';
+import { shownUrl } from '../../common/base/text/url-credentials.ts';
+import { storeMisconfigured } from './object-store.ts';
+
+/** `prefix` precedes every key. */
+export type StoreUrl =
+  | { readonly kind: 's3'; readonly bucket: string; readonly prefix: string }
+  | { readonly kind: 'file'; readonly directory: string; readonly prefix: string };
+
+/** Old buckets of AWS and those of other stores may have capitals and underscores. */
+const BUCKET = /^[A-Za-z0-9][\w.-]{1,254}$/;
+
+/**
+ * Reads `s3://bucket/prefix` or `file:///path`. The path names a folder, unless it ends with `*`: then keys follow it without
+ * a `/`, as they follow `key.prefix` of Aiven's plug-in. As in AWS's tools, the path of a bucket is taken literally.
+ */
+export function parseStoreUrl(url: string): StoreUrl {
+  const [, scheme, host = '', path = ''] = /^(s3|file):\/\/([^/]*)(.*)$/s.exec(url) ?? [];
+  const invalid = (reason: string): Error =>
+    storeMisconfigured(
+      `${shownUrl(url)} is not the URL of an object store: ${reason}`,
+      'Write s3://bucket/prefix or file:///absolute/path. The endpoint and the credentials are set separately.',
+    );
+  if (scheme === undefined) throw invalid('it starts with neither s3:// nor file://');
+  if (/\/\.\.?(\/|$)/.test(path)) throw invalid('its path contains . or ..');
+  if (scheme === 's3') {
+    if (!BUCKET.test(host)) throw invalid('it does not start with the name of a bucket');
+    if (/[?#]|\/\//.test(path)) throw invalid('its path contains ?, # or //');
+    const prefix = path.endsWith('*') ? path.slice(1, -1) : `${path.replace(/\/$/, '')}/`.slice(1);
+    return { kind: 's3', bucket: host, prefix };
+  }
+  if ((host !== '' && host !== 'localhost') || path === '') throw invalid('its path is not absolute');
+  const end = path.endsWith('*') ? path.lastIndexOf('/') : path.length;
+  const directory = percentDecoded(path.slice(0, end)).replace(/^\/([A-Za-z]:)/, '$1');
+  return { kind: 'file', directory: directory || '/', prefix: percentDecoded(path.slice(end + 1, -1)) };
+}
+
+/** Whether every store can hold this key. URLs and file systems would resolve `.` and `..`. */
+export function checkKey(key: string): void {
+  if (key.split('/').some((name) => name === '' || name === '.' || name === '..' || name.includes('\0'))) {
+    throw storeMisconfigured(`${JSON.stringify(key)} is not a valid key`, 'Use names that are not empty, . or ..');
+  }
+}
+
+/** Whether both URLs name the same objects. Throws like `parseStoreUrl`. */
+export function isSameStore(left: string, right: string): boolean {
+  const [first, second] = [left, right].map(parseStoreUrl).map((url) => {
+    if (url.kind === 's3') return `s3://${url.bucket}/${url.prefix}`;
+    return `${url.directory}/${url.prefix}`.replace(/\/+/g, '/');
+  });
+  return first === second;
+}

@@ -1,0 +1,176 @@
+/** Builds one batch of dead letters from the records that failed. */
+
+import { SluiceError } from '../../../common/base/errors.ts';
+import { exactTimestampOf } from '../../../common/base/exact-values.ts';
+import type { Offset, Timestamp } from '../../../common/base/units.ts';
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
+import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { matchesChecksum } from '../../../common/records/bounds.ts';
+import { BatchWriter, buildBatch, maxRecordBytesOf, type NewRecord } from '../../../common/records/builder.ts';
+import { CODECS } from '../../../common/records/compression/codec-numbers.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import { type DeadLetterContent, deadLetterHeaders, isKeptHeader } from '../../../common/records/dead-letter.ts';
+import { DELAYED_OFFSET_HEADER, DELIVER_AT_HEADER } from '../../../common/records/delivery-time.ts';
+import { openRecords, type RecordView, viewRecord } from '../../../common/records/reader.ts';
+import type { RecordCursor } from '../../../common/records/record-cursor.ts';
+import { loadBatches } from '../../replication/load-batches.ts';
+import type { ServedPartition } from '../../replication/served-partition.ts';
+import type { DeadRange } from '../share/dead-letters.ts';
+
+export interface BatchRules {
+  readonly groupId: string;
+  readonly source: ServedPartition;
+  readonly copiesRecords: boolean;
+  readonly maxBatchBytes: number;
+  readonly maxRecordBytes: number;
+  readonly nowMs: Timestamp;
+}
+
+export interface DeadLetterBatch {
+  readonly bytes: Buffer;
+  /** The batch has a dead letter for this many offsets of the ranges, in their order. */
+  readonly count: number;
+  /** Dead letters whose record is too large to copy, or gone. */
+  readonly incomplete: readonly { readonly offset: Offset; readonly content: DeadLetterContent }[];
+}
+
+/** Programs compare the header with Kafka's words. */
+const MESSAGES = {
+  rejected: 'Offset rejected by client.',
+  'delivery-limit': 'Offset delivery count exceeded the threshold.',
+} as const;
+/** Only a batch of one record is larger. */
+const MAX_BATCH_BYTES = 2 ** 20;
+/** Limits how long one batch keeps the event loop busy. */
+const MAX_READ_BYTES = 4 * 2 ** 20;
+
+/** Takes as many offsets as fit, and at least one. Throws if the source cannot be read now. */
+export function buildDeadLetters(ranges: Iterable<DeadRange>, rules: BatchRules): DeadLetterBatch {
+  const writer = new BatchWriter();
+  const incomplete: DeadLetterBatch['incomplete'][number][] = [];
+  const records = new SourceRecords(rules.source);
+  const limitBytes = Math.min(rules.maxBatchBytes, MAX_BATCH_BYTES);
+  const finish = (): DeadLetterBatch => ({ bytes: writer.finish({}), count: writer.count, incomplete });
+  for (const range of ranges) {
+    for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
+      if (records.readBytes > MAX_READ_BYTES) return finish();
+      let record: RecordView | undefined;
+      try {
+        record = records.find(offset);
+      } catch (error) {
+        // The next batch begins with this offset, and waits for it.
+        if (writer.count > 0 && error instanceof SluiceError) return finish();
+        throw error;
+      }
+      const content = record === undefined ? 'unavailable' : rules.copiesRecords ? 'copied' : 'omitted';
+      const letterWith = (kind: DeadLetterContent) => letterOf({ range, offset, record, content: kind }, rules);
+      let letter = letterWith(content);
+      if (writer.bytes + maxRecordBytesOf(letter) > limitBytes) {
+        if (writer.count > 0) return finish();
+        const alone = content === 'copied' ? buildAlone(letter, rules) : undefined;
+        if (alone !== undefined) return { bytes: alone, count: 1, incomplete };
+        if (content === 'copied') {
+          letter = letterWith('too-large');
+          incomplete.push({ offset, content: 'too-large' });
+        }
+      }
+      if (content === 'unavailable') incomplete.push({ offset, content });
+      writer.append(letter.timestamp, letter.key, letter.value, letter.headers);
+    }
+  }
+  return finish();
+}
+
+interface Failed {
+  readonly range: DeadRange;
+  readonly offset: Offset;
+  readonly record: RecordView | undefined;
+  readonly content: DeadLetterContent;
+}
+
+/** The timestamp is the present, so that retention counts from the failure. */
+function letterOf({ range, offset, record, content }: Failed, { groupId, source, nowMs }: BatchRules): NewRecord {
+  const headers = deadLetterHeaders({
+    topic: source.topic,
+    partition: source.partition,
+    offset,
+    group: groupId,
+    deliveryCount: range.deliveryCount,
+    message: MESSAGES[range.cause],
+    reason: range.reason || undefined,
+    content,
+    timestamp: record && exactTimestampOf(record),
+  });
+  if (record === undefined || content !== 'copied') return { key: null, value: null, timestamp: nowMs, headers };
+  const { key, value } = record;
+  const has = (name: string): boolean => record.headers.some((header) => header.key === name);
+  // A job for later keeps its id if it is sent again, as the copy of a delayed record does.
+  if (has(DELIVER_AT_HEADER) && !has(DELAYED_OFFSET_HEADER)) {
+    headers.unshift({ key: DELAYED_OFFSET_HEADER, value: Buffer.from(String(offset)) });
+  }
+  return { key, value, timestamp: nowMs, headers: [...record.headers.filter(isKeptHeader), ...headers] };
+}
+
+/** A record may have fitted into its own topic only because it was compressed. Undefined if it is too large even then. */
+function buildAlone(letter: NewRecord, { maxBatchBytes, maxRecordBytes }: BatchRules): Buffer | undefined {
+  const plain = buildBatch({ records: [letter] });
+  if (plain.length <= maxBatchBytes) return plain;
+  if (plain.length > maxRecordBytes) return undefined;
+  const compressed = buildBatch({ records: [letter], codec: CODECS.gzip, level: 1 });
+  return compressed.length <= maxBatchBytes ? compressed : undefined;
+}
+
+const READ_PARAMS = { minBytes: 0, maxBytes: 1, maxWaitMs: 0, isolation: 'read_uncommitted' } as const;
+const ONE_BATCH = { maxBytes: 1, minOneBatch: true, isRetry: true, allowsCopy: false };
+
+/** Finds records by offset. Ascending offsets of one batch share its read. */
+class SourceRecords {
+  readBytes = 0;
+  readonly #source: ServedPartition;
+  #cursor: RecordCursor | undefined;
+  #lastOffset: Offset = -1;
+
+  constructor(source: ServedPartition) {
+    this.#source = source;
+  }
+
+  /** Undefined if the record is deleted or damaged. The result is valid until the next call. */
+  find(offset: Offset): RecordView | undefined {
+    try {
+      if (this.#cursor === undefined || offset <= this.#cursor.offset || offset > this.#lastOffset) {
+        this.#cursor = this.#open(offset);
+      }
+      while (this.#cursor?.next()) {
+        if (this.#cursor.offset >= offset) return this.#cursor.offset === offset ? viewRecord(this.#cursor) : undefined;
+      }
+    } catch (error) {
+      if (!(error instanceof CorruptRecords)) throw error;
+      this.#cursor = undefined;
+    }
+    return undefined;
+  }
+
+  #open(offset: Offset): RecordCursor | undefined {
+    const { topic, partition } = this.#source;
+    const position = { offset, maxBytes: 1, currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: -1 };
+    const read = this.#source.read({ topic, topicId: ZERO_UUID, partition, ...position }, READ_PARAMS, ONE_BATCH);
+    if (read.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE || read.errorCode === ErrorCode.CORRUPT_MESSAGE)
+      return undefined;
+    // The high watermark of a new leader may still be below the record.
+    const errorCode =
+      read.errorCode || (offset >= read.highWatermark ? ErrorCode.OFFSET_NOT_AVAILABLE : ErrorCode.NONE);
+    if (read.remoteWaitMs !== undefined && read.records === undefined) {
+      throw new SluiceError('REPLICA_NOT_AVAILABLE', `offset ${offset} is not downloaded from tiered storage yet`);
+    }
+    const bytes = read.records === undefined ? undefined : loadBatches(read.records);
+    if (errorCode !== ErrorCode.NONE) {
+      throw new SluiceError(errorName(errorCode), `reading offset ${offset} failed with ${errorName(errorCode)}`);
+    }
+    if (bytes === undefined || bytes.length === 0 || !matchesChecksum(bytes, 0)) return undefined;
+    const cursor = openRecords(bytes, 0);
+    this.#lastOffset = batch.lastOffset(bytes, 0);
+    this.readBytes += cursor.bytes.length;
+    return cursor;
+  }
+}

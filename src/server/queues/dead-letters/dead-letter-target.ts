@@ -1,0 +1,69 @@
+/**
+ * Decides where the dead letters of a group go. The broker writes them with its own rights, and a user who may alter a group can
+ * name any topic. So, as in Kafka, the name needs the cluster's prefix, and the topic must have agreed by its own config.
+ */
+import type { BrokerId } from '../../../common/base/units.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { schemaDemandsOf } from '../../config/schema-demand.ts';
+import { resolveTopicConfig } from '../../config/topic-config.ts';
+import { type MetadataImage, NO_LEADER, topicConfigsOf } from '../../metadata/image.ts';
+
+export const ENABLE_CONFIG = 'errors.deadletterqueue.group.enable';
+
+export interface DeadLetterTarget {
+  readonly kind: 'partition';
+  readonly topic: string;
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly leader: BrokerId;
+  readonly maxBatchBytes: number;
+  /** Of one record in a compressed batch. */
+  readonly maxRecordBytes: number;
+}
+
+export type TargetDecision =
+  | DeadLetterTarget
+  | { readonly kind: 'create' }
+  | { readonly kind: 'refused'; readonly problem: string };
+
+export function findTarget(
+  image: MetadataImage,
+  broker: BrokerConfig,
+  { topic, sourcePartition }: { readonly topic: string; readonly sourcePartition: number },
+): TargetDecision {
+  const prefix = broker.get('errors.deadletterqueue.topic.name.prefix') ?? '';
+  if (topic.startsWith('__') || !topic.startsWith(prefix)) {
+    const rule = topic.startsWith('__') ? 'must not begin with __' : `must begin with ${prefix}`;
+    return refused(`the name ${rule}. Change errors.deadletterqueue.topic.name of the group.`);
+  }
+  const found = image.topics.byName.get(topic);
+  if (found === undefined) {
+    if (broker.get('errors.deadletterqueue.auto.create.topics.enable')) return { kind: 'create' };
+    return refused(`the topic does not exist. Create it with ${ENABLE_CONFIG}=true.`);
+  }
+  const config = resolveTopicConfig(broker, topicConfigsOf(image, topic));
+  if (!config.get(ENABLE_CONFIG)) return refused(`the topic does not accept them. Set its ${ENABLE_CONFIG}=true.`);
+  if (config.get('cleanup.policy').includes('compact')) {
+    return refused('compaction would delete dead letters. Set cleanup.policy=delete for the topic.');
+  }
+  if (schemaDemandsOf(config).length > 0) {
+    return refused('the topic demands a schema, which a dead letter need not have. Turn its schema validation off.');
+  }
+  const partition = sourcePartition % found.partitions.length;
+  const { leader } = found.partitions[partition]!;
+  if (leader === NO_LEADER) return refused(`partition ${partition} has no leader. sluice doctor shows why.`);
+  return {
+    kind: 'partition',
+    topic,
+    topicId: found.id,
+    partition,
+    leader,
+    maxBatchBytes: Math.min(config.get('max.message.bytes'), config.get('segment.bytes')),
+    maxRecordBytes: config.get('max.decompressed.message.bytes'),
+  };
+}
+
+function refused(problem: string): TargetDecision {
+  return { kind: 'refused', problem };
+}

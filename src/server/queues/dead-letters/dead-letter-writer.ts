@@ -1,0 +1,183 @@
+/**
+ * Writes the dead letters of one share partition, one batch at a time, until the target has them. Kafka gives up after five
+ * attempts. Between attempts only offsets are kept, and each attempt reads the configs again, so that a correction takes effect.
+ */
+import { assert } from '../../../common/base/assert.ts';
+import type { Clock } from '../../../common/base/clock.ts';
+import { messageOf } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Random } from '../../../common/base/random.ts';
+import { backoffMs, sleep } from '../../../common/base/scheduling/waiting.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
+import type { ServedPartition } from '../../replication/served-partition.ts';
+import type { DeadLetterProblem, DeadLetterWriter, DeadRange } from '../share/dead-letters.ts';
+import { buildDeadLetters } from './dead-letter-batch.ts';
+import type { DeadLetterTarget, TargetDecision } from './dead-letter-target.ts';
+
+export interface DeadLetterSettings {
+  readonly topic: string;
+  readonly copiesRecords: boolean;
+}
+
+export interface WriterDependencies {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Fires when the broker stops. */
+  readonly signal: AbortSignal;
+  /** Undefined if the group has no dead letters. */
+  settingsOf(groupId: string): DeadLetterSettings | undefined;
+  findTarget(topic: string, sourcePartition: number): TargetDecision;
+  /** Rejects unless the topic exists afterwards. */
+  createTopic(topic: string): Promise<void>;
+  /** Runs `work` when few enough batches are in memory. */
+  inTurn<Result>(work: () => Promise<Result>): Promise<Result>;
+  produce(target: DeadLetterTarget, batch: Buffer): Promise<ErrorCode>;
+}
+
+interface WaitingRange extends DeadRange {
+  firstOffset: Offset;
+  readonly resolve: (isWritten: boolean) => void;
+}
+
+/** `again` means that something has changed, and that the next attempt may succeed. */
+type Attempt = 'written' | 'again' | { readonly problem: string };
+
+const BACKOFF = { firstMs: 100, maxMs: 5000 };
+/** A smaller batch would hardly hold the headers. */
+const MIN_BATCH_BYTES = 1024;
+
+const REMEDIES: Partial<Record<ErrorCode, string>> = {
+  [ErrorCode.TOPIC_AUTHORIZATION_FAILED]: 'Allow the principal of the brokers to write to the topic.',
+  [ErrorCode.MESSAGE_TOO_LARGE]: 'Raise max.message.bytes of the topic.',
+};
+
+export class RetryingWriter implements DeadLetterWriter {
+  problem: DeadLetterProblem | undefined;
+  writtenCount = 0;
+  readonly #groupId: string;
+  readonly #source: ServedPartition;
+  readonly #dependencies: WriterDependencies;
+  readonly #closed = new AbortController();
+  /** The share partition limits their number, because they count as unfinished. */
+  readonly #waiting: WaitingRange[] = [];
+  #isRunning = false;
+  /** The target's leader can have a lower message.max.bytes than this broker. Its refusals lower this limit. */
+  #acceptedBytes = Infinity;
+
+  constructor(groupId: string, source: ServedPartition, dependencies: WriterDependencies) {
+    this.#groupId = groupId;
+    this.#source = source;
+    this.#dependencies = dependencies;
+  }
+
+  write({ firstOffset, lastOffset, deliveryCount, cause, reason, quota }: DeadRange): Promise<boolean> {
+    if (this.#isClosed) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      this.#waiting.push({ firstOffset, lastOffset, deliveryCount, cause, reason, quota, resolve });
+      if (!this.#isRunning) void this.#run();
+    });
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#settleAll(false);
+  }
+
+  get #isClosed(): boolean {
+    return this.#closed.signal.aborted || this.#dependencies.signal.aborted;
+  }
+
+  async #run(): Promise<void> {
+    const { clock, random, signal } = this.#dependencies;
+    this.#isRunning = true;
+    for (let failures = 0; this.#waiting.length > 0 && !this.#isClosed; ) {
+      const attempt = await this.#attempt();
+      if (attempt === 'written') {
+        failures = 0;
+        this.problem = undefined;
+        continue;
+      }
+      if (attempt !== 'again' && !this.#isClosed) this.#report(attempt.problem);
+      await sleep(clock, backoffMs(BACKOFF, ++failures, random), { signals: [signal, this.#closed.signal] });
+    }
+    this.#settleAll(false);
+    this.#acceptedBytes = Infinity;
+    this.#isRunning = false;
+  }
+
+  async #attempt(): Promise<Attempt> {
+    const { settingsOf, inTurn } = this.#dependencies;
+    const settings = settingsOf(this.#groupId);
+    if (settings === undefined) {
+      this.#settleAll(true);
+      return 'written';
+    }
+    const failed = (why: string) => ({ problem: `Dead letters cannot be written to ${settings.topic}: ${why}` });
+    try {
+      const attempt = await inTurn(() => this.#writeBatch(settings));
+      return typeof attempt === 'string' ? attempt : failed(attempt.problem);
+    } catch (error) {
+      return failed(messageOf(error));
+    }
+  }
+
+  async #writeBatch({ topic, copiesRecords }: DeadLetterSettings): Promise<Attempt> {
+    const { clock, logger, findTarget, createTopic, produce } = this.#dependencies;
+    const source = this.#source;
+    if (!this.#isClosed) await source.load(this.#waiting[0]!.firstOffset);
+    if (this.#isClosed) return 'again';
+    const target = findTarget(topic, source.partition);
+    if (target.kind === 'refused') return target;
+    if (target.kind === 'create') return createTopic(topic).then(() => 'again');
+    const { bytes, count, incomplete } = buildDeadLetters(this.#waiting, {
+      groupId: this.#groupId,
+      source,
+      copiesRecords,
+      maxBatchBytes: Math.min(target.maxBatchBytes, this.#acceptedBytes),
+      maxRecordBytes: target.maxRecordBytes,
+      nowMs: clock.wallMs(),
+    });
+    const errorCode = await produce(target, bytes);
+    if (errorCode === ErrorCode.MESSAGE_TOO_LARGE) {
+      this.#acceptedBytes = Math.max(MIN_BATCH_BYTES, count > 1 ? bytes.length >>> 1 : bytes.length - 1);
+    }
+    if (errorCode !== ErrorCode.NONE) {
+      const remedy = REMEDIES[errorCode] ?? 'sluice doctor checks the topic.';
+      return { problem: `broker ${target.leader} responds with ${errorName(errorCode)}. ${remedy}` };
+    }
+    for (const letter of incomplete) logger.warn('A dead letter lacks its record', { ...this.#logFields(), ...letter });
+    this.#advance(count, bytes.length);
+    return 'written';
+  }
+
+  /** Each letter is charged an equal part of its batch. */
+  #advance(count: number, batchBytes: number): void {
+    this.writtenCount += count;
+    let [left, finished] = [count, 0];
+    for (const range of this.#waiting) {
+      const taken = Math.min(left, range.lastOffset - range.firstOffset + 1);
+      range.firstOffset += taken;
+      left -= taken;
+      if (taken > 0) range.quota?.charge((batchBytes * taken) / count);
+      if (range.firstOffset <= range.lastOffset) break;
+      finished++;
+    }
+    assert(left === 0 || this.#isClosed, 'each dead letter belongs to a waiting record');
+    for (const { resolve } of this.#waiting.splice(0, finished)) resolve(true);
+  }
+
+  #report(message: string): void {
+    const { clock } = this.#dependencies;
+    this.problem = { message, sinceMs: this.problem?.sinceMs ?? clock.wallMs() };
+  }
+
+  #logFields() {
+    return { group: this.#groupId, topic: this.#source.topic, partition: this.#source.partition };
+  }
+
+  #settleAll(isWritten: boolean): void {
+    for (const { resolve } of this.#waiting.splice(0)) resolve(isWritten);
+  }
+}

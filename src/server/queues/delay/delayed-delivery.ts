@@ -1,0 +1,80 @@
+import { type BrokerId, type Offset, partitionName } from '../../../common/base/units.ts';
+import { DELAYED_DELIVERY_CONFIG, isUpgradeFrom } from '../../../common/config-names/queues.ts';
+import type { MetadataImage } from '../../metadata/image.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { ServedPartition } from '../../replication/served-partition.ts';
+import type { Problem, ProblemKind } from '../../system/problem.ts';
+import {
+  needsSchedule,
+  PartitionSchedule,
+  type ScheduleDependencies,
+  type WaitingRecords,
+} from './partition-schedule.ts';
+
+type Dependencies = ScheduleDependencies & { readonly nodeId: BrokerId };
+
+const NOTHING_WAITS: WaitingRecords = { count: 0, nextDueMs: undefined, problem: undefined };
+
+const LATE: ProblemKind = {
+  check: 'delayed-records',
+  severity: 'warning',
+  summary: 'Delayed records cannot be delivered yet',
+  remedy: 'Solve the problems of these partitions first. The leader keeps the records, and tries again.',
+};
+
+/** The schedules of this broker's replicas of topics with `sluice.delayed.delivery.enable`. */
+export class DelayedDelivery {
+  readonly #dependencies: Dependencies;
+  readonly #schedules = new Map<ServedPartition, PartitionSchedule>();
+  readonly #withoutConfig = new WeakSet<Partition>();
+  #isUpgrade = false;
+  #isClosed = false;
+
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  open({ brokers }: MetadataImage): void {
+    this.#isUpgrade = isUpgradeFrom(brokers.get(this.#dependencies.nodeId));
+  }
+
+  /** Starts the schedule of a partition that needs one and has none. */
+  onPartitionChanged(partition: Partition): void {
+    if (!partition.log.config.delaysDelivery) this.#withoutConfig.add(partition);
+    if (this.#isClosed || !needsSchedule(partition) || this.#schedules.has(partition)) return;
+    const schedule = new PartitionSchedule(partition, this.#dependencies, this.#undelayedTo(partition));
+    partition.log.marks.add(DELAYED_DELIVERY_CONFIG);
+    this.#schedules.set(partition, schedule);
+    void schedule.run().then(() => {
+      this.#schedules.delete(partition);
+      this.onPartitionChanged(partition);
+    });
+  }
+
+  /** If the config is new for this log, groups may have had its records below this offset. */
+  #undelayedTo(partition: Partition): Offset | undefined {
+    const { config, marks, endOffset } = partition.log;
+    const isChangeSeen = this.#withoutConfig.delete(partition);
+    // The workers of a queue get no copies, so nothing repeats for them.
+    if (config.queue !== undefined) return undefined;
+    // Followers warn too, because the leader may die before it sees the change.
+    if (isChangeSeen) return endOffset;
+    return this.#isUpgrade || marks.names.includes(DELAYED_DELIVERY_CONFIG) ? undefined : endOffset;
+  }
+
+  /** Exact at the leader, once it has read its log. */
+  waiting(partition: ServedPartition): WaitingRecords {
+    return this.#schedules.get(partition)?.waiting ?? NOTHING_WAITS;
+  }
+
+  *problems(): Iterable<Problem> {
+    for (const [{ topic, partition }, { problem: message }] of this.#schedules) {
+      if (message !== undefined) yield { kind: LATE, subject: partitionName(topic, partition), failure: { message } };
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const schedule of this.#schedules.values()) schedule.close();
+  }
+}

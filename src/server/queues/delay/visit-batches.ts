@@ -1,0 +1,57 @@
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { errorName } from '../../../common/protocol/error-codes.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { matchesChecksum } from '../../../common/records/bounds.ts';
+import { LOAD_BYTES, loadBatches } from '../../replication/load-batches.ts';
+import type { ReadablePartition } from '../../replication/partition-roles.ts';
+import { InflationBudget } from './inflation-budget.ts';
+
+export interface BatchRange {
+  readonly from: Offset;
+  /** The end of a batch. */
+  readonly upTo: Offset;
+  readonly skipsAborted: boolean;
+  /** The reader follows the end of the log. */
+  readonly allowsCopy?: boolean;
+}
+
+/**
+ * Visits the first batches of a range: those of one read, until `visit` returns false or has spent the budget. Returns the offset
+ * after them. It throws at a damaged batch, because a record that is skipped here would be lost, although other
+ * replicas have it. It also throws if the records are not downloaded from tiered storage yet.
+ */
+export function visitBatches(
+  partition: Pick<ReadablePartition, 'startOffset' | 'readRecords'>,
+  range: BatchRange,
+  visit: (bytes: Buffer, at: number, budget: InflationBudget) => boolean,
+): Offset {
+  const { upTo, skipsAborted } = range;
+  let next = Math.max(range.from, partition.startOffset);
+  if (next >= upTo) return next;
+  const read = partition.readRecords(next, {
+    maxBytes: LOAD_BYTES,
+    minOneBatch: true,
+    upTo,
+    collectAborted: skipsAborted,
+    allowsCopy: range.allowsCopy === true,
+  });
+  if (!read.ok) throw new SluiceError(errorName(read.errorCode), read.message);
+  const records = read.copy ?? read.region;
+  // The topic was compacted before it had the option.
+  if (records === undefined) return upTo;
+  const bytes = loadBatches(records);
+  const budget = new InflationBudget();
+  for (let at = 0; at < bytes.length && matchesChecksum(bytes, at); at += batch.batchBytes(bytes, at)) {
+    const [offset, producer] = [batch.baseOffset(bytes, at), batch.producerId(bytes, at)];
+    const isAborted =
+      batch.isTransactional(batch.attributes(bytes, at)) &&
+      read.aborted?.some(
+        (each) => each.producerId === producer && each.firstOffset <= offset && offset < each.lastOffset,
+      );
+    next = batch.lastOffset(bytes, at) + 1;
+    if (!isAborted && (!visit(bytes, at, budget) || budget.isSpent)) break;
+  }
+  if (next > Math.max(range.from, partition.startOffset)) return next;
+  throw new SluiceError('CORRUPT_MESSAGE', `the batch at offset ${next} is damaged; let another replica lead`);
+}

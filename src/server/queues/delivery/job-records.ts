@@ -1,0 +1,209 @@
+/** Finds the records of jobs, which can be anywhere in the log, and builds a response that has no other records. */
+import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
+import { messageOf, systemErrorCode } from '../../../common/base/errors.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { matchesChecksum, wholeBatches } from '../../../common/records/bounds.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import { OpenedBatch } from '../../../common/records/select-records.ts';
+import { loadBatches } from '../../replication/load-batches.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { JobRow } from '../jobs/ledger-types.ts';
+import type { Demand } from '../share/acquisition.ts';
+import type { OffsetRange } from '../share/share-window.ts';
+
+interface JobBatch extends OffsetRange {
+  readonly bytes: Buffer;
+  /** Undefined if it goes out as it is. */
+  readonly opened: OpenedBatch | undefined;
+}
+
+/** Why a job is not in the response. `later` means that the response is full, or that the disk is being read. */
+export type Unread = 'later' | 'downloading' | 'deleted' | { readonly failure: string };
+
+const MAX_CACHED_BATCHES = 4096;
+const MAX_CACHED_BYTES = 16 * 2 ** 20;
+/** Each priority reads at another place. */
+const MAX_BATCHES_OF_READER = 32;
+/** Limits what one response reads and decompresses. */
+const MAX_WORK_BYTES = 8 * 2 ** 20;
+/** One read also covers the next jobs, if they are this near. */
+const MAX_OFFSETS_AHEAD = 256;
+const BYTES_PER_OFFSET = 512;
+const NO_BATCHES: Buffer = Buffer.alloc(0);
+
+/** The batches of which members have taken a part. All queues of a broker share it. */
+export class BatchCache extends BoundedMap<OffsetRange, JobBatch> {
+  constructor() {
+    const weightOf = ({ bytes, opened }: JobBatch): number => bytes.length + (opened?.extraBytes ?? 0);
+    super(MAX_CACHED_BATCHES, { maxWeight: MAX_CACHED_BYTES, weightOf });
+  }
+}
+
+export class BatchReader {
+  readonly #source: Partition;
+  readonly #cache: BatchCache;
+  readonly #onWarm: () => void;
+  /** Its keys in the cache, oldest first. */
+  readonly #keys: OffsetRange[] = [];
+  #isWarming = false;
+  #warmOffset: Offset = -1;
+
+  constructor(source: Partition, cache: BatchCache, onWarm: () => void) {
+    this.#source = source;
+    this.#cache = cache;
+    this.#onWarm = onWarm;
+  }
+
+  cached(offset: Offset): JobBatch | undefined {
+    const key = this.#keys.findLast((each) => contains(each, offset));
+    return key && this.#cache.get(key);
+  }
+
+  keep(found: JobBatch): void {
+    const key = { firstOffset: found.firstOffset, lastOffset: found.lastOffset };
+    if (this.#keys.push(key) > MAX_BATCHES_OF_READER) this.#cache.delete(this.#keys.shift()!);
+    this.#cache.set(key, found);
+  }
+
+  /** Whole batches from the one with `offset` on. They are valid until the next read of any log. */
+  read(offset: Offset, maxBytes: number): Buffer | Unread {
+    const source = this.#source;
+    if (offset < source.startOffset) return 'deleted';
+    if (this.#mustWarm(offset)) return 'later';
+    const options = { maxBytes, minOneBatch: true, upTo: source.highWatermark, allowsCopy: true };
+    const read = source.readRecords(offset, options);
+    if (!read.ok) return read.isPending === true ? 'downloading' : { failure: read.message };
+    try {
+      return read.region === undefined ? wholeBatches(read.copy ?? NO_BATCHES) : loadBatches(read.region);
+    } catch (error) {
+      if (systemErrorCode(error) === undefined) throw error;
+      return { failure: messageOf(error) };
+    }
+  }
+
+  close(): void {
+    for (const key of this.#keys.splice(0)) this.#cache.delete(key);
+  }
+
+  #mustWarm(offset: Offset): boolean {
+    if (this.#isWarming || offset === this.#warmOffset) return this.#isWarming;
+    const warming = this.#source.warm(offset);
+    if (warming === undefined) return false;
+    this.#isWarming = true;
+    this.#warmOffset = offset;
+    void warming.then(() => {
+      this.#isWarming = false;
+      this.#onWarm();
+    });
+    return true;
+  }
+}
+
+/** The records of one partition for one response. It lives within one turn of the event loop. */
+export class JobRecords {
+  readonly #reader: BatchReader;
+  readonly #demand: Demand;
+  /** By their first offset. */
+  readonly #parts = new Map<Offset, { readonly from: JobBatch; readonly offsets: Offset[] }>();
+  #current: JobBatch | undefined;
+  #lastRead = NO_BATCHES;
+  #at = 0;
+  #bytes = 0;
+  #workBytes = 0;
+
+  constructor(reader: BatchReader, demand: Demand) {
+    this.#reader = reader;
+    this.#demand = demand;
+  }
+
+  /** Adds `rows[index]`. The rows after it come next. */
+  add(rows: readonly JobRow[], index: number): Unread | undefined {
+    const { offset } = rows[index]!;
+    const isCurrent = this.#current !== undefined && contains(this.#current, offset);
+    const from = (isCurrent ? this.#current : this.#reader.cached(offset)) ?? this.#load(rows, index);
+    if (typeof from === 'string' || 'failure' in from) return from;
+    this.#current = from;
+    const part = this.#parts.get(from.firstOffset);
+    const sharedBytes = from.opened === undefined ? from.bytes.length : batch.BATCH_HEADER_BYTES;
+    const bytes = (part === undefined ? sharedBytes : 0) + (from.opened?.recordBytes(offset) ?? 0);
+    if (bytes > 0 && !this.#fits(bytes) && !(this.#demand.isEmpty && this.#bytes === 0)) return 'later';
+    this.#bytes += bytes;
+    if (part === undefined) this.#parts.set(from.firstOffset, { from, offsets: [offset] });
+    else part.offsets.push(offset);
+    return undefined;
+  }
+
+  finish(): Buffer {
+    const parts = [...this.#parts.values()].sort((one, other) => one.from.firstOffset - other.from.firstOffset);
+    const batches = parts.map(({ from: { bytes, opened }, offsets }) =>
+      opened === undefined || offsets.length === batch.recordCount(bytes, 0)
+        ? bytes
+        : opened.select(offsets.sort((one, other) => one - other)),
+    );
+    return batches.length === 1 ? batches[0]! : Buffer.concat(batches);
+  }
+
+  #fits(bytes: number): boolean {
+    return this.#bytes + bytes <= this.#demand.maxBytes;
+  }
+
+  #load(rows: readonly JobRow[], index: number): JobBatch | Unread {
+    const { offset } = rows[index]!;
+    if (this.#workBytes > MAX_WORK_BYTES) return 'later';
+    if (!this.#seek(offset)) {
+      this.#lastRead = NO_BATCHES;
+      const read = this.#reader.read(offset, 1 + BYTES_PER_OFFSET * offsetsAhead(rows, index));
+      if (!Buffer.isBuffer(read)) return read;
+      this.#lastRead = read;
+      this.#at = 0;
+      this.#workBytes += read.length;
+      if (!this.#seek(offset)) return { failure: `the log has no batch with offset ${offset}` };
+    }
+    const stored = this.#lastRead.subarray(this.#at, this.#at + batch.batchBytes(this.#lastRead, this.#at));
+    // A worker would reject the job, although another replica may have it. And a selection would hide the damage.
+    if (!matchesChecksum(stored, 0)) return { failure: `the batch with offset ${offset} is damaged` };
+    const bytes = Buffer.from(stored);
+    const [firstOffset, lastOffset] = [batch.baseOffset(bytes, 0), batch.lastOffset(bytes, 0)];
+    let wantedTo = firstOffset;
+    while (wantedTo <= lastOffset && rows[index + wantedTo - firstOffset]?.offset === wantedTo) wantedTo++;
+    const isWhole = wantedTo > lastOffset && (firstOffset === lastOffset || this.#fits(bytes.length));
+    const found = { firstOffset, lastOffset, bytes, opened: isWhole ? undefined : open(bytes) };
+    if (!isWhole) this.#reader.keep(found);
+    this.#workBytes += found.opened?.extraBytes ?? 0;
+    return found;
+  }
+
+  /** Moves forward in the last read. Returns whether it is at the batch with `offset`. */
+  #seek(offset: Offset): boolean {
+    const bytes = this.#lastRead;
+    while (this.#at < bytes.length && batch.lastOffset(bytes, this.#at) < offset) {
+      this.#at += batch.batchBytes(bytes, this.#at);
+    }
+    return this.#at < bytes.length && batch.baseOffset(bytes, this.#at) <= offset;
+  }
+}
+
+/** Undefined if its producer sent malformed records. Members get such a batch, fail to read it and reject it. */
+function open(bytes: Buffer): OpenedBatch | undefined {
+  try {
+    return new OpenedBatch(bytes);
+  } catch (error) {
+    if (error instanceof CorruptRecords) return undefined;
+    throw error;
+  }
+}
+
+function offsetsAhead(rows: readonly JobRow[], index: number): number {
+  let ahead = 0;
+  for (let next = index + 1; next < rows.length; next++) {
+    const distance = rows[next]!.offset - rows[index]!.offset;
+    if (distance < ahead || distance > MAX_OFFSETS_AHEAD) break;
+    ahead = distance;
+  }
+  return ahead;
+}
+
+function contains({ firstOffset, lastOffset }: OffsetRange, offset: Offset): boolean {
+  return firstOffset <= offset && offset <= lastOffset;
+}

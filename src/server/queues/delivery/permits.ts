@@ -1,0 +1,195 @@
+/** The rate limit of a queue. The leader of partition 0 counts the deliveries of all partitions, and the others ask it. */
+import type { Clock } from '../../../common/base/clock.ts';
+import { Fifo } from '../../../common/base/collections/fifo.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { Random } from '../../../common/base/random.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { JobAction, JobState, sluiceJobs } from '../../../common/protocol/apis/sluice-jobs.ts';
+import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
+import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
+import type { SharePartitionKey } from '../../coordinator/share/share-state-store.ts';
+import { NO_LEADER } from '../../metadata/image.ts';
+import type { LeadersDependencies } from '../../replication/leaders/leaders.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { Replicas } from '../../replication/replicas.ts';
+import type { Ledger, Ledgers } from '../jobs/ledger-types.ts';
+import { Alarm } from '../share/alarm.ts';
+
+export interface PermitsDependencies extends Pick<LeadersDependencies, 'clock' | 'image' | 'brokers'> {
+  readonly random: Random;
+  readonly replicas: Pick<Replicas, 'findById'>;
+  readonly ledgers: Ledgers;
+  readonly settingsOf: (groupId: string) => ShareGroupSettings;
+}
+
+export interface Grant {
+  readonly count: number;
+  /** When to ask again, if `count` is less than was wanted. */
+  readonly waitMs: number;
+  readonly failure?: string;
+}
+
+/** The limit may be raised meanwhile. */
+const MAX_WAIT_MS = 1000;
+/** Without it, the partitions beside partition 0 would always ask first, and the others would starve. */
+const MAX_JITTER_MS = 20;
+/** A permit counts from its grant, so it cannot be saved for a burst. */
+const PERMIT_LIFE_MS = 100;
+const MAX_WINDOW_ENTRIES = 1000;
+const REQUEST = { lane: 'permits', timeoutMs: 5000 } as const;
+const NOT_NOW: Grant = { count: 0, waitMs: 100 };
+
+export class Permits {
+  readonly #dependencies: PermitsDependencies;
+  readonly #windows = new WeakMap<Ledger, Map<string, RateWindow>>();
+
+  constructor(dependencies: PermitsDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Grants nothing unless this broker leads partition 0. */
+  take(topicId: Uuid, groupId: string, wanted: number): Grant {
+    const { ledgers, settingsOf, clock, random } = this.#dependencies;
+    const settings = settingsOf(groupId);
+    const source = this.#firstPartition(topicId);
+    const ledger = source && ledgers.of(source);
+    // Without a limit, this broker or the one that asks is behind with its metadata.
+    if (ledger === undefined || ledger instanceof Promise || settings.rateMax === 0) return NOT_NOW;
+    const windows = this.#windows.get(ledger) ?? new Map<string, RateWindow>();
+    const window = windows.get(groupId) ?? recentDeliveries(ledger, groupId, settings, clock);
+    this.#windows.set(ledger, windows.set(groupId, window));
+    const { count, waitMs } = window.take(wanted, clock.monotonicMs(), settings);
+    if (count >= wanted) return { count, waitMs: 0 };
+    const jitterMs = random.fraction() * Math.min(MAX_JITTER_MS, settings.rateMs / 10);
+    return { count, waitMs: Math.ceil(Math.min(waitMs, MAX_WAIT_MS) + jitterMs) };
+  }
+
+  supplyFor({ topicId, groupId }: SharePartitionKey, wake: () => void): PermitSupply {
+    const { clock, settingsOf } = this.#dependencies;
+    const ask = (wanted: number) =>
+      this.#firstPartition(topicId) === undefined
+        ? this.#askLeader(topicId, groupId, wanted)
+        : this.take(topicId, groupId, wanted);
+    return new PermitSupply({ clock, ask, wake, hasLimit: () => settingsOf(groupId).rateMax > 0 });
+  }
+
+  #firstPartition(topicId: Uuid): Partition | undefined {
+    const source = this.#dependencies.replicas.findById(topicId, 0);
+    return typeof source !== 'number' && source.isLeader ? source : undefined;
+  }
+
+  async #askLeader(topicId: Uuid, groupId: string, limit: number): Promise<Grant> {
+    const { image, brokers } = this.#dependencies;
+    const topic = image().topics.byId.get(topicId);
+    const leader = topic?.partitions[0]?.leader ?? NO_LEADER;
+    if (topic === undefined || leader === NO_LEADER) return { ...NOT_NOW, failure: 'partition 0 has no leader' };
+    try {
+      const request = { topic: topic.name, partition: 0, groupId, action: JobAction.permits, ids: [], limit };
+      const { errorCode, count, waitMs } = await brokers.request(leader, sluiceJobs, request, REQUEST);
+      if (errorCode === ErrorCode.NONE) return { count, waitMs };
+      return { ...NOT_NOW, failure: `broker ${leader} responds with ${errorName(errorCode)}` };
+    } catch (error) {
+      if (!(error instanceof SluiceError)) throw error;
+      return { ...NOT_NOW, failure: error.message };
+    }
+  }
+}
+
+interface SupplyDependencies {
+  readonly clock: Clock;
+  readonly hasLimit: () => boolean;
+  readonly ask: (wanted: number) => Grant | Promise<Grant>;
+  readonly wake: () => void;
+}
+
+/** The permits of one partition. */
+export class PermitSupply {
+  /** Of the last request. */
+  failure: string | undefined;
+  readonly #dependencies: SupplyDependencies;
+  readonly #alarm: Alarm;
+  #count = 0;
+  #validUntilMs = 0;
+  #mayAsk = true;
+
+  constructor(dependencies: SupplyDependencies) {
+    this.#dependencies = dependencies;
+    this.#alarm = new Alarm(dependencies.clock, () => {
+      this.#mayAsk = true;
+      dependencies.wake();
+    });
+  }
+
+  /** It calls `wake` when this ends. */
+  get isExhausted(): boolean {
+    return !this.#mayAsk && this.#count === 0 && this.#dependencies.hasLimit();
+  }
+
+  /** How many of `wanted` jobs may go out now. */
+  available(wanted: number): number {
+    const { clock, hasLimit, ask, wake } = this.#dependencies;
+    if (!hasLimit()) return wanted;
+    if (clock.monotonicMs() > this.#validUntilMs) this.#count = 0;
+    if (this.#count === 0 && this.#mayAsk) {
+      this.#mayAsk = false;
+      const grant = ask(wanted);
+      if (grant instanceof Promise) void grant.then((granted) => this.#receive(granted)).then(wake);
+      else this.#receive(grant);
+    }
+    return Math.min(wanted, this.#count);
+  }
+
+  use(count: number): void {
+    this.#count = Math.max(0, this.#count - count);
+  }
+
+  close(): void {
+    this.#alarm.close();
+  }
+
+  #receive({ count, waitMs, failure }: Grant): void {
+    this.failure = failure;
+    this.#count = count;
+    this.#validUntilMs = this.#dependencies.clock.monotonicMs() + PERMIT_LIFE_MS;
+    this.#mayAsk = count > 0 && waitMs === 0;
+    if (!this.#mayAsk) this.#alarm.ringIn(waitMs);
+  }
+}
+
+/** A sliding window. Deliveries that are close together share an entry, which has the time of the last one. */
+class RateWindow {
+  readonly #entries = new Fifo<{ atMs: number; count: number }>();
+  #newest = { sinceMs: Number.NEGATIVE_INFINITY, atMs: 0, count: 0 };
+  #total = 0;
+
+  take(wanted: number, nowMs: number, { rateMax, rateMs }: ShareGroupSettings): Grant {
+    const entries = this.#entries;
+    while (entries.first !== undefined && entries.first.atMs + rateMs <= nowMs) this.#total -= entries.shift()!.count;
+    const count = Math.max(0, Math.min(wanted, rateMax - this.#total));
+    if (count > 0) this.add(count, nowMs, rateMs);
+    return { count, waitMs: (entries.first?.atMs ?? nowMs) + rateMs - nowMs };
+  }
+
+  add(count: number, atMs: number, rateMs: number): void {
+    if (this.#entries.length === 0 || atMs - this.#newest.sinceMs > rateMs / MAX_WINDOW_ENTRIES) {
+      this.#newest = { sinceMs: atMs, atMs, count: 0 };
+      this.#entries.push(this.#newest);
+    }
+    this.#newest.atMs = atMs;
+    this.#newest.count += count;
+    this.#total += count;
+  }
+}
+
+/** What a new leader knows of the deliveries before it: the running and finished jobs of its partition. */
+function recentDeliveries(ledger: Ledger, groupId: string, { rateMs }: ShareGroupSettings, clock: Clock): RateWindow {
+  const [wallMs, nowMs] = [clock.wallMs(), clock.monotonicMs()];
+  const times: number[] = [];
+  for (const { state, timeMs } of new Map(ledger.tables()).get(groupId)?.rows(0) ?? []) {
+    const wasDelivered = state !== JobState.waiting && state !== JobState.cancelled;
+    if (wasDelivered && timeMs > wallMs - rateMs) times.push(nowMs - Math.max(0, wallMs - timeMs));
+  }
+  const window = new RateWindow();
+  for (const atMs of Float64Array.from(times).sort()) window.add(1, atMs, rateMs);
+  return window;
+}

@@ -1,0 +1,165 @@
+/** Appends the jobs of a batch whose ids are new. The check and the append happen in one turn of the event loop. */
+import type { Offset, Timestamp } from '../../../common/base/units.ts';
+import { MAX_JOBS_PER_REQUEST } from '../../../common/protocol/apis/job-limits.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { matchesChecksum, wholeBatchBytes } from '../../../common/records/bounds.ts';
+import { buildBatch } from '../../../common/records/builder.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import { jobHeadersOf } from '../../../common/records/job-headers.ts';
+import { openRecords, readRecords } from '../../../common/records/reader.ts';
+import { ALL_REPLICAS } from '../../replication/acknowledgements.ts';
+import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
+import { hashId } from './id-index.ts';
+import type { JobLedger } from './job-ledger.ts';
+import { JobReader } from './job-reader.ts';
+import { isFinished } from './table.ts';
+
+export interface NewJobs {
+  /** Null asks only for `probeIds`. */
+  readonly records: Buffer | null;
+  readonly probeIds: readonly string[];
+  readonly retryAgeMs: number;
+}
+
+export interface AddedJob {
+  readonly offset: Offset;
+  /** -1 for a duplicate, until `readTimestamps`. */
+  timestamp: Timestamp;
+  readonly isDuplicate: boolean;
+}
+
+interface SentJob {
+  readonly id: string | undefined;
+  readonly dueMs: Timestamp | undefined;
+  readonly timestamp: Timestamp;
+}
+
+/** An open transaction keeps later jobs from being indexed. */
+const MAX_UNINDEXED_IDS = 100_000;
+const FULL = refuseAppend(
+  ErrorCode.POLICY_VIOLATION,
+  'the queue has as many jobs as sluice.queue.max.jobs or the memory allows',
+);
+const BEHIND = refuseAppend(ErrorCode.LEADER_NOT_AVAILABLE, 'the leader has not read the ids of all jobs yet');
+
+/** The result counts once the ledger has committed. */
+export function addJobs(ledger: JobLedger, { records, probeIds, retryAgeMs }: NewJobs): AddedJob[] | AppendRefused {
+  const { source, state, unindexedIds } = ledger;
+  // In every prefix of the log, a job has finished before the next one with its id.
+  ledger.writer.writePending();
+  if (ledger.isClosed) return BEHIND;
+  const tables = [...state.all.values()];
+  if (state.lowest('indexedTo') < ledger.idsKnownAt || unindexedIds.size > MAX_UNINDEXED_IDS) {
+    return tables.some(({ isFull }) => isFull) ? FULL : BEHIND;
+  }
+  const find = duplicateFinder(ledger, retryAgeMs);
+  if (records === null) return probeIds.map((id) => known(find(id) ?? -1));
+  const sent = jobsIn(records);
+  if (!Array.isArray(sent)) return sent;
+  const newIds = new Map<string, Offset>();
+  const { nextOffset } = source.log;
+  let count = 0;
+  const jobs = sent.map(({ id, dueMs, timestamp }) => {
+    const existing = id === undefined ? undefined : (newIds.get(id) ?? find(id));
+    if (existing !== undefined) return known(existing);
+    if (id !== undefined) newIds.set(id, nextOffset + count);
+    return { offset: nextOffset + count++, timestamp: dueMs ?? timestamp, isDuplicate: false };
+  });
+  if (count === 0) return jobs;
+  if (!tables.every((table) => state.hasRoom(table, unindexedIds.size + count))) return FULL;
+  const outcome = source.append(
+    count < jobs.length ? withoutDuplicates(records, jobs) : records,
+    { origin: 'client' },
+    ALL_REPLICAS,
+  );
+  if (!outcome.ok) return outcome;
+  // The high watermark waits for this flush, and its failure closes the ledger.
+  outcome.durable?.catch(() => undefined);
+  for (const [id, offset] of newIds) unindexedIds.set(id, offset);
+  if (retryAgeMs > 0 && newIds.size > 0) reportForgottenIds(ledger, retryAgeMs);
+  if (outcome.appendTimeMs < 0) return jobs;
+  return jobs.map((job, at) =>
+    job.isDuplicate ? job : { ...job, timestamp: sent[at]!.dueMs ?? outcome.appendTimeMs },
+  );
+}
+
+/** A refusal would not help: the client could only send the jobs again, or lose them. */
+function reportForgottenIds(ledger: JobLedger, retryAgeMs: number): void {
+  for (const table of ledger.state.all.values()) {
+    if (table.forgottenIdMs === undefined || table.forgottenIdMs < ledger.clock.wallMs() - retryAgeMs) continue;
+    table.forgottenIdMs = undefined;
+    ledger.warn('A repeated request is older than the ids that the queue has kept, so its jobs may run twice', {
+      retryAgeMs,
+    });
+  }
+}
+
+/** A duplicate whose record is deleted keeps -1. */
+export async function readTimestamps(ledger: JobLedger, duplicates: readonly AddedJob[]): Promise<void> {
+  const reader = new JobReader(ledger);
+  for (const job of duplicates.toSorted((a, b) => a.offset - b.offset)) {
+    const record = await reader.record(job.offset);
+    if (record === undefined) continue;
+    const { addedMs, dueMs } = jobHeadersOf(record);
+    job.timestamp = addedMs ?? dueMs ?? record.timestamp;
+  }
+}
+
+function known(offset: Offset): AddedJob {
+  return { offset, timestamp: -1, isDuplicate: offset >= 0 };
+}
+
+function duplicateFinder(
+  { state, source, unindexedIds, clock }: JobLedger,
+  retryAgeMs: number,
+): (id: string) => Offset | undefined {
+  const keptMs = Math.max(state.limits.keepIdsMs, retryAgeMs);
+  const keptFromMs = keptMs > 0 ? clock.wallMs() - keptMs : Infinity;
+  // The queue's own group decides. Otherwise a group that somebody has used once would keep each id for ever.
+  const own = state.all.get(state.nameOf(source.topic));
+  return (id) => {
+    const unindexed = unindexedIds.get(id);
+    if (unindexed !== undefined) return unindexed;
+    const hash = hashId(id);
+    for (const table of state.all.values()) {
+      const row = table.rowWithId(hash);
+      if (row === undefined || (own !== undefined && table !== own && row.offset < own.indexedTo)) continue;
+      if (!isFinished(row.state) || row.timeMs >= keptFromMs) return row.offset;
+    }
+    return undefined;
+  };
+}
+
+function jobsIn(records: Buffer): SentJob[] | AppendRefused {
+  if (
+    records.length === 0 ||
+    wholeBatchBytes(records, 0) !== records.length ||
+    batch.magic(records, 0) !== batch.MAGIC_V2 ||
+    !matchesChecksum(records, 0)
+  ) {
+    return refuseAppend(ErrorCode.INVALID_RECORD, 'the jobs must be one whole batch that matches its checksum');
+  }
+  if (batch.producerId(records, 0) !== batch.NO_PRODUCER_ID || batch.recordCount(records, 0) > MAX_JOBS_PER_REQUEST) {
+    return refuseAppend(
+      ErrorCode.INVALID_RECORD,
+      `the batch must have no producer id, and at most ${MAX_JOBS_PER_REQUEST} jobs`,
+    );
+  }
+  const jobs: SentJob[] = [];
+  try {
+    for (const cursor = openRecords(records, 0); cursor.next(); ) {
+      const { id, dueMs } = jobHeadersOf(cursor);
+      jobs.push({ id, dueMs, timestamp: cursor.timestamp });
+    }
+  } catch (error) {
+    if (!(error instanceof CorruptRecords)) throw error;
+    return refuseAppend(ErrorCode.INVALID_RECORD, `the records cannot be read: ${error.message}`);
+  }
+  return jobs;
+}
+
+function withoutDuplicates(sent: Buffer, jobs: readonly AddedJob[]): Buffer {
+  const records = [...readRecords(sent, 0)].filter((_, at) => !jobs[at]!.isDuplicate);
+  return buildBatch({ records, codec: batch.codecOf(batch.attributes(sent, 0)) });
+}

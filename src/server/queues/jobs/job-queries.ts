@@ -1,0 +1,158 @@
+/** Finds, lists and cancels jobs for one request. The caller waits for the ledger's commit before it responds. */
+
+import type { Offset, Timestamp } from '../../../common/base/units.ts';
+import { DEFAULT_PRIORITY, MAX_PAGE_BYTES } from '../../../common/protocol/apis/job-limits.ts';
+import { type DescribedJob, JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
+import { buildBatch } from '../../../common/records/builder.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import { jobHeadersOf, positionOf } from '../../../common/records/job-headers.ts';
+import { viewRecord } from '../../../common/records/reader.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import { hashId } from './id-index.ts';
+import type { JobLedger } from './job-ledger.ts';
+import { JobReader } from './job-reader.ts';
+import type { JobRow } from './ledger-types.ts';
+import { begunAttempts, isFinished, type Table, WAITING } from './table.ts';
+
+interface Found {
+  readonly id: string | null;
+  readonly row: JobRow;
+}
+
+const ROWS_PER_STEP = 64;
+const NOT_KEPT = Buffer.alloc(0);
+const UNINDEXED = { ...WAITING, priority: DEFAULT_PRIORITY, maxAttempts: 0, backoff: undefined, keyHash: 0 };
+
+export class JobQueries {
+  readonly #ledger: JobLedger;
+  readonly #groupId: string;
+
+  constructor(ledger: JobLedger, groupId: string) {
+    this.#ledger = ledger;
+    this.#groupId = groupId;
+  }
+
+  /** A program that only adds jobs need not know the group of the workers. */
+  get #table(): Table {
+    const { state } = this.#ledger;
+    return state.all.get(state.nameOf(this.#groupId)) ?? state.all.get(null) ?? state.all.values().next().value!;
+  }
+
+  #rowIn(table: Table, id: string): JobRow | undefined {
+    const { source, unindexedIds } = this.#ledger;
+    const position = positionOf(id);
+    if (position !== undefined && position.partition !== source.partition) return undefined;
+    const offset = position?.offset ?? unindexedIds.get(id);
+    if (offset === undefined) return table.rowWithId(hashId(id));
+    const end = position === undefined ? Infinity : source.highWatermark;
+    return offset >= table.indexedTo && offset < end ? { ...UNINDEXED, offset } : table.row(offset);
+  }
+
+  /** Leaves out unknown ids. */
+  find(ids: readonly string[]): Found[] {
+    const table = this.#table;
+    const keptFromMs = this.#ledger.clock.wallMs() - this.#ledger.state.limits.keepIdsMs;
+    return ids.flatMap((id) => {
+      const row = this.#rowIn(table, id);
+      return row === undefined || (table.isExpired(row.offset) && row.timeMs <= keptFromMs) ? [] : [{ id, row }];
+    });
+  }
+
+  /** Undefined if one of the jobs is finished or unknown. */
+  unfinishedOffsets(ids: readonly string[]): Offset[] | undefined {
+    const unfinished = this.find(ids).filter(({ row }) => !isFinished(row.state));
+    return unfinished.length < ids.length ? undefined : unfinished.map(({ row }) => row.offset);
+  }
+
+  /** Acts on all groups. Returns how many it has cancelled, or undefined and does nothing if a table has yet to index one. */
+  cancel(ids: readonly string[]): number | undefined {
+    const tables = [...this.#ledger.state.all.values()];
+    if (tables.some((table) => ids.some((id) => (this.#rowIn(table, id)?.offset ?? -1) >= table.indexedTo)))
+      return undefined;
+    const cancelled = new Set<string>();
+    for (const table of tables) {
+      for (const id of ids) {
+        const row = this.#rowIn(table, id);
+        if (row?.state !== JobState.waiting && row?.state !== JobState.running) continue;
+        table.cancel(row, this.#ledger.clock.wallMs());
+        cancelled.add(id);
+      }
+    }
+    return cancelled.size;
+  }
+
+  /** The result's offset continues the list, or is -1. */
+  async list(state: number, from: Offset, limit: number): Promise<{ jobs: DescribedJob[]; offset: Offset }> {
+    const { clock } = this.#ledger;
+    const table = this.#table;
+    const nowMs = clock.wallMs();
+    const found: Found[] = [];
+    const budget = TurnBudget.of(clock);
+    let rows = 0;
+    for (const row of table.rows(from)) {
+      if (shownState(row, nowMs) === state && !table.isExpired(row.offset)) found.push({ id: null, row });
+      if (found.length > limit) break;
+      if (++rows % ROWS_PER_STEP === 0 && budget.isSpent()) await budget.next('listing jobs');
+    }
+    const jobs = await this.describe(found.slice(0, limit), { withRecords: true, nowMs });
+    return { jobs, offset: found[jobs.length]?.row.offset ?? -1 };
+  }
+
+  /** Ends early if the page is full. */
+  async describe(
+    found: readonly Found[],
+    { withRecords = false, nowMs = this.#ledger.clock.wallMs() },
+  ): Promise<DescribedJob[]> {
+    const table = this.#table;
+    const reader = new JobReader(this.#ledger);
+    const details = found.map(({ row: { state, offset } }) =>
+      state === JobState.done && table.isExpired(offset) ? undefined : reader.locateDetails(table, offset),
+    );
+    const jobs: DescribedJob[] = [];
+    let bytes = 0;
+    for (const [at, { id, row }] of found.entries()) {
+      // Without records, only the limit of ids applies: a job that is left out would count as unknown.
+      if (withRecords && bytes >= MAX_PAGE_BYTES) break;
+      const { reason = null, progress = null, result = null } = (await details[at]?.()) ?? { result: NOT_KEPT };
+      const { offset, priority, timeMs } = row;
+      const stored = withRecords ? await recordOf(reader, offset) : undefined;
+      const record = stored?.record ?? null;
+      const [state, attempts] = [shownState(row, nowMs), begunAttempts(row)];
+      jobs.push({
+        id: id ?? stored?.id ?? null,
+        offset,
+        state,
+        attempts,
+        priority,
+        timeMs: Math.ceil(timeMs),
+        reason,
+        progress,
+        result,
+        record,
+      });
+      bytes += (record?.length ?? 0) + (result?.length ?? 0);
+    }
+    return jobs;
+  }
+}
+
+function shownState({ state, timeMs, attempts }: JobRow, nowMs: Timestamp): JobState {
+  if (state === JobState.waiting && timeMs > nowMs) return attempts > 0 ? JobState.retrying : JobState.delayed;
+  return state === JobState.dying ? JobState.dead : state;
+}
+
+async function recordOf(reader: JobReader, offset: Offset) {
+  try {
+    const cursor = await reader.record(offset);
+    return (
+      cursor && {
+        id: jobHeadersOf(cursor).id,
+        record: buildBatch({ baseOffset: offset, records: [viewRecord(cursor)] }),
+      }
+    );
+  } catch (error) {
+    // An operator must be able to find such a job, and to cancel it.
+    if (error instanceof CorruptRecords) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,95 @@
+/** Reads what a table leaves on disk: the records of jobs, and their details. One reader serves one request. */
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { errorName } from '../../../common/protocol/error-codes.ts';
+import type { JobFacts } from '../../../common/protocol/state/job-facts.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { matchesChecksum } from '../../../common/records/bounds.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import { factsIn } from '../../../common/records/fact-batch.ts';
+import { openRecords } from '../../../common/records/reader.ts';
+import type { RecordCursor } from '../../../common/records/record-cursor.ts';
+import { loadBatches } from '../../replication/load-batches.ts';
+import type { LedgerParts } from './ledger-parts.ts';
+import type { JobDetails } from './ledger-types.ts';
+import { DETAILS, type Table } from './table.ts';
+
+const MAX_BYTES_IN_TURN = 2 ** 20;
+
+export class JobReader {
+  readonly #ledger: LedgerParts;
+  #jobs: { readonly cursor: RecordCursor; readonly lastOffset: Offset } | undefined;
+  #facts: { readonly offset: Offset; readonly facts: JobFacts | undefined } | undefined;
+  #bytesInTurn = 0;
+
+  constructor(ledger: LedgerParts) {
+    this.#ledger = ledger;
+  }
+
+  /** A cursor at the job, valid until the next call. Undefined if the record is deleted. Ascending offsets are fastest. */
+  async record(offset: Offset): Promise<RecordCursor | undefined> {
+    if (this.#jobs === undefined || offset < this.#jobs.cursor.offset || offset > this.#jobs.lastOffset) {
+      const bytes = await this.#batchWith(offset);
+      if (bytes === undefined) return undefined;
+      this.#jobs = { cursor: openRecords(bytes, 0), lastOffset: batch.lastOffset(bytes, 0) };
+      this.#jobs.cursor.next();
+      this.#bytesInTurn += this.#jobs.cursor.bytes.length;
+    }
+    const { cursor } = this.#jobs;
+    while (cursor.offset < offset) if (!cursor.next()) break;
+    return cursor.offset === offset ? cursor : undefined;
+  }
+
+  /** Notes where the details are now. The returned function reads them, even if the row has changed or left by then. */
+  locateDetails(table: Table, offset: Offset): () => JobDetails | Promise<JobDetails> {
+    this.#ledger.writer.writePending();
+    const factOffsets = DETAILS.map((detail) => table.factWith(detail, offset));
+    if (factOffsets.every((factOffset) => factOffset === 0)) return () => ({});
+    return async () => {
+      const details: JobDetails = {};
+      for (const [at, detail] of DETAILS.entries()) {
+        if (factOffsets[at] === 0) continue;
+        const entries = (await this.#factsAt(factOffsets[at]!))?.tables ?? [];
+        // The table may have had another name then.
+        const own = entries.filter(({ group }) => group === table.group);
+        const change = (own.length > 0 ? own : entries)
+          .flatMap(({ changes }) => changes)
+          .findLast(
+            (each) => each[detail] !== null && each.firstOffset <= offset && offset < each.firstOffset + each.count,
+          );
+        if (change !== undefined) Object.assign(details, { [detail]: change[detail] });
+        // An empty result is one that is not kept.
+        else if (detail === 'result') details.result = Buffer.alloc(0);
+      }
+      return details;
+    };
+  }
+
+  async #factsAt(offset: Offset): Promise<JobFacts | undefined> {
+    if (this.#facts?.offset !== offset) {
+      const bytes = await this.#batchWith(offset);
+      this.#facts = { offset, facts: bytes && factsIn(bytes, 0) };
+    }
+    return this.#facts.facts;
+  }
+
+  async #batchWith(offset: Offset): Promise<Buffer | undefined> {
+    const { source } = this.#ledger;
+    if (offset >= source.log.endOffset) await source.log.pendingWrite();
+    if (this.#bytesInTurn < MAX_BYTES_IN_TURN && !this.#ledger.isClosed) await source.load(offset);
+    else {
+      this.#bytesInTurn = 0;
+      await this.#ledger.prepareRead(offset);
+    }
+    if (offset < source.startOffset) return undefined;
+    const read = source.readRecords(offset, { maxBytes: 1, minOneBatch: true, upTo: source.log.endOffset }, false);
+    if (!read.ok) throw new SluiceError(errorName(read.errorCode), read.message);
+    const records = read.copy ?? read.region;
+    if (records === undefined) return undefined;
+    const bytes = Buffer.from(loadBatches(records));
+    if (bytes.length === 0 || !matchesChecksum(bytes, 0))
+      throw new CorruptRecords(`the batch at offset ${offset} is damaged`);
+    this.#bytesInTurn += bytes.length;
+    return bytes;
+  }
+}

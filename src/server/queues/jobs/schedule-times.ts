@@ -1,0 +1,80 @@
+/** The times at which a schedule adds a job. */
+import type * as Croner from 'croner';
+import { loadPackage } from '../../../common/base/process/load-package.ts';
+import type { Timestamp } from '../../../common/base/units.ts';
+import { MIN_EVERY_MS } from '../../../common/protocol/apis/job-limits.ts';
+import type { ScheduleFact } from '../../../common/protocol/state/job-facts.ts';
+import { firstIndex } from './job-rows.ts';
+
+/** The first time after `afterMs`; Infinity if there is none. */
+export type NextTime = (afterMs: Timestamp) => Timestamp;
+
+/** Each missed time of this period gets its job. Of older ones only the latest does. */
+const CATCH_UP_MS = 5 * 60_000;
+const MAX_CRON_LENGTH = 256;
+const DAY_MS = 86_400_000;
+
+/** Throws if the times are invalid. */
+export function timesOf({ cron, timeZone, everyMs }: Pick<ScheduleFact, 'cron' | 'timeZone' | 'everyMs'>): NextTime {
+  if (cron === null) {
+    if (!Number.isSafeInteger(everyMs) || everyMs < MIN_EVERY_MS)
+      throw new Error(`everyMs must be at least ${MIN_EVERY_MS}`);
+    return (afterMs) => (Math.floor(afterMs / everyMs) + 1) * everyMs;
+  }
+  // With a colon, the library would read a date.
+  if (cron.length > MAX_CRON_LENGTH || cron.includes(':'))
+    throw new Error('cron must be a pattern such as "30 2 * * *"');
+  if (timeZone !== null) new Intl.DateTimeFormat('en', { timeZone });
+  const { Cron } = loadPackage('croner') as typeof Croner;
+  const isFixed = timeZone !== null && hasFixedTimes(cron);
+  // Without a function, it starts no timer.
+  const pattern = new Cron(cron, timeZone === null || isFixed ? { utcOffset: 0 } : { timezone: timeZone });
+  const next: NextTime = (afterMs) => pattern.nextRun(new Date(afterMs))?.getTime() ?? Infinity;
+  return isFixed ? onceInZone(next, timeZone) : next;
+}
+
+/** As in Vixie cron: no field of the time of day has a wildcard. */
+function hasFixedTimes(cron: string): boolean {
+  const fields = cron.trim().split(/\s+/);
+  return fields.length >= 5 && !/[*?]/.test(fields.slice(0, fields.length === 5 ? 2 : 3).join());
+}
+
+/** Each local time runs when the zone's clock first reaches it. The library does that only for patterns with one time a day. */
+function onceInZone(nextLocal: NextTime, timeZone: string): NextTime {
+  const format = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
+  const offsetAt = (atMs: Timestamp): number => {
+    const [, sign, hours = 0, minutes = 0] = /GMT(.)(\d+):(\d+)/.exec(format.format(atMs)) ?? [];
+    return (sign === '+' ? 60_000 : -60_000) * (60 * Number(hours) + Number(minutes));
+  };
+  const reachedAt = (localMs: number): Timestamp => {
+    const [before, after] = [offsetAt(localMs - DAY_MS), offsetAt(localMs + DAY_MS)];
+    if (offsetAt(localMs - before) === before) return localMs - before;
+    // If the time is skipped, this finds the moment of the change.
+    return localMs - after + firstIndex(after - before, (ms) => offsetAt(localMs - after + ms) === after);
+  };
+  return (afterMs) => {
+    for (let localMs = nextLocal(afterMs + offsetAt(afterMs)); localMs < Infinity; localMs = nextLocal(localMs)) {
+      const atMs = reachedAt(localMs);
+      if (atMs > afterMs) return atMs;
+    }
+    return Infinity;
+  };
+}
+
+/** The first time from `dueMs` on that still gets a job. */
+export function skipMissed(next: NextTime, dueMs: Timestamp, nowMs: Timestamp): Timestamp {
+  return latestTime(next, dueMs, nowMs - CATCH_UP_MS);
+}
+
+/** The last time from `dueMs` up to `oldMs`, or `dueMs` if that is later. */
+export function latestTime(next: NextTime, dueMs: Timestamp, oldMs: Timestamp): Timestamp {
+  let latest = dueMs;
+  // No time lies between `high` and `oldMs`.
+  for (let high = oldMs; latest < high; ) {
+    const middle = Math.floor((latest + high) / 2);
+    const found = next(middle);
+    if (found > middle && found <= oldMs) latest = found;
+    else high = middle;
+  }
+  return latest;
+}

@@ -1,0 +1,291 @@
+/**
+ * Adds a job at each time of a schedule. The job itself records its time, so a new leader neither repeats nor skips one.
+ *
+ * The jobs are written for the schedule's owner. While the owner lacks the right or is above its quota, the schedule is held
+ * back. Afterwards only its latest time gets a job, so nothing piles up.
+ */
+import type { Clock, Timer } from '../../../common/base/clock.ts';
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Timestamp } from '../../../common/base/units.ts';
+import { MAX_JOB_ID_BYTES, MAX_SCHEDULE_BYTES, MAX_SCHEDULES } from '../../../common/protocol/apis/job-limits.ts';
+import { errorName } from '../../../common/protocol/error-codes.ts';
+import type { ScheduleFact, ScheduleOwner, SnapshotItem } from '../../../common/protocol/state/job-facts.ts';
+import { BatchWriter, buildBatch } from '../../../common/records/builder.ts';
+import { DELIVER_AT_HEADER, SCHEDULED_SEQUENCE } from '../../../common/records/delivery-time.ts';
+import {
+  JOB_ID_HEADER,
+  JOB_SCHEDULED_HEADER,
+  type JobHeaders,
+  jobHeadersOf,
+} from '../../../common/records/job-headers.ts';
+import { openRecords, readRecords } from '../../../common/records/reader.ts';
+import { ALL_REPLICAS } from '../../replication/acknowledgements.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { WriteQuota } from '../write-quota.ts';
+import type { FactWriter } from './fact-writer.ts';
+import { latestTime, type NextTime, skipMissed, timesOf } from './schedule-times.ts';
+
+export type ScheduledTime = NonNullable<JobHeaders['scheduled']>;
+export type Declaration = Omit<ScheduleFact, 'lastMs'>;
+
+export interface SchedulesDependencies {
+  readonly logger?: Logger;
+  /** Default: every owner may write, and has no quota. */
+  readonly scheduleUserOf?: (owner: ScheduleOwner, topic: string) => ScheduleUser;
+}
+
+export interface ScheduleUser {
+  readonly quota: WriteQuota;
+  mayWrite(): boolean;
+}
+
+export interface Hindrance {
+  readonly cause: 'rights' | 'quota';
+  readonly message: string;
+}
+
+interface Schedule extends ScheduleFact {
+  /** The schedules of one owner share it, so that they pause together like one producer. */
+  readonly user: ScheduleUser | undefined;
+  /** It was due and could not add its job. */
+  isHeldBack?: boolean | undefined;
+  /** Both are computed on first use. */
+  next?: NextTime;
+  nextMs?: Timestamp | undefined;
+  /** The time after `nextMs`, once it was needed. A time zone makes it expensive. */
+  secondMs?: Timestamp | undefined;
+}
+
+/** How soon a jump of the clock is noticed, and a refused job is tried again. */
+const MAX_SLEEP_MS = 1000;
+const MAX_JOBS_IN_TURN = 200;
+const MAX_BATCH_BYTES = 32 * 1024;
+const DROPPED_HEADERS = new Set([JOB_ID_HEADER, JOB_SCHEDULED_HEADER, DELIVER_AT_HEADER]);
+
+export class Schedules {
+  /** Why a job that is due could not be added. */
+  problem: string | undefined;
+  readonly #source: Partition;
+  readonly #clock: Clock;
+  readonly #writer: FactWriter;
+  readonly #dependencies: SchedulesDependencies;
+  readonly #byName = new Map<string, Schedule>();
+  #timer: Timer | undefined;
+
+  constructor(source: Partition, clock: Clock, writer: FactWriter, dependencies: SchedulesDependencies) {
+    this.#source = source;
+    this.#clock = clock;
+    this.#writer = writer;
+    this.#dependencies = dependencies;
+  }
+
+  get isEmpty(): boolean {
+    return this.#byName.size === 0;
+  }
+
+  /** Returns why it is refused. The same declaration again changes only the owner, and other times count from now. */
+  declare(declaration: Declaration): string | undefined {
+    const { name, cron, timeZone, everyMs, owner } = declaration;
+    if (name === '' || Buffer.byteLength(name) > MAX_JOB_ID_BYTES)
+      return `its name must have 1 to ${MAX_JOB_ID_BYTES} bytes`;
+    const known = this.#byName.get(name);
+    if (known === undefined && this.#byName.size >= MAX_SCHEDULES)
+      return `a queue has at most ${MAX_SCHEDULES} schedules`;
+    const hasSameTimes = known?.cron === cron && known.timeZone === timeZone && known.everyMs === everyMs;
+    const lastMs = hasSameTimes ? known.lastMs : Math.max(this.#clock.wallMs(), known?.lastMs ?? 0);
+    let record: Buffer;
+    try {
+      record = templateOf(declaration.record);
+      if (!hasSameTimes && timesOf(declaration)(lastMs) === Infinity) return `"${cron}" has no time in the future`;
+    } catch (error) {
+      return messageOf(error);
+    }
+    if (!hasSameTimes || !record.equals(known.record!) || !isSameOwner(owner, known.owner))
+      this.#store({ name, cron, timeZone, everyMs, lastMs, record, owner });
+    return undefined;
+  }
+
+  remove(name: string): boolean {
+    const known = this.#byName.get(name);
+    if (known !== undefined) this.#store({ ...known, record: null });
+    return known !== undefined;
+  }
+
+  #store(fact: ScheduleFact): void {
+    this.apply(fact);
+    this.#writer.append({ schedules: [fact] });
+    this.run();
+  }
+
+  /** `nextMs` is -1 if there is no next time. */
+  list(): (Declaration & { readonly nextMs: Timestamp; readonly problem: string | null })[] {
+    return [...this.#byName.values()].map((each) => ({
+      ...each,
+      nextMs: nextMsOf(each) < Infinity ? nextMsOf(each) : -1,
+      problem: this.#hindranceOf(each)?.message ?? null,
+    }));
+  }
+
+  *hindrances(): Generator<readonly [name: string, Hindrance]> {
+    for (const schedule of this.#byName.values()) {
+      const hindrance = this.#hindranceOf(schedule);
+      if (hindrance !== undefined) yield [schedule.name, hindrance];
+    }
+  }
+
+  /** A missing right shows before the next time is due. A quota shows only if it costs a time, and not if a job is merely late. */
+  #hindranceOf(schedule: Schedule): Hindrance | undefined {
+    const { owner, user, isHeldBack } = schedule;
+    if (owner === null || user === undefined) return undefined;
+    const { principal, host } = owner;
+    if (!user.mayWrite())
+      return { cause: 'rights', message: `${principal} from ${host} lacks Write on the topic ${this.#source.topic}` };
+    const { pauseMs } = user.quota;
+    if (!isHeldBack || pauseMs === 0) return undefined;
+    schedule.secondMs ??= timesOfSchedule(schedule)(nextMsOf(schedule));
+    const skips = schedule.secondMs <= this.#clock.wallMs() + pauseMs;
+    return skips ? { cause: 'quota', message: `${principal} is above its producer_byte_rate` } : undefined;
+  }
+
+  apply(fact: ScheduleFact): void {
+    if (fact.record === null) this.#byName.delete(fact.name);
+    else {
+      const [user, isHeldBack] = [this.#userOf(fact.owner), this.#byName.get(fact.name)?.isHeldBack];
+      this.#byName.set(fact.name, { ...fact, record: Buffer.from(fact.record), user, isHeldBack });
+    }
+  }
+
+  #userOf(owner: ScheduleOwner | null): ScheduleUser | undefined {
+    if (owner === null) return undefined;
+    for (const other of this.#byName.values()) if (isSameOwner(other.owner, owner)) return other.user;
+    return this.#dependencies.scheduleUserOf?.(owner, this.#source.topic);
+  }
+
+  noteJob({ name, atMs }: ScheduledTime): void {
+    const schedule = this.#byName.get(name);
+    if (schedule === undefined) return;
+    schedule.lastMs = Math.max(schedule.lastMs, atMs);
+    schedule.nextMs = undefined;
+  }
+
+  *save(): Generator<SnapshotItem> {
+    for (const schedule of this.#byName.values()) yield { schedule: { ...schedule } };
+  }
+
+  /** Adds the jobs that are due, now and until `close`. */
+  readonly run = (): void => {
+    this.#timer?.cancel();
+    this.problem = undefined;
+    const nowMs = this.#clock.wallMs();
+    let sleepMs = MAX_SLEEP_MS;
+    let jobs = 0;
+    for (const schedule of this.#inOrderOfTurn()) {
+      try {
+        const isDue = nextMsOf(schedule) <= nowMs;
+        const heldMs = isDue ? heldBackMs(schedule) : 0;
+        if (heldMs > 0) schedule.isHeldBack = true;
+        else if (isDue && jobs < MAX_JOBS_IN_TURN) jobs += this.#addJobs(schedule, nowMs);
+        sleepMs = Math.min(sleepMs, heldMs || nextMsOf(schedule) - nowMs);
+      } catch (error) {
+        this.problem = `schedule ${schedule.name}: ${messageOf(error)}`;
+        // The partition would refuse the others too, and their missed times are expensive to compute.
+        if (error instanceof SluiceError) break;
+      }
+    }
+    if (this.#byName.size > 0)
+      this.#timer = this.#clock.after(Math.max(1, sleepMs), this.run, { keepsProcessAlive: false });
+  };
+
+  /** Those that have waited longest come first. Otherwise the first schedule of an owner could use up the quota each time. */
+  #inOrderOfTurn(): Schedule[] {
+    const all = [...this.#byName.values()];
+    const heldBack = all.filter(({ isHeldBack }) => isHeldBack).sort((a, b) => a.lastMs - b.lastMs);
+    return heldBack.length === 0 ? all : heldBack.concat(all.filter(({ isHeldBack }) => !isHeldBack));
+  }
+
+  #addJobs(schedule: Schedule, nowMs: Timestamp): number {
+    const { key, value, headers } = [...readRecords(schedule.record!, 0)][0]!;
+    const jobs = new BatchWriter();
+    let { lastMs } = schedule;
+    const dueMs = nextMsOf(schedule);
+    const { isHeldBack, user } = schedule;
+    const firstMs = (isHeldBack ? latestTime : skipMissed)(schedule.next!, dueMs, nowMs);
+    let atMs = firstMs;
+    for (
+      ;
+      atMs <= nowMs && jobs.count < MAX_JOBS_IN_TURN && jobs.bytes < MAX_BATCH_BYTES;
+      atMs = schedule.next!(atMs)
+    ) {
+      jobs.append(nowMs, key, value, [
+        ...headers,
+        { key: JOB_SCHEDULED_HEADER, value: Buffer.from(`${atMs}:${schedule.name}`) },
+      ]);
+      lastMs = atMs;
+    }
+    const bytes = jobs.finish({ baseSequence: SCHEDULED_SEQUENCE });
+    const outcome = this.#source.append(bytes, { origin: 'coordinator' }, ALL_REPLICAS);
+    if (!outcome.ok) throw new SluiceError(errorName(outcome.errorCode), outcome.message);
+    // A failed write or flush closes the ledger.
+    outcome.durable?.catch(() => undefined);
+    user?.quota.charge(bytes.length);
+    schedule.isHeldBack = false;
+    // `hindrances` reports the times that a held schedule skips, without a line for each job.
+    if (firstMs > dueMs && !isHeldBack) {
+      this.#dependencies.logger?.warn('A schedule has missed times that get no job', {
+        topic: this.#source.log.topic,
+        schedule: schedule.name,
+        from: new Date(dueMs).toISOString(),
+        before: new Date(firstMs).toISOString(),
+      });
+    }
+    schedule.lastMs = lastMs;
+    schedule.nextMs = atMs;
+    schedule.secondMs = undefined;
+    return jobs.count;
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#byName.clear();
+  }
+}
+
+function timesOfSchedule(schedule: Schedule): NextTime {
+  schedule.next ??= timesOf(schedule);
+  return schedule.next;
+}
+
+function nextMsOf(schedule: Schedule): Timestamp {
+  schedule.nextMs ??= timesOfSchedule(schedule)(schedule.lastMs);
+  return schedule.nextMs;
+}
+
+/** 0 if the schedule may add a job now. Otherwise when to look again. */
+function heldBackMs({ user }: Schedule): number {
+  if (user === undefined) return 0;
+  return user.mayWrite() ? user.quota.pauseMs : MAX_SLEEP_MS;
+}
+
+function isSameOwner(a: ScheduleOwner | null, b: ScheduleOwner | null): boolean {
+  return a?.principal === b?.principal && a?.host === b?.host && a?.clientId === b?.clientId;
+}
+
+/** Equal jobs have equal bytes, whenever they were declared. */
+function templateOf(sent: Buffer | null): Buffer {
+  if (sent === null || sent.length > MAX_SCHEDULE_BYTES)
+    throw new Error(`its job must have at most ${MAX_SCHEDULE_BYTES} bytes`);
+  const [record, another] = readRecords(sent, 0, { maxUncompressedBytes: MAX_SCHEDULE_BYTES });
+  if (record === undefined || another !== undefined) throw new Error('it must have one job');
+  const headers = record.headers.filter(({ key }) => !DROPPED_HEADERS.has(key));
+  return buildBatch({ records: [{ key: record.key, value: record.value, headers, timestamp: 0 }] });
+}
+
+export function scheduledTimesIn(bytes: Buffer, at: number): ScheduledTime[] {
+  const times: ScheduledTime[] = [];
+  for (const cursor = openRecords(bytes, at); cursor.next(); ) {
+    const { scheduled } = jobHeadersOf(cursor);
+    if (scheduled !== undefined) times.push(scheduled);
+  }
+  return times;
+}

@@ -1,0 +1,171 @@
+/** Writes the whole state of a ledger into its log. That limits what a new leader reads, and lets retention delete older facts. */
+
+import type { Offset } from '../../../common/base/units.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import type { SnapshotItem } from '../../../common/protocol/state/job-facts.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import { FULL_BATCH_BYTES } from './fact-writer.ts';
+import type { LedgerParts } from './ledger-parts.ts';
+
+export interface SnapshotSummary {
+  readonly bytes: number;
+  /** A replay from this snapshot needs no earlier record. */
+  readonly retainFrom: Offset;
+}
+
+export const JOBS_HOLD = 'jobs';
+const MIN_GROWTH_BYTES = 16 * 2 ** 20;
+const GROWTH_PER_SNAPSHOT_BYTE = 2;
+/** A new leader searches backwards for a fact, which names the snapshot. */
+const MAX_BYTES_WITHOUT_FACT = 2 ** 20;
+/** Limits the snapshots that only serve retention. */
+const RELEASE_BYTES_PER_MS = 100;
+const ITEM_BYTES = 100;
+/** Such a snapshot fits into the reserve of the disk. */
+const MAX_ROWS_ON_FULL_DISK = 5000;
+
+export class Snapshots {
+  readonly #ledger: LedgerParts;
+  #last: SnapshotSummary = { bytes: 0, retainFrom: 0 };
+  #heldFrom: Offset = 0;
+  #seenAtSnapshot = 0;
+  #seenAtFact = 0;
+  #nextReleaseMs = 0;
+  #writing: Promise<ErrorCode> | undefined;
+
+  constructor(ledger: LedgerParts) {
+    this.#ledger = ledger;
+  }
+
+  /** Retention may rely on a committed snapshot once it is on the disk. */
+  async adopt(snapshot: SnapshotSummary): Promise<ErrorCode> {
+    const ledger = this.#ledger;
+    this.#last = snapshot;
+    try {
+      await ledger.source.log.flush();
+    } catch {
+      return ErrorCode.KAFKA_STORAGE_ERROR;
+    }
+    if (ledger.isClosed) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    this.#heldFrom = snapshot.retainFrom;
+    this.holdUnfinished();
+    return ErrorCode.NONE;
+  }
+
+  /** After a reset, or for a new group, jobs are unfinished that the last snapshot does not need. */
+  holdUnfinished(): void {
+    const { source, state, isClosed } = this.#ledger;
+    if (isClosed) return;
+    const startOffset = state.lowest('startOffset');
+    this.#last = { ...this.#last, retainFrom: Math.min(this.#last.retainFrom, startOffset) };
+    this.#heldFrom = Math.min(this.#heldFrom, startOffset);
+    source.log.retainFrom(JOBS_HOLD, this.#heldFrom);
+  }
+
+  noteFact(): void {
+    this.#seenAtFact = this.#ledger.state.seenBytes;
+  }
+
+  writeIfGrown(): void {
+    const { state, writer, source } = this.#ledger;
+    if (this.#writing !== undefined || source.log.isDiskFull) return;
+    const limitBytes = Math.max(MIN_GROWTH_BYTES, GROWTH_PER_SNAPSHOT_BYTE * this.#last.bytes);
+    const isDeleted = writer.snapshotOffset >= 0 && writer.snapshotOffset < source.startOffset;
+    if (isDeleted || state.seenBytes - this.#seenAtSnapshot >= limitBytes) void this.write();
+    else if (writer.snapshotOffset >= 0 && state.seenBytes - this.#seenAtFact >= MAX_BYTES_WITHOUT_FACT)
+      writer.append({});
+  }
+
+  /** Writes a snapshot if only the age of the last one keeps an expired segment. Throws the errors of the log. */
+  releaseExpired(): void {
+    const { source, clock, state, writer } = this.#ledger;
+    if (this.#writing !== undefined || clock.monotonicMs() < this.#nextReleaseMs) return;
+    const { log } = source;
+    const heldFrom = Math.max(this.#last.retainFrom, log.startOffset);
+    const startOffset = state.lowest('startOffset');
+    if (startOffset <= heldFrom) return;
+    const isCurrent = heldFrom === writer.snapshotOffset && state.seenBytes === this.#seenAtSnapshot;
+    const expiredTo = this.#expiredTo(heldFrom, isCurrent);
+    if (expiredTo === undefined || startOffset < expiredTo || state.lowest('resultsFrom') < expiredTo) return;
+    if (log.isDiskFull && expiredTo <= writer.snapshotOffset) {
+      // The last snapshot and the facts after it say the same as a new one, which may not fit.
+      const retainFrom = Math.min(writer.snapshotOffset, startOffset, state.lowest('resultsFrom'));
+      void this.#inTurn(async () => (await writer.committed()) || this.adopt({ ...this.#last, retainFrom }));
+      return;
+    }
+    const rows = [...state.all.values()].reduce((sum, { size }) => sum + size, 0);
+    if (!log.hasRoomForFacts || (log.isDiskFull && rows > MAX_ROWS_ON_FULL_DISK)) return;
+    this.#nextReleaseMs = clock.monotonicMs() + this.#last.bytes / RELEASE_BYTES_PER_MS;
+    writer.writeAll();
+    // In the old segment, the snapshot would keep that from expiring.
+    if (expiredTo >= log.endOffset) log.roll();
+    void this.write();
+  }
+
+  /** The end of the segment with `offset`, if retention may want to delete it. One with only a current snapshot stays. */
+  #expiredTo(offset: Offset, isCurrentSnapshot: boolean): Offset | undefined {
+    const { log } = this.#ledger.source;
+    const { retentionMs, retentionBytes } = log.config;
+    if (retentionMs < 0 && retentionBytes < 0) return undefined;
+    // Only the tier knows the age of its segments.
+    if (offset < log.localStartOffset) return isCurrentSnapshot ? undefined : offset + 1;
+    const segments = log.segmentSummaries().filter(({ nextOffset }) => nextOffset > offset);
+    const [first] = segments;
+    if (first === undefined || (isCurrentSnapshot && first.baseOffset === offset)) return undefined;
+    const laterBytes = segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, -first.sizeBytes);
+    const isTooOld = retentionMs >= 0 && this.#ledger.clock.wallMs() - first.maxTimestamp > retentionMs;
+    return isTooOld || (retentionBytes >= 0 && laterBytes >= retentionBytes) ? first.nextOffset : undefined;
+  }
+
+  /** Resolves when a snapshot with all changes so far is committed and flushed. */
+  write(): Promise<ErrorCode> {
+    return this.#inTurn(() => this.#write());
+  }
+
+  async #inTurn(work: () => Promise<ErrorCode>): Promise<ErrorCode> {
+    while (this.#writing !== undefined) await this.#writing;
+    this.#writing = work().finally(() => {
+      this.#writing = undefined;
+    });
+    return this.#writing;
+  }
+
+  async #write(): Promise<ErrorCode> {
+    const { source, clock, state, writer, schedules } = this.#ledger;
+    writer.writeAll();
+    state.evict();
+    const firstOffset = source.log.nextOffset;
+    const retainFrom = Math.min(firstOffset, state.lowest('startOffset'), state.lowest('resultsFrom'));
+    const { parts, bytes } = inParts([...state.all.values(), schedules].flatMap((each) => [...each.save()]));
+    this.#seenAtSnapshot = this.#seenAtFact = state.seenBytes;
+    for (;;) {
+      const items = parts.shift()!;
+      const isLast = parts.length === 0;
+      writer.writePending();
+      if (isLast) writer.snapshotOffset = firstOffset;
+      writer.append({ snapshotPart: { firstOffset, isLast, retainFrom, items } });
+      const errorCode = await writer.committed();
+      if (errorCode !== ErrorCode.NONE) return errorCode;
+      if (isLast) return this.adopt({ bytes, retainFrom });
+      await TurnBudget.of(clock).next('a snapshot of jobs');
+    }
+  }
+}
+
+function inParts(items: readonly SnapshotItem[]): { readonly parts: SnapshotItem[][]; readonly bytes: number } {
+  const parts: SnapshotItem[][] = [];
+  let bytes = 0;
+  let fullAt = 0;
+  for (const item of items) {
+    if (bytes >= fullAt) {
+      parts.push([]);
+      fullAt = bytes + FULL_BATCH_BYTES;
+    }
+    parts.at(-1)!.push(item);
+    bytes += ITEM_BYTES * (1 + (item.table?.seed.stateBatches.length ?? 0)) + (item.schedule?.record?.length ?? 0);
+    const { principal = '', host = '', clientId = '' } = item.schedule?.owner ?? {};
+    bytes += principal.length + host.length + clientId.length;
+    for (const column of item.page?.columns ?? []) bytes += column.length;
+  }
+  return { parts, bytes };
+}

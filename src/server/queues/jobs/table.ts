@@ -1,0 +1,351 @@
+/** The jobs of one partition for one group, in memory. Its owner stores the changes. */
+import { Fifo } from '../../../common/base/collections/fifo.ts';
+import type { Offset, Timestamp } from '../../../common/base/units.ts';
+import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
+import type { ChangeFact, Seed, SnapshotItem } from '../../../common/protocol/state/job-facts.ts';
+import type { JobHeaders } from '../../../common/records/job-headers.ts';
+import type { QueueConfig } from '../../storage/log/log-config.ts';
+import { hashId, type IdHash, IdIndex } from './id-index.ts';
+import { Column, JobRows } from './job-rows.ts';
+import type { Holder, JobChange, JobDetails, JobRow, JobStatus, JobTable, JobTableListener } from './ledger-types.ts';
+
+export interface TableOwner {
+  store(table: Table, offset: Offset, change: JobChange): void;
+  details(table: Table, offset: Offset): Promise<JobDetails>;
+}
+
+export const DETAILS = ['reason', 'progress', 'result'] as const;
+export const WAITING: JobStatus = { state: JobState.waiting, attempts: 0, losses: 0, timeMs: 0 };
+/** While there is room, the id of a finished job stays this long for a client that repeats its request. */
+const RETRY_WINDOW_MS = 120_000;
+const MAX_RETRY_IDS = 200_000;
+/** A job can finish before the program that has added it asks for the result. */
+const MIN_KEEP_FINISHED_MS = 5000;
+const MAX_COUNT = 255;
+/** As the `losses` of a cancelled job: a reset has skipped it, which concerns no other group. */
+const SKIPPED = MAX_COUNT;
+const MAX_BACKOFF_MS = 2 ** 31 - 1;
+
+export function isFinished(state: number): boolean {
+  return state === JobState.done || state === JobState.dead || state === JobState.cancelled;
+}
+
+export class Table implements JobTable {
+  /** When the last job finished whose id was removed, unless that has been reported. */
+  forgottenIdMs: Timestamp | undefined;
+  /** As in facts. */
+  group: string | null;
+  seed: Seed;
+  indexedTo: Offset;
+  /** Records below are read a second time, only to apply a new seed to their rows. */
+  knownTo: Offset = 0;
+  isFull = false;
+  /** Its group was deleted. It keeps the unfinished jobs, but what that group has finished is new to the next one. */
+  isAbandoned = false;
+  /** Since its load, it has indexed a job for later that a plain topic with delayed delivery could have too. */
+  hasPlainDelay = false;
+  listener: JobTableListener | undefined;
+  readonly #owner: TableOwner;
+  readonly #rows = new JobRows();
+  readonly #ids = new IdIndex(this.#rows);
+  readonly #holders = new Map<Offset, Holder>();
+  readonly #counts = Object.values(JobState).map(() => 0);
+  /** Both in the order in which the jobs have finished. */
+  #finished = new Fifo<Offset>();
+  #keptIds = new Fifo<Offset>();
+  #finishedBelow: Offset = 0;
+  #hasRemoved = false;
+
+  constructor(group: string | null, seed: Seed, owner: TableOwner) {
+    this.group = group;
+    this.seed = seed;
+    this.indexedTo = seed.scanFrom;
+    this.#owner = owner;
+  }
+
+  get size(): number {
+    return this.#rows.size;
+  }
+
+  /** Until the table is indexed to here, it may show jobs as waiting that its seed has finished. */
+  get seededAt(): Offset {
+    return this.seed.followsCopies ? this.seed.endOffset : Math.min(this.knownTo, this.seed.endOffset);
+  }
+
+  get startOffset(): Offset {
+    const rows = this.#rows;
+    for (; rows.seekFrom(this.#finishedBelow); this.#finishedBelow = rows.offset + 1) {
+      if (!isFinished(rows.get(Column.state))) return Math.min(rows.offset, this.indexedTo);
+    }
+    return this.indexedTo;
+  }
+
+  /** The first fact with a result that is kept. */
+  get resultsFrom(): Offset {
+    return this.#rows.lowest(Column.result);
+  }
+
+  count(state: JobState): number {
+    return this.#counts[state]!;
+  }
+
+  row(offset: Offset): JobRow | undefined {
+    return this.#rows.seek(offset) ? this.#currentRow() : undefined;
+  }
+
+  rowWithId(id: IdHash): JobRow | undefined {
+    const offset = this.#ids.find(id);
+    return offset === undefined ? undefined : this.row(offset);
+  }
+
+  *rows(from: Offset): Generator<JobRow> {
+    for (let next = from; this.#rows.seekFrom(next); ) {
+      next = this.#rows.offset + 1;
+      yield this.#currentRow();
+    }
+  }
+
+  *cancelledForAll(from: Offset): Generator<Offset> {
+    if (this.count(JobState.cancelled) === 0) return;
+    for (const { offset, state, losses } of this.rows(from)) {
+      if (state === JobState.cancelled && losses !== SKIPPED) yield offset;
+    }
+  }
+
+  #currentRow(): JobRow {
+    const rows = this.#rows;
+    const { offset } = rows;
+    const state = rows.get(Column.state) as JobState;
+    const multiplier = rows.get(Column.backoffMultiplier);
+    return {
+      offset,
+      state,
+      attempts: rows.get(Column.attempts),
+      losses: rows.get(Column.losses),
+      timeMs: rows.get(Column.timeMs),
+      holder: state === JobState.running ? this.#holders.get(offset) : undefined,
+      priority: rows.get(Column.priority),
+      maxAttempts: rows.get(Column.maxAttempts),
+      backoff:
+        multiplier === 0
+          ? undefined
+          : { delayMs: rows.get(Column.backoffMs), multiplier, maxDelayMs: rows.get(Column.backoffMaxMs) },
+      keyHash: rows.get(Column.keyHash),
+    };
+  }
+
+  /** Whether the job is kept only for its id. */
+  isExpired(offset: Offset): boolean {
+    return this.#rows.seek(offset) && this.#rows.get(Column.isExpired) === 1;
+  }
+
+  details(offset: Offset): Promise<JobDetails> {
+    return this.#owner.details(this, offset);
+  }
+
+  /** The offset of the fact that has the detail; 0 if there is none. */
+  factWith(detail: keyof JobDetails, offset: Offset): Offset {
+    return this.#rows.seek(offset) ? this.#rows.get(Column[detail]) : 0;
+  }
+
+  noteDetails(change: ChangeFact, factOffset: Offset): void {
+    for (const detail of DETAILS) {
+      for (let at = 0; change[detail] !== null && at < change.count; at++) {
+        if (this.#rows.seek(change.firstOffset + at)) this.#rows.set(Column[detail], factOffset);
+      }
+    }
+  }
+
+  add(offset: Offset, { id, priority, attempts, backoff }: JobHeaders, keyHash: number, status: JobStatus): void {
+    const rows = this.#rows;
+    rows.append(offset);
+    rows.set(Column.priority, priority);
+    rows.set(Column.maxAttempts, attempts);
+    rows.set(Column.keyHash, keyHash);
+    if (backoff !== undefined) {
+      rows.set(Column.backoffMs, Math.min(backoff.delayMs, MAX_BACKOFF_MS));
+      rows.set(Column.backoffMultiplier, backoff.multiplier);
+      rows.set(Column.backoffMaxMs, Math.min(backoff.maxDelayMs, MAX_BACKOFF_MS));
+    }
+    this.#counts[JobState.waiting]!++;
+    if (status !== WAITING) this.apply(offset, status);
+    if (id !== undefined) {
+      const hash = hashId(id);
+      rows.set(Column.id0, hash[0]);
+      rows.set(Column.id1, hash[1]);
+      rows.set(Column.id2, hash[2]);
+      this.#ids.set(hash, offset);
+    }
+    this.listener?.onAdded(this.row(offset)!);
+  }
+
+  change(offset: Offset, change: JobChange): void {
+    const hadStoredLock = this.#holders.has(offset);
+    if (!this.apply(offset, change)) return;
+    if (change.state !== JobState.running || change.holder !== undefined) this.#owner.store(this, offset, change);
+    else if (hadStoredLock || change.progress !== undefined) {
+      this.#owner.store(this, offset, { ...change, state: JobState.waiting, timeMs: 0 });
+    }
+  }
+
+  cancel(row: JobRow, nowMs: Timestamp, reason?: string): void {
+    this.change(row.offset, {
+      state: JobState.cancelled,
+      attempts: begunAttempts(row),
+      losses: 0,
+      timeMs: nowMs,
+      reason,
+    });
+    this.listener?.onCancelled(row);
+  }
+
+  /** Changes only the memory. Returns false if the job is unknown or finished. */
+  apply(offset: Offset, { state, attempts, losses, timeMs, holder }: JobStatus): boolean {
+    const rows = this.#rows;
+    if (!rows.seek(offset)) return false;
+    const before = rows.get(Column.state);
+    if (isFinished(before)) return false;
+    this.#counts[before]!--;
+    this.#counts[state]!++;
+    rows.set(Column.state, state);
+    rows.set(Column.attempts, Math.min(attempts, MAX_COUNT));
+    rows.set(Column.losses, Math.min(losses, MAX_COUNT));
+    rows.set(Column.timeMs, timeMs);
+    if (state === JobState.running && holder !== undefined) this.#holders.set(offset, holder);
+    else if (before === JobState.running) this.#holders.delete(offset);
+    if (isFinished(state)) this.#finished.push(offset);
+    return true;
+  }
+
+  /** Reads the unfinished jobs again, to apply the progress that `seed` has. */
+  catchUp(seed: Seed): void {
+    this.release();
+    this.knownTo = Math.max(this.knownTo, this.indexedTo);
+    this.indexedTo = this.startOffset;
+    this.seed = { ...seed, scanFrom: this.seed.scanFrom };
+  }
+
+  /** Undefined means that the seed has finished the job. It takes no progress back. */
+  applySeed(offset: Offset, status: JobStatus | undefined): void {
+    if (status === WAITING || !this.#rows.seek(offset) || isFinished(this.#rows.get(Column.state))) return;
+    if (status === undefined) this.#removeCurrent();
+    else if (isLater(status, this.#currentRow())) this.apply(offset, status);
+  }
+
+  #removeCurrent(): void {
+    const rows = this.#rows;
+    this.#counts[rows.get(Column.state)]!--;
+    if (rows.get(Column.id0) !== 0) this.#ids.delete(rows.get(Column.id0), rows.offset);
+    rows.remove();
+    this.#hasRemoved = true;
+  }
+
+  /** Removes finished rows that are past the limits, and more of them while the table has over `maxRows`. */
+  evict(nowMs: Timestamp, { keepFinishedJobs, keepFinishedMs, keepIdsMs }: QueueConfig, maxRows = Infinity): void {
+    const rows = this.#rows;
+    const ageMs = (): number => Math.max(0, nowMs - rows.get(Column.timeMs));
+    const evictIds = (): void => {
+      for (const kept = this.#keptIds; kept.length > 0 && rows.seek(kept.first!); kept.shift()) {
+        const hasRoom = rows.size <= maxRows && kept.length <= MAX_RETRY_IDS;
+        if (ageMs() < keepIdsMs || (hasRoom && ageMs() < RETRY_WINDOW_MS)) return;
+        this.forgottenIdMs = rows.get(Column.timeMs);
+        this.#removeCurrent();
+      }
+    };
+    evictIds();
+    const keepMs = Math.max(keepFinishedMs, MIN_KEEP_FINISHED_MS);
+    for (const finished = this.#finished; finished.length > 0 && rows.seek(finished.first!); finished.shift()) {
+      if (finished.length <= keepFinishedJobs && rows.size <= maxRows && ageMs() < keepMs) break;
+      if (rows.get(Column.id0) === 0) this.#removeCurrent();
+      else {
+        rows.set(Column.isExpired, 1);
+        for (const detail of DETAILS) rows.set(Column[detail], 0);
+        this.#keptIds.push(rows.offset);
+        evictIds();
+      }
+    }
+    if (this.#hasRemoved) rows.compact();
+    this.#hasRemoved = false;
+  }
+
+  /** Jobs from the seed's start on run again. Earlier ones are cancelled, unless they wait for their first time. */
+  reset(seed: Seed): void {
+    this.release();
+    for (const { offset, attempts, timeMs, state } of this.rows(0)) {
+      const isDelayed = state === JobState.waiting && attempts === 0 && timeMs > seed.atMs;
+      if (offset >= seed.startOffset) this.#removeCurrent();
+      else if (!isDelayed)
+        this.apply(offset, { state: JobState.cancelled, attempts, losses: SKIPPED, timeMs: seed.atMs });
+    }
+    this.#rows.trimEnd();
+    this.seed = seed;
+    this.indexedTo = Math.min(Math.max(this.indexedTo, this.knownTo), seed.startOffset);
+    this.knownTo = this.#finishedBelow = 0;
+    this.sortFinished();
+  }
+
+  /** Ends the deliveries, and frees their jobs. */
+  release(): void {
+    this.close();
+    for (const row of this.rows(this.startOffset)) {
+      if (this.count(JobState.running) === 0) return;
+      if (row.state === JobState.running) this.apply(row.offset, { ...row, state: JobState.waiting, timeMs: 0 });
+    }
+  }
+
+  close(): void {
+    const { listener } = this;
+    this.listener = undefined;
+    listener?.onClosed();
+  }
+
+  *save(): Generator<SnapshotItem> {
+    const { group, indexedTo, knownTo, isAbandoned } = this;
+    const seed = indexedTo < this.seed.endOffset ? this.seed : { ...this.seed, stateBatches: [], cancelled: [] };
+    yield { table: { group, seed, indexedTo, knownTo, isAbandoned } };
+    for (const [offset, holder] of this.#holders) yield { lock: { offset, holder } };
+    for (const columns of this.#rows.save()) yield { page: { columns } };
+  }
+
+  /** Takes the items of `save` in their order. Call `sortFinished` after the last one. */
+  restore({ lock, page }: SnapshotItem): void {
+    if (lock?.holder) this.#holders.set(lock.offset, lock.holder);
+    if (!page) return;
+    const rows = this.#rows;
+    rows.restore(page.columns);
+    for (let offset = page.columns[Column.offset]!.readDoubleLE(0); rows.seekFrom(offset); offset++) {
+      offset = rows.offset;
+      if (rows.get(Column.state) === JobState.running && !this.#holders.has(offset)) {
+        rows.set(Column.state, JobState.waiting);
+        rows.set(Column.timeMs, 0);
+      }
+      this.#counts[rows.get(Column.state)]!++;
+      const first = rows.get(Column.id0);
+      if (first !== 0) this.#ids.set([first, rows.get(Column.id1), rows.get(Column.id2)], offset);
+    }
+  }
+
+  sortFinished(): void {
+    const rows = this.#rows;
+    const offsets: Offset[] = [];
+    const times: Timestamp[] = [];
+    for (let from = 0; rows.seekFrom(from); from = rows.offset + 1) {
+      if (!isFinished(rows.get(Column.state))) continue;
+      offsets.push(rows.offset);
+      times.push(rows.get(Column.timeMs));
+    }
+    this.#finished = new Fifo();
+    this.#keptIds = new Fifo();
+    for (const at of [...offsets.keys()].sort((a, b) => times[a]! - times[b]!)) {
+      (this.isExpired(offsets[at]!) ? this.#keptIds : this.#finished).push(offsets[at]!);
+    }
+  }
+}
+
+function isLater(status: JobStatus, other: JobStatus): boolean {
+  return (status.state - other.state || status.attempts - other.attempts || status.timeMs - other.timeMs) > 0;
+}
+
+export function begunAttempts({ state, attempts }: JobStatus): number {
+  return attempts + (state === JobState.running ? 1 : 0);
+}

@@ -1,0 +1,101 @@
+/** The acknowledgements that a request has for one partition, and the checks that they must all pass. */
+
+import type { Offset } from '../../../common/base/units.ts';
+import { MAX_PAUSE_MS } from '../../../common/protocol/apis/delivery-failure.ts';
+import type { JobDetails } from '../../../common/protocol/apis/queue-tags.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
+import { type OffsetRange, RecordState, type ShareWindow, sizeOf } from './share-window.ts';
+
+export const AcknowledgeType = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
+
+export interface AcknowledgementBatch extends OffsetRange {
+  /** One for all offsets, or one for each. */
+  readonly acknowledgeTypes: readonly number[];
+  readonly failure?: { readonly pauseMs: number; readonly reason: string | null } | null;
+  readonly unattempted?: boolean;
+  readonly details?: readonly JobDetails[];
+  readonly releasedDelivery?: number;
+}
+
+export interface ShareError {
+  readonly errorCode: ErrorCode;
+  /** Null for the usual message of the code. */
+  readonly message: string | null;
+}
+
+export function shareError(errorCode: ErrorCode, message: string | null = null): ShareError {
+  return { errorCode, message };
+}
+
+export const NOT_LEADER: ShareError = shareError(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+export const NOT_DELIVERED: ShareError = shareError(
+  ErrorCode.INVALID_RECORD_STATE,
+  'This leader has not delivered the records.',
+);
+
+/** The checks that need no state. `isRenewal` is the flag of the request. */
+export function checkBatches(batches: readonly AcknowledgementBatch[], isRenewal: boolean): ShareError | undefined {
+  let previousOffset = -1;
+  for (const batch of batches) {
+    const problem = batch.firstOffset <= previousOffset ? 'The offsets must ascend.' : problemOf(batch, isRenewal);
+    if (problem !== undefined) return shareError(ErrorCode.INVALID_REQUEST, problem);
+    previousOffset = batch.lastOffset;
+  }
+  return undefined;
+}
+
+function problemOf(batch: AcknowledgementBatch, isRenewal: boolean): string | undefined {
+  const { firstOffset, lastOffset, acknowledgeTypes: types, failure } = batch;
+  if (firstOffset > lastOffset) return 'The offsets must ascend.';
+  if (types.length !== 1 && types.length !== sizeOf(batch)) {
+    return 'A range needs one type of acknowledgement, or one for each offset.';
+  }
+  for (const type of types) {
+    if (type < AcknowledgeType.gap || type > AcknowledgeType.renew) return `${type} is not a type of acknowledgement.`;
+    if (type === AcknowledgeType.renew && !isRenewal) return 'A request that renews locks must set IsRenewAck.';
+  }
+  const pauseMs = failure?.pauseMs ?? -1;
+  if (pauseMs < -1 || pauseMs > MAX_PAUSE_MS) return `A pause lasts 0 to ${MAX_PAUSE_MS} ms, not ${pauseMs}.`;
+  return undefined;
+}
+
+/** The member must hold all offsets, except those below the start offset. */
+export function checkLocks(window: ShareWindow, memberId: string, offsets: OffsetRange): ShareError | undefined {
+  const { firstOffset, lastOffset } = offsets;
+  if (lastOffset < window.startOffset) return undefined;
+  if (lastOffset >= window.endOffset) {
+    const isEmpty = window.startOffset === window.endOffset;
+    const message = `Offset ${lastOffset} has not been delivered by this leader.`;
+    return shareError(isEmpty ? ErrorCode.INVALID_RECORD_STATE : ErrorCode.INVALID_REQUEST, message);
+  }
+  const other = window.slice(firstOffset, lastOffset).find((range) => range.memberId !== memberId);
+  return other && notHeld(other.firstOffset, other.state === RecordState.acquired);
+}
+
+export function notHeld(offset: Offset, isHeldByOther: boolean): ShareError {
+  const message = isHeldByOther
+    ? `Another member holds offset ${offset}. The lock of this member may have expired.`
+    : `Offset ${offset} is not acquired: it is already acknowledged, or its lock has expired.`;
+  return shareError(ErrorCode.INVALID_RECORD_STATE, message);
+}
+
+export function checkRenewal(batch: AcknowledgementBatch, settings: ShareGroupSettings): ShareError | undefined {
+  if (settings.allowsRenewal || !batch.acknowledgeTypes.includes(AcknowledgeType.renew)) return undefined;
+  return shareError(ErrorCode.INVALID_RECORD_STATE, 'The group has share.renew.acknowledge.enable=false.');
+}
+
+/** Calls `visit` for each run of offsets with the same type. */
+export function forEachRun(batch: AcknowledgementBatch, visit: (offsets: OffsetRange, type: number) => void): void {
+  const { firstOffset, acknowledgeTypes: types } = batch;
+  if (types.length === 1) {
+    visit(batch, types[0]!);
+    return;
+  }
+  let from = 0;
+  for (let index = 1; index <= types.length; index++) {
+    if (index < types.length && types[index] === types[from]) continue;
+    visit({ firstOffset: firstOffset + from, lastOffset: firstOffset + index - 1 }, types[from]!);
+    from = index;
+  }
+}

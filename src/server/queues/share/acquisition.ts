@@ -1,0 +1,299 @@
+/**
+ * Acquires records of one partition for one fetch: chooses offsets in the window, and finds the batches that have them. It runs
+ * in one turn of the event loop, so nothing changes between the read and the locks.
+ */
+import { assert } from '../../../common/base/assert.ts';
+import { systemErrorCode } from '../../../common/base/errors.ts';
+import type { ReplyPart } from '../../../common/base/files/file-region.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { AbortedTransaction, Log } from '../../storage/log/log.ts';
+import { mayHoldDelayed, passedOverIn } from '../delay/delayed-records.ts';
+import { InflationBudget } from '../delay/inflation-budget.ts';
+import type { WriteQuota } from '../write-quota.ts';
+import { needsWholeMember, separateCount } from './delivery-rules.ts';
+import type { KeyOrder } from './key-order.ts';
+import { ReadBatches } from './read-batches.ts';
+import { type OffsetRange, RecordState, type ShareWindow, sizeOf, type WindowRange } from './share-window.ts';
+import type { WindowMemory } from './window-memory.ts';
+
+export interface Member {
+  readonly memberId: string;
+  readonly principal: string;
+  /** On queues, its locks are stored, and it claims them after a disconnect or from a new leader. */
+  readonly keepsLocks: boolean;
+  /** For the facts and dead letters that its requests cause. */
+  readonly quota?: WriteQuota | undefined;
+}
+
+/** What a fetch still asks for. An acquisition subtracts what it takes. */
+export interface Demand {
+  readonly member: Member;
+  maxRecords: number;
+  maxBytes: number;
+  /** The response has no records yet, so its first batch may exceed `maxBytes`. */
+  isEmpty: boolean;
+  /** The member may get a record for which `needsWholeMember` is true. */
+  takesSuspect: boolean;
+  /** The member has a job of a queue that may crash it, and gets no second one. */
+  holdsSuspect: boolean;
+  /** `maxRecords` is exact (KIP-1206). Otherwise the member also gets the rest of the last batch. */
+  readonly isExact: boolean;
+  /** The member prefers acquired ranges of about this size. */
+  readonly batchSize: number;
+}
+
+export interface AcquiredRange {
+  readonly firstOffset: Offset;
+  lastOffset: Offset;
+  readonly deliveryCount: number;
+}
+
+/** If `records` is a file region, its receiver must send or release it. */
+export interface AcquiredRecords {
+  readonly records: ReplyPart;
+  readonly ranges: readonly AcquiredRange[];
+  /** The commit of the locks. The records go out after it, and only if it succeeds. */
+  readonly stored?: Promise<ErrorCode> | undefined;
+  /** Call it when they go out. */
+  readonly onSent?: () => void;
+}
+
+export interface AcquisitionSource {
+  readonly log: Log;
+  readonly partition: Pick<Partition, 'readRecords'>;
+  readonly window: ShareWindow;
+  readonly memory: WindowMemory;
+  readonly settings: ShareGroupSettings;
+  readonly keys: KeyOrder | undefined;
+  readonly lockedUntilMs: number;
+}
+
+/** As much as `warm` loads at once. */
+const MAX_READ_BYTES = 4 * 2 ** 20;
+/** A response is one piece of a segment. It ends before it would carry more batches than this that the member must skip. */
+const MAX_SKIPPED_BYTES = 64 * 1024;
+const NOWHERE = Number.POSITIVE_INFINITY;
+
+/** The end of what the group may read. */
+export function readableEndOffset(log: Log, { isReadCommitted }: ShareGroupSettings): Offset {
+  return isReadCommitted ? log.lastStableOffset : log.highWatermark;
+}
+
+/** Where the next acquisition begins to read. Infinity if the window is full. */
+export function nextReadOffset(
+  { window, memory }: Pick<AcquisitionSource, 'window' | 'memory'>,
+  keys: KeyOrder | undefined,
+  settings: ShareGroupSettings,
+): Offset {
+  if (window.count(RecordState.acquired) >= settings.maxRecordLocks) return NOWHERE;
+  const offset = window.nextAvailable()?.firstOffset ?? (memory.room() > 0 ? window.endOffset : NOWHERE);
+  // A record can be delivered only when the keys of all unfinished records before it are known.
+  return keys === undefined || offset === NOWHERE ? offset : Math.min(offset, window.nextUnfinished(keys.knownTo));
+}
+
+export class Acquisition {
+  readonly #source: AcquisitionSource;
+  readonly #window: ShareWindow;
+  readonly #demand: Demand;
+  readonly #ranges: AcquiredRange[] = [];
+  readonly #budget = new InflationBudget();
+  /** How many more records the member gets. */
+  #wanted: number;
+  #isExact: boolean;
+  #isSeparate = false;
+  #count = 0;
+  /** The offsets below it are dealt with. */
+  #offset: Offset = 0;
+
+  constructor(source: AcquisitionSource, demand: Demand) {
+    const { window, settings } = source;
+    this.#source = source;
+    this.#window = window;
+    this.#demand = demand;
+    this.#wanted = Math.min(demand.maxRecords, settings.maxRecordLocks - window.count(RecordState.acquired));
+    this.#isExact = demand.isExact;
+  }
+
+  /** Reads once from `nextReadOffset`. Returns `again` if it found only records that nobody can get, and more may follow. */
+  run(offset: Offset): AcquiredRecords | ErrorCode | 'again' | undefined {
+    const { log, partition, settings } = this.#source;
+    const demand = this.#demand;
+    const read = partition.readRecords(offset, {
+      maxBytes: Math.min(demand.maxBytes, MAX_READ_BYTES),
+      minOneBatch: demand.isEmpty,
+      upTo: readableEndOffset(log, settings),
+      collectAborted: settings.isReadCommitted,
+      allowsCopy: true,
+    });
+    // The end of a download wakes the waiting fetches.
+    if (!read.ok) return read.isPending === true ? undefined : read.errorCode;
+    const found = read.copy ?? read.region;
+    if (found === undefined) return undefined;
+    this.#offset = offset;
+    const batches = new ReadBatches(found);
+    const { from, to, errorCode } = this.#visit(batches, read.aborted ?? []);
+    if (this.#count === 0) {
+      batches.release();
+      return errorCode ?? (this.#offset > offset ? 'again' : undefined);
+    }
+    demand.maxRecords -= this.#count;
+    demand.maxBytes -= to - from;
+    demand.isEmpty = false;
+    return { records: batches.part(from, to), ranges: this.#ranges };
+  }
+
+  /** Returns the positions of the batches with acquired records. */
+  #visit(batches: ReadBatches, aborted: readonly AbortedTransaction[]) {
+    let from = 0;
+    let to = 0;
+    let skippedBytes = 0;
+    try {
+      while (this.#wanted > 0 && skippedBytes <= MAX_SKIPPED_BYTES && batches.next()) {
+        const countBefore = this.#count;
+        const continues = this.#visitBatch(batches, aborted);
+        if (this.#count > countBefore) {
+          if (countBefore === 0) from = batches.position;
+          to = batches.position + batches.size;
+        } else if (countBefore > 0) skippedBytes += batches.size;
+        if (!continues || this.#budget.isSpent) break;
+      }
+      return { from, to, errorCode: undefined };
+    } catch (error) {
+      if (error instanceof CorruptRecords) return { from, to, errorCode: ErrorCode.CORRUPT_MESSAGE };
+      if (systemErrorCode(error) !== undefined) return { from, to, errorCode: ErrorCode.KAFKA_STORAGE_ERROR };
+      batches.release();
+      throw error;
+    }
+  }
+
+  /** Returns false if the acquisition ends with this batch. */
+  #visitBatch(batches: ReadBatches, aborted: readonly AbortedTransaction[]): boolean {
+    const { bytes, at } = batches;
+    const window = this.#window;
+    const { keys, memory, log } = this.#source;
+    const baseOffset = batch.baseOffset(bytes, at);
+    const batchEnd = batch.lastOffset(bytes, at);
+    if (batchEnd < this.#offset) return true;
+    // Compaction leaves offsets without a batch.
+    if (baseOffset > this.#offset) this.#passOver(baseOffset - 1);
+    if (!hasDeliverableRecords(bytes, at, aborted)) {
+      this.#passOver(batchEnd);
+      return true;
+    }
+    const lastOffset = Math.min(batchEnd, window.endOffset - 1 + memory.room());
+    if (lastOffset < this.#offset) return false;
+    window.extend(lastOffset);
+    if (log.config.delaysDelivery && mayHoldDelayed(bytes, at)) this.#passOverDelayed(batches.whole(), lastOffset);
+    if (keys !== undefined && window.nextUnfinished(keys.knownTo) <= lastOffset) {
+      this.#readKeys(keys, batches.whole(), lastOffset);
+    }
+    return this.#acquireUpTo(lastOffset) && lastOffset === batchEnd;
+  }
+
+  #passOver(lastOffset: Offset): void {
+    const { keys } = this.#source;
+    this.#window.passOver({ firstOffset: this.#offset, lastOffset });
+    this.#offset = lastOffset + 1;
+    if (keys !== undefined) keys.knownTo = Math.max(keys.knownTo, this.#offset);
+  }
+
+  #passOverDelayed(bytes: Buffer, upTo: Offset): void {
+    for (const { firstOffset, lastOffset } of passedOverIn(bytes, 0, this.#budget)) {
+      if (firstOffset <= upTo) this.#window.passOver({ firstOffset, lastOffset: Math.min(lastOffset, upTo) });
+    }
+  }
+
+  #readKeys(keys: KeyOrder, bytes: Buffer, lastOffset: Offset): void {
+    try {
+      const record = this.#budget.open(bytes, 0);
+      while (record.next() && record.offset <= lastOffset) {
+        const { offset } = record;
+        if (offset < keys.knownTo) continue;
+        if (this.#window.nextUnfinished(offset) === offset) keys.add(record);
+        keys.knownTo = offset + 1;
+      }
+    } catch (error) {
+      // Members get such a batch, fail to read it and reject it. Withholding it would stop the partition forever.
+      if (!(error instanceof CorruptRecords)) throw error;
+    }
+    keys.knownTo = lastOffset + 1;
+  }
+
+  /** Acquires available records of the current batch. Returns false if the acquisition ends before `lastOffset`. */
+  #acquireUpTo(lastOffset: Offset): boolean {
+    const window = this.#window;
+    const { keys } = this.#source;
+    for (;;) {
+      const range = window.nextAvailable(this.#offset);
+      if (range === undefined || Math.max(this.#offset, range.firstOffset) > lastOffset) {
+        const withoutKey = keys === undefined ? NOWHERE : window.nextUnfinished(keys.knownTo);
+        this.#offset = Math.max(lastOffset + 1, Math.min(range?.firstOffset ?? window.endOffset, withoutKey));
+        return true;
+      }
+      if (!this.#admits(range)) return false;
+      const firstOffset = Math.max(this.#offset, range.firstOffset);
+      const wantedTo = this.#isExact ? firstOffset + this.#wanted - 1 : NOWHERE;
+      this.#acquireInTurn(
+        { firstOffset, lastOffset: Math.min(range.lastOffset, lastOffset, wantedTo) },
+        range.deliveryCount + 1,
+      );
+      if (this.#isExact && this.#wanted === 0) return false;
+    }
+  }
+
+  /** Records that have failed often go only with others that have failed as often. */
+  #admits(range: WindowRange): boolean {
+    const separate = separateCount(range, this.#source.settings);
+    if (this.#count > 0) {
+      const isAlike = this.#ranges[0]!.deliveryCount === range.deliveryCount + 1;
+      return this.#isSeparate ? isAlike : separate === Number.POSITIVE_INFINITY;
+    }
+    if (separate === Number.POSITIVE_INFINITY) return true;
+    // The fetch decides whether its member is free for such a record, and looks only at the first available one.
+    if (needsWholeMember(range, this.#source.settings) && !this.#demand.takesSuspect) return false;
+    this.#wanted = Math.min(this.#wanted, separate);
+    this.#isExact = this.#isSeparate = true;
+    return true;
+  }
+
+  /** Acquires the first of these records, or blocks them if they must wait for their key. */
+  #acquireInTurn(offsets: OffsetRange, deliveryCount: number): void {
+    const { keys, lockedUntilMs } = this.#source;
+    const { firstOffset } = offsets;
+    const mustWait = keys?.mustWait(firstOffset) === true;
+    let lastOffset = keys === undefined ? offsets.lastOffset : firstOffset;
+    while (lastOffset < offsets.lastOffset && keys?.mustWait(lastOffset + 1) === mustWait) lastOffset++;
+    this.#offset = lastOffset + 1;
+    const run = { firstOffset, lastOffset, deliveryCount };
+    if (mustWait) {
+      this.#window.block(run);
+      return;
+    }
+    const { member, batchSize, isExact } = this.#demand;
+    const locks = this.#window.count(RecordState.acquired) + sizeOf(run);
+    this.#window.acquire(run, member.memberId, lockedUntilMs);
+    assert(this.#window.count(RecordState.acquired) === locks, 'a member gets only records that were available');
+    this.#count += sizeOf(run);
+    this.#wanted -= sizeOf(run);
+    const previous = this.#ranges.at(-1);
+    const continues = previous?.lastOffset === firstOffset - 1 && previous.deliveryCount === deliveryCount;
+    if (continues && (isExact || sizeOf(previous) < batchSize)) previous.lastOffset = lastOffset;
+    else this.#ranges.push(run);
+  }
+}
+
+function hasDeliverableRecords(bytes: Buffer, at: number, aborted: readonly AbortedTransaction[]): boolean {
+  const attributes = batch.attributes(bytes, at);
+  if (batch.isControl(attributes) || batch.recordCount(bytes, at) === 0) return false;
+  if (aborted.length === 0 || !batch.isTransactional(attributes)) return true;
+  const producerId = batch.producerId(bytes, at);
+  const offset = batch.baseOffset(bytes, at);
+  return !aborted.some(
+    (each) => each.producerId === producerId && each.firstOffset <= offset && offset <= each.lastOffset,
+  );
+}

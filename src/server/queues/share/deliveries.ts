@@ -1,0 +1,217 @@
+/**
+ * A loaded share partition: what acknowledgements, expired locks and closed sessions do to its window. Each change takes effect
+ * at once, and is stored afterwards. What must not happen before that, waits: the response to the member, a dead letter, and
+ * the next record of a key.
+ */
+import { assert } from '../../../common/base/assert.ts';
+import type { Clock } from '../../../common/base/clock.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { MAX_PAUSE_MS } from '../../../common/protocol/apis/delivery-failure.ts';
+import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
+import { NO_DELIVERY_TIME, type StateBatch, type StoredShareState } from '../../coordinator/share/share-state-store.ts';
+import type { StateLimit } from '../../system/state-limits.ts';
+import type { WriteQuota } from '../write-quota.ts';
+import {
+  type AcknowledgementBatch,
+  AcknowledgeType,
+  checkLocks,
+  checkRenewal,
+  forEachRun,
+  type ShareError,
+} from './acknowledgement-batches.ts';
+import type { Member } from './acquisition.ts';
+import { Alarm } from './alarm.ts';
+import type { DeadLetterWriter, DeadRange } from './dead-letters.ts';
+import { CLOSED, DISCONNECTED, EXPIRED, type Failure, failureOf, pauseAfterMs } from './delivery-rules.ts';
+import type { AcknowledgeOutcome, SessionEnd } from './group-partition.ts';
+import { KeyOrder } from './key-order.ts';
+import { FailureHistory } from './queue-counts.ts';
+import { type OffsetRange, RecordState, ShareWindow, sizeOf, type WindowRange } from './share-window.ts';
+import { StateWriter, type StateWriterDependencies } from './state-writer.ts';
+import { WindowMemory } from './window-memory.ts';
+
+export interface DeliveriesDependencies extends StateWriterDependencies {
+  readonly clock: Clock;
+  readonly windowLimit: StateLimit;
+  readonly settings: () => ShareGroupSettings;
+  readonly hasDeadLetters: () => boolean;
+  readonly deadLetters: DeadLetterWriter;
+}
+
+export class Deliveries {
+  readonly window: ShareWindow;
+  readonly memory: WindowMemory;
+  readonly writer: StateWriter;
+  readonly stateEpoch: number;
+  readonly history = new FailureHistory();
+  readonly deadLetters: DeadLetterWriter;
+  readonly #dependencies: DeliveriesDependencies;
+  #keys: KeyOrder | undefined;
+  /** One timer for all locks and pauses. */
+  readonly #alarm: Alarm;
+  #isClosed = false;
+
+  /** `startOffset` is the stored one, if there is one. */
+  constructor(stored: StoredShareState, startOffset: Offset, dependencies: DeliveriesDependencies) {
+    this.#dependencies = dependencies;
+    this.#alarm = new Alarm(dependencies.clock, this.#expire);
+    this.stateEpoch = stored.stateEpoch;
+    this.deadLetters = dependencies.deadLetters;
+    this.window = new ShareWindow(startOffset, stored.stateBatches, (batch) => this.#storedPause(batch));
+    this.memory = new WindowMemory(this.window, dependencies.windowLimit);
+    this.writer = new StateWriter(this.window, stored.startOffset, dependencies);
+    const { deliveryCountLimit } = dependencies.settings();
+    for (const range of this.window.select(RecordState.archiving)) {
+      void this.#writeDeadLetters({
+        ...range,
+        cause: range.deliveryCount >= deliveryCountLimit ? 'delivery-limit' : 'rejected',
+      });
+    }
+    this.#setTimer();
+    void this.writer.store();
+  }
+
+  /** A share coordinator of Kafka drops the time. The group's pause then begins again, so that it does not end early. */
+  #storedPause({ notBeforeMs = NO_DELIVERY_TIME, deliveryCount }: StateBatch): number {
+    const { clock, settings } = this.#dependencies;
+    const nowMs = clock.wallMs();
+    const untilMs = notBeforeMs === NO_DELIVERY_TIME ? nowMs + pauseAfterMs(deliveryCount, settings()) : notBeforeMs;
+    return untilMs > nowMs ? Math.min(untilMs, nowMs + MAX_PAUSE_MS + 1) : 0;
+  }
+
+  /** Whether unloading would lose nothing. */
+  get isIdle(): boolean {
+    const { acquired, archiving, paused } = RecordState;
+    return this.writer.isIdle && [acquired, archiving, paused].every((state) => this.window.count(state) === 0);
+  }
+
+  /** Undefined unless the group has order per key. */
+  keysFor({ hasKeyOrder }: ShareGroupSettings): KeyOrder | undefined {
+    if (hasKeyOrder === (this.#keys !== undefined)) return this.#keys;
+    const { window } = this;
+    const keys = hasKeyOrder ? new KeyOrder() : undefined;
+    this.#keys = keys;
+    window.unblock({ firstOffset: window.startOffset, lastOffset: window.endOffset });
+    const unblock = (offset: Offset): void => window.unblock({ firstOffset: offset, lastOffset: offset });
+    window.onFinished =
+      keys &&
+      ((firstOffset, lastOffset) => this.writer.afterStored(() => keys.remove({ firstOffset, lastOffset }, unblock)));
+    return keys;
+  }
+
+  /** Applies all batches, or none. They have passed `checkBatches`. */
+  acknowledge({ memberId, quota }: Member, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {
+    const settings = this.#dependencies.settings();
+    for (const batch of batches) {
+      const error = checkLocks(this.window, memberId, batch) ?? checkRenewal(batch, settings);
+      if (error !== undefined) return error;
+    }
+    let onlyRenews = true;
+    for (const batch of batches) {
+      forEachRun(batch, (offsets, type) => {
+        onlyRenews &&= type === AcknowledgeType.renew;
+        this.#apply(offsets, type, batch, settings, quota);
+      });
+    }
+    return onlyRenews ? undefined : this.writer.store();
+  }
+
+  #apply(
+    offsets: OffsetRange,
+    type: number,
+    batch: AcknowledgementBatch,
+    settings: ShareGroupSettings,
+    quota: WriteQuota | undefined,
+  ): void {
+    const { window } = this;
+    if (type === AcknowledgeType.accept) window.complete(offsets, RecordState.acknowledged);
+    else if (type === AcknowledgeType.gap) window.complete(offsets, RecordState.archived);
+    else if (type === AcknowledgeType.renew) window.renew(offsets, this.beginLock(settings));
+    else if (type === AcknowledgeType.release && batch.unattempted === true) window.undoAcquire(offsets);
+    else this.#fail(window.slice(offsets.firstOffset, offsets.lastOffset), failureOf(type, batch, quota));
+  }
+
+  /** Ends the locks of a member whose session has ended. */
+  releaseAll({ memberId, quota }: Member, cause: SessionEnd): void {
+    const held = this.window.select(RecordState.acquired, (range) => range.memberId === memberId);
+    this.#fail(held, { ...(cause === 'closed' ? CLOSED : DISCONNECTED), quota });
+    void this.writer.store();
+  }
+
+  /** Returns when a lock that begins now ends. */
+  beginLock({ recordLockDurationMs }: ShareGroupSettings): number {
+    const untilMs = this.#dependencies.clock.monotonicMs() + recordLockDurationMs;
+    this.#alarm.ringBy(untilMs);
+    return untilMs;
+  }
+
+  close(error: ShareError): void {
+    this.#isClosed = true;
+    this.#alarm.close();
+    this.memory.close();
+    this.writer.close(error);
+    this.deadLetters.close();
+  }
+
+  #fail(ranges: readonly WindowRange[], failure: Failure): void {
+    const { clock } = this.#dependencies;
+    const settings = this.#dependencies.settings();
+    const nowMs = clock.wallMs();
+    for (const range of ranges) {
+      assert(range.state === RecordState.acquired, 'only a delivery can fail');
+      if (failure.kind !== 'returned') this.history.add(range, nowMs, failure.reason);
+      if (failure.kind === 'rejected' || range.deliveryCount >= settings.deliveryCountLimit) {
+        this.#giveUp(range, failure);
+        continue;
+      }
+      const pauseMs = failure.pauseMs ?? pauseAfterMs(range.deliveryCount, settings);
+      const isSuspect = failure.kind === 'unacknowledged' || (failure.kind === 'returned' && range.isSuspect);
+      // The wall clock counts whole milliseconds, and a part of this one has passed.
+      this.window.release(range, pauseMs > 0 ? nowMs + pauseMs + 1 : 0, isSuspect);
+      if (pauseMs > 0) this.#alarm.ringBy(clock.monotonicMs() + pauseMs + 1);
+    }
+  }
+
+  #giveUp(range: WindowRange, { kind, reason, quota }: Failure): void {
+    this.history.dead += sizeOf(range);
+    if (!this.#dependencies.hasDeadLetters()) {
+      this.window.complete(range, RecordState.archived);
+      return;
+    }
+    this.window.complete(range, RecordState.archiving);
+    const { firstOffset, lastOffset, deliveryCount } = range;
+    const cause = kind === 'rejected' ? 'rejected' : 'delivery-limit';
+    this.writer.afterStored(
+      () => void this.#writeDeadLetters({ firstOffset, lastOffset, deliveryCount, cause, reason, quota }),
+    );
+  }
+
+  async #writeDeadLetters(range: DeadRange): Promise<void> {
+    if (!(await this.deadLetters.write(range)) || this.#isClosed) return;
+    const rest = this.window.count(RecordState.archiving) - sizeOf(range);
+    this.window.archive(range);
+    assert(this.window.count(RecordState.archiving) === rest, 'records stay until their dead letters are written');
+    void this.writer.store();
+    this.#dependencies.onProgress();
+  }
+
+  #setTimer(): void {
+    const { clock } = this.#dependencies;
+    const pauseEndMs = this.window.earliestMs(RecordState.paused) - clock.wallMs() + clock.monotonicMs();
+    this.#alarm.ringBy(Math.min(this.window.earliestMs(RecordState.acquired), pauseEndMs));
+  }
+
+  readonly #expire = (): void => {
+    const { window } = this;
+    const { clock, onProgress } = this.#dependencies;
+    const [monotonicMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
+    for (const range of window.select(RecordState.paused, ({ untilMs }) => untilMs <= wallMs)) window.resume(range);
+    this.#fail(
+      window.select(RecordState.acquired, ({ untilMs }) => untilMs <= monotonicMs),
+      EXPIRED,
+    );
+    this.#setTimer();
+    void this.writer.store();
+    onProgress();
+  };
+}

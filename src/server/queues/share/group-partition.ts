@@ -1,0 +1,95 @@
+/** One partition as one share group reads it: a `QueuePartition` if the topic is a queue, and otherwise a `SharePartition`. */
+import type { Clock } from '../../../common/base/clock.ts';
+import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import type { QueueLimit, QueueStatus } from '../../../common/protocol/apis/queue-tags.ts';
+import type { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { Problem } from '../../system/problem.ts';
+import type { AcknowledgementBatch, ShareError } from './acknowledgement-batches.ts';
+import type { AcquiredRecords, Demand, Member } from './acquisition.ts';
+import type { QueueCounts } from './queue-counts.ts';
+
+export interface GroupPartition {
+  readonly source: Partition;
+  readonly waiting: WaitingFetches;
+  /** Set by each use, and cleared by whoever looks for idle partitions. */
+  wasUsed: boolean;
+  readonly isClosed: boolean;
+  /** Whether closing would lose nothing. */
+  readonly isIdle: boolean;
+  /** Why a fetch cannot wait for records. */
+  readonly error: ShareError | undefined;
+  /** The first reason why jobs wait. */
+  readonly problem: Problem | undefined;
+  /** Exactly one of these two is defined. */
+  readonly queue?: QueueCalls;
+  readonly suspects?: SuspectCalls;
+  /** Call it when a member begins to fetch. */
+  verify(): void;
+  /** Returns undefined if there is nothing to acquire now. The fetches in `waiting` are retried when that may have changed. */
+  acquire(demand: Demand): AcquiredRecords | ErrorCode | undefined;
+  /** An estimate of what an acquisition could return, up to about `maxBytes`. */
+  readableBytes(maxBytes: number): number;
+  /** The batches have passed `checkBatches`. A queue adds to `lost` if the member keeps its locks. */
+  acknowledge(member: Member, batches: readonly AcknowledgementBatch[], lost: LostJobs): AcknowledgeOutcome;
+  /** The member's session has ended. */
+  releaseAll(member: Member, cause: SessionEnd): void;
+  describe(): Promise<QueueCounts | ErrorCode>;
+  close(): void;
+}
+
+export interface QueueCalls {
+  readonly limit: QueueLimit;
+  /** Renews the member's locks on these jobs, and ends its others. */
+  claim(member: Member, offsets: readonly Offset[], lost: LostJobs): AcknowledgeOutcome;
+  holdsSuspect(member: Member): boolean;
+  /** Writes the progress to the group's share state now. */
+  copyProgress(): Promise<void>;
+}
+
+/** For records whose last delivery needs a whole member. */
+export interface SuspectCalls {
+  isHeldBy(memberId: string, records: 'any' | 'suspect'): boolean;
+  nextSuspect(): 'waiting' | 'overdue' | undefined;
+  noteFreeMember(): void;
+}
+
+export type AcknowledgeOutcome = ShareError | undefined | Promise<ShareError | undefined>;
+export type LostJobs = QueueStatus['lost'];
+export type SessionEnd = 'closed' | 'disconnected';
+
+export interface WaitingFetch {
+  /** It waits for its member to become free, and not only for records. */
+  readonly isHeldBack: boolean;
+  retry(): void;
+}
+
+/** In the order in which they began to wait. */
+export class WaitingFetches extends Set<WaitingFetch> {
+  readonly #wakeUp: WakeUp;
+  readonly #mayHaveRecords: () => boolean;
+  #isScheduled = false;
+
+  constructor(clock: Clock, mayHaveRecords: () => boolean) {
+    super();
+    this.#wakeUp = WakeUp.of(clock);
+    this.#mayHaveRecords = mayHaveRecords;
+  }
+
+  readonly wake = (): void => {
+    if (this.#isScheduled || this.size === 0) return;
+    this.#isScheduled = true;
+    this.#wakeUp.respond(this.#retry);
+  };
+
+  readonly #retry = (): void => {
+    this.#isScheduled = false;
+    let mayHaveRecords = this.#mayHaveRecords();
+    for (const fetch of this) {
+      if (!mayHaveRecords && !fetch.isHeldBack) continue;
+      fetch.retry();
+      mayHaveRecords = this.#mayHaveRecords();
+    }
+  };
+}

@@ -1,0 +1,69 @@
+/**
+ * Finds share partitions whose state is gone, for example after DeleteRecords on `__share_group_state`. To their leader they look
+ * like those of a group that does not exist. Only the group knows that they were initialized, so its coordinator checks them.
+ */
+import { isQueue } from '../../../common/config-names/queues.ts';
+import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts';
+import {
+  NO_START_OFFSET,
+  type SharePartitionKey,
+  type ShareStateStore,
+} from '../../coordinator/share/share-state-store.ts';
+import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../../metadata/image.ts';
+import type { Problem, ProblemKind } from '../../system/problem.ts';
+
+interface Dependencies {
+  readonly groups: Pick<GroupCoordinator, 'shareGroups'>;
+  readonly shareStates: Pick<ShareStateStore, 'readSummary'>;
+  readonly image: () => MetadataImage;
+}
+
+const LOST: ProblemKind = {
+  check: 'queue-state-lost',
+  severity: 'error',
+  summary: 'Queues deliver nothing, because their state is lost',
+  remedy:
+    'Stop the workers, reset the offsets of these partitions, and start the workers. Their finished jobs then run again. --to-datetime instead of --to-earliest skips older jobs.',
+};
+const FAILURE = { message: 'its records were deleted from __share_group_state' };
+
+export class LostStates {
+  readonly #dependencies: Dependencies;
+  #found: readonly Problem[] = [];
+
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  problems(): Iterable<Problem> {
+    return this.#found;
+  }
+
+  /** One topic at a time, so that the calls of workers do not wait behind these. */
+  async inspect(): Promise<void> {
+    const found: Problem[] = [];
+    for (const group of this.#dependencies.groups.shareGroups()) {
+      const { groupId, statePartitions } = group;
+      for (const [topicId, initialized] of statePartitions.initialized) {
+        const partitions = [...initialized];
+        const isLost = await Promise.all(partitions.map((partition) => this.#isLost({ groupId, topicId, partition })));
+        const lost = partitions.filter((_, index) => isLost[index]);
+        const topic = this.#dependencies.image().topics.byId.get(topicId)?.name;
+        // The state may have been deleted on purpose meanwhile.
+        if (lost.length === 0 || topic === undefined || group.statePartitions !== statePartitions) continue;
+        // A queue has its state in its own log, and the remedy would run its finished jobs again.
+        if (isQueue(configsOf(this.#dependencies.image(), RESOURCE_TYPE.TOPIC, topic))) continue;
+        const words = ['groups', 'reset-offsets', '--topic', `${topic}:${lost}`, '--to-earliest', '--execute'];
+        const subject = `${topic}:${lost} of ${groupId}`;
+        found.push({ kind: LOST, subject, failure: FAILURE, command: { words, name: groupId } });
+      }
+    }
+    this.#found = found;
+  }
+
+  /** A group initializes with a positive epoch. If the coordinator is away, the leaders report that. */
+  async #isLost(key: SharePartitionKey): Promise<boolean> {
+    const summary = await this.#dependencies.shareStates.readSummary(key);
+    return summary.ok && summary.stateEpoch === 0 && summary.startOffset === NO_START_OFFSET;
+  }
+}

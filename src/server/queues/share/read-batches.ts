@@ -1,0 +1,105 @@
+/** Steps through the batches that a read has found. Of a file, it reads only their headers, unless a caller asks for more. */
+import { type FileRegion, isFileRegion, type ReplyPart } from '../../../common/base/files/file-region.ts';
+import type { Offset, Timestamp } from '../../../common/base/units.ts';
+import {
+  attributes,
+  BATCH_HEADER_BYTES,
+  baseTimestamp,
+  batchBytes,
+  MAGIC_V2,
+  magic,
+  maxTimestamp,
+  usesAppendTime,
+} from '../../../common/records/batch.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import type { Partition } from '../../replication/partition.ts';
+
+/** For smaller batches, one read for many headers is cheaper than a system call for each. */
+const SMALL_BATCH_BYTES = 2048;
+/** All readers share it, because none waits between two steps. */
+const headers = Buffer.allocUnsafe(16 * 1024);
+
+export class ReadBatches {
+  /** The header of the current batch is at `at`. */
+  bytes: Buffer;
+  at = 0;
+  /** Where the current batch begins in what was read, and its size. */
+  position = 0;
+  size = 0;
+  readonly #length: number;
+  readonly #region: FileRegion | undefined;
+  #bytesFrom = 0;
+  #bytesTo: number;
+
+  constructor(source: Buffer | FileRegion) {
+    this.#length = source.length;
+    this.#region = isFileRegion(source) ? source : undefined;
+    this.bytes = isFileRegion(source) ? headers : source;
+    this.#bytesTo = isFileRegion(source) ? 0 : source.length;
+  }
+
+  /** Returns false after the last whole batch. Throws CorruptRecords, or the error of the file. */
+  next(): boolean {
+    const wantedBytes = this.size > 0 && this.size < SMALL_BATCH_BYTES ? headers.length : BATCH_HEADER_BYTES;
+    this.position += this.size;
+    const leftBytes = this.#length - this.position;
+    if (leftBytes < BATCH_HEADER_BYTES) return false;
+    if (this.position + BATCH_HEADER_BYTES > this.#bytesTo) {
+      const length = Math.min(wantedBytes, leftBytes);
+      this.#read(headers.subarray(0, length));
+      this.#bytesFrom = this.position;
+      this.#bytesTo = this.position + length;
+    }
+    this.at = this.position - this.#bytesFrom;
+    this.size = batchBytes(this.bytes, this.at);
+    if (this.size < BATCH_HEADER_BYTES || magic(this.bytes, this.at) !== MAGIC_V2) {
+      throw new CorruptRecords('the log has a batch with an invalid header');
+    }
+    return this.size <= leftBytes;
+  }
+
+  /** All bytes of the current batch. Valid until the next step. */
+  whole(): Buffer {
+    if (this.position + this.size <= this.#bytesTo) return this.bytes.subarray(this.at, this.at + this.size);
+    return this.#read(Buffer.allocUnsafe(this.size));
+  }
+
+  /** A part of what was read, for a response. It takes the place of `release`. */
+  part(from: number, to: number): ReplyPart {
+    const region = this.#region;
+    if (region === undefined) return this.bytes.subarray(from, to);
+    const { file, position, isRecent = false } = region;
+    return { file, position: position + from, length: to - from, isRecent, release: () => region.release() };
+  }
+
+  release(): void {
+    this.#region?.release();
+  }
+
+  #read(target: Buffer): Buffer {
+    const { file, position } = this.#region!;
+    if (file.readSync(target, position + this.position) < target.length) {
+      throw new CorruptRecords('a segment ends within a batch');
+    }
+    return target;
+  }
+}
+
+/** The first timestamp of the batch with `offset`, or -1. */
+export async function firstTimestampAt(source: Partition, offset: Offset, upTo: Offset): Promise<Timestamp> {
+  await source.load(Math.max(offset, source.startOffset));
+  const options = { maxBytes: BATCH_HEADER_BYTES, minOneBatch: true, upTo };
+  const read = source.readRecords(Math.max(offset, source.startOffset), options, false);
+  if (!read.ok || read.region === undefined) return -1;
+  const batches = new ReadBatches(read.region);
+  try {
+    if (!batches.next()) return -1;
+    const { bytes, at } = batches;
+    return usesAppendTime(attributes(bytes, at)) ? maxTimestamp(bytes, at) : baseTimestamp(bytes, at);
+  } catch {
+    // A fetch reports the damage. The counts are right without this time.
+    return -1;
+  } finally {
+    batches.release();
+  }
+}

@@ -1,0 +1,151 @@
+/**
+ * The part of a ShareFetch request that acquires records, and waits if there are none.
+ *
+ * Waiting fetches are served in their order of arrival. A member above its `consumer_byte_rate` gets its records together with
+ * the throttle time, because they are already locked. A member above its `producer_byte_rate` gets no records and no throttle
+ * time, because it must go on renewing and acknowledging those that it holds.
+ */
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import type { Cancellation } from '../../replication/fetch-partitions.ts';
+import { type Deadlines, type Expiring, NO_DEADLINE } from '../../system/scheduling/deadlines.ts';
+import { NOT_LEADER, type ShareError, shareError } from './acknowledgement-batches.ts';
+import type { AcquiredRecords, Demand } from './acquisition.ts';
+import type { GroupPartition, WaitingFetch } from './group-partition.ts';
+
+export interface FetchTarget {
+  readonly shared: GroupPartition;
+  /** The result. Both stay undefined if the partition has nothing. */
+  acquired: AcquiredRecords | undefined;
+  error: ShareError | undefined;
+}
+
+export interface ShareFetchWait {
+  readonly minBytes: number;
+  readonly maxWaitMs: number;
+  readonly cancellation: Cancellation;
+  readonly deadlines: Deadlines;
+}
+
+export class ShareFetch implements WaitingFetch, Expiring {
+  deadlineIndex = NO_DEADLINE;
+  isHeldBack = false;
+  readonly #targets: readonly FetchTarget[];
+  readonly #demand: Demand;
+  readonly #wait: ShareFetchWait;
+  #stopWaiting: (() => void) | undefined;
+  /** The wait ends no later than the pause that the member had at its start. */
+  #waitsForQuota = false;
+
+  constructor(targets: readonly FetchTarget[], demand: Demand, wait: ShareFetchWait) {
+    this.#targets = targets;
+    this.#demand = demand;
+    this.#wait = wait;
+  }
+
+  /** Fills the targets. Returns undefined if that needs no wait. */
+  start(): Promise<unknown> | undefined {
+    return this.#acquire()?.then(() => this.#storeLocks()) ?? this.#storeLocks();
+  }
+
+  #storeLocks(): Promise<unknown> | undefined {
+    const commits: Promise<void>[] = [];
+    for (const target of this.#targets) {
+      const commit = target.acquired?.stored?.then((errorCode) => {
+        if (errorCode === ErrorCode.NONE) return;
+        target.acquired = undefined;
+        target.error = NOT_LEADER;
+      });
+      if (commit !== undefined) commits.push(commit);
+    }
+    return commits.length > 1 ? Promise.all(commits) : commits[0];
+  }
+
+  #acquire(): Promise<void> | undefined {
+    const { maxWaitMs, cancellation, deadlines } = this.#wait;
+    const isLast = maxWaitMs <= 0;
+    if (cancellation.cancelled || cancellation.stopping || this.#attempt(isLast) || isLast) return undefined;
+    return new Promise((resolve) => {
+      const stopListening = cancellation.onCancel(() => this.cancel());
+      for (const { shared } of this.#targets) shared.waiting.add(this);
+      const pauseMs = this.#pauseMs;
+      this.#waitsForQuota = pauseMs > 0;
+      deadlines.addAfter(this, Math.min(maxWaitMs, pauseMs || Infinity));
+      this.#stopWaiting = () => {
+        stopListening();
+        for (const { shared } of this.#targets) shared.waiting.delete(this);
+        deadlines.remove(this);
+        resolve();
+      };
+    });
+  }
+
+  get #pauseMs(): number {
+    return this.#demand.member.quota?.pauseMs ?? 0;
+  }
+
+  /** Nothing signals the end of a pause that has begun during the wait. So the member must fetch again. */
+  retry(): void {
+    if (this.#attempt(false) || (!this.#waitsForQuota && this.#pauseMs > 0)) this.cancel();
+  }
+
+  expire(): void {
+    this.#attempt(true);
+    this.cancel();
+  }
+
+  /** Ends the wait without acquiring anything. */
+  cancel(): void {
+    this.#stopWaiting?.();
+    this.#stopWaiting = undefined;
+  }
+
+  /** Returns whether there is something to respond with. A lasting error of one partition does not end the wait for the others. */
+  #attempt(isLast: boolean): boolean {
+    const demand = this.#demand;
+    if (this.#pauseMs === 0 && (isLast || this.#hasMinBytes())) {
+      for (const target of this.#choose()) {
+        if (demand.maxRecords <= 0 || demand.maxBytes <= 0) break;
+        const outcome = target.error === undefined ? target.shared.acquire(demand) : undefined;
+        if (typeof outcome === 'number') target.error = shareError(outcome);
+        else target.acquired = outcome;
+      }
+    }
+    let errors = 0;
+    for (const target of this.#targets) {
+      target.error ??= target.shared.error;
+      if (target.error !== undefined) errors++;
+    }
+    return !demand.isEmpty || errors === this.#targets.length || this.#targets.some(({ shared }) => shared.isClosed);
+  }
+
+  #hasMinBytes(): boolean {
+    let missing = this.#wait.minBytes;
+    if (missing <= 1) return true;
+    for (const { shared } of this.#targets) if (missing > 0) missing -= shared.readableBytes(missing);
+    return missing <= 0;
+  }
+
+  /**
+   * The partitions that the member may get records from now. For the last delivery of a record that was with a worker that died,
+   * a member holds nothing else from this broker. So a record that crashes its worker uses up no other record's last delivery.
+   */
+  #choose(): readonly FetchTarget[] {
+    const targets = this.#targets;
+    const { member } = this.#demand;
+    const { memberId } = member;
+    this.#demand.holdsSuspect = targets.some(({ shared }) => shared.queue?.holdsSuspect(member));
+    this.#demand.takesSuspect = false;
+    this.isHeldBack = targets.some(({ shared }) => shared.suspects?.isHeldBy(memberId, 'suspect'));
+    if (this.isHeldBack) return [];
+    const target = targets.find(
+      ({ shared, error }) => error === undefined && shared.suspects?.nextSuspect() !== undefined,
+    );
+    this.isHeldBack = target !== undefined || this.#demand.holdsSuspect;
+    if (target === undefined) return targets;
+    const isFree = !targets.some(({ shared }) => shared.suspects?.isHeldBy(memberId, 'any'));
+    if (!isFree && target.shared.suspects?.nextSuspect() !== 'overdue') return [];
+    if (isFree) target.shared.suspects?.noteFreeMember();
+    this.#demand.takesSuspect = true;
+    return [target];
+  }
+}

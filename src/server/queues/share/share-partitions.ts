@@ -1,0 +1,144 @@
+/** The share partitions of this broker. Each is loaded by its first fetch, and unloaded when it has been idle for a while. */
+
+import type { Timer } from '../../../common/base/clock.ts';
+import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { Replicas } from '../../replication/replicas.ts';
+import type { Problem } from '../../system/problem.ts';
+import { noStateLimit, type StateLimit } from '../../system/state-limits.ts';
+import { BatchCache } from '../delivery/job-records.ts';
+import { QueuePartition, type QueuePartitionDependencies } from '../delivery/queue-partition.ts';
+import type { Ledger } from '../jobs/ledger-types.ts';
+import { type ShareError, shareError } from './acknowledgement-batches.ts';
+import type { GroupPartition } from './group-partition.ts';
+import type { QueueCounts } from './queue-counts.ts';
+import { SharePartition, type SharePartitionDependencies } from './share-partition.ts';
+
+export interface SharePartitionsDependencies
+  extends SharePartitionDependencies,
+    Omit<QueuePartitionDependencies, 'batches'> {
+  readonly replicas: Pick<Replicas, 'findById'>;
+  readonly memory?: StateLimit;
+}
+
+/** With a few ranges of records in flight. */
+const SHARE_PARTITION_BYTES = 5000;
+const IDLE_MS = 5 * 60_000;
+const MAX_LAST_COPY_MS = 1000;
+
+export class SharePartitions {
+  readonly settingsOf: SharePartitionDependencies['settingsOf'];
+  readonly #dependencies: SharePartitionsDependencies & QueuePartitionDependencies;
+  readonly #loaded = new Map<string, GroupPartition>();
+  /** The partitions that have had a `SharePartition`. */
+  readonly #plain = new WeakSet<Partition>();
+  readonly #memory: StateLimit;
+  #idleTimer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(dependencies: SharePartitionsDependencies) {
+    this.#dependencies = { ...dependencies, batches: new BatchCache() };
+    this.settingsOf = dependencies.settingsOf;
+    this.#memory = dependencies.memory ?? noStateLimit(dependencies.clock);
+    this.#memory.recountWith(() => this.#sizes());
+  }
+
+  *#sizes(): Generator<number> {
+    for (const name of this.#loaded.keys()) yield bytesOf(name);
+  }
+
+  /** Returns an error unless this broker leads the partition. */
+  open(groupId: string, topicId: Uuid, partition: number): GroupPartition | ShareError {
+    const name = nameOf(groupId, topicId, partition);
+    const known = this.#loaded.get(name);
+    if (known?.isClosed === false) return known;
+    const { replicas, clock } = this.#dependencies;
+    const source = replicas.findById(topicId, partition);
+    if (typeof source === 'number') return shareError(source);
+    if (!source.isLeader || this.#isClosed) return shareError(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    if (known === undefined && !this.#memory.tryTake(bytesOf(name), 'high')) {
+      return shareError(ErrorCode.UNKNOWN_SERVER_ERROR, 'The broker has no memory for more share partitions.');
+    }
+    const isPlain = source.log.config.queue === undefined;
+    if (isPlain) this.#plain.add(source);
+    const opened = new (isPlain ? SharePartition : QueuePartition)(
+      { groupId, topicId, partition },
+      source,
+      this.#dependencies,
+    );
+    this.#loaded.set(name, opened);
+    this.#idleTimer ??= clock.every(IDLE_MS, () => this.#unloadIdle(), { keepsProcessAlive: false });
+    return opened;
+  }
+
+  /** Also works while the group has no members. */
+  async describe(groupId: string, topicId: Uuid, partition: number): Promise<QueueCounts | ErrorCode> {
+    const name = nameOf(groupId, topicId, partition);
+    const wasLoaded = this.#loaded.has(name);
+    const opened = this.open(groupId, topicId, partition);
+    if ('errorCode' in opened) return opened.errorCode;
+    const counts = await opened.describe();
+    // Questions about groups that do not exist must not use up the limit. Others may have begun to wait for the same load.
+    if (!wasLoaded && (typeof counts === 'number' || counts.startOffset < 0) && opened.isIdle) {
+      if (this.#loaded.get(name) === opened) this.#loaded.delete(name);
+      opened.close();
+    }
+    return counts;
+  }
+
+  /** A topic can become a queue. The share coordinator gets the writes that are under way before the ledger's read. */
+  onPartitionChanged(source: Partition): void {
+    if (source.log.config.queue === undefined || !this.#plain.delete(source)) return;
+    for (const each of this.#loaded.values()) if (each.source === source && each.queue === undefined) each.close();
+  }
+
+  /** The dead letters that an earlier leader has not written must not wait for a worker. */
+  resumeDeadLetters(ledger: Ledger): void {
+    const { topicId, partition } = ledger.source;
+    for (const [groupId, table] of ledger.tables()) {
+      if (groupId !== null && table.count(JobState.dying) > 0) void this.describe(groupId, topicId, partition);
+    }
+  }
+
+  /** A queue may have been resumed, or have got higher limits or its replicas back. */
+  wakeQueues(): void {
+    for (const { queue, waiting } of this.#loaded.values()) if (queue !== undefined) waiting.wake();
+  }
+
+  /** Before a clean stop, brings the share state of queues up to date. */
+  async copyProgress(): Promise<void> {
+    const copies = [...this.#loaded.values()].flatMap(({ queue }) => queue?.copyProgress() ?? []);
+    if (copies.length > 0) await withTimeout(this.#dependencies.clock, MAX_LAST_COPY_MS, Promise.all(copies), () => []);
+  }
+
+  *problems(): Iterable<Problem> {
+    for (const { problem } of this.#loaded.values()) if (problem !== undefined) yield problem;
+  }
+
+  /** Call it before the listeners close, so that the end of their connections does not count as failed deliveries. */
+  close(): void {
+    this.#isClosed = true;
+    this.#idleTimer?.cancel();
+    for (const each of this.#loaded.values()) each.close();
+    this.#loaded.clear();
+  }
+
+  #unloadIdle(): void {
+    for (const [name, each] of this.#loaded) {
+      if (!each.wasUsed && each.isIdle) each.close();
+      if (each.isClosed) this.#loaded.delete(name);
+      each.wasUsed = false;
+    }
+  }
+}
+
+function bytesOf(name: string): number {
+  return SHARE_PARTITION_BYTES + 4 * name.length;
+}
+
+function nameOf(groupId: string, topicId: Uuid, partition: number): string {
+  return `${topicId}:${partition}:${groupId}`;
+}

@@ -1,0 +1,164 @@
+/**
+ * Stores the changes of a window. One write is in flight, and all changes that are made meanwhile or in the same wake-up
+ * share the next one.
+ */
+import { assert } from '../../../common/base/assert.ts';
+import type { Clock, Timer } from '../../../common/base/clock.ts';
+import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import {
+  NO_START_OFFSET,
+  type ShareStateFailure,
+  type ShareStateResult,
+} from '../../coordinator/share/share-state-store.ts';
+import { type ShareError, shareError } from './acknowledgement-batches.ts';
+import type { ShareWindow, WindowChanges } from './share-window.ts';
+
+export interface StateWriterDependencies {
+  readonly clock: Clock;
+  readonly write: (changes: WindowChanges) => Promise<ShareStateResult>;
+  /** Called after a write that has let more records through. */
+  readonly onProgress: () => void;
+  /** The stored state is no longer the one that the window was loaded from. The writer has stopped. */
+  readonly onFenced: () => void;
+}
+
+export const STATE_RETRY_MS = 250;
+
+const FENCING_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.FENCED_LEADER_EPOCH,
+  ErrorCode.FENCED_STATE_EPOCH,
+  ErrorCode.GROUP_ID_NOT_FOUND,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.INVALID_REQUEST,
+]);
+
+/** Whether a repetition of the call would fail, too. */
+export function isFencing({ errorCode }: ShareStateFailure): boolean {
+  return FENCING_ERRORS.has(errorCode);
+}
+
+/** The error that a member gets for one of the share coordinator, as from Kafka. */
+export function errorForMember({ errorCode, message }: ShareStateFailure): ShareError {
+  switch (errorCode) {
+    case ErrorCode.FENCED_LEADER_EPOCH:
+    case ErrorCode.FENCED_STATE_EPOCH:
+      return shareError(ErrorCode.NOT_LEADER_OR_FOLLOWER, message);
+    case ErrorCode.NOT_COORDINATOR:
+    case ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
+    case ErrorCode.COORDINATOR_NOT_AVAILABLE:
+      return shareError(ErrorCode.COORDINATOR_NOT_AVAILABLE, message);
+    case ErrorCode.GROUP_ID_NOT_FOUND:
+    case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+      return shareError(errorCode, message);
+    default:
+      return shareError(ErrorCode.UNKNOWN_SERVER_ERROR, message);
+  }
+}
+
+class Write {
+  resolve!: (error: ShareError | undefined) => void;
+  readonly outcome = new Promise<ShareError | undefined>((resolve) => {
+    this.resolve = resolve;
+  });
+  /** They move to the next write if this one fails. */
+  actions: (() => void)[] = [];
+}
+
+export class StateWriter {
+  /** The share coordinator has at least this start offset. */
+  storedStartOffset: Offset;
+  /** The last write has failed, or there is no stored start offset yet. Records that went out now might go out again. */
+  isBehind: boolean;
+  /** Of the last write. */
+  failure: ShareStateFailure | undefined;
+  readonly #window: ShareWindow;
+  readonly #dependencies: StateWriterDependencies;
+  #next: Write | undefined;
+  #inFlight: Write | undefined;
+  #retryTimer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(window: ShareWindow, storedStartOffset: Offset, dependencies: StateWriterDependencies) {
+    this.#window = window;
+    this.#dependencies = dependencies;
+    this.storedStartOffset = storedStartOffset;
+    this.isBehind = storedStartOffset === NO_START_OFFSET;
+    if (this.isBehind) window.markUnstored();
+  }
+
+  get isIdle(): boolean {
+    return this.#next === undefined && this.#inFlight === undefined;
+  }
+
+  /**
+   * Resolves when all changes so far are stored. Undefined if they already are. After an error that is not fencing, the changes
+   * stay in the window, and are written again.
+   */
+  store(): Promise<ShareError | undefined> | undefined {
+    return (this.#window.hasChanges ? this.#nextWrite() : (this.#next ?? this.#inFlight))?.outcome;
+  }
+
+  /** Runs `action` when the changes of this wake-up are stored, however many attempts that takes. */
+  afterStored(action: () => void): void {
+    this.#nextWrite().actions.push(action);
+  }
+
+  /** A write in flight may still succeed, and reports its own outcome. */
+  close(error: ShareError): void {
+    this.#isClosed = true;
+    this.#retryTimer?.cancel();
+    this.#nextWrite().resolve(error);
+  }
+
+  #nextWrite(): Write {
+    if (this.#next !== undefined) return this.#next;
+    this.#next = new Write();
+    if (this.#inFlight === undefined) WakeUp.of(this.#dependencies.clock).write(this.#begin);
+    return this.#next;
+  }
+
+  readonly #begin = (): void => {
+    const write = this.#next;
+    if (this.#isClosed || write === undefined || this.#inFlight !== undefined) return;
+    this.#next = undefined;
+    this.#inFlight = write;
+    const changes = this.#window.takeChanges();
+    void this.#dependencies.write(changes).then((result) => this.#end(write, changes.startOffset, result));
+  };
+
+  #end(write: Write, startOffset: Offset, result: ShareStateResult): void {
+    write.resolve(result.ok ? undefined : errorForMember(result));
+    if (this.#isClosed) return;
+    assert(this.#inFlight === write, 'one write is in flight');
+    this.failure = result.ok ? undefined : result;
+    if (!result.ok) {
+      this.#fail(write, result);
+      return;
+    }
+    assert(startOffset >= this.storedStartOffset, 'the stored start offset never goes back');
+    const letsThrough = this.isBehind || write.actions.length > 0;
+    this.storedStartOffset = startOffset;
+    this.isBehind = false;
+    for (const action of write.actions) action();
+    this.#inFlight = undefined;
+    this.#begin();
+    if (letsThrough) this.#dependencies.onProgress();
+  }
+
+  #fail(write: Write, failure: ShareStateFailure): void {
+    if (isFencing(failure)) {
+      this.close(errorForMember(failure));
+      this.#dependencies.onFenced();
+      return;
+    }
+    this.isBehind = true;
+    this.#window.markUnstored();
+    const next = this.#nextWrite();
+    next.actions = write.actions.concat(next.actions);
+    this.#inFlight = undefined;
+    this.#retryTimer?.cancel();
+    this.#retryTimer = this.#dependencies.clock.after(STATE_RETRY_MS, this.#begin, { keepsProcessAlive: false });
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * Gives each group of a queue its job tables, so that it holds back retention although no worker fetches. A leader cannot list
+ * the groups of its partition, so their coordinator tells it. It tells each new leader, because an empty log stores no begin.
+ */
+import type { Clock, Timer } from '../../../common/base/clock.ts';
+import { isQueue } from '../../../common/config-names/queues.ts';
+import type { NamedSharePartition } from '../../../common/protocol/apis/sluice-describe-queues.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { topicPolicy } from '../../config/topic-policy.ts';
+import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts';
+import { type MetadataImage, type TopicImage, topicConfigsOf } from '../../metadata/image.ts';
+
+interface Dependencies {
+  readonly clock: Clock;
+  readonly groups: Pick<GroupCoordinator, 'shareGroups'>;
+  readonly image: () => MetadataImage;
+  /** Never rejects. */
+  readonly beginTable: (partition: NamedSharePartition) => Promise<{ readonly errorCode: ErrorCode }>;
+}
+
+const CHECK_INTERVAL_MS = 1000;
+
+export class IdleGroups {
+  readonly #dependencies: Dependencies;
+  /** For the partitions that a group has of a topic: the leader epoch in which each had its table. */
+  readonly #begun = new WeakMap<object, Map<number, number>>();
+  #timer: Timer | undefined;
+  #checking: Promise<void> | undefined;
+
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  start(): void {
+    const check = (): void => {
+      this.#checking ??= this.#check().finally(() => {
+        this.#checking = undefined;
+      });
+    };
+    this.#timer = this.#dependencies.clock.every(CHECK_INTERVAL_MS, check, { keepsProcessAlive: false });
+  }
+
+  stopServing(): void {
+    this.close();
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** One topic at a time, so that the calls of workers do not wait behind these. */
+  async #check(): Promise<void> {
+    const { groups, image } = this.#dependencies;
+    for (const group of groups.shareGroups()) {
+      const { groupId, statePartitions } = group;
+      for (const [topicId, partitions] of statePartitions.initialized) {
+        if (this.#timer === undefined || group.statePartitions !== statePartitions) break;
+        const topic = image().topics.byId.get(topicId);
+        if (topic === undefined) continue;
+        const configs = topicConfigsOf(image(), topic.name);
+        if (isQueue(configs) && !topicPolicy(topic.name, configs).writeRefusal)
+          await this.#begin(groupId, topic, partitions);
+      }
+    }
+  }
+
+  async #begin(groupId: string, topic: TopicImage, partitions: ReadonlySet<number>): Promise<void> {
+    const begun = this.#begun.get(partitions) ?? new Map<number, number>();
+    this.#begun.set(partitions, begun);
+    const epochOf = (partition: number): number => topic.partitions[partition]?.leaderEpoch ?? -1;
+    const missing = [...partitions].filter((partition) => begun.get(partition) !== epochOf(partition));
+    await Promise.all(
+      missing.map(async (partition) => {
+        const { errorCode } = await this.#dependencies.beginTable({ groupId, topic: topic.name, partition });
+        if (errorCode === ErrorCode.NONE) begun.set(partition, epochOf(partition));
+      }),
+    );
+  }
+}

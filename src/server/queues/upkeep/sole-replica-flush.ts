@@ -1,0 +1,80 @@
+/** Without a second replica, only the disk protects accepted jobs from a power failure. */
+import type { Clock, Timer } from '../../../common/base/clock.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Partition } from '../../replication/partition.ts';
+
+/** The flush itself gets the other half of a second. */
+const FLUSH_DELAY_MS = 500;
+
+interface Dependencies {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly logs: { readonly previousBrokerEpoch: number; all(): Iterable<Partition['log']> };
+}
+
+export class SoleReplicaFlush {
+  readonly #dependencies: Dependencies;
+  readonly #stops = new Map<Partition, () => void>();
+  readonly #written = new Set<Partition>();
+  /** The logs that were loaded without the mark of a clean shutdown. */
+  #recovered = new WeakSet<Partition['log']>();
+  #timer: Timer | undefined;
+
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  onLogsLoaded(): void {
+    const { logs } = this.#dependencies;
+    if (logs.previousBrokerEpoch < 0) this.#recovered = new WeakSet(logs.all());
+  }
+
+  onPartitionChanged(partition: Partition): void {
+    if (partition.log.config.queue === undefined || !partition.isLeader || partition.state.replicas.length > 1) {
+      this.onPartitionRemoved(partition);
+    } else if (!this.#stops.has(partition)) {
+      this.#warnAfterCrash(partition);
+      this.#stops.set(
+        partition,
+        partition.onReadable(() => this.#flushSoon(partition)),
+      );
+      this.#flushSoon(partition);
+    }
+  }
+
+  onPartitionRemoved(partition: Partition): void {
+    this.#stops.get(partition)?.();
+    this.#stops.delete(partition);
+    this.#written.delete(partition);
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    for (const partition of this.#stops.keys()) this.onPartitionRemoved(partition);
+  }
+
+  #warnAfterCrash({ log }: Partition): void {
+    if (!this.#recovered.delete(log) || log.config.flushMessages === 1) return;
+    this.#dependencies.logger.warn(
+      'If the machine has failed, a queue with one replica may have lost its last second',
+      {
+        topic: log.topic,
+        partition: log.partition,
+        remedy:
+          'Check the last jobs that were added. More replicas, or the topic config flush.messages=1, prevent such a loss.',
+      },
+    );
+  }
+
+  #flushSoon(partition: Partition): void {
+    this.#written.add(partition);
+    this.#timer ??= this.#dependencies.clock.after(FLUSH_DELAY_MS, () => {
+      this.#timer = undefined;
+      for (const { log } of this.#written) {
+        // A log whose flush fails reports that itself, and goes offline.
+        if (log.failure === undefined && log.recoveryPoint < log.endOffset) log.flush().catch(() => undefined);
+      }
+      this.#written.clear();
+    });
+  }
+}

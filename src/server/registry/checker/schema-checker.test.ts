@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import { systemClock } from '../../../common/base/clock.ts';
+import { silentLogger } from '../../../common/base/logging/logger.ts';
+import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
+import { fileBeside } from '../../system/process/installation.ts';
+import { record, TestRegistry } from '../registry.test-support.ts';
+import { inChildProcesses, POOL_LIMITS } from './schema-checker.ts';
+
+function openPool(t: TestContext, limits: Partial<typeof POOL_LIMITS> = {}, name = 'stubborn-worker.test-support') {
+  const clock = new SimulatedClock();
+  const file = fileBeside(import.meta.url, `../../base/workers/${name}`);
+  const pool = inChildProcesses({ clock, logger: silentLogger }, { ...POOL_LIMITS, ...limits }, file);
+  t.after(() => pool.close());
+  return { clock, pool, run: (input: string, subject = 's') => pool.run({ name: 'spell', input }, subject) };
+}
+
+describe('the processes that check schemas', () => {
+  it('parse and compare for the registry', async (t) => {
+    const registry = await TestRegistry.open(t, inChildProcesses({ clock: systemClock, logger: silentLogger }));
+    await registry.register('s', record('a'));
+    await registry.fails(409, 'POST /subjects/s/versions', record('b'));
+    await registry.fails(42201, 'POST /subjects/s/versions', { schema: '{' });
+  });
+
+  it('serve other subjects while one is stuck, and stop it at the deadline', async (t) => {
+    const { clock, run } = openPool(t);
+    await run('first');
+    const stuck = assert.rejects(run('hang'), { code: 42201, message: /takes more than 10 s/ });
+    const [same, other] = [run('same'), run('other', 'other')];
+    clock.advance(POOL_LIMITS.slowMs);
+    assert.deepEqual(await Promise.race([same, other]), 'other');
+    clock.advance(POOL_LIMITS.deadlineMs - POOL_LIMITS.slowMs);
+    await stuck;
+    assert.deepEqual(await same, 'same');
+  });
+
+  it('go on after a job has used up the memory or ended its process', async (t) => {
+    const { run } = openPool(t, { maxHeapMiB: 16 });
+    await assert.rejects(run('grow'), { code: 42201, message: /more than 16 MiB/ });
+    await assert.rejects(run('allocate'), { code: 42201, message: /more than 16 MiB/ });
+    await assert.rejects(run('throw'), { code: 50001, message: /has failed/ });
+    assert.deepEqual(await run('next'), 'next');
+  });
+
+  it('say that they cannot be started', async (t) => {
+    const { run } = openPool(t, {}, 'missing');
+    await assert.rejects(run('any'), { code: 50001, message: /cannot be started/ });
+  });
+
+  it('refuse jobs beyond the queue, and all that is left at the close', async (t) => {
+    const { pool, run } = openPool(t, { maxWaitingJobs: 1 });
+    const left = [run('hang'), run('waits')].map((each) => assert.rejects(each, /stopping/));
+    await assert.rejects(run('more'), { code: 50301, message: /Too many/ });
+    await pool.close();
+    await Promise.all(left);
+  });
+});

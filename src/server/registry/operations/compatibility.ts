@@ -1,0 +1,86 @@
+/** Compares a schema with earlier versions, and explains what it finds. */
+
+import { isObject } from '../../../common/base/collections/values.ts';
+import { clipText } from '../../../common/base/text/clip-text.ts';
+import { MAX_INCOMPATIBILITIES } from '../../../common/schemas/limits.ts';
+import type { Direction, Finding } from '../checker/jobs.ts';
+import { inBatches } from '../checker/schema-checker.ts';
+import { RegistryCode, RegistryError } from '../errors.ts';
+import type { SchemaVersion } from '../store/registry-state.ts';
+import { contractOf, metadataProperty } from './data-contracts.ts';
+import type { Proposal } from './proposal.ts';
+import { storedSourceOf } from './references.ts';
+import { liveOf } from './versions.ts';
+
+/** Clients put the whole message of an error into one log line. */
+const MAX_FINDINGS_IN_ERROR = 10;
+
+const DIRECTIONS: Readonly<Record<string, readonly Direction[]>> = {
+  NONE: [],
+  BACKWARD: ['backward'],
+  FORWARD: ['forward'],
+  FULL: ['backward', 'forward'],
+};
+
+/** The versions that the level of the subject names: the latest one, or all. With a group, only its members count. */
+export function versionsToCompare({ view, subject, config, content }: Proposal): readonly SchemaVersion[] {
+  let versions = liveOf(view.versions(subject));
+  const { compatibilityGroup: group, compatibilityLevel } = config;
+  if (typeof group === 'string') {
+    const otherFields = contractOf(content.otherFields, versions.at(-1), config);
+    const value = metadataProperty({ ...content, otherFields }, group);
+    if (value !== undefined) versions = versions.filter((each) => metadataProperty(each, group) === value);
+  }
+  return compatibilityLevel.endsWith('_TRANSITIVE') ? versions : versions.slice(-1);
+}
+
+/** One line for each finding, from the latest version down. Empty if the schema is compatible. Rejects if it is invalid. */
+export async function findIncompatibilities(proposal: Proposal, versions: readonly SchemaVersion[]): Promise<string[]> {
+  const { view, checker, subject, config } = proposal;
+  const directions = DIRECTIONS[config.compatibilityLevel.replace('_TRANSITIVE', '')] ?? DIRECTIONS.FULL!;
+  const lines: string[] = [];
+  if (directions.length === 0 || versions.length === 0) {
+    await proposal.spellings();
+    return lines;
+  }
+  const comparison = { proposed: proposal.source(), directions, lenient: config.compatibilityPolicy === 'LENIENT' };
+  for (const { items, sources } of inBatches(versions.toReversed(), (each) => storedSourceOf(view, each))) {
+    const results = await checker.run(subject, 'compare', { ...comparison, earlier: sources });
+    for (const [index, { version }] of items.entries()) {
+      for (const finding of results[index]!) lines.push(explain(finding, version));
+    }
+    if (lines.length >= MAX_INCOMPATIBILITIES) break;
+  }
+  return lines.slice(0, MAX_INCOMPATIBILITIES);
+}
+
+/** The field `warnings` of a response. Confluent's registry does not have it, so it is left out if there are none. */
+export async function findWarnings(
+  proposal: Proposal,
+  latest: SchemaVersion | undefined,
+): Promise<{ warnings?: string[] }> {
+  const { view, checker, subject } = proposal;
+  const earlier = latest && storedSourceOf(view, latest);
+  const lines = [...(await checker.run(subject, 'warn', { proposed: proposal.source(), earlier }))];
+  const ruleSet = contractOf(proposal.content.otherFields, latest, proposal.config)?.['ruleSet'];
+  if (isObject(ruleSet) && Array.isArray(ruleSet.migrationRules) && ruleSet.migrationRules.length > 0)
+    lines.unshift(
+      "migrationRules: Sluice's consumers do not run them, so they get records of other versions without these changes.",
+    );
+  return lines.length === 0 ? {} : { warnings: lines.slice(0, MAX_INCOMPATIBILITIES) };
+}
+
+export function incompatibleSchema({ subject, config }: Proposal, lines: readonly string[]): RegistryError {
+  const shown = lines.slice(0, MAX_FINDINGS_IN_ERROR);
+  if (lines.length > shown.length) shown.push('There are more. A check of compatibility with verbose=true lists them.');
+  const title = `Schema being registered is incompatible with an earlier schema for subject "${clipText(subject)}"`;
+  const message = `${title}, details: its compatibility is ${config.compatibilityLevel}.\n${shown.join('\n')}`;
+  return new RegistryError(RegistryCode.incompatible, message);
+}
+
+function explain({ path, rule, message, remedy, direction }: Finding, version: number): string {
+  const place = path === '' ? '' : `${path}: `;
+  const against = direction === undefined ? 'Not compatible' : `Not ${direction} compatible`;
+  const sentence = message.endsWith('.') ? message : `${message}.`;
+  return `${place}${sentence} ${against} with version ${version} (${rule}). ${remedy}`.replaceAll('\n', ' ');
+}

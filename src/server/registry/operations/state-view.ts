@@ -1,0 +1,33 @@
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
+import type { RegistryState, SchemaVersion } from '../store/registry-state.ts';
+import { effectiveConfig, type RegistryConfig } from './settings.ts';
+
+/** Reads the state while a command is prepared, and tells afterwards whether all that it has read still holds. */
+export class StateView {
+  readonly #state: RegistryState;
+  readonly #versions = new Map<string, readonly SchemaVersion[]>();
+  readonly #configs = new Map<string, RegistryConfig>();
+
+  constructor(state: RegistryState) {
+    this.#state = state;
+  }
+
+  versions(subject: string): readonly SchemaVersion[] {
+    return getOrCreate(this.#versions, subject, () => this.#state.versions(subject));
+  }
+
+  config(subject: string): RegistryConfig {
+    return getOrCreate(this.#configs, subject, () => effectiveConfig(this.#state, subject));
+  }
+
+  holdsIn(state: RegistryState): boolean {
+    for (const [subject, read] of this.#versions) {
+      const now = state.versions(subject);
+      if (now !== read && now.length + read.length > 0) return false;
+    }
+    for (const [subject, read] of this.#configs) {
+      if (JSON.stringify(effectiveConfig(state, subject)) !== JSON.stringify(read)) return false;
+    }
+    return true;
+  }
+}

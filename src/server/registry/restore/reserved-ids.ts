@@ -1,0 +1,53 @@
+/**
+ * Keeps a registry from giving out the ids of a saved one, also those of deleted schemas. Its API cannot set the next id, so a
+ * merge imports a placeholder with a higher id, and deletes it again.
+ */
+import type { StoredVersion } from '../../../client/schemas/registry-contents.ts';
+import type { ClusterJob } from '../../backup/job.ts';
+import { describeAll } from '../../backup/save-settings.ts';
+import { SCHEMA_IDS_OPTION } from '../../config/system-topics.ts';
+import { MAX_SCHEMA_ID, type RegistryState } from '../store/registry-state.ts';
+import { contextOf, qualify } from '../store/subjects.ts';
+
+const SUBJECT = 'sluice-reserved-ids';
+/** More schemas than a registry is likely to get between two backups. */
+const SKIPPED_IDS = 1000;
+/** As many as the metadata keeps. */
+const MAX_NOTED_CONTEXTS = 200;
+
+/** Includes those that an interrupted merge has left. */
+export function placeholders(
+  saved: RegistryState,
+  target: RegistryState,
+  imported: readonly StoredVersion[],
+): StoredVersion[] {
+  return saved.contexts().flatMap((context) => {
+    const subject = qualify(context, SUBJECT);
+    const left = target.version(subject, 1);
+    const id = left?.id ?? saved.nextId(context);
+    const isCovered =
+      target.nextId(context) >= id ||
+      imported.some((each) => contextOf(each.subject) === context && each.id === id - 1);
+    if (left === undefined && (isCovered || id > MAX_SCHEMA_ID)) return [];
+    const schema = JSON.stringify({ type: 'fixed', name: `Reserved${id}`, size: 1 });
+    return [{ subject, version: 1, id, schemaType: 'AVRO', schema, references: [], deleted: true }];
+  });
+}
+
+export async function hasRecordedIds(job: ClusterJob): Promise<boolean> {
+  const [brokers] = await describeAll(job, 'broker', [{ name: '' }]);
+  return brokers!.entries.some(({ name, value }) => name === SCHEMA_IDS_OPTION && value);
+}
+
+/** Only the metadata of the old cluster knows the ids after the backup. Programs rely on the next id, so a person decides to skip some. */
+export function noteLaterIds(job: ClusterJob, saved: RegistryState): void {
+  const contexts = saved.contexts().filter((context) => saved.nextId(context) > 1);
+  if (contexts.length === 0) return;
+  const ids = contexts.slice(0, MAX_NOTED_CONTEXTS).map((context) => {
+    const name = encodeURIComponent(context).replace(/[!'()*]/g, (each) => `%${each.charCodeAt(0).toString(16)}`);
+    return `${name}:${Math.min(saved.nextId(context) + SKIPPED_IDS, MAX_SCHEMA_ID)}`;
+  });
+  job.note(
+    `The registry can give out the ids again that the old cluster gave out after the backup, so that records elsewhere get another meaning. To skip those ids, run this before you start producers: sluice config alter broker --set ${SCHEMA_IDS_OPTION}=${ids.join(',')}`,
+  );
+}

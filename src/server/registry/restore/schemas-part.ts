@@ -1,0 +1,191 @@
+/**
+ * Lets restored records keep their meaning. A target without `_schemas` gets the saved topic. Any other one imports the
+ * schemas that the restored topics need, with their ids, and refuses ids that it has given to other schemas.
+ */
+import { PartitionReader } from '../../../client/consumer/reader.ts';
+import { listOffsets } from '../../../client/list-offsets.ts';
+import { findSchemaRegistry } from '../../../client/schemas/find-registry.ts';
+import { ownRegistry } from '../../../client/schemas/own-registry.ts';
+import { applyImport, planImport } from '../../../client/schemas/registry-import.ts';
+import { silentLogger } from '../../../common/base/logging/logger.ts';
+import { someOf } from '../../backup/job.ts';
+import {
+  cannotRestore,
+  isOriginalCluster,
+  type PartPlan,
+  type PlanningJob,
+  type RestoredTopic,
+  type RestorePart,
+  type RestoreScope,
+  toRestore,
+} from '../../backup/restore/scope.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
+import type { RegistryState, SchemaVersion } from '../store/registry-state.ts';
+import { StoredSchemas } from '../store/stored-schemas.ts';
+import { contextOf, DEFAULT_CONTEXT } from '../store/subjects.ts';
+import { allVersions, contentsOf, hasSchemaOf, neededContents, subjectsOf, versionsNamed } from './needed-schemas.ts';
+import { hasRecordedIds, noteLaterIds, placeholders } from './reserved-ids.ts';
+import { namedSchemas, type SchemaName, savedRecords } from './saved-records.ts';
+
+/** A registry counts upwards. An id that is further ahead is other binary data, or comes from another registry. */
+const MAX_IDS_AHEAD = 1000;
+const WITHOUT = 'To restore the records without their schemas, add --no-schemas.';
+
+export const schemasPart: RestorePart = { topic: SCHEMAS_TOPIC, plan };
+
+async function plan(job: PlanningJob, scope: RestoreScope): Promise<PartPlan> {
+  const { source, options, existing } = scope;
+  const topics = scope.topics.filter(({ savedName }) => savedName !== SCHEMAS_TOPIC);
+  const mergesAll = !options.skipExisting && scope.skipped.some(({ name }) => name === SCHEMAS_TOPIC);
+  const isSelected = scope.topics.some(({ name }) => name === SCHEMAS_TOPIC);
+  if (options.offsetsOnly || (topics.length === 0 && !mergesAll && !isSelected)) return {};
+  const found = source.manifest.topics.find(({ name }) => name === SCHEMAS_TOPIC);
+  const savedTopic = found && toRestore(source, found);
+  const saved = new StoredSchemas(silentLogger);
+  for await (const { key, value, offset } of savedTopic ? savedRecords(job, source, savedTopic, 'all') : [])
+    saved.replay(key, value, offset);
+  await checkUnknownIds(job, scope, topics, savedTopic && saved);
+  if (savedTopic === undefined) return {};
+  const knowsLaterIds = existing.has(SCHEMAS_TOPIC)
+    ? !mergesAll || isOriginalCluster(job, scope)
+    : await hasRecordedIds(job);
+  if (!knowsLaterIds) noteLaterIds(job, saved);
+  if (isSelected) return {};
+  const renamesSubjects = topics.some((topic) => topic.name !== topic.savedName && subjectsOf(saved, topic).size > 0);
+  if (existing.has(SCHEMAS_TOPIC) || (renamesSubjects && (await hasRegistry(job))))
+    return planMerge(job, scope, saved, topics, mergesAll);
+  job.note(`The topic ${SCHEMAS_TOPIC} comes along, so that records keep their schemas.`);
+  if (renamesSubjects) job.note('The subjects keep the old name of the topic, because the cluster serves no registry.');
+  const replicationFactor = Math.min(savedTopic.replicationFactor, job.cluster.brokers.length);
+  return { topics: [{ ...savedTopic, replicationFactor }] };
+}
+
+async function planMerge(
+  job: PlanningJob,
+  scope: RestoreScope,
+  saved: RegistryState,
+  topics: readonly RestoredTopic[],
+  isWhole: boolean,
+): Promise<PartPlan> {
+  const target = await readTarget(job, scope);
+  const subjects = new Map(
+    isWhole
+      ? Array.from(saved.subjects(), (name) => [name, name])
+      : topics.flatMap((topic) => [...subjectsOf(saved, topic)]),
+  );
+  // Records can name any schema, as dead letters do. They are read only if that could make a difference.
+  const isInDoubt = allVersions(saved).some((each) => !subjects.has(each.subject) && !hasSchemaOf(target, each));
+  const reused = new Set<SchemaName>(
+    allVersions(target)
+      .filter(({ id, subject }) => id < saved.nextId(contextOf(subject)) && versionsNamed(saved, id).length === 0)
+      .map(({ id }) => id),
+  );
+  const [named, conflicts]: [SchemaVersion[][], string[]] = [[], []];
+  for (const topic of (isInDoubt && !isWhole) || reused.size > 0 ? topics : []) {
+    const { possible, likely } = await namedSchemas(job, scope.source, topic, topic.isAttached ? 'sample' : 'all');
+    named.push(possible.flatMap((name) => versionsNamed(saved, name)));
+    for (const id of likely.filter((name) => reused.has(name)))
+      conflicts.push(`${topic.savedName} names id ${id}, whose schema was deleted, and the target has that id`);
+  }
+  const needed = neededContents(saved, target, subjects, named.flat(), isWhole);
+  if (needed.versions.length + conflicts.length === 0 && !isWhole) return {};
+  const reserving = placeholders(saved, target, needed.versions);
+  const changes = planImport({ ...needed, versions: [...needed.versions, ...reserving] }, contentsOf(target));
+  conflicts.push(...changes.conflicts);
+  if (conflicts.length > 0) {
+    throw cannotRestore(
+      `the schemas of the restored records clash with those of the cluster: ${someOf(conflicts)}`,
+      'Restore into a cluster whose registry is empty. With --no-schemas, consumers would decode the records with the wrong schemas.',
+    );
+  }
+  // A merge that was killed after its last version has left the registry in the mode IMPORT.
+  if (changes.restoredModes.size + reserving.length === 0) return {};
+  const names = someOf([
+    ...new Set(changes.versions.filter((each) => !reserving.includes(each)).map(({ subject }) => subject)),
+  ]);
+  const registry = await ownRegistry(job.cluster, { signal: job.cluster.closing });
+  if (registry === undefined) {
+    if (names === '') return {};
+    job.missing(
+      `the cluster lacks schemas of ${names}, and serves no registry that could import them`,
+      `Start the brokers with sluice.schema.registry.enable=true. ${WITHOUT}`,
+    );
+    return {};
+  }
+  if (names !== '') job.note(`The registry gets schemas of these subjects: ${names}`);
+  return {
+    async beforeRecords() {
+      const { signal } = job;
+      // First too, because a second run leaves the configs of subjects alone that have versions.
+      if (changes.configs.size > 0)
+        await applyImport(registry, { ...changes, versions: [], deletions: [] }, { signal });
+      await applyImport(registry, changes, { signal });
+      // In a read-only registry, the placeholder stays softly deleted.
+      for (const { subject } of target.mode(null)?.startsWith('READONLY') ? [] : reserving)
+        await registry.deleteVersion(subject, 1, { permanent: true });
+    },
+  };
+}
+
+/** A registry would give such an id to the next schema, or has done so already. */
+async function checkUnknownIds(
+  job: PlanningJob,
+  scope: RestoreScope,
+  topics: readonly RestoredTopic[],
+  saved: RegistryState | undefined,
+): Promise<void> {
+  const { source } = scope;
+  const lacking: string[] = [];
+  const doubtful: string[] = [];
+  let target: RegistryState | undefined;
+  for (const topic of topics) {
+    const { likely, mayBeNumbers } = await namedSchemas(
+      job,
+      source,
+      topic,
+      saved === undefined || topic.isAttached || topic.isOutsideBackup ? 'sample' : 'later',
+    );
+    const unsaved = likely.filter((name) => saved === undefined || versionsNamed(saved, name).length === 0);
+    if (unsaved.length === 0) continue;
+    target ??= await readTarget(job, scope);
+    const isTaken = (name: SchemaName) => versionsNamed(target!, name).length > 0;
+    const unknown = isOriginalCluster(job, scope) ? unsaved.filter((name) => !isTaken(name)) : unsaved;
+    if (unknown.length === 0) continue;
+    const reach = Math.max(target.nextId(DEFAULT_CONTEXT), saved?.nextId(DEFAULT_CONTEXT) ?? 0) + MAX_IDS_AHEAD;
+    const areIds =
+      (saved !== undefined && subjectsOf(saved, topic).size > 0) ||
+      unknown.every(isTaken) ||
+      unknown.some((name) => !mayBeNumbers && (typeof name === 'string' || name < reach));
+    const isAtRisk = areIds && (saved !== undefined || (await hasRegistry(job)));
+    (isAtRisk ? lacking : doubtful).push(`${topic.savedName} (id ${someOf(unknown.map(String))})`);
+  }
+  const reason = 'seem to name schemas that are not saved with them';
+  if (doubtful.length > 0) job.note(`Records ${reason}: ${someOf(doubtful)}. Keep the registry that has these ids.`);
+  if (lacking.length === 0) return;
+  job.missing(
+    `records ${reason}: ${someOf(lacking)}`,
+    `If a backup has the schemas, use sluice backup restore with --tier. ${WITHOUT}`,
+  );
+}
+
+async function hasRegistry({ cluster, signal }: PlanningJob): Promise<boolean> {
+  return (await cluster.retrying(signal, () => findSchemaRegistry(cluster))) !== undefined;
+}
+
+/** From the topic, which also works if another program serves the registry. */
+async function readTarget({ cluster, signal }: PlanningJob, { existing }: RestoreScope): Promise<RegistryState> {
+  const state = new StoredSchemas(silentLogger);
+  if (!existing.has(SCHEMAS_TOPIC)) return state;
+  const partition = { topic: SCHEMAS_TOPIC, partition: 0 };
+  const [end] = await listOffsets(cluster, [{ ...partition, at: 'latest' }], { signal });
+  await using reader = await PartitionReader.open(cluster, {
+    partitions: [partition],
+    from: { offset: 0 },
+    until: () => end!.offset,
+    isolation: 'read_uncommitted',
+    whenOutOfRange: 'earliest',
+    maxWaitMs: 0,
+  });
+  for await (const { key, value, offset } of reader) state.replay(key, value, offset);
+  return state;
+}

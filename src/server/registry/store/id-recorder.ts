@@ -1,0 +1,83 @@
+/**
+ * Brings the highest ids into the metadata: new ones before `_schemas` has them, and all others in the background. A registration
+ * needs no controller, so without one it goes on after a warning.
+ */
+import { SluiceError } from '../../../common/base/errors.ts';
+import { backoffMs, sleep, withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import type { CoordinatorContext } from '../../coordinator/runtime/coordinator.ts';
+import { type HighestId, recordedSchemaIds, unrecordedSchemaIds } from '../../metadata/schema-ids.ts';
+
+export interface IdRecorderContext extends Pick<CoordinatorContext, 'clock' | 'image' | 'logger'> {
+  /** Sends SluiceRecordSchemaIds to the controller. */
+  readonly recordIds: (contexts: HighestId[]) => Promise<{ readonly errorCode: number }>;
+}
+
+/** The first pause also follows a success, so that another registry does not change the metadata for each schema. */
+const BACKOFF = { firstMs: 200, maxMs: 10_000 };
+/** About half a minute, which is longer than an election of the controller. */
+const FAILURES_BEFORE_WARNING = 8;
+const MAX_RESERVE_MS = 2000;
+const NO_CONTROLLER = 'the controller is away, or runs Apache Kafka or an earlier release';
+
+export interface IdRecorder {
+  /** Call it when the highest ids may have risen. */
+  onChange(): void;
+  /** Resolves when the metadata has these ids, or when the log has warned that it lacks them. */
+  reserve(ids: HighestId[]): Promise<void>;
+}
+
+export function idRecorder(context: IdRecorderContext, ids: () => HighestId[], closed: AbortSignal): IdRecorder {
+  const { clock, image, logger, recordIds } = context;
+  let isRunning = false;
+  let hasWarned = false;
+  /** Only the first registration waits for a controller that is away. */
+  let isControllerAway = false;
+  const warnOnce = (reason: string): void => {
+    if (hasWarned) return;
+    hasWarned = true;
+    logger.warn(
+      'The metadata lacks the highest schema ids. If _schemas is lost, restore it before schemas are registered, or ids are used again',
+      { reason },
+    );
+  };
+  const attempt = async (unrecorded: HighestId[]): Promise<boolean> => {
+    try {
+      if ((await recordIds(unrecorded)).errorCode !== 0) return false;
+      // The next outage gets its own warning.
+      if (isControllerAway) hasWarned = false;
+      isControllerAway = false;
+      return true;
+    } catch (error) {
+      if (!(error instanceof SluiceError)) throw error;
+      // Controllers of Apache Kafka and of earlier releases lack the API.
+      logger.debug('Cannot record the highest schema ids', { reason: error.message });
+      return false;
+    }
+  };
+  const run = async (): Promise<void> => {
+    isRunning = true;
+    for (let failures = 0; !closed.aborted; ) {
+      const unrecorded = unrecordedSchemaIds(image(), ids());
+      if (unrecorded.length === 0) {
+        const recorded = recordedSchemaIds(image());
+        if (ids().some((each) => each.highestId > 0 && !recorded.has(each.context)))
+          warnOnce('there are too many contexts, or the name of one is too long');
+        break;
+      }
+      failures = (await attempt(unrecorded)) ? 0 : failures + 1;
+      if (failures === FAILURES_BEFORE_WARNING) warnOnce(NO_CONTROLLER);
+      await sleep(clock, backoffMs(BACKOFF, failures + 1), { signals: [closed], keepsProcessAlive: false });
+    }
+    isRunning = false;
+  };
+  return {
+    onChange() {
+      if (!isRunning) void run();
+    },
+    async reserve(newIds) {
+      if (isControllerAway || (await withTimeout(clock, MAX_RESERVE_MS, attempt(newIds)))) return;
+      isControllerAway = true;
+      warnOnce(NO_CONTROLLER);
+    },
+  };
+}

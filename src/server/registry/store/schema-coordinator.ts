@@ -1,0 +1,321 @@
+/**
+ * Runs the commands of the registry on the broker that leads `_schemas`, whether or not that broker serves the registry.
+ *
+ * Unlike in other coordinators, the state has only committed records (`schema-copy.ts`): an id that a client has seen can
+ * never be undone. A command therefore appends only when the copy has reached the end of the log. This also covers records
+ * of a former leader, and of another registry that writes to the topic.
+ */
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import { suppressRepeats } from '../../../common/base/logging/limited-logger.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import { sleep, withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import type { BrokerId, Offset } from '../../../common/base/units.ts';
+import {
+  type SluiceReadSchemasRequest,
+  type SluiceReadSchemasResponse,
+  sluiceReadSchemas,
+} from '../../../common/protocol/apis/sluice-read-schemas.ts';
+import type {
+  SluiceWriteSchemasRequest,
+  SluiceWriteSchemasResponse,
+} from '../../../common/protocol/apis/sluice-write-schemas.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
+import { topicPolicy } from '../../config/topic-policy.ts';
+import { Coordinator } from '../../coordinator/runtime/coordinator.ts';
+import type { Shard, ShardOptions } from '../../coordinator/runtime/shard.ts';
+import type { ShardState } from '../../coordinator/runtime/shard-state.ts';
+import { isActiveBroker, type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
+import { type HighestId, recordedSchemaIds, unrecordedSchemaIds } from '../../metadata/schema-ids.ts';
+import type { Cancellation } from '../../replication/fetch-partitions.ts';
+import type { StateLimit } from '../../system/state-limits.ts';
+import { recordsOf } from './change-records.ts';
+import { type IdRecorder, type IdRecorderContext, idRecorder } from './id-recorder.ts';
+import { failedRead, readAsLeader, untilReadable } from './read-committed.ts';
+import type { EncodedRecord } from './records.ts';
+import { SchemaCopy } from './schema-copy.ts';
+import type { Change, DecideCommand, PrepareCommand } from './schema-store.ts';
+import { cancellationOf, type LeaderContext, SchemasLeader, type Term } from './schemas-leader.ts';
+import { contextOf } from './subjects.ts';
+
+export interface SchemaCoordinatorContext extends LeaderContext, IdRecorderContext {
+  readonly prepare: PrepareCommand;
+  readonly memory: StateLimit;
+}
+
+type SchemasShard = Shard<ShardState<EncodedRecord>, EncodedRecord>;
+type Response = SluiceWriteSchemasResponse;
+
+/** A command in progress. */
+interface Run {
+  readonly shard: SchemasShard;
+  readonly term: Term;
+  readonly deadlineMs: number;
+}
+
+interface Appended {
+  readonly response: Response;
+  /** Whether a version is deleted permanently. */
+  readonly hasRemoved?: boolean;
+}
+
+const MAX_COMMANDS = 1000;
+const MAX_PREPARATIONS = 100;
+const MAX_COMMAND_MS = 60_000;
+const COMMIT_TIMEOUT_MS = 5000;
+/** A broker that takes longer to learn of a new topic or of a removal is probably not running. */
+const MAX_ANNOUNCE_MS = 2000;
+const ANNOUNCE_PAUSE_MS = 10;
+const NO_RESULT = Buffer.alloc(0);
+const NOT_LEADER = refusal(ErrorCode.NOT_COORDINATOR, 'the leader of _schemas is changing');
+const REPLICAS_LAG = refusal(ErrorCode.NOT_ENOUGH_REPLICAS, 'the replicas of _schemas lag');
+const TOO_LATE = refusal(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'the leader of _schemas has too many changes to make');
+
+export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, EncodedRecord> {
+  readonly leader: SchemasLeader;
+  readonly copy: SchemaCopy;
+  /** Simulations replace it, because they cannot wait for another process. */
+  prepare: PrepareCommand;
+  protected readonly shardOptions: ShardOptions<ShardState<EncodedRecord>, EncodedRecord> = {
+    format: { encode: (record) => record, decode: () => undefined },
+    createState: () => ({ replay: () => undefined }),
+    skipsReplay: true,
+    codec: () => 0,
+    loadChunkBytes: () => 0,
+    commitTimeoutMs: () => COMMIT_TIMEOUT_MS,
+  };
+  readonly #context: SchemaCoordinatorContext;
+  readonly #logger: Logger;
+  /** The last task of each queue key. Appends have the key null. */
+  readonly #queues = new Map<string | null, Promise<unknown>>();
+  readonly #idRecorder: IdRecorder;
+  /** By context: the id that this leader has sent to the metadata, but not appended yet. It may still give that id out. */
+  #reserved: { readonly term: Term; readonly ids: Map<string, number> } | undefined;
+  #commands = 0;
+  #lastAppend: { readonly term: Term; readonly endOffset: Offset } | undefined;
+
+  constructor(context: SchemaCoordinatorContext) {
+    super(context);
+    this.#context = context;
+    this.prepare = context.prepare;
+    this.#logger = suppressRepeats(context.logger, context.clock);
+    this.leader = new SchemasLeader(context, this);
+    this.copy = new SchemaCopy(context, this.leader, context.memory);
+    this.#idRecorder = idRecorder(context, () => this.copy.state.highestIds(), this.leader.closed);
+    let revision = -1;
+    let checked: MetadataImage | undefined;
+    this.copy.onCaughtUp = () => {
+      if (this.shard(0) === undefined || (revision === this.copy.state.revision && checked === context.image())) return;
+      [revision, checked] = [this.copy.state.revision, context.image()];
+      this.#idRecorder.onChange();
+    };
+  }
+
+  override loadPartitions(image?: MetadataImage): void {
+    super.loadPartitions(image);
+    this.copy.onTopicChange();
+  }
+
+  override partitionFor(): number {
+    return 0;
+  }
+
+  override close(): void {
+    this.leader.close();
+    super.close();
+  }
+
+  async readLog(request: SluiceReadSchemasRequest, cancellation: Cancellation): Promise<SluiceReadSchemasResponse> {
+    if (this.leader.term().topicId !== request.topicId) return failedRead(ErrorCode.UNKNOWN_TOPIC_ID);
+    if (request.refreshesCopy) {
+      await withTimeout(this.context.clock, MAX_ANNOUNCE_MS, this.copy.refresh());
+      return { errorCode: ErrorCode.NONE, highWatermark: -1, batches: NO_RESULT };
+    }
+    const partition = this.shard(0)?.partition;
+    if (partition?.topicId !== request.topicId) return failedRead(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    return readAsLeader(partition, request, { clock: this.context.clock, cancellation });
+  }
+
+  /** Never rejects. Only after REQUEST_TIMED_OUT may a failed command have taken effect. */
+  async run({ command, queueKey, timeoutMs }: SluiceWriteSchemasRequest): Promise<Response> {
+    const shard = this.shard(0);
+    if (shard === undefined) return NOT_LEADER;
+    if (this.#commands >= MAX_COMMANDS) return TOO_LATE;
+    const deadlineMs = this.context.clock.monotonicMs() + Math.min(timeoutMs, MAX_COMMAND_MS);
+    const task = () => this.#execute(command.toString(), { shard, term: this.leader.term(), deadlineMs });
+    this.#commands++;
+    try {
+      return await (queueKey === null ? task() : this.#inTurn(queueKey, task));
+    } catch (error) {
+      if (error instanceof SluiceError && error.retriable) return refusal(ErrorCode.COORDINATOR_NOT_AVAILABLE, null);
+      const stack = error instanceof Error ? error.stack : undefined;
+      this.#logger.error('A command of the schema registry failed', { reason: messageOf(error), stack });
+      return refusal(ErrorCode.UNKNOWN_SERVER_ERROR, null);
+    } finally {
+      this.#commands--;
+    }
+  }
+
+  async #execute(command: string, run: Run): Promise<Response> {
+    for (let preparations = 0; preparations < MAX_PREPARATIONS; preparations++) {
+      const obstacle = this.#obstacle(run);
+      if (obstacle !== undefined) return obstacle;
+      await this.copy.catchUp();
+      const prepared = this.prepare(command, this.copy.state);
+      const decide = await withTimeout(this.context.clock, this.#remainingMs(run), prepared);
+      if (decide === undefined) return TOO_LATE;
+      const decision = decide(this.copy.state);
+      if (decision === 'stale') continue;
+      // This needs no commit, so a client gets the id of a known schema even while too few replicas are in sync.
+      if (decision.changes.length === 0) return this.#obstacle(run) ?? success(decision.result);
+      const { writeRefusal } = topicPolicy(SCHEMAS_TOPIC, topicConfigsOf(this.context.image(), SCHEMAS_TOPIC));
+      if (writeRefusal !== undefined) return refusal(writeRefusal.errorCode, writeRefusal.message);
+      const appended = await this.#inTurn(null, () => this.#decideAtEnd(decide, run));
+      if (appended === 'stale') continue;
+      if (appended.hasRemoved) await this.#announceRemoval(run.term);
+      return appended.response;
+    }
+    return TOO_LATE;
+  }
+
+  async #decideAtEnd(decide: DecideCommand, run: Run): Promise<Appended | 'stale'> {
+    const { partition } = run.shard;
+    if (partition.log.nextOffset === 0 && this.#obstacle(run) === undefined) await this.#announceTopic(run.term);
+    for (;;) {
+      await this.copy.catchUp();
+      const obstacle = this.#obstacle(run);
+      if (obstacle !== undefined) return { response: obstacle };
+      if (this.copy.isAtEndOf(partition)) break;
+      if (partition.highWatermark === partition.log.nextOffset) continue;
+      const waiting = { clock: this.context.clock, cancellation: cancellationOf(run.term) };
+      await untilReadable(partition, this.#remainingMs(run), waiting);
+      if (this.#remainingMs(run) <= 0) return { response: REPLICAS_LAG };
+    }
+    if (this.#reserved?.term !== run.term) this.#reserved = { term: run.term, ids: new Map() };
+    const reserved = this.#reserved.ids;
+    for (const [context, id] of recordedSchemaIds(this.context.image())) {
+      if (id > (reserved.get(context) ?? 0)) this.copy.state.markUsed(context, id);
+    }
+    // Nothing is awaited from the last check of the end to the append.
+    const decision = decide(this.copy.state);
+    if (decision === 'stale') return decision;
+    const records = recordsOf(decision.changes, this.copy.state);
+    const ids = idsOf(decision.changes);
+    const newIds = unrecordedSchemaIds(this.context.image(), ids).filter(
+      ({ context, highestId }) => highestId > (reserved.get(context) ?? 0),
+    );
+    const startOffset = partition.log.nextOffset;
+    if (newIds.length > 0) {
+      for (const { context, highestId } of newIds) reserved.set(context, highestId);
+      await this.#idRecorder.reserve(newIds);
+      const isCurrent = partition.log.nextOffset === startOffset && this.copy.isAtEndOf(partition);
+      if (!isCurrent || this.#obstacle(run) !== undefined) return this.#decideAtEnd(decide, run);
+    }
+    const response = await this.#append(records, success(decision.result), run);
+    if (partition.log.nextOffset > startOffset) for (const { context } of ids) reserved.delete(context);
+    const hasRemoved =
+      response.errorCode === ErrorCode.NONE && decision.changes.some(({ type }) => type === 'removeVersion');
+    return { response, hasRemoved };
+  }
+
+  async #append(records: readonly EncodedRecord[], reply: Response, { shard, term }: Run): Promise<Response> {
+    const startOffset = shard.partition.log.nextOffset;
+    if (this.#lastAppend?.term === term && this.#lastAppend.endOffset < startOffset) {
+      this.#logger.warn('Another program writes to _schemas, and may give out the same ids as this registry', {
+        remedy: 'Stop the other registry, or put it into the mode READONLY.',
+      });
+    }
+    const committed = shard.write<ErrorCode>(
+      () => ({ records, reply: ErrorCode.NONE }),
+      (errorCode) => errorCode,
+    );
+    const endOffset = shard.partition.log.nextOffset;
+    this.#lastAppend = { term, endOffset };
+    const errorCode = await committed;
+    if (errorCode === ErrorCode.NONE) return reply;
+    if (endOffset > startOffset)
+      return refusal(ErrorCode.REQUEST_TIMED_OUT, 'the replicas of _schemas did not confirm it');
+    if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
+      return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, 'fewer replicas of _schemas are in sync than min.insync.replicas');
+    }
+    // The runtime has this code for a batch that the log refuses for its size.
+    return errorCode === ErrorCode.UNKNOWN_SERVER_ERROR ? refusal(ErrorCode.MESSAGE_TOO_LARGE, null) : NOT_LEADER;
+  }
+
+  /**
+   * A broker that does not know the topic yet takes the registry for empty. So the first record waits until the others
+   * know it, and a client can read that record through any of them.
+   */
+  async #announceTopic(term: Term): Promise<void> {
+    const { clock, brokers } = this.#context;
+    const deadlineMs = clock.monotonicMs() + MAX_ANNOUNCE_MS;
+    const untilKnown = async (id: BrokerId): Promise<void> => {
+      while (clock.monotonicMs() < deadlineMs && !term.ended.aborted) {
+        const options = { lane: 'schemaReads', timeoutMs: MAX_ANNOUNCE_MS } as const;
+        const response = await brokers.request(id, sluiceReadSchemas, probeOf(term), options).catch(() => undefined);
+        if (response?.errorCode !== ErrorCode.UNKNOWN_TOPIC_ID) return;
+        await sleep(clock, ANNOUNCE_PAUSE_MS);
+      }
+    };
+    await Promise.all(this.#otherBrokers().map(untilKnown));
+  }
+
+  /** A look-up by id that hits does not ask the leader. So a permanent deletion waits until no copy has the version. */
+  async #announceRemoval(term: Term): Promise<void> {
+    const { clock, brokers } = this.#context;
+    const request = { ...probeOf(term), refreshesCopy: true };
+    const options = { lane: 'schemaWrites', timeoutMs: MAX_ANNOUNCE_MS } as const;
+    const others = this.#otherBrokers().map((id) => brokers.request(id, sluiceReadSchemas, request, options));
+    await withTimeout(clock, MAX_ANNOUNCE_MS, Promise.allSettled([this.copy.refresh(), ...others]));
+  }
+
+  #otherBrokers(): BrokerId[] {
+    const { image, brokerId } = this.#context;
+    return [...image().brokers.keys()].filter((id) => id !== brokerId && isActiveBroker(image(), id));
+  }
+
+  #obstacle(run: Run): Response | undefined {
+    if (run.shard.phase !== 'active' || run.term.ended.aborted) return NOT_LEADER;
+    return this.#remainingMs(run) <= 0 ? TOO_LATE : undefined;
+  }
+
+  #remainingMs({ deadlineMs }: Run): number {
+    return Math.ceil(deadlineMs - this.context.clock.monotonicMs());
+  }
+
+  #inTurn<T>(key: string | null, task: () => Promise<T>): Promise<T> {
+    const result = (this.#queues.get(key) ?? Promise.resolve()).then(task);
+    const leave = (): void => {
+      if (this.#queues.get(key) === last) this.#queues.delete(key);
+    };
+    const last = result.then(leave, leave);
+    this.#queues.set(key, last);
+    return result;
+  }
+}
+
+function idsOf(changes: readonly Change[]): HighestId[] {
+  return changes.flatMap((change) =>
+    change.type === 'putVersion' ? [{ context: contextOf(change.version.subject), highestId: change.version.id }] : [],
+  );
+}
+
+function probeOf({ topicId, leaderEpoch }: Term): SluiceReadSchemasRequest {
+  return {
+    topicId,
+    leaderEpoch,
+    offset: 0,
+    lastBatchEpoch: -1,
+    lastBatchEndOffset: 0,
+    maxWaitMs: 0,
+    refreshesCopy: false,
+  };
+}
+
+function success(result: string): Response {
+  return { errorCode: ErrorCode.NONE, errorMessage: null, result: Buffer.from(result) };
+}
+
+function refusal(errorCode: ErrorCode, errorMessage: string | null): Response {
+  return { errorCode, errorMessage, result: NO_RESULT };
+}

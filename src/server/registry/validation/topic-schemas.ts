@@ -1,0 +1,177 @@
+/**
+ * Checks the batches for topics that demand a schema, before they are appended. Most are decided at once. A batch waits if this
+ * broker does not know its schema yet, or if its check would hold up other requests.
+ */
+import type { Clock } from '../../../common/base/clock.ts';
+import { sleep, withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { schemaDemandsOf } from '../../config/schema-demand.ts';
+import { resolveTopicConfig } from '../../config/topic-config.ts';
+import { type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
+import type { ServedPartition } from '../../replication/served-partition.ts';
+import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
+import { RecordThreads } from '../../storage/record-work/record-threads.ts';
+import { SLICE_MS, TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import type { SchemaStore } from '../store/schema-store.ts';
+import type { BatchChecker, BatchVerdict, Pause, TopicDemand } from './batch-checker.ts';
+import type { CheckInWorker } from './schema-codecs.ts';
+
+export interface DemandedWrite {
+  readonly target: Pick<ServedPartition, 'expectRetry'>;
+  readonly demand: TopicDemand;
+  readonly records: Buffer;
+}
+
+export interface TopicSchemasDependencies {
+  readonly clock: Clock;
+  readonly config: () => BrokerConfig;
+  readonly image: () => MetadataImage;
+  readonly store: () => Pick<SchemaStore, 'state' | 'catchUp'>;
+  readonly checkInWorker: CheckInWorker;
+}
+
+/** Undefined if the batch may be appended. */
+type Refusal = AppendRefused | undefined;
+
+type Queue = 'loop' | 'worker';
+
+/** Records with made-up ids cause at most one request to the leader of `_schemas` in this time. */
+export const CATCH_UP_INTERVAL_MS = 25;
+export const MAX_CATCH_UP_WAIT_MS = 5000;
+const UNREADABLE = 'the topic demands a schema, and the topic _schemas cannot be read';
+
+export class TopicSchemas {
+  /** By topic. */
+  readonly refusedBatches = new Map<string, number>();
+  readonly #dependencies: TopicSchemasDependencies;
+  /** By existing topic, as long as the configs are the same. */
+  readonly #demands = new Map<string, TopicDemand | null>();
+  #configs: MetadataImage['configs'] | undefined;
+  #config: BrokerConfig | undefined;
+  #checker: BatchChecker | undefined;
+  /** The last check of each queue. Batches that need the worker have their own, so that a slow schema holds up no others. */
+  readonly #queues: Record<Queue, Promise<unknown>> = { loop: Promise.resolve(), worker: Promise.resolve() };
+  #nextCatchUp: Promise<boolean> | undefined;
+  #lastCatchUpMs = Number.NEGATIVE_INFINITY;
+
+  constructor(dependencies: TopicSchemasDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Null if the topic demands no schema. Every Produce request asks, so the result is kept. */
+  demandOf(topic: string): TopicDemand | null {
+    const image = this.#dependencies.image();
+    const config = this.#dependencies.config();
+    if (image.configs !== this.#configs || config !== this.#config) this.#forget(image, config);
+    let demand = this.#demands.get(topic);
+    if (demand !== undefined) return demand;
+    if (!image.topics.byName.has(topic)) return null;
+    const topicConfig = resolveTopicConfig(config, topicConfigsOf(image, topic));
+    const fields = schemaDemandsOf(topicConfig);
+    demand = fields.length === 0 ? null : { topic, fields, maxMessageBytes: topicConfig.get('max.message.bytes') };
+    // Deleted topics without configs leave their entries behind.
+    if (this.#demands.size > 2 * image.topics.byName.size) this.#demands.clear();
+    this.#demands.set(topic, demand);
+    return demand;
+  }
+
+  #forget(image: MetadataImage, config: BrokerConfig): void {
+    this.#configs = image.configs;
+    this.#config = config;
+    this.#demands.clear();
+    for (const topic of this.refusedBatches.keys())
+      if (!image.topics.byName.has(topic)) this.refusedBatches.delete(topic);
+  }
+
+  /** One result for each write. The records must stay unchanged until then. */
+  check(writes: readonly DemandedWrite[]): Refusal[] | Promise<Refusal[]> {
+    const { clock } = this.#dependencies;
+    const refusals: Refusal[] = [];
+    const deadlineMs = clock.monotonicMs() + SLICE_MS;
+    const isLate = (): boolean => clock.monotonicMs() > deadlineMs;
+    for (const write of writes) {
+      const step = isLate() ? undefined : this.#checker?.check(write.records, write.demand, isLate).next();
+      if (step?.done !== true || step.value?.hasUnknownSchema === true)
+        return this.#checkLater(writes, refusals, step?.value === 'worker' ? write.demand : undefined);
+      refusals.push(this.#count(write, step.value));
+    }
+    return refusals;
+  }
+
+  /** Continues after the writes that have `refusals`. One catch-up serves them all, because it begins after their arrival. */
+  async #checkLater(
+    writes: readonly DemandedWrite[],
+    refusals: Refusal[],
+    workerDemand: TopicDemand | undefined,
+  ): Promise<Refusal[]> {
+    if (this.#checker === undefined) {
+      const { BatchChecker } = await import('./batch-checker.ts');
+      const { store, checkInWorker, clock } = this.#dependencies;
+      this.#checker ??= new BatchChecker(() => store().state, checkInWorker, RecordThreads.of(clock));
+    }
+    let isCaughtUp: boolean | undefined;
+    for (const write of writes.slice(refusals.length)) {
+      // The other batches of a topic probably need the worker too, and each attempt decompresses.
+      const queue = write.demand === workerDemand ? 'worker' : 'loop';
+      let verdict = await this.#checkInSlices(write, queue);
+      if (verdict?.hasUnknownSchema === true && isCaughtUp === undefined) {
+        isCaughtUp = await this.#catchUp();
+        verdict = await this.#checkInSlices(write, queue);
+      }
+      const isUndecided = verdict?.hasUnknownSchema === true && isCaughtUp === false;
+      if (isUndecided) verdict = refuseAppend(ErrorCode.REQUEST_TIMED_OUT, UNREADABLE);
+      // All producers retry after this error, and none concludes from it that an earlier attempt has not been written.
+      const isRetried = verdict?.errorCode === ErrorCode.REQUEST_TIMED_OUT;
+      if (isRetried) write.target.expectRetry(write.records);
+      refusals.push(isRetried ? verdict : this.#count(write, verdict));
+    }
+    return refusals;
+  }
+
+  /** One batch at a time in each queue, so that only two stay decompressed between turns of the event loop. */
+  async #checkInSlices(write: DemandedWrite, queue: Queue): Promise<BatchVerdict> {
+    const budget = TurnBudget.of(this.#dependencies.clock);
+    const check = this.#queues[queue].then(async () => {
+      const steps = this.#checker!.check(write.records, write.demand, () => budget.isSpent());
+      let pause: Pause = 'turn';
+      for (;;) {
+        if (pause === 'worker' && queue === 'loop') return pause;
+        let failure: unknown;
+        if (pause === 'turn') await budget.next('check of schemas', 'urgent');
+        else if (pause !== 'worker') await pause.catch((error: unknown) => (failure = error));
+        const step: IteratorResult<Pause, BatchVerdict> = failure === undefined ? steps.next() : steps.throw(failure);
+        if (step.done === true) return step.value;
+        pause = step.value;
+      }
+    });
+    this.#queues[queue] = check.catch(() => undefined);
+    const verdict = await check;
+    return verdict === 'worker' ? this.#checkInSlices(write, 'worker') : verdict;
+  }
+
+  /** Resolves with whether the copy has everything that was registered before the call. */
+  #catchUp(): Promise<boolean> {
+    const { clock, store } = this.#dependencies;
+    const run = async (): Promise<boolean> => {
+      await sleep(clock, Math.max(0, this.#lastCatchUpMs + CATCH_UP_INTERVAL_MS - clock.monotonicMs()));
+      this.#nextCatchUp = undefined;
+      this.#lastCatchUpMs = clock.monotonicMs();
+      const caughtUp = store()
+        .catchUp()
+        .then(
+          () => true,
+          // The store reports the reason as a problem.
+          () => false,
+        );
+      return (await withTimeout(clock, MAX_CATCH_UP_WAIT_MS, caughtUp)) === true;
+    };
+    this.#nextCatchUp ??= run();
+    return this.#nextCatchUp;
+  }
+
+  #count({ demand: { topic } }: DemandedWrite, verdict: BatchVerdict): Refusal {
+    if (verdict !== undefined) this.refusedBatches.set(topic, (this.refusedBatches.get(topic) ?? 0) + 1);
+    return verdict;
+  }
+}

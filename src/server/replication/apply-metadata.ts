@@ -1,0 +1,130 @@
+/** Applies the metadata of the cluster to the partitions of this broker. */
+
+import type { BrokerId } from '../../common/base/units.ts';
+import { ZERO_UUID } from '../../common/base/uuid.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { resolveTopicConfig } from '../config/topic-config.ts';
+import { needsCleanElection, topicPolicy } from '../config/topic-policy.ts';
+import { changedPartitions, type MetadataDelta } from '../metadata/delta.ts';
+import {
+  type MetadataImage,
+  NO_LEADER,
+  type PartitionImage,
+  RESOURCE_TYPE,
+  type TopicImage,
+  topicConfigsOf,
+  UNASSIGNED_DIRECTORY,
+} from '../metadata/image.ts';
+import { partitionStateOf } from './partition-state.ts';
+import { replicaConfigOf } from './replica-config.ts';
+import type { ReplicaConfig, Replicas } from './replicas.ts';
+
+export interface MetadataTarget {
+  readonly brokerId: BrokerId;
+  /** The current configuration, including dynamic values. */
+  config(): BrokerConfig;
+  readonly replicas: Replicas;
+}
+
+/** Hosts all partitions that the image assigns to this broker. */
+export function applyImage(target: MetadataTarget, image: MetadataImage): void {
+  for (const topic of image.topics.byName.values()) {
+    const host = hostOf(target, image, topic);
+    for (const partition of topic.partitions.keys()) host(partition, false);
+    configureFlushes(target, image, topic.name);
+  }
+  target.replicas.logMissing();
+}
+
+export function applyDelta(target: MetadataTarget, delta: MetadataDelta, image: MetadataImage): void {
+  // Deletions come first: a topic that was deleted and created again is in both lists.
+  for (const topic of delta.deletedTopics) target.replicas.deleteTopic(topic.name);
+  for (const topic of delta.createdTopics) {
+    const host = hostOf(target, image, topic);
+    for (const partition of topic.partitions.keys()) host(partition, true);
+  }
+  for (const change of delta.changedTopics) {
+    const host = hostOf(target, image, change.topic);
+    for (const { partition, before, now } of changedPartitions(change)) {
+      const isNew = before?.replicas.includes(target.brokerId) !== true;
+      if (!now.replicas.includes(target.brokerId)) {
+        if (!isNew) target.replicas.removePartition({ topic: change.topic.name, partition });
+        continue;
+      }
+      host(partition, isNew, before);
+    }
+    configureFlushes(target, image, change.topic.name);
+  }
+  // A broker option can be the default of a topic option, so that it affects all topics.
+  const hasBrokerChanges = delta.changedConfigs.some(({ resourceType }) => resourceType === RESOURCE_TYPE.BROKER);
+  if (hasBrokerChanges) for (const name of image.topics.byName.keys()) configure(target, image, name);
+  for (const { resourceType, resourceName } of delta.changedConfigs) {
+    if (resourceType === RESOURCE_TYPE.TOPIC) configure(target, image, resourceName);
+  }
+}
+
+/** They depend on the number of replicas. */
+function configureFlushes(target: MetadataTarget, image: MetadataImage, topic: string): void {
+  if (topicPolicy(topic, topicConfigsOf(image, topic)).flushesSoleReplica) configure(target, image, topic);
+}
+
+function configure(target: MetadataTarget, image: MetadataImage, topic: string): void {
+  target.replicas.configure(topic, configOf(target, image, topic));
+}
+
+/** Returns a function that hosts a partition of the topic if it has a replica here. All share one configuration. */
+function hostOf(
+  target: MetadataTarget,
+  image: MetadataImage,
+  topic: TopicImage,
+): (partition: number, isNew: boolean, before?: PartitionImage) => void {
+  let config: ReplicaConfig | undefined;
+  return (partition, isNew, before) => {
+    const state = topic.partitions[partition]!;
+    if (!state.replicas.includes(target.brokerId)) return;
+    config ??= configOf(target, image, topic.name);
+    const id = { topic: topic.name, partition, topicId: topic.id };
+    if (config.log.compactPolicy && mayBeGivenBack(state, before, target.brokerId)) target.replicas.discardLog(id);
+    target.replicas.host(id, partitionStateOf(state), config, {
+      isNew,
+      isInMissingDirectory: !isNew && isInMissingDirectory(image, state, target.brokerId),
+    });
+  };
+}
+
+/**
+ * Whether this broker may have missed the removal of its replica. The others have not kept tombstones for it since, so its log
+ * would bring deleted keys back. No committed record depends on that log, because the replica cannot be elected.
+ */
+function mayBeGivenBack(now: PartitionImage, before: PartitionImage | undefined, brokerId: BrokerId): boolean {
+  // Without a leader, an unclean election may need this log, so the decision waits for one.
+  const isDecided = before?.addingReplicas.includes(brokerId) === true && before.leader !== NO_LEADER;
+  if (!now.addingReplicas.includes(brokerId) || isDecided) return false;
+  return (
+    now.leader !== NO_LEADER && ![...now.isr, ...now.eligibleLeaderReplicas, ...now.lastKnownElr].includes(brokerId)
+  );
+}
+
+/**
+ * Returns true if a partition has no leader, and its replica on this broker is recorded in a directory that the broker does not
+ * have. The directory may come back with all acknowledged records, so there must not be an empty log in another directory.
+ */
+function isInMissingDirectory(
+  image: MetadataImage,
+  { leader, replicas, directories }: PartitionImage,
+  brokerId: BrokerId,
+): boolean {
+  const directory = directories[replicas.indexOf(brokerId)] ?? ZERO_UUID;
+  if (leader !== NO_LEADER || directory === ZERO_UUID || directory === UNASSIGNED_DIRECTORY) return false;
+  return image.brokers.get(brokerId)?.logDirs.includes(directory) === false;
+}
+
+function configOf(target: MetadataTarget, image: MetadataImage, topic: string): ReplicaConfig {
+  const own = topicConfigsOf(image, topic);
+  const resolved = resolveTopicConfig(target.config(), own);
+  const prefersAvailability = resolved.get('unclean.leader.election.enable') && !needsCleanElection(topic, own);
+  const config = { ...replicaConfigOf(topic, resolved), prefersAvailability };
+  if (!config.log.policy.flushesSoleReplica) return config;
+  const isSole = image.topics.byName.get(topic)?.partitions.some(({ replicas }) => replicas.length === 1);
+  return isSole ? { ...config, log: { ...config.log, flushMessages: 1 } } : config;
+}

@@ -1,0 +1,117 @@
+import type { BrokerId, LeaderEpoch, Offset } from '../../../common/base/units.ts';
+import type { Partition } from '../partition.ts';
+
+export interface FetchPosition {
+  readonly offset: Offset;
+  readonly startOffset: Offset;
+  readonly lastFetchedEpoch: LeaderEpoch;
+}
+
+const MIN_BACKOFF_MS = 50;
+/** The minimum time between two log messages with the same reason. */
+const LOG_INTERVAL_MS = 60_000;
+/** Enough for producers to find a new leader. */
+const FULL_DISK_PAUSE_MS = 10_000;
+
+/** The state of fetching one partition from its leader, in one leader epoch. */
+export class FollowedPartition {
+  readonly partition: Partition;
+  readonly leaderEpoch: LeaderEpoch;
+  /** The position that the leader's fetch session contains; undefined if it does not contain the partition. */
+  sentPosition: FetchPosition | undefined;
+  /** The number of the request that sent it. */
+  sentInRequest = 0;
+  retryAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether the last response in this epoch showed that this log does not diverge from the leader's. */
+  matchesLeader = false;
+  /** The fetcher is asking the leader for its start and end offsets, or loads the state of remote storage. */
+  isResetting = false;
+  /** The last response contained all committed records that were missing. */
+  isCaughtUp = false;
+  /** No more fetches in this epoch: the leader has a newer one, or the disk failed. */
+  isStopped = false;
+  /** A writer thread has records of the partition. The next fetch would report them as replicated, or ask for them again. */
+  isWriting = false;
+  /** The leader pushes the records, so the partition is not fetched. */
+  isStreamed = false;
+  /** The earliest time to move to the stream. */
+  streamAtMs = Number.NEGATIVE_INFINITY;
+  readonly #brokerId: BrokerId;
+  #backoffMs = MIN_BACKOFF_MS;
+  #fullSinceMs: number | undefined;
+  #lastLogged: { readonly reason: string; readonly atMs: number } | undefined;
+
+  constructor(partition: Partition, brokerId: BrokerId) {
+    this.#brokerId = brokerId;
+    this.partition = partition;
+    this.leaderEpoch = partition.state.leaderEpoch;
+  }
+
+  /** False if this broker leads the partition now, or if there is a newer leader epoch. */
+  get isCurrent(): boolean {
+    const { state, isLeader } = this.partition;
+    return !isLeader && state.leaderEpoch === this.leaderEpoch;
+  }
+
+  get position(): FetchPosition {
+    const { endOffset, startOffset, latestEpoch } = this.partition.log;
+    return { offset: endOffset, startOffset, lastFetchedEpoch: latestEpoch };
+  }
+
+  /** Whether the next request must send the position to the leader's session. */
+  get hasNewPosition(): boolean {
+    const { sentPosition } = this;
+    const { endOffset, startOffset, latestEpoch } = this.partition.log;
+    return (
+      sentPosition === undefined ||
+      sentPosition.offset !== endOffset ||
+      sentPosition.startOffset !== startOffset ||
+      sentPosition.lastFetchedEpoch !== latestEpoch
+    );
+  }
+
+  isReady(nowMs: number): boolean {
+    if (this.isStopped || this.isResetting || this.isStreamed || this.isWriting) return false;
+    return nowMs >= this.retryAtMs && !this.isThrottled;
+  }
+
+  /** Only followers that lag are throttled. Throttling one that is in sync or has caught up would keep it out of the ISR. */
+  get isThrottled(): boolean {
+    const { throttle, state } = this.partition;
+    return (
+      !this.isCaughtUp && throttle.follower?.isExceeded() === true && !state.inSyncReplicas.includes(this.#brokerId)
+    );
+  }
+
+  /**
+   * Whether the replica should not fetch because it cannot write: it would join the ISR before the next records arrive, and
+   * delay them. With a full disk that lasts only a while, because fetches also bring the deletions that free space.
+   */
+  shouldPause(nowMs: number): boolean {
+    const { log } = this.partition;
+    if (log.isStalled || log.isBacklogFull) return true;
+    if (!log.isDiskFull || this.partition.state.inSyncReplicas.includes(this.#brokerId)) return false;
+    this.#fullSinceMs ??= nowMs;
+    return nowMs - this.#fullSinceMs < FULL_DISK_PAUSE_MS;
+  }
+
+  backOff(nowMs: number, maxBackoffMs: number): void {
+    this.retryAtMs = nowMs + Math.min(this.#backoffMs, maxBackoffMs);
+    this.#backoffMs = Math.min(2 * this.#backoffMs, Math.max(maxBackoffMs, MIN_BACKOFF_MS));
+  }
+
+  /** Returns true if a failure with this reason should be logged, which is at most once a minute. */
+  shouldLog(reason: string, nowMs: number): boolean {
+    if (this.#lastLogged?.reason === reason && nowMs - this.#lastLogged.atMs < LOG_INTERVAL_MS) return false;
+    this.#lastLogged = { reason, atMs: nowMs };
+    return true;
+  }
+
+  /** Resets the backoff. Returns true if a failure was logged before. */
+  recordSuccess(): boolean {
+    this.#backoffMs = MIN_BACKOFF_MS;
+    const wasLogged = this.#lastLogged !== undefined;
+    this.#lastLogged = undefined;
+    return wasLogged;
+  }
+}

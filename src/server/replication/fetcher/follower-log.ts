@@ -1,0 +1,74 @@
+/**
+ * The changes that a follower makes to its log: it appends fetched records, truncates its log where it diverges from the
+ * leader's, and starts again if the leader does not have its position. Truncation uses leader epochs, because the high watermark
+ * of a follower can be too low (KIP-101, KIP-279).
+ */
+import type { LeaderEpoch, Offset } from '../../../common/base/units.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import * as batch from '../../../common/records/batch.ts';
+import type { EpochEnd } from '../../storage/log/leader-epochs.ts';
+import type { AppendOutcome } from '../../storage/log/log.ts';
+import type { FollowerLog } from '../../storage/log/log-roles.ts';
+
+/** Ignores batches from epochs after `leaderEpoch`: the leader changed during the fetch. */
+export function appendFetched(log: FollowerLog, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
+  const outcome = log.appendAsFollower(fetched, { leaderEpoch }, 'soon');
+  if (outcome.ok || outcome.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE || !startsBeforeEmptyLog(log, fetched)) {
+    return outcome;
+  }
+  return appendAcrossStart(log, fetched, leaderEpoch);
+}
+
+/**
+ * DeleteRecords moved the start of the leader's log into the middle of the first batch. Batches are only copied as a whole, so the
+ * files must begin earlier. The write is synchronous, so that no fetch sees the start offset or the high watermark go back.
+ * Otherwise a consumer could read the deleted records.
+ */
+function appendAcrossStart(log: FollowerLog, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
+  requireIdle(log);
+  const { startOffset, endOffset, highWatermark } = log;
+  log.truncateFullyAndStartAt(batch.baseOffset(fetched, 0));
+  const outcome = log.appendAsFollower(fetched, { leaderEpoch }, 'now');
+  if (log.failure !== undefined) return outcome;
+  if (log.endOffset < endOffset) log.truncateFullyAndStartAt(endOffset, startOffset);
+  log.updateHighWatermark(highWatermark);
+  log.advanceStartOffset(startOffset);
+  return outcome;
+}
+
+function startsBeforeEmptyLog(log: FollowerLog, fetched: Buffer): boolean {
+  if (log.nextOffset !== log.localStartOffset || fetched.length < batch.BATCH_HEADER_BYTES) return false;
+  return batch.baseOffset(fetched, 0) < log.endOffset && batch.lastOffset(fetched, 0) >= log.endOffset;
+}
+
+/**
+ * Truncates the log to the end of the leader's epoch, in the leader's log or in this one, whichever is lower. If this log does not
+ * have that epoch, the next fetch shows whether it still diverges. Returns the new end offset.
+ */
+export function truncateDiverged(log: FollowerLog, leader: EpochEnd): Offset {
+  requireIdle(log);
+  const own = leader.epoch < 0 ? UNKNOWN : log.endOffsetForEpoch(leader.epoch);
+  const end = own.epoch < 0 ? leader.endOffset : Math.min(leader.endOffset, own.endOffset);
+  log.truncateTo(Math.min(end, log.endOffset));
+  return log.endOffset;
+}
+
+/** A truncation would block the event loop until the disk has written. The fetcher tries again. */
+function requireIdle(log: FollowerLog): void {
+  if (log.isWriting) throw new Error('the disk is still writing to the log');
+}
+
+const UNKNOWN: EpochEnd = { epoch: -1, endOffset: -1 };
+
+/**
+ * Moves the end of the log into the range of the leader's log. The leader may have lost records in an unclean election, or it may
+ * have deleted records that this follower has not fetched.
+ */
+export function resetToLeader(
+  log: FollowerLog,
+  leader: { readonly startOffset: Offset; readonly endOffset: Offset },
+): void {
+  requireIdle(log);
+  if (leader.endOffset < log.endOffset) log.truncateTo(leader.endOffset);
+  else if (leader.startOffset > log.endOffset) log.truncateFullyAndStartAt(leader.startOffset);
+}

@@ -1,0 +1,69 @@
+/** Keeps a copy in memory up to date with one partition of a topic: it reads to the end, waits for news, and retries. */
+import type { Clock } from '../../../common/base/clock.ts';
+import { backoffMs, sleep } from '../../../common/base/scheduling/waiting.ts';
+
+interface Copy {
+  /** Applies everything that is committed now. Calls never overlap. */
+  readToEnd(): Promise<void>;
+  /** Resolves when there may be more to read. */
+  untilNews(signal: AbortSignal): Promise<void>;
+  /** `failures` counts those in a row. */
+  onFailure(error: unknown, failures: number): void;
+  /** Fires when the current leader is replaced, which ends the pause after a failure. */
+  termEnded?(): AbortSignal;
+}
+
+const BACKOFF = { firstMs: 25, maxMs: 2000 };
+
+export class TopicFollower {
+  /** The error of the last attempt to follow; undefined after a successful read. */
+  failure: unknown;
+  readonly #clock: Clock;
+  readonly #copy: Copy;
+  #round: Promise<void> | undefined;
+  #nextRound: Promise<void> | undefined;
+
+  constructor(clock: Clock, copy: Copy) {
+    this.#clock = clock;
+    this.#copy = copy;
+  }
+
+  /** The read in progress. */
+  get round(): Promise<void> | undefined {
+    return this.#round;
+  }
+
+  /** One attempt to read everything that is committed now. */
+  catchUp(): Promise<void> {
+    if (this.#round === undefined) {
+      this.#round = this.#copy.readToEnd().finally(() => {
+        this.#round = undefined;
+      });
+      return this.#round;
+    }
+    // The round in progress may have got its end before this call.
+    const next = (): Promise<void> => {
+      this.#nextRound = undefined;
+      return this.catchUp();
+    };
+    this.#nextRound ??= this.#round.then(next, next);
+    return this.#nextRound;
+  }
+
+  /** Runs until the signal fires. */
+  async follow(signal: AbortSignal): Promise<void> {
+    for (let failures = 0; !signal.aborted; ) {
+      const signals = [signal, this.#copy.termEnded?.()];
+      try {
+        await this.catchUp();
+        this.failure = undefined;
+        if (!signal.aborted) await this.#copy.untilNews(signal);
+        failures = 0;
+      } catch (error) {
+        this.failure = error;
+        this.#copy.onFailure(error, ++failures);
+        await sleep(this.#clock, backoffMs(BACKOFF, failures), { signals, keepsProcessAlive: false });
+      }
+    }
+  }
+}

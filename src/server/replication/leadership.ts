@@ -1,0 +1,310 @@
+/**
+ * The state of a partition that only its leader has: the progress of the followers and the in-sync replicas (ISR). Proposes
+ * changes of the ISR to the controller and applies them when the controller has committed them.
+ */
+import { assert } from '../../common/base/assert.ts';
+import type { Clock } from '../../common/base/clock.ts';
+import type { Logger } from '../../common/base/logging/logger.ts';
+import type { BrokerId, Offset } from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import { ErrorCode, errorName } from '../../common/protocol/error-codes.ts';
+import type { BusyFollowers } from './busy-followers.ts';
+import { type FollowerPosition, FollowerProgress } from './follower-progress.ts';
+import { InSyncReplicas, type PendingChange } from './in-sync-replicas.ts';
+import { type IsrOutcome, type IsrProposals, isCertainlyNotApplied } from './isr-proposals.ts';
+import type { PartitionState } from './partition-state.ts';
+
+/** What a leader needs to know about brokers. */
+export interface ReplicaBrokers {
+  /** The epoch of this broker's registration. */
+  ownEpoch(): number;
+  /** The epoch of a broker's registration; undefined if it is not registered. */
+  epochOf(brokerId: BrokerId): number | undefined;
+  /** Whether the broker is registered, not fenced and not shutting down. */
+  isActive(brokerId: BrokerId): boolean;
+}
+
+export interface LeaderEnvironment {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly brokers: ReplicaBrokers;
+  readonly proposals: IsrProposals;
+  /** replica.lag.time.max.ms */
+  readonly lagTimeMaxMs: () => number;
+  /** How long an in-sync follower that is behind the leader may go without a fetch; infinity for no limit. */
+  readonly silenceMaxMs: () => number;
+  readonly busyFollowers: BusyFollowers;
+  /** Called when the controller has committed a change that this leader proposed. */
+  readonly onIsrChange?: (kind: PendingChange['kind']) => void;
+}
+
+export interface LedPartition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly topicId: Uuid;
+  readonly brokerId: BrokerId;
+}
+
+/** The offsets of the leader's log. */
+export interface LogOffsets {
+  readonly endOffset: Offset;
+  readonly highWatermark: Offset;
+}
+
+const UNKNOWN_EPOCH = -1;
+/** The time between two attempts to leave the ISR. */
+const LEAVE_RETRY_MS = 1000;
+
+export class Leadership {
+  readonly #partition: LedPartition;
+  readonly #environment: LeaderEnvironment;
+  readonly #onCommitted: () => void;
+  #inSync: InSyncReplicas;
+  #followers: FollowerProgress[] = [];
+  #state: PartitionState;
+  #nextLeaveMs = 0;
+  /** The end of the log at the start of this leader epoch. */
+  epochStartOffset: Offset = 0;
+
+  /** Calls `onCommitted` when the controller has committed a change that this leader proposed. */
+  constructor(partition: LedPartition, state: PartitionState, environment: LeaderEnvironment, onCommitted: () => void) {
+    this.#partition = partition;
+    this.#environment = environment;
+    this.#onCommitted = onCommitted;
+    this.#state = state;
+    this.#inSync = new InSyncReplicas(state.inSyncReplicas);
+    this.#updateFollowers(state);
+  }
+
+  /** The latest known state, including changes that the controller confirmed to this leader. */
+  get state(): PartitionState {
+    return this.#state;
+  }
+
+  get inSync(): InSyncReplicas {
+    return this.#inSync;
+  }
+
+  get followers(): readonly FollowerProgress[] {
+    return this.#followers;
+  }
+
+  /** min.insync.replicas, but at most the number of replicas. */
+  effectiveMinIsr(minInSyncReplicas: number): number {
+    return Math.min(minInSyncReplicas, this.#followers.length + 1);
+  }
+
+  /** Applies a state from the metadata. A higher partition epoch shows that the pending change was committed or rejected. */
+  update(state: PartitionState): void {
+    assert(state.leader === this.#partition.brokerId, 'this broker is the leader');
+    assert(state.leaderEpoch >= this.#state.leaderEpoch, 'the leader epoch of a leader only grows');
+    assert(state.partitionEpoch >= this.#state.partitionEpoch, 'the partition epoch of a leader only grows');
+    const isLater = state.partitionEpoch > this.#state.partitionEpoch;
+    if (state.replicas !== this.#state.replicas || state.directories !== this.#state.directories) {
+      this.#updateFollowers(state);
+    }
+    this.#state = state;
+    const { pending } = this.#inSync;
+    // The metadata can arrive before the controller's response.
+    if (isLater && pending !== undefined && isResultOf(pending, state)) this.#report(pending);
+    if (isLater || pending === undefined) this.#inSync.commit(state.inSyncReplicas);
+  }
+
+  beginEpoch(leaderEndOffset: Offset, { isNewLeader }: { readonly isNewLeader: boolean }): void {
+    this.epochStartOffset = leaderEndOffset;
+    const nowMs = this.#environment.clock.monotonicMs();
+    for (const follower of this.#followers) {
+      const inSync = this.#state.inSyncReplicas.includes(follower.brokerId);
+      follower.reset({ isNewLeader, inSync, leaderEndOffset }, nowMs);
+    }
+  }
+
+  #updateFollowers({ replicas, directories }: PartitionState): void {
+    const known = this.#followers;
+    this.#followers = replicas
+      .filter((id) => id !== this.#partition.brokerId)
+      .map((id) => known.find(({ brokerId }) => brokerId === id) ?? new FollowerProgress(id));
+    for (const follower of this.#followers) {
+      const id = directories?.[replicas.indexOf(follower.brokerId)];
+      follower.disk = id === undefined ? undefined : this.#environment.busyFollowers.disk(follower.brokerId, id);
+    }
+  }
+
+  follower(brokerId: BrokerId): FollowerProgress | undefined {
+    const followers = this.#followers;
+    for (let index = 0; index < followers.length; index++) {
+      if (followers[index]!.brokerId === brokerId) return followers[index];
+    }
+    return undefined;
+  }
+
+  /** Returns false and records nothing if the broker has registered again since it sent the fetch. */
+  recordFetch(
+    follower: FollowerProgress,
+    position: FollowerPosition,
+    brokerEpoch: number,
+    { endOffset, highWatermark }: LogOffsets,
+  ): boolean {
+    if (this.hasRegisteredAgain(follower.brokerId, brokerEpoch)) return false;
+    const { clock, busyFollowers } = this.#environment;
+    const nowMs = clock.monotonicMs();
+    if (follower.recordFetch(position, brokerEpoch, endOffset, nowMs)) busyFollowers.record(follower.brokerId, nowMs);
+    if (this.#canJoinIsr(follower, highWatermark)) {
+      assert(this.#state.replicas.includes(follower.brokerId), 'only a replica joins the ISR');
+      this.#propose({ kind: 'expand', members: [...this.#inSync.committed, follower.brokerId] });
+    }
+    return true;
+  }
+
+  hasRegisteredAgain(brokerId: BrokerId, brokerEpoch = UNKNOWN_EPOCH): boolean {
+    return brokerEpoch !== UNKNOWN_EPOCH && (this.#environment.brokers.epochOf(brokerId) ?? brokerEpoch) > brokerEpoch;
+  }
+
+  /** Returns the lowest log end offset of the replicas that are in the ISR or may be joining it. */
+  committedEndOffset(leaderEndOffset: Offset): Offset {
+    const followers = this.#followers;
+    if (followers.length === 0) return leaderEndOffset;
+    const { maximal } = this.#inSync;
+    let committed = leaderEndOffset;
+    for (let index = 0; index < followers.length; index++) {
+      const follower = followers[index]!;
+      if (follower.endOffset >= committed) continue;
+      if (maximal.includes(follower.brokerId) || this.#isAboutToJoin(follower, leaderEndOffset)) {
+        committed = follower.endOffset;
+      }
+    }
+    return committed;
+  }
+
+  /**
+   * The high watermark waits for a follower that keeps up, although it is not in sync yet. Otherwise the high watermark could
+   * always be ahead of the follower, which could then never join.
+   */
+  #isAboutToJoin(follower: FollowerProgress, leaderEndOffset: Offset): boolean {
+    const { clock, lagTimeMaxMs, silenceMaxMs } = this.#environment;
+    const nowMs = clock.monotonicMs();
+    if (!follower.isCaughtUp(leaderEndOffset, nowMs, lagTimeMaxMs())) return false;
+    return !follower.isSilent(nowMs, silenceMaxMs()) && this.#isEligible(follower);
+  }
+
+  /** Fetches from before a restart of the broker do not make it eligible for the ISR (KIP-903). */
+  #isEligible({ brokerId, brokerEpoch }: FollowerProgress): boolean {
+    const { brokers } = this.#environment;
+    if (brokerEpoch === undefined || !brokers.isActive(brokerId)) return false;
+    return brokerEpoch === UNKNOWN_EPOCH || brokerEpoch === brokers.epochOf(brokerId);
+  }
+
+  /**
+   * The follower must have reached the start of this leader epoch. Records between the high watermark and that offset may have
+   * been committed by the previous leader.
+   */
+  #canJoinIsr(follower: FollowerProgress, highWatermark: Offset): boolean {
+    const { brokerId, endOffset } = follower;
+    if (this.#inSync.pending !== undefined || this.#inSync.committed.includes(brokerId)) return false;
+    return endOffset >= highWatermark && endOffset >= this.epochStartOffset && this.#isEligible(follower);
+  }
+
+  /**
+   * Proposes an ISR without followers that lag. A follower that is silent while producers wait for it is removed sooner, but
+   * not if this broker was stalled: then it could not receive the fetches. It also stays if fewer than min.insync.replicas
+   * would remain, because its removal would commit nothing.
+   */
+  maybeShrinkIsr({ endOffset, highWatermark }: LogOffsets, { wasStalled = false, minInSyncReplicas = 1 } = {}): void {
+    if (this.#inSync.pending !== undefined) return;
+    const nowMs = this.#environment.clock.monotonicMs();
+    const lagTimeMaxMs = this.#environment.lagTimeMaxMs();
+    const silenceMaxMs = wasStalled ? Number.POSITIVE_INFINITY : this.#environment.silenceMaxMs();
+    const { committed } = this.#inSync;
+    let lagging = committed.filter((id) => {
+      if (id === this.#partition.brokerId) return false;
+      const follower = this.follower(id);
+      if (follower === undefined || !follower.isCaughtUp(endOffset, nowMs, lagTimeMaxMs)) return true;
+      if (follower.endOffset >= endOffset) return false;
+      follower.recordBehind();
+      return follower.isSilent(nowMs, silenceMaxMs, this.#environment.busyFollowers.lastBusyMs(id));
+    });
+    if (committed.length - lagging.length < this.effectiveMinIsr(minInSyncReplicas)) {
+      lagging = lagging.filter((id) => this.follower(id)?.isCaughtUp(endOffset, nowMs, lagTimeMaxMs) !== true);
+    }
+    if (lagging.length === 0) return;
+    const ends = lagging.map((id) => this.follower(id)?.endOffset ?? -1);
+    this.#log('Followers lag and leave the in-sync replicas', { lagging, ends, endOffset, highWatermark });
+    this.#propose({ kind: 'shrink', members: this.#inSync.committed.filter((id) => !lagging.includes(id)) });
+  }
+
+  /**
+   * Proposes an ISR without this broker, because it cannot write, for example to a full disk. The controller then elects
+   * another leader. Does nothing if too few other replicas are in sync.
+   */
+  leaveIsr(minInSyncReplicas: number): void {
+    const members = this.#inSync.committed.filter((id) => id !== this.#partition.brokerId);
+    const nowMs = this.#environment.clock.monotonicMs();
+    if (this.#inSync.pending !== undefined || nowMs < this.#nextLeaveMs) return;
+    if (members.length === 0 || members.length < this.effectiveMinIsr(minInSyncReplicas)) return;
+    this.#nextLeaveMs = nowMs + LEAVE_RETRY_MS;
+    this.#log('This broker cannot write and asks for another leader', { members });
+    this.#propose({ kind: 'shrink', members });
+  }
+
+  #propose(change: PendingChange): void {
+    this.#inSync.propose(change);
+    const { leaderEpoch, partitionEpoch } = this.#state;
+    const { topicId, partition } = this.#partition;
+    this.#environment.proposals.submit({
+      topicId,
+      partition,
+      leaderEpoch,
+      partitionEpoch,
+      members: change.members.map((brokerId) => ({ brokerId, brokerEpoch: this.#brokerEpochOf(brokerId) })),
+      isWanted: () => this.#inSync.pending === change,
+      settle: (outcome) => this.#settle(change, outcome),
+    });
+  }
+
+  /** Unknown for a member that has not fetched yet. The controller itself notices if that broker has restarted. */
+  #brokerEpochOf(brokerId: BrokerId): number {
+    if (brokerId === this.#partition.brokerId) return this.#environment.brokers.ownEpoch();
+    return this.follower(brokerId)?.brokerEpoch ?? UNKNOWN_EPOCH;
+  }
+
+  #settle(change: PendingChange, outcome: IsrOutcome): void {
+    if (this.#inSync.pending !== change) return;
+    if (outcome.errorCode === ErrorCode.NEW_LEADER_ELECTED) {
+      this.#log('The controller changed the in-sync replicas and elected another leader', { members: change.members });
+      return;
+    }
+    if (outcome.errorCode !== ErrorCode.NONE) {
+      // After other errors the change may have been committed. It stays pending until the metadata shows the outcome.
+      if (isCertainlyNotApplied(outcome.errorCode)) this.#inSync.withdraw();
+      const error = errorName(outcome.errorCode);
+      this.#log('The controller rejected a change of the in-sync replicas', { members: change.members, error });
+      return;
+    }
+    const { leaderEpoch, partitionEpoch, inSyncReplicas } = outcome;
+    if (leaderEpoch !== this.#state.leaderEpoch || partitionEpoch < this.#state.partitionEpoch) return;
+    this.update({ ...this.#state, partitionEpoch, inSyncReplicas });
+    this.#onCommitted();
+  }
+
+  #report({ kind, members }: PendingChange): void {
+    this.#environment.onIsrChange?.(kind);
+    if (kind === 'expand') this.#log('A follower joined the in-sync replicas', { follower: members.at(-1) });
+  }
+
+  /** This broker no longer leads the partition, and pending changes are void. */
+  end(): void {
+    this.#inSync.withdraw();
+  }
+
+  #log(message: string, fields: Readonly<Record<string, unknown>>): void {
+    const { topic, partition } = this.#partition;
+    this.#environment.logger.info(message, { topic, partition, ...fields });
+  }
+}
+
+/** Other members can differ, for example if the change has completed a reassignment. */
+function isResultOf({ kind, members }: PendingChange, { inSyncReplicas }: PartitionState): boolean {
+  return kind === 'expand'
+    ? inSyncReplicas.includes(members.at(-1)!)
+    : inSyncReplicas.every((id) => members.includes(id));
+}

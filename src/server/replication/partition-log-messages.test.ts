@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { LogFields, Logger } from '../../common/base/logging/logger.ts';
+import { SimulatedClock } from '../../common/base/simulated-clock.test-support.ts';
+import { combinePartitionMessages } from './partition-log-messages.ts';
+
+function recordingLogger(): { readonly logger: Logger; readonly lines: string[] } {
+  const lines: string[] = [];
+  const write = (level: string) => (message: string, fields?: LogFields) => {
+    lines.push(`${level} ${message} ${JSON.stringify(fields)}`);
+  };
+  const logger: Logger = {
+    debug: write('debug'),
+    info: write('info'),
+    warn: write('warn'),
+    error: write('error'),
+    with: () => logger,
+  };
+  return { logger, lines };
+}
+
+test('equal messages of many partitions are written as one for each broker', () => {
+  const clock = new SimulatedClock();
+  const { logger, lines } = recordingLogger();
+  const combined = combinePartitionMessages(logger, clock);
+  for (let partition = 0; partition < 500; partition++) {
+    combined.logger.info('Follower joined', { topic: 't', partition, follower: 2, endOffset: partition });
+  }
+  combined.logger.info('Follower joined', { topic: 't', partition: 7, follower: 3, endOffset: 1 });
+  combined.logger.warn('Fetching failed', { leader: 4 });
+  assert.deepEqual(lines, ['warn Fetching failed {"leader":4}'], 'messages without a partition are not delayed');
+  clock.advance(1000);
+  assert.deepEqual(lines.slice(1), [
+    'info Follower joined {"follower":2,"partitions":500,"among":"t-0, t-1, t-2"}',
+    'info Follower joined {"topic":"t","partition":7,"follower":3,"endOffset":1}',
+  ]);
+});
+
+test('flush writes delayed messages', () => {
+  const { logger, lines } = recordingLogger();
+  const combined = combinePartitionMessages(logger, new SimulatedClock());
+  combined.logger.with({ leader: 1 }).error('Follower stopped', { topic: 't', partition: 0 });
+  combined.flush();
+  combined.flush();
+  assert.deepEqual(lines, ['error Follower stopped {"leader":1,"topic":"t","partition":0}']);
+});

@@ -1,0 +1,25 @@
+import type { BrokerId, LeaderEpoch } from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import { LEADER_RECOVERY, type PartitionImage } from '../metadata/image.ts';
+
+/** The decisions of the controller about one partition. */
+export interface PartitionState {
+  /** -1 if the partition has no leader. */
+  readonly leader: BrokerId;
+  /** Increases with every election. */
+  readonly leaderEpoch: LeaderEpoch;
+  /** Increases with every change. */
+  readonly partitionEpoch: number;
+  readonly replicas: readonly BrokerId[];
+  readonly inSyncReplicas: readonly BrokerId[];
+  /** The log directory of each replica, if known. */
+  readonly directories?: readonly Uuid[];
+  /** The leader was elected although it may lack committed records (KIP-704). */
+  readonly isRecovering?: boolean;
+}
+
+export function partitionStateOf(image: PartitionImage): PartitionState {
+  const { leader, leaderEpoch, partitionEpoch, replicas, isr, directories } = image;
+  const isRecovering = image.leaderRecoveryState === LEADER_RECOVERY.RECOVERING;
+  return { leader, leaderEpoch, partitionEpoch, replicas, inSyncReplicas: isr, directories, isRecovering };
+}

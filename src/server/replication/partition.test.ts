@@ -1,0 +1,222 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { silentLogger } from '../../common/base/logging/logger.ts';
+import { seededRandom } from '../../common/base/random.ts';
+import { SimulatedClock } from '../../common/base/simulated-clock.test-support.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { buildBatch } from '../../common/records/builder.ts';
+import { topicPolicy } from '../config/topic-policy.ts';
+import type { Appended } from '../storage/log/log.ts';
+import { defaultLogConfig } from '../storage/log/log-config.ts';
+import { createLog } from '../storage/log/open-log.ts';
+import { SimulatedDisk } from '../system/files/simulated-disk.test-support.ts';
+import { Deadlines } from '../system/scheduling/deadlines.ts';
+import { Acknowledgements } from './acknowledgements.ts';
+import { BusyFollowers } from './busy-followers.ts';
+import { releaseAll } from './fetch-partitions.ts';
+import { ListOffsetsTimestamp } from './offset-lookup.ts';
+import { Partition } from './partition.ts';
+import type { PartitionState } from './partition-state.ts';
+
+const TOPIC_ID = 'qqqqqqqqqqqqqqqqqqqqqg';
+const STATE: PartitionState = {
+  leader: 1,
+  leaderEpoch: 3,
+  partitionEpoch: 7,
+  replicas: [1, 2],
+  inSyncReplicas: [1, 2],
+};
+
+function leaderOfTwo(config = defaultLogConfig): Partition {
+  const random = seededRandom(1);
+  const clock = new SimulatedClock();
+  const log = createLog(
+    { directory: '/t-0', topic: 't', partition: 0, config, topicId: TOPIC_ID },
+    { fileSystem: new SimulatedDisk({ random }).boot(), clock, logger: silentLogger, random },
+  );
+  return new Partition(
+    { topicId: TOPIC_ID, log, brokerId: 1, state: STATE, minInSyncReplicas: 2 },
+    {
+      clock,
+      logger: silentLogger,
+      lagTimeMaxMs: () => 1000,
+      busyFollowers: new BusyFollowers(),
+      silenceMaxMs: () => 1000,
+      proposals: { submit: () => undefined },
+      brokers: { ownEpoch: () => 10, epochOf: () => 20, isActive: () => true },
+    },
+  );
+}
+
+function append(partition: Partition): Appended {
+  const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
+  const outcome = partition.append(buildBatch({ records }), { origin: 'client' }, -1);
+  assert.ok(outcome.ok);
+  partition.log.writeNow();
+  return outcome;
+}
+
+function followerFetches(partition: Partition, offset: number): void {
+  const fetch = {
+    topic: 't',
+    topicId: TOPIC_ID,
+    partition: 0,
+    offset,
+    maxBytes: 1000,
+    currentLeaderEpoch: partition.state.leaderEpoch,
+    lastFetchedEpoch: -1,
+    logStartOffset: 0,
+  };
+  const follower = { brokerId: 2, brokerEpoch: 20 };
+  const params = { minBytes: 1, maxBytes: 1000, maxWaitMs: 0, isolation: 'read_uncommitted' as const, follower };
+  releaseAll([partition.read(fetch, params, { maxBytes: 1000, minOneBatch: true, isRetry: false, allowsCopy: true })]);
+}
+
+for (const { behavior, leaderEpoch, committed } of [
+  { behavior: "a leader remembers its followers' offsets in the next leader epoch", leaderEpoch: 4, committed: 2 },
+  {
+    behavior: "a leader forgets its followers' offsets if another broker led in between",
+    leaderEpoch: 5,
+    committed: 1,
+  },
+]) {
+  test(behavior, () => {
+    const partition = leaderOfTwo();
+    append(partition);
+    followerFetches(partition, 1);
+    append(partition);
+    assert.equal(partition.highWatermark, 1);
+    // The follower has fetched the second record, but the high watermark has not advanced yet.
+    partition.leadership!.follower(2)!.endOffset = 2;
+    partition.update({ ...STATE, leaderEpoch, partitionEpoch: 9 });
+    assert.equal(partition.highWatermark, committed);
+    followerFetches(partition, 2);
+    assert.equal(partition.highWatermark, 2);
+  });
+}
+
+test('waiting producers get NOT_LEADER_OR_FOLLOWER when the broker stops', async () => {
+  const partition = leaderOfTwo();
+  const clock = new SimulatedClock();
+  const pending = new Acknowledgements(-1);
+  const result = { errorCode: ErrorCode.NONE };
+  pending.add(partition, append(partition), result);
+  const waiting = pending.settled(new Deadlines(clock), 30_000);
+  partition.failWaits();
+  await waiting;
+  assert.equal(result.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  clock.advance(30_000);
+  assert.equal(result.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+});
+
+test('a partition ignores a state with an older partition epoch', () => {
+  const partition = leaderOfTwo();
+  append(partition);
+  partition.update({ ...STATE, partitionEpoch: STATE.partitionEpoch - 1, inSyncReplicas: [1] });
+  assert.deepEqual(partition.state, STATE);
+  assert.equal(partition.highWatermark, 0, 'the follower has not fetched the record');
+});
+
+test('when a request times out, only the records that the follower lacks have an error', async () => {
+  const partition = leaderOfTwo();
+  const clock = new SimulatedClock();
+  const pending = new Acknowledgements(-1);
+  const results = [0, 1, 2].map(() => ({ errorCode: ErrorCode.NONE }));
+  for (const result of results) pending.add(partition, append(partition), result);
+  const settled = pending.settled(new Deadlines(clock), 1000);
+  followerFetches(partition, 1);
+  clock.advance(1000);
+  await settled;
+  assert.deepEqual(
+    results.map(({ errorCode }) => errorCode),
+    [ErrorCode.NONE, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.REQUEST_TIMED_OUT],
+  );
+});
+
+test('listeners learn of new leader epochs and of the removal, but not of changes of the ISR', () => {
+  const partition = leaderOfTwo();
+  const seen: [boolean, number][] = [];
+  partition.onLeadershipChange((isLeader, leaderEpoch) => seen.push([isLeader, leaderEpoch]));
+  partition.onLeadershipChange(() => assert.fail('this listener was removed'))();
+  partition.update({ ...STATE, partitionEpoch: 8, inSyncReplicas: [1] });
+  partition.update({ ...STATE, partitionEpoch: 9, leader: 2, leaderEpoch: 4 });
+  partition.update({ ...STATE, partitionEpoch: 10, leaderEpoch: 5 });
+  partition.markRemoved();
+  assert.deepEqual(seen, [
+    [false, 4],
+    [true, 5],
+    [false, 5],
+  ]);
+});
+
+test('if the local files begin after the start, clients learn both offsets, and reads begin at the files', async () => {
+  const partition = leaderOfTwo();
+  const { log } = partition;
+  log.truncateFullyAndStartAt(100, 40);
+  append(partition);
+  followerFetches(partition, 101);
+  const starts = async (): Promise<unknown[]> => {
+    const timestamps = [ListOffsetsTimestamp.earliest, ListOffsetsTimestamp.earliestLocal];
+    const found = await Promise.all(timestamps.map((each) => partition.lookUpOffset(each, 'read_uncommitted')));
+    return found.map((each) => (typeof each === 'number' ? each : each.offset));
+  };
+  assert.deepEqual(await starts(), [40, 100]);
+  const outcome = log.read(99, { maxBytes: 1000, minOneBatch: true, upTo: 101 });
+  assert.equal(outcome.ok || outcome.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
+  log.advanceStartOffset(60);
+  assert.deepEqual(await starts(), [60, 100]);
+  log.advanceStartOffset(101);
+  assert.deepEqual(await starts(), [101, 101]);
+});
+
+test("a follower takes the leader's start offset once it has written the records below it", () => {
+  const partition = leaderOfTwo();
+  partition.update({ ...STATE, leader: 2, leaderEpoch: 4, partitionEpoch: 8 });
+  const { log } = partition;
+  const records = [0, 1, 2].map(() => ({ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }));
+  assert.ok(log.appendAsFollower(buildBatch({ leaderEpoch: 4, records }), {}, 'wake-up').ok);
+  partition.followLeaderOffsets(3, 2);
+  assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [0, 0, 0]);
+  log.writeNow();
+  assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [2, 3, 3]);
+});
+
+test('requests wait for the write of their records, and fail if it does', () => {
+  const partition = leaderOfTwo();
+  const settled: ErrorCode[] = [];
+  const waitFor = (requiredOffset: number) => ({ requiredOffset, settle: (code: ErrorCode) => settled.push(code) });
+  const decide = (requiredOffset: number): void => {
+    const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
+    assert.ok(partition.append(buildBatch({ records }), { origin: 'client' }, -1).ok);
+    assert.equal(partition.writeOutcome(requiredOffset), undefined);
+    partition.awaitWrite(waitFor(requiredOffset));
+    partition.awaitCommit(waitFor(requiredOffset));
+  };
+  decide(1);
+  partition.log.writeNow();
+  assert.deepEqual(settled.splice(0), [ErrorCode.NONE]);
+  decide(2);
+  partition.log.abandon();
+  // The first record still waits for the follower.
+  assert.deepEqual(settled, [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.KAFKA_STORAGE_ERROR]);
+});
+
+test('writers in the broker obey the policy of the topic', () => {
+  const outcomes = (name: string, configs: Record<string, string>) =>
+    (['client', 'coordinator'] as const).map((origin) => {
+      const partition = leaderOfTwo({
+        ...defaultLogConfig,
+        policy: topicPolicy(name, new Map(Object.entries(configs))),
+      });
+      const outcome = partition.append(
+        buildBatch({ records: [{ key: null, value: null, timestamp: 1 }] }),
+        { origin },
+        -1,
+      );
+      return outcome.ok ? `wrote ${partition.log.nextOffset}` : outcome.errorCode;
+    });
+  const restoring = { 'sluice.restore.id': 'x' };
+  assert.deepEqual(outcomes('t', restoring), [ErrorCode.NOT_ENOUGH_REPLICAS, ErrorCode.NOT_ENOUGH_REPLICAS]);
+  assert.deepEqual(outcomes('t', { 'sluice.attachment': '{}' }), [ErrorCode.POLICY_VIOLATION, 'wrote 0']);
+  assert.deepEqual(outcomes('__consumer_offsets', restoring), [ErrorCode.INVALID_TOPIC_EXCEPTION, 'wrote 1']);
+});

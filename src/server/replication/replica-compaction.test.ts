@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import type { NodeConnection } from '../connections/nodes/node-connection.ts';
+import type { MetadataImage } from '../metadata/image.ts';
+import type { Partition } from './partition.ts';
+import { askOtherReplicas } from './replica-compaction.ts';
+
+/** What broker 1 concludes about broker 2, which lacks the API if there is no `request`. */
+async function cleanedTo(request: (() => Promise<object>) | undefined, inSyncReplicas = [1, 2]): Promise<number> {
+  const connection = { versions: () => request && { from: 0, to: 0 }, request, close: async () => undefined };
+  const [progress] = await askOtherReplicas(
+    { topic: 't', partition: 0 },
+    {
+      brokerId: 1,
+      replicas: { find: () => ({ state: { replicas: [1, 2], inSyncReplicas } }) as unknown as Partition },
+      image: () => ({ brokers: new Map([[2, { fenced: false }]]) }) as unknown as MetadataImage,
+      openChannel: async () => connection as unknown as NodeConnection,
+    },
+  );
+  return progress!.cleanedTo;
+}
+
+test('a broker of Kafka or an earlier version holds tombstones back only while it is not in sync', async () => {
+  assert.equal(await cleanedTo(undefined), Infinity);
+  assert.equal(await cleanedTo(undefined, [1]), 0);
+});
+
+test('a response counts only if it has no error, and names no replica that was added meanwhile', async () => {
+  const response = { errorCode: ErrorCode.NONE, cleanedTo: 7, replicas: [{ brokerId: 2 }] };
+  assert.equal(await cleanedTo(async () => response), 7);
+  assert.equal(await cleanedTo(async () => ({ ...response, replicas: [{ brokerId: 3 }] })), 0);
+  assert.equal(await cleanedTo(async () => ({ ...response, errorCode: ErrorCode.KAFKA_STORAGE_ERROR })), 0);
+  assert.equal(await cleanedTo(() => Promise.reject(new Error('timed out'))), 0);
+});

@@ -1,0 +1,452 @@
+import type { Clock } from '../../common/base/clock.ts';
+import { getOrCreate } from '../../common/base/collections/maps.ts';
+import { messageOf, SluiceError, systemErrorCode } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/base/logging/logger.ts';
+import { type BrokerId, type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import type { LogManager } from '../storage/directories/log-manager.ts';
+import type { Log } from '../storage/log/log.ts';
+import type { LogConfig } from '../storage/log/log-config.ts';
+import { TurnBudget } from '../system/scheduling/turn-budget.ts';
+import type { BusyFollowers } from './busy-followers.ts';
+import type { EndChecks } from './end-checks.ts';
+import type { LeaderEnvironment } from './leadership.ts';
+import { LogBacklog } from './log-backlog.ts';
+import { Partition } from './partition.ts';
+import type { PartitionState } from './partition-state.ts';
+import type { ServedPartitions } from './served-partition.ts';
+import type { ReplicaStatistics } from './statistics.ts';
+import { isThrottled, type PartitionThrottle, type ReplicationThrottle } from './throttle.ts';
+
+/** The part of a topic's configuration that its replicas use. */
+export interface ReplicaConfig {
+  readonly log: LogConfig;
+  readonly minInSyncReplicas: number;
+  /** Any replica may be elected, so none waits for a longer one. */
+  readonly prefersAvailability?: boolean;
+  /** The values of leader.replication.throttled.replicas and follower.replication.throttled.replicas. */
+  readonly throttledLeaders: readonly string[];
+  readonly throttledFollowers: readonly string[];
+}
+
+/** Copies records from the leaders of partitions that this broker follows. */
+export interface Fetchers {
+  /** Fetches from the current leader of the partition. */
+  follow(partition: Partition): void;
+  unfollow(partition: Partition): void;
+}
+
+/** Hears of the partitions that have a log, before any request uses them. */
+export interface PartitionListener {
+  /** The partition is new, or has another state, configuration or log. */
+  onPartitionChanged?(partition: Partition): void;
+  onPartitionRemoved?(partition: Partition): void;
+}
+
+/** Finds any topic of the cluster. */
+export interface TopicLookup {
+  hasPartition(topic: string, partition: number): boolean;
+  topicName(id: Uuid): string | undefined;
+}
+
+export interface PartitionId extends TopicPartition {
+  readonly topicId: Uuid;
+}
+
+export interface ReplicasDependencies {
+  readonly logs: LogManager;
+  readonly topicLookup: TopicLookup;
+  readonly logger: Logger;
+  readonly clock: Clock;
+  readonly environment: LeaderEnvironment;
+  readonly fetchers: Fetchers;
+  /** The throttles that all throttled replicas of this broker share. */
+  readonly throttle: PartitionThrottle;
+  /** Finds a throttle that replaces the one in a follower's configs. */
+  readonly copyThrottle?: ((partition: TopicPartition) => ReplicationThrottle | undefined) | undefined;
+  readonly statistics: ReplicaStatistics;
+  readonly endChecks: EndChecks;
+}
+
+/** An assigned partition whose log is not created yet. */
+interface PendingPartition {
+  readonly id: PartitionId;
+  state: PartitionState;
+  config: ReplicaConfig;
+  /** The metadata places the log in a directory that is missing. The directory may come back. */
+  readonly isInMissingDirectory: boolean;
+}
+
+/** A partition without a log, because its directory is offline or the disk is full. */
+class OfflinePartition {
+  readonly pending: PendingPartition;
+  readonly isNew: boolean;
+
+  constructor(pending: PendingPartition, isNew: boolean) {
+    this.pending = pending;
+    this.isNew = isNew;
+  }
+}
+
+type HostedPartition = Partition | OfflinePartition | PendingPartition;
+
+const MAX_LOGGED_NAMES = 20;
+
+/** The partitions that the controller has assigned to this broker. */
+export class Replicas implements ServedPartitions {
+  readonly statistics: ReplicaStatistics;
+  readonly busyFollowers: BusyFollowers;
+  readonly #listeners: PartitionListener[] = [];
+  readonly #brokerId: BrokerId;
+  readonly #logs: LogManager;
+  readonly #topicLookup: TopicLookup;
+  readonly #logger: Logger;
+  readonly #topics = new Map<string, Map<number, HostedPartition>>();
+  readonly #environment: LeaderEnvironment;
+  readonly #fetchers: Fetchers;
+  readonly #throttle: PartitionThrottle;
+  readonly #copyThrottle: ReplicasDependencies['copyThrottle'];
+  readonly #backlog: LogBacklog;
+  readonly #endChecks: EndChecks;
+  /** Removed partitions whose logs wait for their deletion, by name. None of them is hosted. */
+  readonly #obsolete = new Map<string, TopicPartition>();
+  #count = 0;
+  /** Names for `logMissing`. */
+  readonly #inMissingDirectories = new Set<string>();
+  #recreatedEmpty: string[] = [];
+  /** Partitions whose log was removed, although it had records. */
+  readonly #lost = new Set<string>();
+
+  constructor(options: { readonly brokerId: BrokerId }, dependencies: ReplicasDependencies) {
+    this.#brokerId = options.brokerId;
+    this.#logs = dependencies.logs;
+    this.#topicLookup = dependencies.topicLookup;
+    this.#logger = dependencies.logger;
+    this.#backlog = new LogBacklog(TurnBudget.of(dependencies.clock));
+    this.#environment = dependencies.environment;
+    this.busyFollowers = this.#environment.busyFollowers;
+    this.#fetchers = dependencies.fetchers;
+    this.#endChecks = dependencies.endChecks;
+    this.#copyThrottle = dependencies.copyThrottle;
+    this.#throttle = dependencies.throttle;
+    this.statistics = dependencies.statistics;
+  }
+
+  addListener(listener: PartitionListener): void {
+    this.#listeners.push(listener);
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Does not include partitions without a log. */
+  *partitions(): Iterable<Partition> {
+    for (const partitions of this.#topics.values()) {
+      for (const hosted of partitions.values()) if (hosted instanceof Partition) yield hosted;
+    }
+  }
+
+  find(topic: string, partition: number): Partition | ErrorCode {
+    const known = this.#topics.get(topic)?.get(partition);
+    const hosted = isPending(known) ? this.#open(known, { isNew: true }) : known;
+    if (hosted instanceof OfflinePartition) return ErrorCode.KAFKA_STORAGE_ERROR;
+    if (hosted !== undefined) return hosted.log.failure === undefined ? hosted : ErrorCode.KAFKA_STORAGE_ERROR;
+    return this.#topicLookup.hasPartition(topic, partition)
+      ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+      : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  }
+
+  findById(topicId: Uuid, partition: number): Partition | ErrorCode {
+    const topic = this.#topicLookup.topicName(topicId);
+    if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID;
+    const found = this.find(topic, partition);
+    if (typeof found !== 'number' && found.topicId !== topicId) return ErrorCode.INCONSISTENT_TOPIC_ID;
+    return found;
+  }
+
+  /**
+   * Adds a partition, or updates its state. `isNew` means that the controller has just assigned it to this broker. Otherwise its
+   * log should exist, but may be in a directory that is offline. With `isInMissingDirectory`, no new log is created.
+   */
+  host(
+    id: PartitionId,
+    state: PartitionState,
+    config: ReplicaConfig,
+    { isNew, isInMissingDirectory = false }: { readonly isNew: boolean; readonly isInMissingDirectory?: boolean },
+  ): void {
+    const known = this.#topics.get(id.topic)?.get(id.partition);
+    if (isPending(known) && known.id.topicId === id.topicId) {
+      known.state = state;
+      return;
+    }
+    if (known instanceof Partition && known.topicId === id.topicId) {
+      known.update(state);
+      this.#updateFetching(known);
+      return;
+    }
+    if (known === undefined) this.#count++;
+    if (known instanceof Partition) this.#stopPartition(known);
+    const wasNew = known instanceof OfflinePartition && known.isNew && known.pending.id.topicId === id.topicId;
+    this.#create({ id, state, config, isInMissingDirectory }, isNew || wasNew);
+  }
+
+  #create(pending: PendingPartition, isNew: boolean): void {
+    const { topic, partition } = pending.id;
+    if (this.#obsolete.size > 0) this.#deleteObsolete(partitionName(topic, partition));
+    this.#store(pending.id, pending);
+    const open = (): void => {
+      // A request may have created the log in the meantime, or the topic may have been deleted.
+      if (this.#topics.get(topic)?.get(partition) === pending) this.#open(pending, { isNew });
+    };
+    if (isNew) this.#backlog.add(open);
+    else open();
+  }
+
+  /**
+   * Creates and deletes the logs of added and removed partitions. Call it after each change of the metadata. If there are many,
+   * that takes several turns and ends with `onCaughtUp`. Meanwhile `find` creates a log that a request needs.
+   */
+  updateLogs(onCaughtUp: () => void): void {
+    this.#backlog.run(onCaughtUp);
+  }
+
+  #updateFetching(partition: Partition): void {
+    this.notifyChanged(partition);
+    const { isLeader, isCheckingEnd, log } = partition;
+    if (isLeader || isCheckingEnd || log.failure !== undefined) this.#fetchers.unfollow(partition);
+    else this.#fetchers.follow(partition);
+  }
+
+  notifyChanged(partition: Partition): void {
+    for (const listener of this.#listeners) listener.onPartitionChanged?.(partition);
+  }
+
+  #notifyRemoved(partition: Partition): void {
+    for (const listener of this.#listeners) listener.onPartitionRemoved?.(partition);
+  }
+
+  #stopPartition(partition: Partition): void {
+    this.#notifyRemoved(partition);
+    this.#fetchers.unfollow(partition);
+    partition.markRemoved();
+  }
+
+  #store<Hosted extends HostedPartition>({ topic, partition }: PartitionId, hosted: Hosted): Hosted {
+    const partitions = getOrCreate(this.#topics, topic, () => new Map());
+    partitions.set(partition, hosted);
+    return hosted;
+  }
+
+  /** Opens or creates the log. */
+  #open(pending: PendingPartition, { isNew }: { readonly isNew: boolean }): Partition | OfflinePartition {
+    const { id, state, config } = pending;
+    const name = partitionName(id.topic, id.partition);
+    const hasLog = this.#logs.get(id) !== undefined;
+    if (pending.isInMissingDirectory && !hasLog) {
+      this.#inMissingDirectories.add(name);
+      return this.#store(id, new OfflinePartition(pending, false));
+    }
+    if (!isNew && this.#isLost(pending)) return this.#store(id, new OfflinePartition(pending, false));
+    // A replica that was never in sync may not have had a log yet.
+    if (!isNew && !hasLog && state.inSyncReplicas.includes(this.#brokerId)) this.#recreatedEmpty.push(name);
+    const log = this.#openLog(id, config, isNew);
+    if (log === undefined) return this.#store(id, new OfflinePartition(pending, isNew));
+    const partition = new Partition(
+      {
+        topicId: id.topicId,
+        log,
+        brokerId: this.#brokerId,
+        state,
+        minInSyncReplicas: config.minInSyncReplicas,
+        highWatermark: this.#logs.checkpointedHighWatermark(id) ?? 0,
+        throttle: this.#throttleOf(id, config),
+        statistics: this.statistics.topic(id.topic),
+        endChecks: isNew || config.prefersAvailability ? undefined : this.#endChecks,
+      },
+      this.#environment,
+    );
+    this.#store(id, partition);
+    this.#updateFetching(partition);
+    return partition;
+  }
+
+  #openLog(id: PartitionId, config: ReplicaConfig, isNew: boolean): Log | undefined {
+    const { topic, partition } = id;
+    try {
+      const log = this.#logs.getOrCreate(id, id.topicId, config.log, { isNew });
+      log.setConfig(config.log);
+      return log;
+    } catch (error) {
+      if (!(error instanceof SluiceError) && systemErrorCode(error) === undefined) throw error;
+      this.#logger.error('Partition is offline', { topic, partition, reason: messageOf(error) });
+      return undefined;
+    }
+  }
+
+  /**
+   * Returns true if the log had records but is missing, and this broker leads the partition or may be elected. A leader
+   * with an empty log would make the other replicas delete their records. Therefore the log is not created again.
+   */
+  #isLost({ id, state }: PendingPartition): boolean {
+    const name = partitionName(id.topic, id.partition);
+    const mayLead = state.leader === this.#brokerId || state.leader < 0;
+    const hadRecords = this.#logs.get(id) === undefined && (this.#logs.checkpointedHighWatermark(id) ?? 0) > 0;
+    if (!mayLead || !hadRecords || state.replicas.length < 2) {
+      this.#lost.delete(name);
+      return false;
+    }
+    if (!this.#lost.has(name)) {
+      this.#logger.error('Partition is offline because its log is missing; another replica must lead', {
+        topic: id.topic,
+        partition: id.partition,
+        remedy: 'If the log still exists, stop the broker, put the log back, and start the broker again.',
+      });
+    }
+    this.#lost.add(name);
+    return true;
+  }
+
+  /** Whether the log of a partition is missing, although it had records. */
+  hasLost({ topic, partition }: TopicPartition): boolean {
+    return this.#lost.has(partitionName(topic, partition));
+  }
+
+  /** Writes one log message for each kind of missing log since the last call. */
+  logMissing(): void {
+    const offline = [...this.#inMissingDirectories];
+    this.#inMissingDirectories.clear();
+    if (offline.length > 0) {
+      this.#logger.error('Partitions are offline because their log directory is missing', {
+        count: offline.length,
+        partitions: offline.slice(0, MAX_LOGGED_NAMES),
+        remedy:
+          'Stop the broker, mount or restore that directory, and start it again. If it is lost for good: sluice cluster elect-leaders --unclean --topic TOPIC:PARTITION.',
+      });
+    }
+    const empty = this.#recreatedEmpty.splice(0);
+    if (empty.length === 0) return;
+    this.#logger.warn('Missing logs were created again and are empty', {
+      count: empty.length,
+      partitions: empty.slice(0, MAX_LOGGED_NAMES),
+    });
+  }
+
+  /** Creates no more logs, because the log directories are about to close. Pending ones are created at the next start. */
+  stop(): void {
+    this.#backlog.stop();
+    // The next start would keep them as strays.
+    for (const name of this.#obsolete.keys()) this.#deleteObsolete(name);
+  }
+
+  #throttleOf(id: TopicPartition, { throttledLeaders, throttledFollowers }: ReplicaConfig): PartitionThrottle {
+    const { leader, follower } = this.#throttle;
+    return {
+      leader: isThrottled(throttledLeaders, id.partition, this.#brokerId) ? leader : undefined,
+      follower:
+        this.#copyThrottle?.(id) ??
+        (isThrottled(throttledFollowers, id.partition, this.#brokerId) ? follower : undefined),
+    };
+  }
+
+  /** A log was moved to another directory. */
+  logMoved(log: Log): void {
+    const hosted = this.#topics.get(log.topic)?.get(log.partition);
+    if (!(hosted instanceof Partition)) return;
+    hosted.replaceLog(log);
+    this.notifyChanged(hosted);
+  }
+
+  /** Applies a new configuration to all partitions of a topic. */
+  configure(topic: string, config: ReplicaConfig): void {
+    for (const partition of this.#topics.get(topic)?.values() ?? []) {
+      if (!(partition instanceof Partition)) {
+        (partition instanceof OfflinePartition ? partition.pending : partition).config = config;
+        continue;
+      }
+      partition.log.setConfig(config.log);
+      partition.throttle = this.#throttleOf(partition, config);
+      partition.setMinInSyncReplicas(config.minInSyncReplicas);
+      this.notifyChanged(partition);
+    }
+  }
+
+  /** Removes all partitions of a topic. */
+  deleteTopic(topic: string): void {
+    this.statistics.topics.delete(topic);
+    for (const partition of this.#topics.get(topic)?.keys() ?? []) this.removePartition({ topic, partition });
+  }
+
+  /** Removes a partition that this broker no longer has. It serves no more requests, and `updateLogs` deletes its log. */
+  removePartition({ topic, partition }: TopicPartition): void {
+    const partitions = this.#topics.get(topic);
+    const hosted = partitions?.get(partition);
+    if (partitions === undefined || hosted === undefined) return;
+    partitions.delete(partition);
+    if (partitions.size === 0) this.#topics.delete(topic);
+    this.#count--;
+    if (hosted instanceof Partition) this.#stopPartition(hosted);
+    const name = partitionName(topic, partition);
+    this.#obsolete.set(name, { topic, partition });
+    this.#backlog.add(() => this.#deleteObsolete(name));
+  }
+
+  /** Makes the next `host` begin with an empty log. */
+  discardLog(id: PartitionId): void {
+    if (this.#logs.get(id)?.topicId !== id.topicId) return;
+    const { topic, partition } = id;
+    this.#logger.info('Copying a compacted partition from its start, because the log here may be outdated', {
+      topic,
+      partition,
+    });
+    this.removePartition(id);
+    this.#obsolete.set(partitionName(topic, partition), id);
+  }
+
+  #deleteObsolete(name: string): void {
+    const id = this.#obsolete.get(name);
+    if (id === undefined) return;
+    this.#obsolete.delete(name);
+    this.#logs.delete(id);
+  }
+
+  /** Takes the partitions of a failed log directory offline. */
+  directoryFailed(): void {
+    for (const partition of this.partitions()) {
+      if (partition.log.failure === undefined) continue;
+      this.#fetchers.unfollow(partition);
+      this.#notifyRemoved(partition);
+      partition.markOffline();
+    }
+  }
+
+  /** Tries again to create logs, for example because a full disk may have space now. Returns true if it created any. */
+  retryOffline(): boolean {
+    let hasCreated = false;
+    for (const partitions of this.#topics.values()) {
+      for (const hosted of partitions.values()) {
+        if (!(hosted instanceof OfflinePartition)) continue;
+        const { pending, isNew } = hosted;
+        if (pending.isInMissingDirectory || this.hasLost(pending.id)) continue;
+        if (!isNew && !this.#logs.isAbsent(pending.id)) continue;
+        if (this.#open(pending, { isNew: true }) instanceof Partition) hasCreated = true;
+      }
+    }
+    return hasCreated;
+  }
+
+  /**
+   * Returns the high watermark for replication-offset-checkpoint. If no partition uses the log yet, this is the value that the
+   * checkpoint already has.
+   */
+  highWatermarkOf(log: Log): Offset | undefined {
+    const hosted = this.#topics.get(log.topic)?.get(log.partition);
+    const isUsed = hosted instanceof Partition && hosted.log === log;
+    return isUsed ? log.highWatermark : this.#logs.checkpointedHighWatermark(log);
+  }
+}
+
+function isPending(hosted: HostedPartition | undefined): hosted is PendingPartition {
+  return hosted !== undefined && !(hosted instanceof Partition) && !(hosted instanceof OfflinePartition);
+}

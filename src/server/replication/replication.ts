@@ -1,0 +1,222 @@
+import type { Clock, Timer } from '../../common/base/clock.ts';
+import type { Logger } from '../../common/base/logging/logger.ts';
+import type { BrokerId } from '../../common/base/units.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { NodeConnection } from '../connections/nodes/node-connection.ts';
+import type { MetadataDelta } from '../metadata/delta.ts';
+import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
+import type { LogManager } from '../storage/directories/log-manager.ts';
+import { applyDelta, applyImage } from './apply-metadata.ts';
+import { BusyFollowers } from './busy-followers.ts';
+import { EndChecks } from './end-checks.ts';
+import type { FetcherSettings } from './fetcher/fetcher-dependencies.ts';
+import { FetcherPool } from './fetcher/fetcher-pool.ts';
+import { type AlterPartition, IsrProposalQueue } from './isr-proposals.ts';
+import type { LeaderEnvironment } from './leadership.ts';
+import type { Partition } from './partition.ts';
+import { combinePartitionMessages, type PartitionLogMessages } from './partition-log-messages.ts';
+import { askOtherReplicas } from './replica-compaction.ts';
+import { Replicas, type ReplicasDependencies, type TopicLookup } from './replicas.ts';
+import { ReplicaStatistics } from './statistics.ts';
+import { ReplicationThrottle } from './throttle.ts';
+
+export interface ReplicationDependencies {
+  readonly logs: LogManager;
+  readonly topicLookup: TopicLookup;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The current configuration, including dynamic values. */
+  readonly config: () => BrokerConfig;
+  /** The image that was last passed to `hostAll` or `follow`. */
+  readonly image: () => MetadataImage;
+  /** The epoch of this broker's registration. */
+  readonly brokerEpoch: () => number;
+  readonly alterPartition: AlterPartition;
+  /** Rejects if the broker cannot be reached. */
+  readonly openChannel: (brokerId: BrokerId) => Promise<NodeConnection>;
+  readonly copyThrottle?: (create: (rate: () => number) => ReplicationThrottle) => ReplicasDependencies['copyThrottle'];
+}
+
+/** The maximum time between two checks for lagging followers. Producers wait for a follower that hangs. */
+const MAX_CHECK_INTERVAL_MS = 500;
+/** If a check runs later than this, the event loop was blocked, and followers may have sent fetches meanwhile. */
+const STALL_MS = 250;
+const RETRY_OFFLINE_MS = 10_000;
+
+/** All partitions that this broker leads or follows. Applies the metadata to them. */
+export class Replication {
+  readonly brokerId: BrokerId;
+  readonly replicas: Replicas;
+  readonly #dependencies: ReplicationDependencies;
+  readonly #messages: PartitionLogMessages;
+  readonly #proposals: IsrProposalQueue;
+  readonly #statistics = new ReplicaStatistics();
+  readonly #busyFollowers = new BusyFollowers();
+  readonly #fetchers: FetcherPool;
+  readonly #endChecks: EndChecks;
+  #fetchersPerLeader: number;
+  #checkTimer: Timer | undefined;
+  #lastRetryMs = 0;
+  #onLogsCreated: (() => void) | undefined;
+
+  constructor({ brokerId }: { readonly brokerId: BrokerId }, dependencies: ReplicationDependencies) {
+    const { logs, topicLookup, clock, config, brokerEpoch, alterPartition, openChannel } = dependencies;
+    this.#messages = combinePartitionMessages(dependencies.logger, clock);
+    const { logger } = this.#messages;
+    this.brokerId = brokerId;
+    this.#dependencies = dependencies;
+    this.#proposals = new IsrProposalQueue({ brokerId, brokerEpoch }, { alterPartition, clock, logger });
+    this.#fetchersPerLeader = config().get('num.replica.fetchers');
+    this.#fetchers = new FetcherPool({
+      brokerId,
+      brokerEpoch,
+      clock,
+      logger,
+      openChannel,
+      settings: () => fetcherSettings(config()),
+      fetchersPerLeader: () => config().get('num.replica.fetchers'),
+    });
+    const environment = this.#leaderEnvironment();
+    const onLead = (partitions: readonly Partition[]): void => {
+      for (const partition of partitions) this.replicas.notifyChanged(partition);
+      this.#onLogsCreated?.();
+    };
+    this.#endChecks = new EndChecks(
+      { brokerId },
+      { ...environment, openChannel, onLead, wasUncleanStop: () => logs.previousBrokerEpoch < 0 },
+    );
+    this.replicas = new Replicas(
+      { brokerId },
+      {
+        logs,
+        topicLookup,
+        logger,
+        clock,
+        fetchers: this.#fetchers,
+        environment,
+        endChecks: this.#endChecks,
+        statistics: this.#statistics,
+        copyThrottle: dependencies.copyThrottle?.((limit) => this.#throttle(limit)),
+        throttle: {
+          leader: this.#throttle(() => config().get('leader.replication.throttled.rate')),
+          follower: this.#throttle(() => config().get('follower.replication.throttled.rate')),
+        },
+      },
+    );
+    logs.askOtherReplicas = (log) => askOtherReplicas(log, { ...dependencies, brokerId, replicas: this.replicas });
+  }
+
+  #leaderEnvironment(): LeaderEnvironment {
+    const { clock, config, image, brokerEpoch } = this.#dependencies;
+    return {
+      clock,
+      logger: this.#messages.logger,
+      proposals: this.#proposals,
+      busyFollowers: this.#busyFollowers,
+      onIsrChange: (kind) => {
+        if (kind === 'shrink') this.#statistics.isrShrinks++;
+        else this.#statistics.isrExpands++;
+      },
+      lagTimeMaxMs: () => config().get('replica.lag.time.max.ms'),
+      silenceMaxMs: () => config().get('sluice.replica.silence.max.ms') || Number.POSITIVE_INFINITY,
+      brokers: {
+        ownEpoch: brokerEpoch,
+        epochOf: (id) => image().brokers.get(id)?.epoch,
+        isActive: (id) => isActiveBroker(image(), id),
+      },
+    };
+  }
+
+  #throttle(bytesPerSecond: () => number | null): ReplicationThrottle {
+    const { clock, config } = this.#dependencies;
+    return new ReplicationThrottle(
+      {
+        limit: () => bytesPerSecond() ?? undefined,
+        windows: () => ({
+          count: config().get('replication.quota.window.num'),
+          sizeMs: 1000 * config().get('replication.quota.window.size.seconds'),
+        }),
+      },
+      { clock },
+    );
+  }
+
+  /**
+   * Starts the periodic checks for lagging followers and for logs that could not be created. `onLogsCreated` is called when such logs,
+   * or those of a large change, exist at last, or when a partition leads after the check of its end. No change of the metadata announces that.
+   */
+  start(onLogsCreated?: () => void): void {
+    this.#onLogsCreated = onLogsCreated;
+    this.#scheduleCheck();
+  }
+
+  #scheduleCheck(): void {
+    const { clock, config } = this.#dependencies;
+    const delayMs = Math.max(1, Math.min(MAX_CHECK_INTERVAL_MS, config().get('replica.lag.time.max.ms') / 2));
+    const dueMs = clock.monotonicMs() + delayMs;
+    this.#checkTimer = clock.after(delayMs, () => {
+      const wasStalled = clock.monotonicMs() - dueMs >= STALL_MS;
+      this.#busyFollowers.check(clock.monotonicMs(), config().get('sluice.replica.silence.max.ms'));
+      for (const partition of this.replicas.partitions()) {
+        partition.checkFollowers({ wasStalled });
+      }
+      this.#retryOffline();
+      this.#scheduleCheck();
+    });
+  }
+
+  #retryOffline(): void {
+    const nowMs = this.#dependencies.clock.monotonicMs();
+    if (nowMs - this.#lastRetryMs < RETRY_OFFLINE_MS) return;
+    this.#lastRetryMs = nowMs;
+    if (this.replicas.retryOffline()) this.#onLogsCreated?.();
+  }
+
+  /** Fails waiting requests, so that producers look for the new leader. The broker is stopping: no follower will fetch again. */
+  failWaits(): void {
+    for (const partition of this.replicas.partitions()) partition.failWaits();
+  }
+
+  /** Stops fetching from leaders and proposing changes. The partitions still serve requests. */
+  stop(): void {
+    this.#checkTimer?.cancel();
+    this.#fetchers.stop();
+    this.#endChecks.stop();
+    this.#proposals.stop();
+    this.replicas.stop();
+    this.#messages.flush();
+  }
+
+  /** Applies the metadata at the start of the broker. */
+  hostAll(image: MetadataImage): void {
+    applyImage({ brokerId: this.brokerId, config: this.#dependencies.config, replicas: this.replicas }, image);
+  }
+
+  /** Applies a change of the metadata. `image()` must already return the new image. */
+  follow(delta: MetadataDelta, image: MetadataImage): void {
+    applyDelta({ brokerId: this.brokerId, config: this.#dependencies.config, replicas: this.replicas }, delta, image);
+    this.replicas.updateLogs(() => this.#onLogsCreated?.());
+    const fetchersPerLeader = this.#dependencies.config().get('num.replica.fetchers');
+    if (fetchersPerLeader === this.#fetchersPerLeader) return;
+    this.#fetchersPerLeader = fetchersPerLeader;
+    this.#fetchers.reassign();
+  }
+
+  directoryFailed(): void {
+    this.replicas.directoryFailed();
+  }
+}
+
+function fetcherSettings(config: BrokerConfig): FetcherSettings {
+  return {
+    maxWaitMs: config.get('replica.fetch.wait.max.ms'),
+    minBytes: config.get('replica.fetch.min.bytes'),
+    maxBytes: config.get('replica.fetch.response.max.bytes'),
+    partitionMaxBytes: config.get('replica.fetch.max.bytes'),
+    backoffMs: config.get('replica.fetch.backoff.ms'),
+    requestTimeoutMs: config.get('replica.socket.timeout.ms'),
+    usesStream: config.get('sluice.replica.stream.enable'),
+    startsAfterRemoteLog: config.get('follower.fetch.last.tiered.offset.enable'),
+    silenceMs: config.get('replica.fetch.wait.max.ms') + config.get('broker.session.timeout.ms') / 2,
+  };
+}

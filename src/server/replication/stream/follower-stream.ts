@@ -1,0 +1,310 @@
+/**
+ * The follower's end of a replication stream: appends what the leader pushes, and acknowledges it. It never truncates and
+ * never retries. After anything unusual, it returns the partition to the fetcher.
+ */
+import { dirname } from 'node:path';
+import type { Clock, Timer } from '../../../common/base/clock.ts';
+import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import type { UpgradedConnection, UpgradeReceiver } from '../../../common/network/upgrade.ts';
+import type { FollowerLog } from '../../storage/log/log-roles.ts';
+import type { FollowedPartition } from '../fetcher/followed-partition.ts';
+import { MAX_QUIET_PARTITION_BYTES } from '../send-window.ts';
+import {
+  acknowledgementFrame,
+  addFrame,
+  busyFrame,
+  type FrameListener,
+  FrameParser,
+  heartbeatFrame,
+  MAX_SLOT,
+  removeFrame,
+  type Slot,
+} from './frames.ts';
+
+export interface FollowerStreamDependencies {
+  readonly clock: Clock;
+  /** The stream closes if it receives nothing for this time, or at most half as long again. */
+  readonly silenceMs: number;
+  /** Whether the stream may go on. It asks at every heartbeat. */
+  readonly isWanted: () => boolean;
+  readonly upgrade: (receiver: UpgradeReceiver) => UpgradedConnection<Buffer>;
+  /** The partition has left the stream, and its log is flushed if the topic requires it. */
+  readonly onReturn: (followed: FollowedPartition) => void;
+  readonly onClose: (failure: Error | undefined) => void;
+}
+
+/** A log directory with partitions in the stream. */
+interface Disk {
+  /** When a heartbeat first found a write or flush pending, if none has ended since. */
+  stuckSinceMs: number | undefined;
+}
+
+interface ReceivedPartition {
+  readonly slot: Slot;
+  readonly followed: FollowedPartition;
+  readonly log: FollowerLog;
+  /** What has been appended. */
+  endOffset: Offset;
+  bytes: number;
+  /** What is written, and flushed if the topic requires it. */
+  safeOffset: Offset;
+  safeBytes: number;
+  sentStartOffset: Offset;
+  flushes: number;
+  readonly disk: Disk;
+  isQueued: boolean;
+  hasLeft: boolean;
+}
+
+/** Only a leader that sends without reading gets there. */
+const MAX_QUEUED_BYTES = 16 * 2 ** 20;
+const CHECKS_PER_SILENCE = 2;
+/** Records that wait for one disk fill the window of the stream, which the partitions of other disks need too. */
+const MAX_DISK_WAIT_MS = 250;
+/** A quiet partition takes little of the window, and would wait longer in Fetch. */
+const MAX_QUIET_DISK_WAIT_MS = 1250;
+/** If such a disk was only slow, the follower reports for this time that it is busy: its fetcher must connect and log in first. */
+const RETURN_TO_FETCH_MS = 3000;
+/** While one push takes longer to arrive, the follower tells the leader at this interval that it is receiving. */
+const RECEIVING_REPORT_MS = 250;
+
+export class FollowerStream implements FrameListener, UpgradeReceiver {
+  readonly #dependencies: FollowerStreamDependencies;
+  readonly #wakeUp: WakeUp;
+  readonly #parser = new FrameParser(this);
+  readonly #slots = new Map<Slot, ReceivedPartition>();
+  readonly #partitions = new Map<FollowedPartition, ReceivedPartition>();
+  readonly #connection: UpgradedConnection<Buffer>;
+  readonly #timer: Timer;
+  readonly #disks = new Map<string, Disk>();
+  #busyToMs = Number.NEGATIVE_INFINITY;
+  #nextSlot: Slot = 0;
+  /** Partitions to acknowledge with the next send. */
+  #queue: ReceivedPartition[] = [];
+  #frames: Buffer[] = [];
+  #isSendScheduled = false;
+  #silentChecks = 0;
+  /** Undefined between pushes. */
+  #reportAtMs: number | undefined;
+  #isClosed = false;
+
+  constructor(dependencies: FollowerStreamDependencies) {
+    const { clock, silenceMs } = dependencies;
+    this.#dependencies = dependencies;
+    this.#wakeUp = WakeUp.of(clock);
+    this.#timer = clock.every(silenceMs / CHECKS_PER_SILENCE, () => {
+      if (++this.#silentChecks > CHECKS_PER_SILENCE) this.close();
+    });
+    this.#connection = dependencies.upgrade(this);
+    this.#sendFrame(heartbeatFrame());
+  }
+
+  /** The log must match the leader's, and be flushed if the topic requires it: its end counts as acknowledged. */
+  add(followed: FollowedPartition): void {
+    const { topicId, partition, log } = followed.partition;
+    const { offset, startOffset, lastFetchedEpoch } = followed.position;
+    const slot = this.#nextSlot++;
+    const directory = dirname(log.directory);
+    if (!this.#disks.has(directory)) this.#disks.set(directory, { stuckSinceMs: undefined });
+    const received: ReceivedPartition = {
+      slot,
+      followed,
+      log,
+      endOffset: offset,
+      bytes: 0,
+      safeOffset: offset,
+      safeBytes: 0,
+      sentStartOffset: startOffset,
+      flushes: 0,
+      disk: this.#disks.get(directory)!,
+      isQueued: false,
+      hasLeft: false,
+    };
+    this.#slots.set(slot, received);
+    this.#partitions.set(followed, received);
+    const currentLeaderEpoch = followed.leaderEpoch;
+    this.#sendFrame(
+      addFrame(slot, { topicId, partition, currentLeaderEpoch, lastFetchedEpoch, offset, logStartOffset: startOffset }),
+    );
+  }
+
+  remove(followed: FollowedPartition): void {
+    const received = this.#partitions.get(followed);
+    if (received !== undefined) this.#remove(received);
+  }
+
+  close(): void {
+    this.#connection.close();
+  }
+
+  readInto(): Buffer | undefined {
+    return this.#parser.readInto();
+  }
+
+  onData(chunk: Buffer): void {
+    this.#silentChecks = 0;
+    this.#parser.push(chunk);
+    if (this.#parser.hasPartialFrame) this.#reportReceiving();
+    else this.#reportAtMs = undefined;
+  }
+
+  #reportReceiving(): void {
+    const nowMs = this.#wakeUp.monotonicMs();
+    if (this.#reportAtMs !== undefined) {
+      if (nowMs < this.#reportAtMs) return;
+      this.#sendFrame(busyFrame());
+    }
+    this.#reportAtMs = nowMs + RECEIVING_REPORT_MS;
+  }
+
+  onClose(failure?: Error): void {
+    this.#isClosed = true;
+    this.#timer.cancel();
+    this.#dependencies.onClose(failure);
+    for (const received of this.#slots.values()) this.#forget(received);
+  }
+
+  onPush(slot: Slot, offset: Offset, highWatermark: Offset, startOffset: Offset, records: Buffer | undefined): void {
+    this.#reportAtMs = undefined;
+    const received = this.#slots.get(slot);
+    if (received === undefined) return;
+    if (!isUsual(received) || (records !== undefined && !this.#append(received, offset, records))) {
+      this.#remove(received);
+      return;
+    }
+    received.followed.partition.followLeaderOffsets(highWatermark, startOffset);
+    if (received.log.startOffset !== received.sentStartOffset) this.#acknowledge(received);
+  }
+
+  /** If the append fails, the fetcher gets the same records and handles the failure. */
+  #append(received: ReceivedPartition, offset: Offset, records: Buffer): boolean {
+    const { followed, log } = received;
+    if (offset !== received.endOffset || offset !== log.nextOffset) return false;
+    const outcome = log.appendAsFollower(records, { leaderEpoch: followed.leaderEpoch }, 'soon');
+    followed.partition.throttle.follower?.record(records.length);
+    if (!outcome.ok || outcome.lastOffset < offset) return false;
+    received.endOffset = outcome.lastOffset + 1;
+    received.bytes += records.length;
+    if (outcome.durable !== undefined) this.#acknowledgeAfter(outcome.durable, received);
+    else if (received.flushes === 0) this.#markSafe(received, received.endOffset, received.bytes);
+    return true;
+  }
+
+  #acknowledgeAfter(durable: Promise<void>, received: ReceivedPartition): void {
+    const { endOffset, bytes } = received;
+    const settle = (isDurable: boolean): void => {
+      received.flushes--;
+      received.disk.stuckSinceMs = undefined;
+      if (received.hasLeft && isDurable) this.#busyToMs = this.#wakeUp.monotonicMs() + RETURN_TO_FETCH_MS;
+      if (received.hasLeft) this.#returnIfFlushed(received);
+      else if (!isDurable) this.#remove(received);
+      // Later appends that need no flush of their own have waited for this one.
+      else if (received.flushes === 0) this.#markSafe(received, received.endOffset, received.bytes);
+      else this.#markSafe(received, endOffset, bytes);
+    };
+    received.flushes++;
+    durable.then(
+      () => settle(true),
+      () => settle(false),
+    );
+  }
+
+  #markSafe(received: ReceivedPartition, offset: Offset, bytes: number): void {
+    if (offset <= received.safeOffset) return;
+    received.safeOffset = offset;
+    received.safeBytes = bytes;
+    this.#acknowledge(received);
+  }
+
+  onRemove(slot: Slot): void {
+    const received = this.#slots.get(slot);
+    if (received !== undefined) this.#forget(received);
+  }
+
+  /** Also finds the changes that have no event, such as a new start offset after retention. */
+  onHeartbeat(): void {
+    if (!this.#dependencies.isWanted()) {
+      this.close();
+      return;
+    }
+    for (const received of this.#slots.values()) {
+      if (!isUsual(received) || this.#isStuck(received)) this.#remove(received);
+      else if (received.log.startOffset !== received.sentStartOffset) this.#acknowledge(received);
+    }
+    if (this.#wakeUp.monotonicMs() < this.#busyToMs) this.#sendFrame(busyFrame());
+    this.#sendFrame(heartbeatFrame());
+  }
+
+  #isStuck({ flushes, disk, bytes, safeBytes }: ReceivedPartition): boolean {
+    if (flushes === 0 || this.#disks.size === 1) return false;
+    const nowMs = this.#wakeUp.monotonicMs();
+    disk.stuckSinceMs ??= nowMs;
+    const isQuiet = bytes - safeBytes <= MAX_QUIET_PARTITION_BYTES;
+    return nowMs - disk.stuckSinceMs >= (isQuiet ? MAX_QUIET_DISK_WAIT_MS : MAX_DISK_WAIT_MS);
+  }
+
+  get isFull(): boolean {
+    return this.#nextSlot > MAX_SLOT;
+  }
+
+  #acknowledge(received: ReceivedPartition): void {
+    if (received.isQueued) return;
+    received.isQueued = true;
+    this.#queue.push(received);
+    this.#scheduleSend();
+  }
+
+  #sendFrame(frame: Buffer): void {
+    this.#frames.push(frame);
+    this.#scheduleSend();
+  }
+
+  #scheduleSend(): void {
+    if (this.#isSendScheduled) return;
+    this.#isSendScheduled = true;
+    this.#wakeUp.send(this.#sendTask);
+  }
+
+  readonly #sendTask = (): void => {
+    const frames = this.#frames;
+    const queue = this.#queue;
+    this.#isSendScheduled = false;
+    this.#frames = [];
+    this.#queue = [];
+    if (this.#isClosed) return;
+    for (let index = 0; index < queue.length; index++) {
+      const received = queue[index]!;
+      received.isQueued = false;
+      // In a later leader epoch, this log may have been truncated since the append.
+      if (received.hasLeft || !received.followed.isCurrent) continue;
+      received.sentStartOffset = received.log.startOffset;
+      frames.push(
+        acknowledgementFrame(received.slot, received.safeOffset, received.sentStartOffset, received.safeBytes),
+      );
+    }
+    if (frames.length > 0) this.#connection.send(frames);
+    if (this.#connection.queuedBytes > MAX_QUEUED_BYTES) this.close();
+  };
+
+  #remove(received: ReceivedPartition): void {
+    this.#sendFrame(removeFrame(received.slot));
+    this.#forget(received);
+  }
+
+  #forget(received: ReceivedPartition): void {
+    received.hasLeft = true;
+    this.#slots.delete(received.slot);
+    this.#partitions.delete(received.followed);
+    this.#returnIfFlushed(received);
+  }
+
+  /** The next fetch acknowledges the whole log. */
+  #returnIfFlushed({ followed, flushes }: ReceivedPartition): void {
+    if (flushes === 0) this.#dependencies.onReturn(followed);
+  }
+}
+
+function isUsual({ followed, log }: ReceivedPartition): boolean {
+  return followed.isCurrent && followed.partition.log === log && log.failure === undefined;
+}

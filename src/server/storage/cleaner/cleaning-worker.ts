@@ -1,0 +1,38 @@
+/** Entry point of the compaction thread, which worker-engine.ts starts. */
+
+import { SluiceError } from '../../../common/base/errors.ts';
+import { serveJobs } from '../../system/workers/serve-jobs.ts';
+import { type Chunk, type CleaningEngine, InlineEngine } from './cleaning-engine.ts';
+
+export interface CleaningCall {
+  readonly step: keyof CleaningEngine;
+  readonly argument?: unknown;
+  /** Memory for the result of `filter`. */
+  readonly output?: ArrayBuffer;
+}
+
+/**
+ * On a busy processor the thread gets a third of the time of a normal thread. The lowest priority would give it a
+ * seventieth: compaction would stop, and a thread that waits for a lock of this one (allocator, V8) would wait as long.
+ * `Pacing` limits what compaction uses.
+ */
+const NICENESS = 5;
+
+/** Nothing else waits for this thread, so a turn never ends. */
+const engine = new InlineEngine({ clock: { monotonicMs: () => 0, afterTurn: queueMicrotask } });
+let hasBegun = false;
+
+serveJobs(
+  async ({ step, argument, output }: CleaningCall, { transfer }) => {
+    hasBegun ||= step === 'begin';
+    if (!hasBegun) throw new SluiceError('CLEANER_ENDED', 'the thread that began the compaction has ended');
+    if (step !== 'index' && step !== 'filter') return engine[step](argument as never);
+    const { bytes, length } = argument as Chunk;
+    if (output !== undefined) engine.output.bytes = Buffer.from(output);
+    const result = await engine[step]({ bytes: Buffer.from(bytes.buffer), length });
+    transfer.push(bytes.buffer as ArrayBuffer);
+    if ('kept' in result) transfer.push(result.kept.buffer as ArrayBuffer);
+    return result;
+  },
+  { niceness: NICENESS },
+);

@@ -1,0 +1,284 @@
+/**
+ * Compacts a broker's logs one at a time, the dirtiest first, until none is dirty enough. Then it waits for
+ * log.cleaner.backoff.ms. It reports a log that cannot be compacted once and skips it until the next start.
+ */
+import type { Clock, Timer } from '../../../common/base/clock.ts';
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Random } from '../../../common/base/random.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
+import { Log } from '../log/log.ts';
+import { ChunkBuffers } from './chunk-reader.ts';
+import type { CleaningEngine } from './cleaning-engine.ts';
+import { type Compaction, type CompactionTools, compact } from './compact-log.ts';
+import { type DirtyRange, findDirtyRange } from './dirty-range.ts';
+import { KEY_ENTRY_BYTES } from './key-map.ts';
+import { Pacing } from './pacing.ts';
+import { RemovalLimits, type ReplicaProgress } from './removal-limits.ts';
+import { Throttle } from './throttle.ts';
+import { ENGINE_ENDED } from './worker-engine.ts';
+
+/** Kafka's options log.cleaner.*, read before each compaction. */
+export interface CleanerSettings {
+  readonly enabled: boolean;
+  readonly dedupeBufferBytes: number;
+  readonly loadFactor: number;
+  readonly ioBufferBytes: number;
+  readonly maxBytesPerSecond: number;
+  readonly backoffMs: number;
+}
+
+export const defaultCleanerSettings: CleanerSettings = {
+  enabled: true,
+  dedupeBufferBytes: 128 * 2 ** 20,
+  loadFactor: 0.9,
+  ioBufferBytes: 512 * 1024,
+  maxBytesPerSecond: Number.MAX_VALUE,
+  backoffMs: 15_000,
+};
+
+export interface LogCleanerOptions {
+  readonly settings: () => CleanerSettings;
+  readonly logs: () => Iterable<Log>;
+  readonly engine: () => CleaningEngine;
+  /** Share of its time that the broker is busy, 0 to 1. If it is high, compaction slows down. Default 0. */
+  readonly busyShare?: () => number;
+  /** How far the other copies of a log are compacted. Never rejects. Default: there are none. */
+  readonly otherReplicas?: (log: Log) => Promise<readonly ReplicaProgress[]>;
+  /** The log was compacted, so its checkpoint must be written. */
+  readonly onCleaned: (log: Log) => Promise<void>;
+}
+
+interface Candidate {
+  readonly log: Log;
+  readonly range: DirtyRange;
+}
+
+/** log.cleaner.io.buffer.size is for two chunks: one is read while the other is worked on. */
+const BUFFERS = 2;
+const MIN_CHUNK_BYTES = 64 * 1024;
+/** Four words of hash per key must fit into one typed array. */
+const MAX_SLOTS = 2 ** 30;
+const MEBIBYTE = 2 ** 20;
+/** Replicas compact at different times, so a shorter delay is normal. */
+const MAX_QUIET_HOLD_MS = 3_600_000;
+
+export class LogCleaner {
+  /** Since the start. */
+  compactions = 0;
+  failures = 0;
+  readonly #options: LogCleanerOptions;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #random: Random;
+  readonly #throttle: Throttle;
+  readonly #pacing: Pacing;
+  readonly #uncleanable = new WeakSet<Log>();
+  readonly #removalLimits = new WeakMap<Log, RemovalLimits>();
+  readonly #heldMs = new WeakMap<Log, number>();
+  #engine: CleaningEngine | undefined;
+  #timer: Timer | undefined;
+  #running: Promise<void> | undefined;
+  #stopped = false;
+  #lastRunMs: number;
+  /** Ends a compaction's wait for the throttle or for other replicas. */
+  #wake: () => void = () => undefined;
+
+  constructor(
+    options: LogCleanerOptions,
+    dependencies: { readonly clock: Clock; readonly logger: Logger; readonly random: Random },
+  ) {
+    this.#options = options;
+    this.#clock = dependencies.clock;
+    this.#lastRunMs = dependencies.clock.monotonicMs();
+    this.#logger = dependencies.logger;
+    this.#random = dependencies.random;
+    this.#throttle = new Throttle(dependencies);
+    this.#pacing = new Pacing({ busyShare: options.busyShare ?? (() => 0) }, dependencies);
+  }
+
+  /** The time since the cleaner last looked for a dirty log. */
+  get msSinceLastRun(): number {
+    return Math.round(this.#clock.monotonicMs() - this.#lastRunMs);
+  }
+
+  hasGivenUp(log: Log): boolean {
+    return this.#uncleanable.has(log);
+  }
+
+  /** How long after their expiry the last compaction has kept tombstones or markers for other replicas. */
+  heldMs(log: Log): number {
+    return log.config.compactPolicy ? (this.#heldMs.get(log) ?? 0) : 0;
+  }
+
+  /** Checks for dirty logs periodically. */
+  start(): void {
+    if (this.#stopped) return;
+    this.#timer = this.#clock.after(this.#options.settings().backoffMs, () => {
+      this.#running = this.cleanAll()
+        .catch((error: unknown) => this.#logger.error('Compaction failed', { error: messageOf(error) }))
+        .then(() => {
+          this.#running = undefined;
+          this.start();
+        });
+    });
+  }
+
+  /** Stops the running compaction. Never rejects. */
+  async close(): Promise<void> {
+    this.#stopped = true;
+    this.#timer?.cancel();
+    this.#wake();
+    const engine = this.#engine;
+    this.#engine = undefined;
+    await engine?.close();
+    await this.#running;
+  }
+
+  /** Compacts until no log is dirty enough. Returns the number of compactions. One call at a time. */
+  async cleanAll(): Promise<number> {
+    let compactions = 0;
+    for (;;) {
+      const settings = this.#options.settings();
+      const candidate = settings.enabled ? await this.#dirtiest() : undefined;
+      if (candidate === undefined || this.#stopped) break;
+      if (!(await this.#clean(candidate.log, settings))) break;
+      compactions++;
+    }
+    // The next compaction may be hours away, so release the thread and its memory.
+    await this.#engine?.close();
+    this.#engine = undefined;
+    return compactions;
+  }
+
+  async #dirtiest(): Promise<Candidate | undefined> {
+    const nowMs = this.#clock.wallMs();
+    this.#lastRunMs = this.#clock.monotonicMs();
+    let best: Candidate | undefined;
+    const budget = TurnBudget.of(this.#clock);
+    for (const log of [...this.#options.logs()]) {
+      if (budget.isSpent()) await budget.next('choosing a log to compact');
+      if (!log.config.compactPolicy || this.#uncleanable.has(log)) continue;
+      const range = await this.#rangeOf(log, nowMs);
+      if (range !== undefined && (best === undefined || range.ratio > best.range.ratio)) best = { log, range };
+    }
+    return best;
+  }
+
+  async #rangeOf(log: Log, nowMs: number): Promise<DirtyRange | undefined> {
+    try {
+      return await findDirtyRange(Log.partsOf(log), nowMs);
+    } catch (error) {
+      if (!isOutOfDescriptors(error)) this.#giveUpOn(log, error);
+      return undefined;
+    }
+  }
+
+  /** Returns false if the log is still dirty, so that the cleaner waits before it tries again. */
+  async #clean(log: Log, settings: CleanerSettings): Promise<boolean> {
+    const others = await this.#unlessClosed(this.#options.otherReplicas?.(log) ?? Promise.resolve([]));
+    // The log may have changed while the replicas were asked.
+    const range = await this.#rangeOf(log, this.#clock.wallMs());
+    if (others === undefined || range === undefined || this.#stopped) return false;
+    const limits = this.#removalLimits.get(log) ?? new RemovalLimits();
+    this.#removalLimits.set(log, limits);
+    const slowest = Math.min(...others.map(({ cleanedTo }) => cleanedTo));
+    const removal = limits.next({ own: range.from, slowest }, this.#clock.wallMs());
+    this.#engine ??= this.#options.engine();
+    const startedMs = this.#clock.monotonicMs();
+    try {
+      const tools = { ...this.#toolsFor(log, this.#engine, settings), removal };
+      const compaction = await compact(Log.partsOf(log), range, tools);
+      if (compaction === undefined) return false;
+      this.compactions++;
+      this.#report(log, range, compaction, this.#clock.monotonicMs() - startedMs);
+      const behind = others.filter(({ cleanedTo }) => cleanedTo < range.from);
+      this.#reportHeld(log, compaction, behind);
+      await this.#options.onCleaned(log);
+      return true;
+    } catch (error) {
+      if (this.#stopped) return false;
+      if (!(error instanceof SluiceError) || error.code !== ENGINE_ENDED) {
+        this.#giveUpOn(log, error);
+        return true;
+      }
+      this.failures++;
+      this.#logger.error('Compaction failed and will be retried', { error: error.message });
+      return false;
+    }
+  }
+
+  #toolsFor(log: Log, engine: CleaningEngine, settings: CleanerSettings): CompactionTools {
+    const { dedupeBufferBytes, loadFactor, ioBufferBytes } = settings;
+    return {
+      engine,
+      buffers: new ChunkBuffers(Math.max(MIN_CHUNK_BYTES, Math.floor(ioBufferBytes / BUFFERS))),
+      random: this.#random,
+      slots: Math.min(MAX_SLOTS, Math.floor(dedupeBufferBytes / KEY_ENTRY_BYTES)),
+      loadFactor: Math.min(1, loadFactor),
+      throttle: (bytes) => this.#wait(bytes),
+      isStopped: () => this.#stopped || !log.config.compactPolicy,
+    };
+  }
+
+  #wait(bytes: number): Promise<void> | undefined {
+    const rate = this.#throttle.spend(bytes, this.#options.settings().maxBytesPerSecond);
+    const pause = this.#pacing.pause();
+    if (rate === undefined && pause === undefined) return undefined;
+    return this.#unlessClosed(Promise.all([rate, pause]).then(() => undefined));
+  }
+
+  #unlessClosed<Result>(wait: Promise<Result>): Promise<Result | undefined> {
+    const woken = new Promise<undefined>((resolve) => {
+      this.#wake = () => resolve(undefined);
+    });
+    return Promise.race([wait, woken]);
+  }
+
+  #giveUpOn(log: Log, error: unknown): void {
+    this.failures++;
+    this.#uncleanable.add(log);
+    const { topic, partition } = log;
+    this.#logger.error('Cannot compact a log; skipping it until the next start', {
+      topic,
+      partition,
+      error: messageOf(error),
+    });
+  }
+
+  #reportHeld(log: Log, { heldBatches, heldMs }: Compaction, behind: readonly ReplicaProgress[]): void {
+    this.#heldMs.set(log, behind.length === 0 ? 0 : heldMs);
+    if (heldBatches === 0 || behind.length === 0) return;
+    const message = 'Keeping expired tombstones and transaction markers for other replicas';
+    const { topic, partition } = log;
+    const fields = { topic, partition, heldBatches, heldMs, reason: behind.map(({ reason }) => reason).join('; ') };
+    const remedy = 'Let that replica catch up and compact, or reassign it to another broker.';
+    if (heldMs <= MAX_QUIET_HOLD_MS) this.#logger.info(message, fields);
+    else this.#logger.warn(message, { ...fields, remedy });
+  }
+
+  #report(log: Log, range: DirtyRange, compaction: Compaction, tookMs: number): void {
+    const { topic, partition } = log;
+    const { bytesRead, bytesWritten, recordsWithoutKey, segmentsBefore, segmentsAfter, keys } = compaction;
+    this.#logger.info('Compacted a log', {
+      topic,
+      partition,
+      from: range.from,
+      upTo: compaction.upTo,
+      keys,
+      segmentsBefore,
+      segmentsAfter,
+      mebibytesRead: toMebibytes(bytesRead),
+      mebibytesWritten: toMebibytes(bytesWritten),
+      recordsRead: compaction.recordsRead,
+      recordsKept: compaction.recordsKept,
+      seconds: Math.round(tookMs / 100) / 10,
+    });
+    if (recordsWithoutKey > 0) this.#logger.warn('Records without a key were dropped', { topic, recordsWithoutKey });
+  }
+}
+
+function toMebibytes(bytes: number): number {
+  return Math.round((bytes / MEBIBYTE) * 10) / 10;
+}

@@ -1,0 +1,45 @@
+import type { Clock } from '../../../common/base/clock.ts';
+
+/** If the event loop is busy for a smaller share of its time, background work does not slow it down. */
+const MIN_BUSY_SHARE = 0.5;
+/**
+ * Milliseconds of pause per millisecond of work if the event loop is always busy. Compaction then has 1/4 of its speed.
+ */
+const MAX_PAUSE_RATIO = 3;
+/**
+ * A step usually takes a few milliseconds. If it took longer, it waited for a processor or disk that others used. That
+ * time does not count as work, or a busy machine would slow compaction down twice.
+ */
+const MAX_WORK_MS = 25;
+
+/**
+ * Makes background work pause for longer if the broker is busier. A low thread priority is not enough, because compaction
+ * also uses the disk and the memory bandwidth.
+ */
+export class Pacing {
+  readonly #clock: Clock;
+  readonly #busyShare: () => number;
+  #workStartMs: number;
+
+  constructor(options: { readonly busyShare: () => number }, dependencies: { readonly clock: Clock }) {
+    this.#clock = dependencies.clock;
+    this.#busyShare = options.busyShare;
+    this.#workStartMs = this.#clock.monotonicMs();
+  }
+
+  /** Call after each step. Resolves when the next one may begin; undefined if it may begin now. */
+  pause(): Promise<void> | undefined {
+    const now = this.#clock.monotonicMs();
+    const workedMs = Math.min(MAX_WORK_MS, now - this.#workStartMs);
+    this.#workStartMs = now;
+    const pressure = Math.max(0, this.#busyShare() - MIN_BUSY_SHARE) / (1 - MIN_BUSY_SHARE);
+    const pauseMs = workedMs * pressure * MAX_PAUSE_RATIO;
+    if (pauseMs < 1) return undefined;
+    return new Promise((resolve) => {
+      this.#clock.after(pauseMs, () => {
+        this.#workStartMs = this.#clock.monotonicMs();
+        resolve();
+      });
+    });
+  }
+}

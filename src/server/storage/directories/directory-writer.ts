@@ -1,0 +1,360 @@
+/**
+ * Keeps the event loop from waiting for the disk of one log directory. It decides whether the logs write in a thread, queues
+ * their jobs, and notices if the disk hangs. A write on the event loop costs less, but nothing can interrupt it.
+ */
+import type { Clock, Timer } from '../../../common/base/clock.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
+import {
+  type FileJob,
+  type JobResult,
+  MAX_ROUND_JOBS,
+  type StartWriteThread,
+  type WriteThread,
+} from '../../system/file-threads/write-thread.ts';
+import { DirectoryFile } from '../files/directory-file.ts';
+import type { DirectoryFiles } from '../files/directory-files.ts';
+import { MAX_QUEUED_BYTES, WriteBacklog } from './write-backlog.ts';
+
+/** sluice.log.writer.thread. With `auto`, one of several directories always has a thread, and a single one while it is slow. */
+export type WriterThreadMode = 'auto' | 'always' | 'never';
+
+export interface QueuedJob {
+  /** In bytes. A job overtakes those that cost more, but not for ever. Default: 0. */
+  readonly cost?: number | undefined;
+  /** Called when a round may take the job. Undefined if it is no longer needed. It must not change any log. */
+  begin(): FileJob | undefined;
+  /** Called once, with undefined if the job did not run. If the disk hangs, that may be after the directory has failed. */
+  finish(result: JobResult | undefined): void;
+}
+
+export interface DirectoryWriterOptions {
+  readonly path: string;
+  readonly mode: WriterThreadMode;
+  /** The broker has no other log directory. */
+  readonly isAlone: boolean;
+  /** A job waits for the pending changes to its file. */
+  readonly files?: DirectoryFiles | undefined;
+  readonly onHang: (error: Error) => void;
+}
+
+export interface DirectoryWriterDependencies {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Without it, logs write on the event loop. */
+  readonly startWriteThread?: StartWriteThread | undefined;
+}
+
+/** A write to the page cache takes microseconds. */
+const SLOW_WRITE_MS = 10;
+/** One slow write may only have lost the processor. */
+const SLOW_WRITES_IN_A_ROW = 3;
+/** The kernel slows a writer down by pausing some of its writes. So slow writes also count if they take this much of a window. */
+const MAX_BLOCKED_MS = 250;
+const WINDOW_MS = 1000;
+/** A prime, so that the samples do not keep missing a pause that comes after a fixed number of pages. */
+const WRITES_PER_SAMPLE = 7;
+/** A directory counts as slow for this time after its last slow write. */
+const SLOW_FOR_MS = 60_000;
+/** The time without progress is counted in checks, so that a pause of the whole process does not count. */
+const CHECK_MS = 1000;
+const STALLED_CHECKS = 3;
+export const HANG_MS = 30_000;
+const CLOSING_HANG_MS = 5000;
+
+const PROBE: QueuedJob = { begin: () => ({ kind: 'probe' }), finish: () => undefined };
+
+export class DirectoryWriter {
+  readonly backlog = new WriteBacklog();
+  readonly #options: DirectoryWriterOptions;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #start: StartWriteThread | undefined;
+  /** Whether the speed of the disk decides about the thread. */
+  readonly #isAdaptive: boolean;
+  #isActive: boolean;
+  #thread: WriteThread | undefined;
+  /** Weighted fair queueing: a job is due when it would finish if all waiting jobs shared the disk equally. */
+  #queue: { readonly queued: QueuedJob; readonly dueAt: number }[] = [];
+  /** The cost that has been served for each waiting job since the start. */
+  #servedCost = 0;
+  #round: { readonly queued: QueuedJob; readonly bytes: number }[] = [];
+  #finishedCount = 0;
+  #isTaskWaiting = false;
+  #timer: Timer | undefined;
+  #silentChecks = 0;
+  /** The count of ended changes at the last check, and for how many checks a change has been pending since. */
+  #endedChanges = 0;
+  #stuckChecks = 0;
+  #shortages = 0;
+  #hangMs = HANG_MS;
+  #slowUntilMs = Number.NEGATIVE_INFINITY;
+  #slowWrites = 0;
+  /** Begins with a slow write. */
+  #window = { endMs: Number.NEGATIVE_INFINITY, slowWrites: 0, blockedMs: 0 };
+  #writesUntilSample = 1;
+  #isStopped = false;
+  /** Ends the waits of `perform`. */
+  readonly #waits = new Set<() => void>();
+  readonly #afterRound: (() => void)[] = [];
+
+  constructor(options: DirectoryWriterOptions, { clock, logger, startWriteThread }: DirectoryWriterDependencies) {
+    this.#options = options;
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#start = options.mode === 'never' ? undefined : startWriteThread;
+    this.#isAdaptive = this.#start !== undefined && options.mode === 'auto' && options.isAlone;
+    this.#isActive = this.#start !== undefined && !this.#isAdaptive;
+  }
+
+  /** Whether the logs write in the thread. */
+  get isActive(): boolean {
+    return this.#isActive;
+  }
+
+  get isBusy(): boolean {
+    return this.#round.length > 0 || this.#queue.length > 0 || this.#options.files?.isBehind === true;
+  }
+
+  /** Whether other work on this disk should use the thread, or wait for it. */
+  get isUsed(): boolean {
+    return !this.#isStopped && (this.#isActive || this.isBusy);
+  }
+
+  /** Whether the thread has made no progress for some seconds. */
+  get isStalled(): boolean {
+    return this.#silentChecks >= STALLED_CHECKS;
+  }
+
+  /** Stalled, and not for lack of space, which retention could free. */
+  get isHanging(): boolean {
+    return this.isStalled && this.#options.files?.changes.lacksSpace !== true;
+  }
+
+  get isFull(): boolean {
+    return this.backlog.bytes >= MAX_QUEUED_BYTES && this.isBusy;
+  }
+
+  /** Whether producers wait for the backlog. If the disk is stalled, they need their connections for other disks and leaders. */
+  get slowsProducers(): boolean {
+    return this.#isActive && !this.#isStopped && !this.isStalled;
+  }
+
+  /** Call before a write on the event loop. If it returns true, measure the write for `noteSample`. */
+  wantsSample(): boolean {
+    return this.#isAdaptive && --this.#writesUntilSample <= 0;
+  }
+
+  noteSample(durationMs: number): void {
+    this.#slowWrites = durationMs < SLOW_WRITE_MS ? 0 : this.#slowWrites + 1;
+    const nowMs = this.#clock.monotonicMs();
+    const isInWindow = nowMs - durationMs < this.#window.endMs;
+    if (this.#slowWrites === 0) {
+      if (!isInWindow) this.#writesUntilSample = WRITES_PER_SAMPLE;
+      return;
+    }
+    if (!isInWindow) this.#window = { endMs: nowMs + WINDOW_MS, slowWrites: 0, blockedMs: 0 };
+    this.#window.slowWrites++;
+    this.#window.blockedMs += durationMs;
+    const isThrottled = this.#window.slowWrites > 1 && this.#window.blockedMs >= MAX_BLOCKED_MS;
+    if (this.#slowWrites < SLOW_WRITES_IN_A_ROW && !isThrottled) return;
+    this.#slowUntilMs = nowMs + SLOW_FOR_MS;
+    if (this.#isActive) return;
+    this.#isActive = true;
+    this.#logger.info('The disk is slow; a thread writes to it', { writeMs: Math.round(durationMs) });
+  }
+
+  submit(job: QueuedJob): void {
+    this.#queue.push({ queued: job, dueAt: this.#servedCost + (job.cost ?? 0) });
+    this.watch();
+  }
+
+  /** Begins the jobs that can run. Checks the disk and the backlog every second, until there is no work. */
+  watch(): void {
+    this.#schedule();
+    if (this.#isStopped) return;
+    this.#timer ??= this.#clock.every(CHECK_MS, () => this.#check(), { keepsProcessAlive: false });
+  }
+
+  #schedule(): void {
+    if (this.#isTaskWaiting || this.#round.length > 0 || this.#queue.length === 0) return;
+    this.#isTaskWaiting = true;
+    WakeUp.of(this.#clock).write(this.#task);
+  }
+
+  readonly #task = (): void => {
+    this.#isTaskWaiting = false;
+    this.#beginRound();
+  };
+
+  #beginRound(): void {
+    if (this.#round.length > 0) return;
+    const jobs: FileJob[] = [];
+    const skipped: QueuedJob[] = [];
+    let bytes = 0;
+    const { roundBytes } = this.backlog;
+    const { length } = this.#queue.sort((a, b) => a.dueAt - b.dueAt);
+    this.#queue = this.#queue.filter(({ queued }) => {
+      if (jobs.length === MAX_ROUND_JOBS || bytes >= roundBytes) return true;
+      const job = this.#isStopped ? undefined : this.#forThread(queued.begin());
+      if (job === 'held back') return true;
+      this.#servedCost += (queued.cost ?? 0) / length;
+      if (job === undefined) skipped.push(queued);
+      else {
+        const jobBytes = job.kind === 'write' ? job.bytes.length : 0;
+        this.#round.push({ queued, bytes: jobBytes });
+        jobs.push(job);
+        bytes += jobBytes;
+      }
+      return false;
+    });
+    if (jobs.length > 0) {
+      this.#thread ??= this.#start!(this.#options.path, () => this.#collect());
+      this.#thread.run(jobs);
+    }
+    for (const queued of skipped) queued.finish(undefined);
+  }
+
+  #forThread(job: FileJob | undefined): FileJob | 'held back' | undefined {
+    if (job?.kind !== 'write' || !(job.file instanceof DirectoryFile)) return job;
+    const { changes } = this.#options.files!;
+    if (changes.failureOf(job.file.known.path) !== undefined) return undefined;
+    return changes.holdsBack(job.file.known.path) ? 'held back' : { ...job, file: job.file.direct! };
+  }
+
+  /** Returns false if no job has finished. `finish` may call this again. */
+  #collect(): boolean {
+    let hasProgress = false;
+    while (this.#round.length > 0) {
+      const result = this.#thread!.resultOf(this.#finishedCount);
+      if (result === undefined) break;
+      const { queued, bytes } = this.#round[this.#finishedCount++]!;
+      if (this.#finishedCount === this.#round.length) {
+        this.#round = [];
+        this.#finishedCount = 0;
+      }
+      hasProgress = true;
+      this.#silentChecks = 0;
+      this.noteSample(result.durationMs);
+      if (bytes > 0) this.backlog.noteWrite(bytes, result.durationMs);
+      queued.finish(result);
+    }
+    this.backlog.wake({ all: !this.isBusy || this.isStalled });
+    this.#schedule();
+    if (this.#round.length === 0 && this.#afterRound.length > 0) for (const call of this.#afterRound.splice(0)) call();
+    return hasProgress;
+  }
+
+  /** Calls `call` when the thread has finished the jobs that it has begun, at once if there are none. */
+  afterRound(call: () => void): void {
+    if (this.#round.length === 0) call();
+    else this.#afterRound.push(call);
+  }
+
+  #check(): void {
+    const hasChanged = this.#checkChanges();
+    if (this.#collect() || this.#isStopped) return;
+    if (this.isBusy) {
+      if (hasChanged && this.#round.length === 0) this.#silentChecks = 0;
+      else this.#noteSilence();
+      return;
+    }
+    this.#silentChecks = 0;
+    if (this.#options.files?.background.isBusy === true) {
+      // A sync may take minutes on a disk that works. A probe shows whether it does.
+      this.submit(PROBE);
+      return;
+    }
+    if (this.#isAdaptive && this.#isActive && this.#clock.monotonicMs() >= this.#slowUntilMs) {
+      this.#isActive = false;
+      this.#slowWrites = 0;
+      this.#logger.info('The disk is fast again');
+    } else if (this.#isAdaptive && this.#isActive) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** Returns whether changes have ended. One that hangs fails the directory even while records of other logs are written. */
+  #checkChanges(): boolean {
+    const { files } = this.#options;
+    if (files === undefined) return false;
+    const hasChanged = files.changes.endedCount > this.#endedChanges;
+    this.#endedChanges = files.changes.endedCount;
+    this.#stuckChecks = files.isBehind && !hasChanged ? this.#stuckChecks + 1 : 0;
+    // A lack of descriptors or space stalls the directory, but its disk works. Only a shutdown cannot wait.
+    if (files.changes.shortageCount > this.#shortages && this.#hangMs === HANG_MS) {
+      this.#stuckChecks = 0;
+      if (this.#round.length === 0) this.#silentChecks = Math.min(this.#silentChecks, STALLED_CHECKS);
+    }
+    this.#shortages = files.changes.shortageCount;
+    this.#failAfter(this.#stuckChecks);
+    return hasChanged;
+  }
+
+  #noteSilence(): boolean {
+    return this.#failAfter(++this.#silentChecks);
+  }
+
+  /** Returns true if the directory has failed now. */
+  #failAfter(checks: number): boolean {
+    if (checks * CHECK_MS <= this.#hangMs) return false;
+    const message = `the disk has not finished a write within ${this.#hangMs / 1000} s`;
+    this.#options.onHang(Object.assign(new Error(`ETIMEDOUT: ${message}`), { code: 'ETIMEDOUT' }));
+    return true;
+  }
+
+  /** Blocks the event loop until a job has finished, or for `timeoutMs`. Returns false in the second case. */
+  #tryWaitForJob(timeoutMs: number): boolean {
+    const { length } = this.#queue;
+    this.#beginRound();
+    if (this.#round.length === 0) {
+      const changes = this.#options.files?.changes;
+      if (changes === undefined || length === 0 || this.#queue.length < length) return true;
+      const { endedCount } = changes;
+      changes.wait(timeoutMs, { isRepeated: true });
+      return changes.endedCount > endedCount;
+    }
+    this.#thread!.wait(this.#finishedCount, timeoutMs);
+    return this.#collect();
+  }
+
+  /** Blocks the event loop until a job has finished, or the directory has failed because it hangs. */
+  waitForJob(): void {
+    while (!this.#tryWaitForJob(CHECK_MS)) if (this.#noteSilence()) return;
+  }
+
+  /** Resolves when `job` has finished, or the directory has failed. In that case the job may still be running. */
+  perform(job: QueuedJob): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waits.add(resolve);
+      const finish = (result: JobResult | undefined): void => {
+        job.finish(result);
+        this.#waits.delete(resolve);
+        resolve();
+      };
+      this.submit({ ...job, finish });
+    });
+  }
+
+  /** From now on, a shorter hang is enough to fail the directory. */
+  beginClose(): void {
+    this.#hangMs = CLOSING_HANG_MS;
+  }
+
+  /** Resolves when all jobs are done or the directory has failed. */
+  async drain(): Promise<void> {
+    const { files } = this.#options;
+    while (this.isBusy && !this.#isStopped) await (files?.changes.after(files.path) ?? this.perform(PROBE));
+  }
+
+  /** Begins no more jobs. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    this.#thread?.close();
+    for (const resolve of this.#waits) resolve();
+    this.#waits.clear();
+    for (const { queued } of this.#queue.splice(0)) queued.finish(undefined);
+    this.backlog.wake({ all: true });
+  }
+}

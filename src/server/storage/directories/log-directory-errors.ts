@@ -1,0 +1,72 @@
+/** Errors of log directories, with their remedies. */
+
+import { SluiceError } from '../../../common/base/errors.ts';
+import { diskErrorText, diskRemedy } from '../../system/files/disk-remedy.ts';
+
+export function foreignDirectory(path: string, theirs: string, ours: string): SluiceError {
+  return new SluiceError('FOREIGN_LOG_DIRECTORY', `${path} belongs to ${theirs}, not to ${ours}`, {
+    remedy: 'Check log.dirs, node.id and which disk is mounted where.',
+  });
+}
+
+export function copiedDirectory(path: string, directoryId: string): SluiceError {
+  const message = `${path} has the directory id ${directoryId}, which another directory of log.dirs has too`;
+  return new SluiceError('FOREIGN_LOG_DIRECTORY', message, {
+    remedy: 'One of them is a copy of the other. Remove the copy from log.dirs.',
+  });
+}
+
+export function duplicatePartition(name: string, first: string, second: string): SluiceError {
+  return new SluiceError('DUPLICATE_PARTITION', `${name} has a log in both ${first} and ${second}`, {
+    remedy: 'Move the older one of the two out of its log directory.',
+  });
+}
+
+export function sameNameOnDisk(topic: string, other: string, path: string): SluiceError {
+  return new SluiceError(
+    'STORAGE_FAILED',
+    `the topics ${topic} and ${other} differ only in case, which the file system of ${path} ignores`,
+    {
+      remedy: 'Delete one of the topics, or move its replicas to another broker.',
+    },
+  );
+}
+
+export function noLogDirectory(
+  directories: readonly { readonly path: string; readonly failure: Error | undefined }[],
+): SluiceError {
+  const reasons = directories.map(({ path, failure }) => diskErrorText(failure, path));
+  const [first] = directories;
+  const remedy = first?.failure instanceof SluiceError ? first.failure.remedy : diskRemedy(first?.failure, first!.path);
+  return new SluiceError('NO_LOG_DIRECTORY', `no log directory can be used (${reasons.join('; ')})`, {
+    remedy: remedy ?? 'Repair the disk, or take its directory out of log.dirs.',
+    cause: first?.failure,
+  });
+}
+
+export function tooManyOpenFiles(doing: string, cause: unknown): SluiceError {
+  return new SluiceError('STORAGE_FAILED', `cannot ${doing}: too many open files`, {
+    remedy: diskRemedy(cause, ''),
+    cause,
+  });
+}
+
+const SEGMENT_MISSING = 'SEGMENT_MISSING';
+
+/**
+ * The file of a segment was removed while the broker runs. Its records are lost, but the rest of the log can be used.
+ */
+export function segmentMissing(path: string, cause: unknown): SluiceError {
+  return new SluiceError(SEGMENT_MISSING, `${path} no longer exists`, {
+    remedy: 'Restore the file, or restart the broker: consumers then continue after its records.',
+    cause,
+  });
+}
+
+export function isSegmentMissing(error: unknown): error is SluiceError {
+  return error instanceof SluiceError && error.code === SEGMENT_MISSING;
+}
+
+export function storageFailed(message: string, cause?: unknown): SluiceError {
+  return new SluiceError('STORAGE_FAILED', message, { cause });
+}

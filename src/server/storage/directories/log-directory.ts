@@ -1,0 +1,555 @@
+/**
+ * One directory of `log.dirs`: its lock, identity, checkpoints and logs. An error of the disk takes the directory and all its
+ * logs out of service, and no other directory. `LogManager` decides which directory a partition uses.
+ */
+import type { Clock } from '../../../common/base/clock.ts';
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import type { DirectoryLock, FileSystem, Volume } from '../../../common/base/files/file-system.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import type { FileThreads } from '../../system/file-threads/file-call.ts';
+import { makeDurableDirectory } from '../../system/files/durable-directory.ts';
+import { DirectoryFiles } from '../files/directory-files.ts';
+import { isFullDisk } from '../files/disk-space.ts';
+import { routeFiles } from '../files/route-files.ts';
+import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
+import { Log } from '../log/log.ts';
+import { parsePartitionDirectory } from '../log/log-files.ts';
+import { makeDurable } from '../log/open-log.ts';
+import { NO_BROKER_EPOCH, takeCleanShutdown, writeCleanShutdown } from '../recovery/clean-shutdown.ts';
+import { CACHE_DIRECTORY } from '../remote/range-cache.ts';
+import { encodeOffsets, type PartitionOffset, readOffsets } from './checkpoint-file.ts';
+import { DirectoryWriter, type DirectoryWriterDependencies, type WriterThreadMode } from './directory-writer.ts';
+import { DiskReserve } from './disk-reserve.ts';
+import {
+  type DirectoryIdentity,
+  META_PROPERTIES_FILE,
+  type MetaProperties,
+  readMetaProperties,
+  writeMetaProperties,
+} from './meta-properties.ts';
+import { concernsOnePartition } from './partition-errors.ts';
+import { isUnsynced, MIN_LOGS_IN_BULK, syncInBulk } from './sync-in-bulk.ts';
+
+export const RECOVERY_POINT_FILE = 'recovery-point-offset-checkpoint';
+export const START_OFFSET_FILE = 'log-start-offset-checkpoint';
+export const CLEANER_FILE = 'cleaner-offset-checkpoint';
+export const HIGH_WATERMARK_FILE = 'replication-offset-checkpoint';
+/** The segments that have a transaction index, so that a start notices when one is lost. */
+export const ABORTS_FILE = 'sluice-aborts-checkpoint';
+
+type OffsetsOf = (log: Log) => Offset | readonly Offset[] | undefined;
+
+/** What a directory contains at start. The maps are checkpoints, by partition name. */
+export interface DirectoryContent {
+  readonly recoveryPoints: ReadonlyMap<string, Offset>;
+  readonly startOffsets: ReadonlyMap<string, Offset>;
+  readonly highWatermarks: ReadonlyMap<string, Offset>;
+  readonly cleanedTo: ReadonlyMap<string, Offset>;
+  readonly segmentsWithAborts: ReadonlyMap<string, readonly Offset[]>;
+  /** Directories of partitions. */
+  readonly live: readonly { readonly name: string; readonly partition: TopicPartition }[];
+  /** Directories of deleted partitions that the last process had not removed yet. */
+  readonly deleted: readonly { readonly name: string; readonly id: string | undefined }[];
+  /** Copies of logs that were being moved here from another directory. */
+  readonly futures: readonly { readonly name: string; readonly id: string; readonly partition: TopicPartition }[];
+}
+
+const MAX_FORMER_IDS = 32;
+export const METADATA_LOG = '__cluster_metadata-0';
+
+export class LogDirectory {
+  readonly path: string;
+  /** By partition name. */
+  readonly logs = new Map<string, Log>();
+  /** Of moves that are about to end. The checkpoints have them too. */
+  readonly copies = new Set<Log>();
+  /** The logs that could not be loaded, by partition name. They keep their entries in the checkpoints. */
+  readonly unloaded = new Map<string, TopicPartition>();
+  /** The checkpoints at start, by file name. */
+  readonly #offsetsAtStart = new Map<string, ReadonlyMap<string, Offset>>();
+  /** Of the metadata log, if it is in this directory. */
+  metadataFiles: DirectoryFiles | undefined;
+  properties: MetaProperties | undefined;
+  /** Why the directory is offline. */
+  failure: Error | undefined;
+  /** It failed before its logs were listed, so any partition may have a log in it. */
+  contentUnknown = false;
+  /** It had no `meta.properties` at start, so nothing was ever stored in it. */
+  isNew = false;
+  wasCleanShutdown = false;
+  previousBrokerEpoch = NO_BROKER_EPOCH;
+  /** A write to its volume failed, perhaps one to a log, so the next start must check the logs. */
+  isSuspect = false;
+  /** All its logs were loaded. Only then a clean shutdown may be recorded. */
+  loaded = false;
+  readonly #fileSystem: FileSystem;
+  readonly #clock: Clock;
+  readonly #minLogsInBulk: number;
+  readonly #logger: Logger;
+  readonly #onFailure: (directory: LogDirectory, error: Error) => void;
+  /** The last write of each checkpoint file. It gets its content when that is durable, or a pending change. */
+  readonly #written = new Map<string, { content?: Buffer }>();
+  /** By file name: the write that has not begun yet, and the last one that was requested. */
+  readonly #waiting = new Map<string, Promise<boolean>>();
+  readonly #running = new Map<string, Promise<boolean>>();
+  readonly reserve: DiskReserve;
+  readonly writer: DirectoryWriter;
+  /** Undefined if there are no file threads. */
+  readonly files: DirectoryFiles | undefined;
+  #hasAborts = false;
+  #lock: DirectoryLock | undefined;
+  #volume: Volume | undefined;
+
+  constructor(
+    options: {
+      readonly path: string;
+      readonly minLogsInBulk?: number;
+      readonly writerThread: WriterThreadMode;
+      /** The broker has no other log directory. */
+      readonly isAlone: boolean;
+      readonly onFailure: (directory: LogDirectory, error: Error) => void;
+      /** The copy that a move is making of a partition in this directory. */
+      readonly copyOf: (directory: LogDirectory, name: string) => Log | undefined;
+    },
+    dependencies: DirectoryWriterDependencies & {
+      readonly fileSystem: FileSystem;
+      readonly fileThreads?: FileThreads | undefined;
+    },
+  ) {
+    this.path = options.path;
+    this.#minLogsInBulk = options.minLogsInBulk ?? MIN_LOGS_IN_BULK;
+    this.#onFailure = options.onFailure;
+    this.#clock = dependencies.clock;
+    this.#logger = dependencies.logger.with({ directory: options.path });
+    const { path, writerThread: mode, isAlone } = options;
+    const { fileThreads } = dependencies;
+    const files =
+      fileThreads &&
+      new DirectoryFiles(
+        {
+          path,
+          // A start serves nobody yet, and is faster without threads.
+          wantsThreads: () => this.loaded && this.writer.isActive,
+          isDiskFull: () => this.reserve.isFull,
+          onActivity: () => this.writer.watch(),
+          onTransientError: (error) => {
+            if (isFullDisk(error)) this.reserve.noteFull();
+          },
+          onFailure: (error) => this.#giveUp(error),
+          partitions: {
+            survives: (error, name) => name !== METADATA_LOG && this.survives(error),
+            onFailure: (error, name) => this.#giveUpPartition(error, name, options.copyOf(this, name)),
+          },
+        },
+        { ...dependencies, fileThreads },
+      );
+    this.files = files;
+    this.#fileSystem = routeFiles(files === undefined ? [] : [files], dependencies.fileSystem);
+    this.writer = new DirectoryWriter(
+      { path, mode, isAlone, files, onHang: (error) => this.#giveUp(error) },
+      { ...dependencies, logger: this.#logger },
+    );
+    this.reserve = new DiskReserve(path, { ...dependencies, logger: this.#logger, writer: this.writer, files });
+  }
+
+  get online(): boolean {
+    return this.failure === undefined;
+  }
+
+  /** The id with which the broker registers this directory. */
+  get id(): Uuid | undefined {
+    return this.properties?.replicaDirectoryId ?? this.properties?.directoryId;
+  }
+
+  /** Locks the directory and reads its identity. Throws SluiceError DIRECTORY_LOCKED, or the system's error. */
+  claim(): void {
+    makeDurableDirectory(this.path, this.#fileSystem);
+    this.#lock = this.#fileSystem.lock(this.path);
+    this.reserve.begin();
+    this.#volume = this.#fileSystem.openVolume(this.path);
+    this.properties = readMetaProperties(this.path, this.#fileSystem);
+    this.isNew = this.properties === undefined;
+  }
+
+  /** That depends on the volume and not on the system: a container may have a folder of macOS. Known once it has its identity. */
+  get ignoresCase(): boolean {
+    return this.online && this.#fileSystem.exists(`${this.path}/${META_PROPERTIES_FILE.toUpperCase()}`);
+  }
+
+  /** The log of another topic that has the directory which this partition would need. */
+  logInPlaceOf({ topic, partition }: TopicPartition): Log | undefined {
+    if (!this.ignoresCase) return undefined;
+    const folded = topic.toLowerCase();
+    return [...this.logs.values()].find(
+      (log) => log.partition === partition && log.topic !== topic && log.topic.toLowerCase() === folded,
+    );
+  }
+
+  /** Writes the identity if a part of it is missing. */
+  completeIdentity(identity: DirectoryIdentity): void {
+    const known = this.properties;
+    if (known?.directoryId !== undefined && known.clusterId !== undefined && known.nodeId !== undefined) return;
+    writeMetaProperties(this.path, identity, this.#fileSystem);
+    this.properties = identity;
+  }
+
+  /**
+   * Gives an outdated copy, such as a restored backup, a new id, so that its replicas do not count as complete. Beside a
+   * metadata log, `directory.id` stays, because it also identifies a voter.
+   */
+  replaceId(id: Uuid): void {
+    const { clusterId, nodeId, directoryId } = this.properties ?? {};
+    if (clusterId === undefined || nodeId === undefined || directoryId === undefined) return;
+    const formerIds = [this.id!, ...(this.properties?.formerIds ?? [])].slice(0, MAX_FORMER_IDS);
+    const identity = this.#fileSystem.exists(`${this.path}/${METADATA_LOG}`)
+      ? { clusterId, nodeId, directoryId, replicaDirectoryId: id, formerIds }
+      : { clusterId, nodeId, directoryId: id, formerIds };
+    writeMetaProperties(this.path, identity, this.#fileSystem);
+    this.properties = identity;
+  }
+
+  /** Removes the clean-shutdown marker and lists the directory. Throws the system's error. */
+  readContent(): DirectoryContent {
+    const brokerEpoch = takeCleanShutdown(this.path, this.#fileSystem);
+    this.wasCleanShutdown = brokerEpoch !== undefined;
+    this.previousBrokerEpoch = brokerEpoch ?? NO_BROKER_EPOCH;
+    const live: { name: string; partition: TopicPartition }[] = [];
+    const deleted: { name: string; id: string | undefined }[] = [];
+    const futures: { name: string; id: string; partition: TopicPartition }[] = [];
+    for (const entry of this.#fileSystem.list(this.path)) {
+      if (!entry.directory) continue;
+      if (entry.name === CACHE_DIRECTORY) continue;
+      const parsed = parsePartitionDirectory(entry.name);
+      if (parsed?.kind === 'live') live.push({ name: entry.name, partition: parsed.partition });
+      else if (parsed?.kind === 'deleted') deleted.push({ name: entry.name, id: parsed.id });
+      else if (parsed?.kind === 'future') futures.push({ ...parsed, name: entry.name, id: parsed.id ?? '' });
+      else if (parsed === undefined) this.#logger.warn('Ignoring a directory that is not a log', { name: entry.name });
+      else if (!entry.name.startsWith(METADATA_LOG)) {
+        this.#logger.warn('Ignoring a log that was set aside', {
+          name: entry.name,
+          remedy: 'See sluice log restore-strays.',
+        });
+      }
+    }
+    return {
+      recoveryPoints: this.#readOffsets(RECOVERY_POINT_FILE),
+      startOffsets: this.#readOffsets(START_OFFSET_FILE),
+      highWatermarks: this.#readOffsets(HIGH_WATERMARK_FILE),
+      cleanedTo: this.#readOffsets(CLEANER_FILE),
+      segmentsWithAborts: this.#readAborts(),
+      live,
+      deleted,
+      futures,
+    };
+  }
+
+  /**
+   * Treats a corrupt checkpoint as empty. Without recovery points, startup only takes longer, because recovery reads
+   * the logs from their start.
+   */
+  #readEntries(file: string): [string, Offset][] {
+    try {
+      const entries = readOffsets(`${this.path}/${file}`, this.#fileSystem);
+      return entries.map(({ topic, partition, offset }) => [partitionName(topic, partition), offset]);
+    } catch (error) {
+      if (!(error instanceof SluiceError)) throw error;
+      this.#logger.warn('Ignoring a corrupt checkpoint', { error: error.message });
+      return [];
+    }
+  }
+
+  #readOffsets(file: string): ReadonlyMap<string, Offset> {
+    const offsets = new Map(this.#readEntries(file));
+    this.#offsetsAtStart.set(file, offsets);
+    return offsets;
+  }
+
+  #readAborts(): ReadonlyMap<string, readonly Offset[]> {
+    const segments = new Map<string, Offset[]>();
+    for (const [name, offset] of this.#readEntries(ABORTS_FILE)) getOrCreate(segments, name, () => []).push(offset);
+    this.#hasAborts = segments.size > 0;
+    return segments;
+  }
+
+  /** Writes nothing in a directory that has never had an aborted transaction. */
+  async checkpointAborts(): Promise<void> {
+    this.#hasAborts ||= [...this.logs.values()].some((log) => segmentsWithAborts(log).length > 0);
+    if (this.#hasAborts) await this.#checkpoint(ABORTS_FILE, segmentsWithAborts);
+  }
+
+  checkpointRecoveryPoints(): Promise<boolean> {
+    return this.#checkpoint(RECOVERY_POINT_FILE, (log) => log.recoveryPoint);
+  }
+
+  /** Writes the checkpoint synchronously. Throws the system's error. */
+  checkpointRecoveryPointsNow(): void {
+    this.#writeNow(RECOVERY_POINT_FILE, (log) => log.recoveryPoint);
+  }
+
+  checkpointStartOffsets(): Promise<boolean> {
+    return this.#checkpoint(START_OFFSET_FILE, startOffsetToWrite);
+  }
+
+  /**
+   * Writes the start offset into the folder of a stray log, because the checkpoints of the directory drop its entry.
+   * `restore-strays` needs that offset to keep deleted records deleted. Throws the system's error.
+   */
+  storeStartOffsetIn(log: Log): void {
+    const { topic, partition, startOffset: offset } = log;
+    if (log.endOffset === 0) return;
+    this.#fileSystem.replaceFile(
+      `${log.directory}/${START_OFFSET_FILE}`,
+      encodeOffsets([{ topic, partition, offset }]),
+    );
+  }
+
+  /** Call after an entry of `unloaded` was removed. */
+  updateCheckpoints(): void {
+    void this.checkpointRecoveryPoints();
+    void this.checkpointStartOffsets();
+    void this.checkpointCleaned();
+  }
+
+  /** Call after `log` was added or removed. */
+  updateCheckpointsOf(log: Log): void {
+    void this.checkpointRecoveryPoints();
+    // Few logs are in this file, and encoding it visits all. That would be most of the work of deleting thousands.
+    if (this.#isListed(START_OFFSET_FILE, log) !== false || startOffsetToWrite(log) !== undefined)
+      void this.checkpointStartOffsets();
+    if (Log.partsOf(log).compaction.cleanedTo !== undefined) void this.checkpointCleaned();
+  }
+
+  /** Undefined before the first write, and during a write. */
+  #isListed(file: string, { topic, partition }: Log): boolean | undefined {
+    return this.#written.get(file)?.content?.includes(`\n${topic} ${partition} `);
+  }
+
+  /** Whether the checkpoint on disk may have a high watermark for the name of `log`. */
+  mayHaveHighWatermarkOf(log: Log): boolean {
+    if (this.#written.has(HIGH_WATERMARK_FILE)) return this.#isListed(HIGH_WATERMARK_FILE, log) !== false;
+    return this.#offsetsAtStart.get(HIGH_WATERMARK_FILE)?.has(partitionName(log.topic, log.partition)) === true;
+  }
+
+  /** Writes the checkpoint synchronously. Throws the system's error. */
+  checkpointStartOffsetsNow(): void {
+    this.#writeNow(START_OFFSET_FILE, startOffsetToWrite);
+  }
+
+  #writeNow(file: string, offsetOf: (log: Log) => Offset | undefined): void {
+    const content = this.#encode(file, offsetOf);
+    if (this.#written.get(file)?.content?.equals(content)) return;
+    this.#written.delete(file);
+    this.#fileSystem.replaceFile(`${this.path}/${file}`, content);
+    this.#written.set(file, { content });
+  }
+
+  checkpointCleaned(): Promise<boolean> {
+    return this.#checkpoint(CLEANER_FILE, (log) => Log.partsOf(log).compaction.cleanedTo);
+  }
+
+  /** Also overwrites the entries that an earlier log of the same partition may have left. */
+  async checkpointCopy(future: Log): Promise<boolean> {
+    this.copies.add(future);
+    const writes = [this.checkpointRecoveryPoints(), this.checkpointStartOffsets(), this.checkpointCleaned()];
+    return !(await Promise.all(writes)).includes(false);
+  }
+
+  checkpointHighWatermarks(offsetOf: (log: Log) => Offset | undefined): Promise<boolean> {
+    return this.#checkpoint(HIGH_WATERMARK_FILE, (log) => (this.copies.has(log) ? undefined : offsetOf(log)));
+  }
+
+  /**
+   * Writes a checkpoint file with the offsets that the logs have when the write begins. Resolves with whether it is
+   * durable. All requests during one write share the next one.
+   */
+  #checkpoint(file: string, offsetOf: OffsetsOf): Promise<boolean> {
+    const known = this.#waiting.get(file);
+    if (known !== undefined) return known;
+    const begin = (): Promise<boolean> => {
+      this.#waiting.delete(file);
+      return this.#write(file, offsetOf);
+    };
+    const waiting = (this.#running.get(file) ?? Promise.resolve(true)).then(begin);
+    this.#waiting.set(file, waiting);
+    this.#running.set(file, waiting);
+    return waiting;
+  }
+
+  async #write(file: string, offsetOf: OffsetsOf): Promise<boolean> {
+    if (!this.online) return false;
+    const content = this.#encode(file, offsetOf);
+    if (this.#written.get(file)?.content?.equals(content)) {
+      if (this.files?.isBehind === true) await this.files.changes.after(this.files.path);
+      return this.files?.changes.failure === undefined;
+    }
+    const write: { content?: Buffer } = {};
+    this.#written.set(file, write);
+    try {
+      await this.#fileSystem.replaceFileAsync(`${this.path}/${file}`, content);
+      write.content = content;
+      return true;
+    } catch (error) {
+      this.noteError(error, `write ${file}`);
+      return false;
+    }
+  }
+
+  #encode(file: string, offsetOf: OffsetsOf): Buffer {
+    const entries: PartitionOffset[] = [];
+    for (const log of [...this.logs.values(), ...this.copies]) {
+      const found = offsetOf(log) ?? [];
+      for (const offset of typeof found === 'number' ? [found] : found)
+        entries.push({ topic: log.topic, partition: log.partition, offset });
+    }
+    for (const [name, partition] of this.unloaded) {
+      const offset = this.#offsetsAtStart.get(file)?.get(name);
+      if (offset !== undefined) entries.push({ ...partition, offset });
+    }
+    return encodeOffsets(entries);
+  }
+
+  /** Call after an unclean shutdown before the logs are used, because their files may be in the page cache only. */
+  async makeDurable(logsAtOnce: number): Promise<void> {
+    await this.syncInBulk({ closing: false });
+    if (!this.online) return;
+    await inParallel([...this.logs.values()], { limit: logsAtOnce }, (log) =>
+      makeDurable(log).catch((error: unknown) => {
+        if (!this.survives(error)) this.fail(error, 'make the logs durable');
+      }),
+    );
+  }
+
+  /** Makes the logs durable together, so that their own flushes have little to do. There must be no appends meanwhile. */
+  async syncInBulk({ closing }: { readonly closing: boolean }): Promise<void> {
+    const volume = this.#volume;
+    if (!this.online || volume === undefined) return;
+    try {
+      const logs = Array.from(this.logs.values(), Log.partsOf).filter(({ health }) => health.failure === undefined);
+      await syncInBulk(logs, { closing, minLogs: this.#minLogsInBulk }, { volume, clock: this.#clock });
+    } catch (error) {
+      // The error may be about a file of another program. If it is about a log, the flush of that log reports it again,
+      // unless the system reports each error only once. So the next start must check the logs.
+      this.isSuspect = true;
+      this.#logger.warn('Syncing the volume failed; syncing each log instead', { error: messageOf(error) });
+    }
+  }
+
+  /** Whether the other logs can continue after this error of one. They cannot if the whole directory is gone or forbidden. */
+  survives(error: unknown): boolean {
+    return (
+      this.online && concernsOnePartition(error) && this.#fileSystem.exists(`${this.path}/${META_PROPERTIES_FILE}`)
+    );
+  }
+
+  /** Like `noteError`, for work on one partition. */
+  notePartitionError(error: unknown, doing: string): void {
+    if (this.survives(error)) this.#logger.warn(`Cannot ${doing}`, { error: messageOf(error) });
+    else this.noteError(error, doing);
+  }
+
+  /** Takes the directory out of service, unless the error is transient. Then the next checkpoint tries again. */
+  noteError(error: unknown, doing: string): void {
+    if (isFullDisk(error) || isOutOfDescriptors(error)) {
+      if (isFullDisk(error)) this.reserve.noteFull();
+      this.#logger.warn(`Cannot ${doing}`, { error: messageOf(error) });
+    } else {
+      this.fail(error, doing);
+    }
+  }
+
+  /** Takes the directory and its logs out of service. */
+  fail(cause: unknown, doing: string): void {
+    if (this.failure !== undefined) return;
+    const error = cause instanceof Error ? cause : new Error(messageOf(cause));
+    this.failure = error;
+    this.#logger.error(`Cannot ${doing}; the log directory is offline`, { error: error.message });
+    for (const log of this.logs.values()) Log.partsOf(log).health.fail(error, 'use the log directory');
+    this.writer.stop();
+    this.#onFailure(this, error);
+  }
+
+  #giveUp(error: Error): void {
+    this.files?.stop(error);
+    this.fail(error, 'write to the disk');
+  }
+
+  #giveUpPartition(error: Error, name: string, copy: Log | undefined): void {
+    this.isSuspect = true;
+    this.#logger.error('A change to the files of a partition has failed', {
+      name,
+      error: error.message,
+      remedy: 'Correct the cause and restart the broker. Until then, this directory cannot hold the partition.',
+    });
+    for (const log of [this.logs.get(name), copy]) if (log) Log.partsOf(log).health.fail(error, 'change its files');
+    void this.checkpointStartOffsets();
+  }
+
+  /** Records a clean shutdown for the next start. Call after all logs are closed and the checkpoints are written. */
+  markClean(brokerEpoch: number): void {
+    try {
+      writeCleanShutdown(this.path, brokerEpoch, this.#fileSystem);
+    } catch (error) {
+      this.#logger.warn('Cannot record the clean shutdown; the next start will check the logs', {
+        error: messageOf(error),
+      });
+    }
+  }
+
+  /** Call after a cancelled start. If it changed no log, the next start need not check them. */
+  keepCleanShutdown(): void {
+    if (!this.online || this.loaded || !this.wasCleanShutdown) return;
+    const isChanged = Array.from(this.logs.values(), Log.partsOf).some(isUnsynced);
+    if (!isChanged) this.markClean(this.previousBrokerEpoch);
+  }
+
+  /** Closes the directory and its logs without writing anything. */
+  abandon(): void {
+    for (const log of this.logs.values()) log.abandon();
+    this.release();
+  }
+
+  release(): void {
+    this.#volume?.close();
+    this.#volume = undefined;
+    this.writer.stop();
+    // A write that hangs can still arrive, so nobody else may use the directory until then.
+    const unlock = (): void => {
+      this.#lock?.release();
+      this.#lock = undefined;
+    };
+    const after = (files: DirectoryFiles | undefined, call: () => void): void =>
+      files === undefined ? call() : files.changes.afterLast(call);
+    this.writer.afterRound(() => after(this.files, () => after(this.metadataFiles, unlock)));
+  }
+}
+
+/**
+ * Like Kafka, writes only start offsets that the next start cannot find from the name of the first segment. The offset
+ * is also written while the removal of segments is not durable yet, because they may reappear after a crash.
+ */
+function startOffsetToWrite(log: Log): Offset | undefined {
+  const { startOffset } = log;
+  if (log.config.tier !== undefined) return startOffset;
+  const { segments, partitionDirectory } = Log.partsOf(log);
+  const areNamesDurable = log.failure === undefined && !partitionDirectory.hasUnsyncedNames;
+  const isKnownByName = startOffset === segments.firstOffset && areNamesDurable;
+  return startOffset === 0 || isKnownByName ? undefined : startOffset;
+}
+
+function segmentsWithAborts(log: Log): Offset[] {
+  const { all } = Log.partsOf(log).segments;
+  return all.filter(({ transactionIndex }) => transactionIndex.count > 0).map(({ baseOffset }) => baseOffset);
+}
+
+/** The usable directory with the fewest logs. */
+export function emptiest(directories: readonly LogDirectory[]): LogDirectory | undefined {
+  let best: LogDirectory | undefined;
+  for (const directory of directories) {
+    if (directory.online && (best === undefined || directory.logs.size < best.logs.size)) best = directory;
+  }
+  return best;
+}

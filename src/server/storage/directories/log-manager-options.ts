@@ -1,0 +1,104 @@
+/** Options and dependencies of `LogManager`. */
+import type { Clock } from '../../../common/base/clock.ts';
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Random } from '../../../common/base/random.ts';
+import type { BrokerId, Offset, TopicPartition } from '../../../common/base/units.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import type { FileThreads } from '../../system/file-threads/file-call.ts';
+import type { StartWriteThread } from '../../system/file-threads/write-thread.ts';
+import type { CleaningEngine } from '../cleaner/cleaning-engine.ts';
+import type { CleanerSettings } from '../cleaner/log-cleaner.ts';
+import type { Log } from '../log/log.ts';
+import type { LogConfig } from '../log/log-config.ts';
+import type { WriterThreadMode } from './directory-writer.ts';
+import type { MovingLog } from './log-moves.ts';
+import type { TaskTimes } from './log-tasks.ts';
+
+export interface LogManagerOptions extends TaskTimes {
+  /** Paths of the log directories (`log.dirs`). */
+  readonly directories: readonly string[];
+  /** It gets threads too if it is none of `directories`. */
+  readonly metadataDirectory?: string;
+  readonly nodeId: BrokerId;
+  /** Default: the id in the directories, or a new one. */
+  readonly clusterId?: string;
+  /** Topic configuration, for the logs that the start loads. `hasStoredStart`: the checkpoint has the log's start offset. */
+  readonly configOf: (topic: string, hasStoredStart: boolean) => LogConfig;
+  /**
+   * Whether a log belongs to no partition of this broker. See `setAsideStrays`.
+   */
+  readonly isStray?: (log: Log) => boolean;
+  /** The directory id in the partition's metadata. It decides which log to use if two directories have one. */
+  readonly assignedDirectory?: (partition: TopicPartition) => Uuid | undefined;
+  /** What to write to replication-offset-checkpoint; default the log's `highWatermark`. */
+  readonly highWatermarkOf?: (log: Log) => Offset | undefined;
+  /** One log is offline, and its directory works. */
+  readonly onLogFailure?: () => void;
+  /** False if the controller cannot be told of one failed log. Its directory then fails too, so that another replica leads. */
+  readonly canFailAlone?: () => boolean;
+  /** A directory failed. Its logs return KAFKA_STORAGE_ERROR from now on. */
+  readonly onDirectoryFailure?: (path: string, error: Error) => void;
+  readonly onProgress?: (progress: OpenProgress) => void;
+  /** Directories that get no new logs if there are others (`cordoned.log.dirs`). Called for each new log. */
+  readonly cordonedDirectories?: () => readonly string[];
+  /** Whether a partition has no leader because a directory of this broker is missing. */
+  readonly awaitsDirectory?: () => boolean;
+  /** `producer.id.expiration.ms`. Read at each use, so it may be a getter. */
+  readonly producerIdExpirationMs?: number;
+  /** How many logs of one directory are loaded in parallel. */
+  readonly loadsPerDirectory?: number;
+  /** Settings of compaction. Called before each compaction. */
+  readonly cleaner?: () => CleanerSettings;
+  /** Runs the CPU work of compaction; default in this thread. */
+  readonly cleaningEngine?: () => CleaningEngine;
+  /** Share of its time that this process is busy, 0 to 1. If it is high, compaction slows down. */
+  readonly busyShare?: () => number;
+  /** A partition was moved to another directory. `log` is its log from now on. */
+  readonly onMoved?: (log: Log) => void;
+  /** Limit for moves between directories. Called often, so that a change applies soon. */
+  readonly moveBytesPerSecond?: () => number | undefined;
+  /** With at least this many logs, a directory syncs its volume instead of each log, at start and shutdown. */
+  readonly minLogsInBulk?: number;
+  /** See `RecoveryOptions`; default 64 KiB. */
+  readonly minSnapshotBytes?: number;
+  /** Default `auto`. */
+  readonly writerThread?: WriterThreadMode;
+  readonly maxOpenFiles?: number;
+  readonly maxIndexBytes?: number;
+}
+
+export interface OpenProgress {
+  readonly directory: string;
+  readonly loaded: number;
+  readonly total: number;
+}
+
+export interface LogManagerDependencies {
+  readonly fileSystem: FileSystem;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly random: Random;
+  /** Without it, all logs write on the event loop. */
+  readonly startWriteThread?: StartWriteThread | undefined;
+  /** For all other calls to a directory that has a writer thread. Without them, the event loop and Node's pool make those. */
+  readonly fileThreads?: FileThreads | undefined;
+}
+
+/** One log directory, for DescribeLogDirs and metrics. */
+export interface LogDirectoryState {
+  readonly path: string;
+  /** Undefined if the directory failed before its id was read. */
+  readonly id: Uuid | undefined;
+  /** The ids of the directories of which this one is an older copy. */
+  readonly formerIds?: readonly Uuid[] | undefined;
+  readonly online: boolean;
+  readonly failure: Error | undefined;
+  /** It refuses records until the disk has space. */
+  readonly isFull?: boolean;
+  /** A write has made no progress for some seconds. */
+  readonly isStalled?: boolean;
+  readonly logs: readonly Log[];
+  /** Copies of logs that are being moved to this directory. */
+  readonly futures: readonly MovingLog[];
+}

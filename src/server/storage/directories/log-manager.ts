@@ -1,0 +1,823 @@
+/**
+ * All logs of a broker, in one or more log directories: start and shutdown, creation, deletion and moves of logs, and
+ * their periodic tasks. `replication/` decides which partitions this broker hosts.
+ */
+import { assert } from '../../../common/base/assert.ts';
+import type { Clock } from '../../../common/base/clock.ts';
+import { messageOf, SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Random } from '../../../common/base/random.ts';
+import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { newUuid, type Uuid } from '../../../common/base/uuid.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { failureOf } from '../../system/problem.ts';
+import { InlineEngine } from '../cleaner/cleaning-engine.ts';
+import { firstDirtyOffset } from '../cleaner/dirty-range.ts';
+import { defaultCleanerSettings, LogCleaner } from '../cleaner/log-cleaner.ts';
+import type { ReplicaProgress } from '../cleaner/removal-limits.ts';
+import { DirectoryFiles } from '../files/directory-files.ts';
+import { isFullDisk } from '../files/disk-space.ts';
+import { routeFiles } from '../files/route-files.ts';
+import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
+import { Log } from '../log/log.ts';
+import type { LogConfig } from '../log/log-config.ts';
+import { renamedDirectoryName } from '../log/log-files.ts';
+import { createLog, type OpenLogOptions, openLog } from '../log/open-log.ts';
+import { type LastRegistration, NO_BROKER_EPOCH } from '../recovery/clean-shutdown.ts';
+import { renameDuplicates } from '../recovery/duplicate-logs.ts';
+import { beginIncarnation, newestBrokerEpoch, storedIncarnationIds } from '../recovery/incarnations.ts';
+import { type InterruptedMove, settleInterruptedMoves } from '../recovery/interrupted-moves.ts';
+import { IndexMemory } from '../segment/index-memory.ts';
+import { OpenFiles } from '../segment/open-files.ts';
+import { TailMemory } from '../segment/tail-memory.ts';
+import { DelayedRemovals } from './delayed-removals.ts';
+import { DirectoryWriter, HANG_MS } from './directory-writer.ts';
+import { type DirectoryContent, emptiest, LogDirectory, METADATA_LOG } from './log-directory.ts';
+import {
+  duplicatePartition,
+  noLogDirectory,
+  sameNameOnDisk,
+  storageFailed,
+  tooManyOpenFiles,
+} from './log-directory-errors.ts';
+import type { LogDirectoryState, LogManagerDependencies, LogManagerOptions } from './log-manager-options.ts';
+import { isMovable, LogMoves } from './log-moves.ts';
+import { startLogTasks } from './log-tasks.ts';
+import { directoryConflict, setTierMark } from './meta-properties.ts';
+import { openFileLimit } from './process-limits.ts';
+
+export type {
+  LogDirectoryState,
+  LogManagerDependencies,
+  LogManagerOptions,
+  OpenProgress,
+} from './log-manager-options.ts';
+
+const LOADS_PER_DIRECTORY = 4;
+const CLOSES_PER_DIRECTORY = 16;
+const MAX_INDEX_BYTES = 64 * 2 ** 20;
+/** The metadata log is in the same directory, but another module owns it. */
+const METADATA_TOPIC = '__cluster_metadata';
+const ID_BYTES = 16;
+
+export class LogManager {
+  /** This start of the broker, then the earlier ones that it knows of. Empty before `beginIncarnation`. */
+  incarnationIds: readonly string[] = [];
+  /** How far a partition is compacted on other brokers. Replication sets it. Never rejects. */
+  askOtherReplicas: (partition: TopicPartition) => Promise<readonly ReplicaProgress[]> = async () => [];
+  readonly #options: LogManagerOptions;
+  readonly #fileSystem: FileSystem;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #random: Random;
+  readonly #files: OpenFiles;
+  readonly #indexes: IndexMemory;
+  readonly #tailMemory = new TailMemory();
+  readonly #directories: LogDirectory[];
+  /** By partition name, including the logs of failed directories. */
+  readonly #logs = new Map<string, { readonly log: Log; readonly directory: LogDirectory }>();
+  readonly #highWatermarks = new Map<string, Offset>();
+  /** Why a log has failed, or could not be loaded or created, although its directory works. By partition name. */
+  readonly #offlineLogs = new Map<string, unknown>();
+  /** Removed logs that still have the name of their partition, with the call that tries to rename them again. */
+  readonly #leftovers = new Map<string, () => void>();
+  readonly #reservesDeviceNames: boolean;
+  #clusterId: string | undefined;
+  #stopTasks: (() => void) | undefined;
+  /** Notices if the disk of the metadata log hangs. */
+  #metadataWriter: DirectoryWriter | undefined;
+  #isLoadCancelled = false;
+  #cleaner: LogCleaner | undefined;
+  readonly #removals: DelayedRemovals;
+  readonly #moves: LogMoves;
+  /** Directories that AlterReplicaLogDirs chose for logs that do not exist yet, by partition name. */
+  readonly #preferred = new Map<string, LogDirectory>();
+
+  constructor(options: LogManagerOptions, dependencies: LogManagerDependencies) {
+    assert(options.directories.length > 0, 'a broker has a log directory');
+    this.#options = options;
+    this.#reservesDeviceNames = dependencies.fileSystem.reservesDeviceNames === true;
+    this.#clock = dependencies.clock;
+    this.#logger = dependencies.logger;
+    this.#random = dependencies.random;
+    this.#indexes = new IndexMemory({ limitBytes: options.maxIndexBytes ?? MAX_INDEX_BYTES });
+    this.#directories = options.directories.map(
+      (path) =>
+        new LogDirectory(
+          {
+            path,
+            minLogsInBulk: options.minLogsInBulk,
+            writerThread: options.writerThread ?? 'auto',
+            isAlone: options.directories.length === 1,
+            onFailure: (directory, error) => {
+              this.#moves.failIn(directory, error);
+              options.onDirectoryFailure?.(directory.path, error);
+            },
+            copyOf: (directory, name) =>
+              this.#moves.destinationOf(name) === directory ? this.#moves.futureOf(name) : undefined,
+          },
+          dependencies,
+        ),
+    );
+    const files = [...this.#directories.map((each) => each.files), this.#metadataFiles(dependencies)];
+    this.#fileSystem = routeFiles(
+      files.filter((each) => each !== undefined),
+      dependencies.fileSystem,
+    );
+    const routed = { ...dependencies, fileSystem: this.#fileSystem };
+    this.#files = new OpenFiles({ limit: options.maxOpenFiles ?? openFileLimit(dependencies.fileSystem) }, routed);
+    this.#removals = new DelayedRemovals(routed);
+    this.#moves = new LogMoves(
+      {
+        host: {
+          createCopy: (log, path, startOffset) => this.#createCopy(log, path, startOffset),
+          replace: (current, future, destination) => this.#replace(current, future, destination),
+          removeLater: (path, delayMs) => this.#removals.remove(path, delayMs),
+        },
+        bytesPerSecond: options.moveBytesPerSecond ?? (() => undefined),
+      },
+      routed,
+    );
+  }
+
+  /**
+   * The metadata log never waits behind a change to another log: on a full disk, its records delete topics and shorten retention.
+   * If one of its own changes fails, the next append or flush tells the quorum.
+   */
+  #metadataFiles(dependencies: LogManagerDependencies): DirectoryFiles | undefined {
+    const { fileThreads, fileSystem, clock, startWriteThread } = dependencies;
+    const { metadataDirectory: path, writerThread } = this.#options;
+    if (path === undefined || fileThreads === undefined || writerThread === 'never') return undefined;
+    if (startWriteThread === undefined) return undefined;
+    const host = this.#directories.find((directory) => directory.path === path);
+    const files = new DirectoryFiles(
+      {
+        path,
+        subdirectory: host && METADATA_LOG,
+        wantsThreads: () => this.#stopTasks !== undefined && (host?.writer.isActive ?? true),
+        isDiskFull: () => host?.reserve.isFull === true,
+        onActivity: () => this.#metadataWriter?.watch(),
+        onTransientError: (error) => {
+          if (isFullDisk(error)) host?.reserve.noteFull();
+        },
+        onFailure: (error) => host?.fail(error, 'write the metadata log'),
+      },
+      { fileThreads, fileSystem, clock },
+    );
+    if (host !== undefined) host.metadataFiles = files;
+    const onHang = (error: Error): void => {
+      files.stop(error);
+      this.#metadataWriter?.stop();
+    };
+    this.#metadataWriter = new DirectoryWriter({ path, mode: 'always', isAlone: false, files, onHang }, dependencies);
+    return files;
+  }
+
+  /** For everything that uses files in the log directories or the metadata directory. */
+  get fileSystem(): FileSystem {
+    return this.#fileSystem;
+  }
+
+  get onlineDirectories(): string[] {
+    return this.#directories.filter(({ online }) => online).map(({ path }) => path);
+  }
+
+  /** The cluster that the directories belong to. Known after `assignIdentity`. */
+  get clusterId(): string {
+    assert(this.#clusterId !== undefined, 'the cluster id is known once the log directories are open');
+    return this.#clusterId;
+  }
+
+  /** Broker epoch of the last shutdown if it was clean in every directory, otherwise -1 (KIP-966). */
+  get previousBrokerEpoch(): number {
+    const epochs = new Set(this.#directories.map((directory) => directory.previousBrokerEpoch));
+    const [epoch = NO_BROKER_EPOCH] = epochs;
+    return epochs.size === 1 ? epoch : NO_BROKER_EPOCH;
+  }
+
+  /**
+   * Call before the broker registers. `last` is its last registration. Returns the epoch of its last clean shutdown, or
+   * -1.
+   */
+  beginIncarnation(incarnationId: Uuid, last: LastRegistration | undefined): number {
+    const dependencies = { fileSystem: this.#fileSystem, logger: this.#logger, newId: () => newUuid(this.#random) };
+    const stored = storedIncarnationIds(this.#directories, this.#fileSystem);
+    this.incarnationIds = [...new Set([incarnationId, last?.incarnationId ?? incarnationId, ...stored])];
+    const epoch = beginIncarnation({ incarnationId, last }, this.#directories, dependencies);
+    // The controller must not hear of an id that a crash could take back.
+    for (const { files } of this.#directories) files?.changes.wait(HANG_MS);
+    return epoch;
+  }
+
+  /** The newest registration that a directory knows of, or -1. Call after `load`. */
+  newestBrokerEpoch(): number {
+    return newestBrokerEpoch(this.#directories, this.#fileSystem);
+  }
+
+  /** Calls `lock`, `assignIdentity` and `load`. New directories get a new cluster id, unless the options have one. */
+  async open(): Promise<void> {
+    this.lock();
+    const known = this.#directories.find(({ properties }) => properties?.clusterId !== undefined)?.properties;
+    this.assignIdentity(this.#options.clusterId ?? known?.clusterId ?? newUuid(this.#random));
+    await this.load();
+  }
+
+  /**
+   * Locks the directories. Call before anything reads or writes in them. A directory with an I/O error goes offline. Throws
+   * a SluiceError if another process uses one, or if all are offline.
+   */
+  lock(): void {
+    try {
+      this.#claimDirectories();
+    } catch (error) {
+      this.#abandon();
+      throw error;
+    }
+  }
+
+  /** Writes the identity to new directories. Throws a SluiceError if one belongs to another cluster or node. */
+  assignIdentity(clusterId: string): void {
+    const { nodeId } = this.#options;
+    const online = this.#directories.filter((directory) => directory.online);
+    const conflict = directoryConflict(online, { nodeId, clusterId });
+    if (conflict !== undefined) {
+      this.#abandon();
+      throw conflict;
+    }
+    this.#clusterId = clusterId;
+    for (const directory of online) {
+      const identity = { clusterId, nodeId, directoryId: directory.properties?.directoryId ?? newUuid(this.#random) };
+      this.#guard(directory, 'write meta.properties', () => directory.completeIdentity(identity));
+    }
+  }
+
+  /** Call it before a log can lose local segments to the tier, and with false only if no log here is tiered. */
+  setTierMark(isMarked: boolean): void {
+    for (const directory of this.#directories.filter(({ online }) => online))
+      this.#guard(directory, 'write meta.properties', () => setTierMark(directory.path, isMarked, this.#fileSystem));
+  }
+
+  /** Releases the reserve of this log directory, because another module could not write there. */
+  noteFull(path: string): void {
+    this.#directories.find((directory) => directory.path === path)?.reserve.noteFull();
+  }
+
+  /**
+   * Loads all logs. Call after `assignIdentity`. Rejects with a SluiceError if all directories are offline or one log is in two.
+   */
+  async load(): Promise<void> {
+    let movesToRestart: readonly InterruptedMove[] = [];
+    try {
+      const read = this.#readContents();
+      const allOnline = this.#directories.every((directory) => directory.online);
+      const settled = settleInterruptedMoves(
+        read,
+        { allOnline },
+        { fileSystem: this.#fileSystem, logger: this.#logger },
+      );
+      for (const path of settled.obsoleteCopies) this.#removals.remove(path, 0);
+      movesToRestart = settled.movesToRestart;
+      const contents = renameDuplicates(
+        settled.contents,
+        {
+          assignedDirectory: this.#options.assignedDirectory ?? (() => undefined),
+          newId: () => this.#random.bytes(ID_BYTES).toString('hex'),
+        },
+        { fileSystem: this.#fileSystem, logger: this.#logger },
+      );
+      await inParallel([...contents], { limit: contents.size }, ([directory, content]) =>
+        this.#load(directory, content),
+      );
+      this.#assertSomeOnline();
+      if (this.#isLoadCancelled) throw new SluiceError('START_CANCELLED', 'loading the logs was cancelled');
+    } catch (error) {
+      if (this.#isLoadCancelled) for (const directory of this.#directories) directory.keepCleanShutdown();
+      this.#abandon();
+      throw isOutOfDescriptors(error) ? tooManyOpenFiles('load the logs', error) : error;
+    }
+    this.#stopTasks = startLogTasks(
+      {
+        directories: this.#directories,
+        highWatermarkOf: this.#options.highWatermarkOf,
+        producerIdExpirationMs: () => this.#options.producerIdExpirationMs,
+      },
+      this.#options,
+      { clock: this.#clock, logger: this.#logger },
+    );
+    this.#startCleaner();
+    for (const { partition, destination } of movesToRestart) this.move(partition, destination.path);
+  }
+
+  /** Makes a running `load` reject with START_CANCELLED once it has finished the logs that are in progress. */
+  cancelLoad(): void {
+    this.#isLoadCancelled = true;
+  }
+
+  #startCleaner(): void {
+    const { cleaner, cleaningEngine } = this.#options;
+    const dependencies = { clock: this.#clock, logger: this.#logger, random: this.#random };
+    this.#cleaner = new LogCleaner(
+      {
+        settings: cleaner ?? (() => defaultCleanerSettings),
+        busyShare: this.#options.busyShare,
+        engine: cleaningEngine ?? (() => new InlineEngine(dependencies)),
+        // The directory of a held log is about to be renamed.
+        logs: () => [...this.all()].filter((log) => !log.isStalled && Log.partsOf(log).writes.hold === undefined),
+        otherReplicas: async (log) => [
+          ...(await this.askOtherReplicas(log)),
+          { cleanedTo: this.cleanedTo(log), reason: 'the log is moving to another directory' },
+        ],
+        onCleaned: async (log) => {
+          await this.#logs.get(partitionName(log.topic, log.partition))?.directory.checkpointCleaned();
+        },
+      },
+      dependencies,
+    );
+    this.#cleaner.start();
+  }
+
+  #abandon(): void {
+    for (const directory of this.#directories) directory.abandon();
+  }
+
+  #claimDirectories(): void {
+    for (const directory of this.#directories) {
+      this.#guard(directory, 'open the log directory', () => directory.claim());
+      if (!directory.online) directory.contentUnknown = true;
+    }
+    this.#assertSomeOnline();
+  }
+
+  /** Runs `run`. An I/O error takes only this directory offline. */
+  #guard(directory: LogDirectory, doing: string, run: () => void): void {
+    try {
+      run();
+    } catch (error) {
+      if (systemErrorCode(error) === undefined || error instanceof SluiceError) throw error;
+      if (isOutOfDescriptors(error)) throw tooManyOpenFiles(`${doing} (${directory.path})`, error);
+      directory.fail(error, doing);
+    }
+  }
+
+  #assertSomeOnline(): void {
+    if (this.#directories.some((directory) => directory.online)) return;
+    throw noLogDirectory(this.#directories);
+  }
+
+  #readContents(): Map<LogDirectory, DirectoryContent> {
+    const contents = new Map<LogDirectory, DirectoryContent>();
+    for (const directory of this.#directories) {
+      if (!directory.online) continue;
+      this.#guard(directory, 'read the log directory', () => void contents.set(directory, directory.readContent()));
+      if (!directory.online) directory.contentUnknown = true;
+    }
+    return contents;
+  }
+
+  async #load(directory: LogDirectory, content: DirectoryContent): Promise<void> {
+    const { recoveryPoints, startOffsets, highWatermarks, cleanedTo, live, deleted } = content;
+    for (const [name, offset] of highWatermarks) this.#highWatermarks.set(name, offset);
+    // A deleted log may be the only sign that the copy of a move in an offline directory is complete.
+    if (this.#directories.every(({ online }) => online))
+      for (const { name } of deleted) this.#removals.remove(`${directory.path}/${name}`, 0);
+    const total = live.length;
+    const cleanShutdown = directory.wasCleanShutdown;
+    if (total > 0) this.#logger.info('Loading logs', { directory: directory.path, total, cleanShutdown });
+    let loaded = 0;
+    const limit = this.#options.loadsPerDirectory ?? LOADS_PER_DIRECTORY;
+    await inParallel(live, { limit }, async ({ name, partition }) => {
+      if (partition.topic === METADATA_TOPIC || !directory.online || this.#isLoadCancelled) return;
+      await this.#loadLog(directory, name, partition, {
+        recoveryPoint: recoveryPoints.get(name) ?? 0,
+        startOffset: startOffsets.get(name),
+        cleanedTo: cleanedTo.get(name),
+        segmentsWithAborts: content.segmentsWithAborts.get(name),
+        cleanShutdown,
+      });
+      this.#options.onProgress?.({ directory: directory.path, loaded: ++loaded, total });
+    });
+    if (this.#isLoadCancelled) return;
+    if (!cleanShutdown) await directory.makeDurable(limit);
+    directory.loaded = directory.online;
+    if (!directory.online) directory.contentUnknown = directory.logs.size < total;
+  }
+
+  async #loadLog(
+    directory: LogDirectory,
+    name: string,
+    { topic, partition }: TopicPartition,
+    checkpoints: Pick<
+      OpenLogOptions,
+      'recoveryPoint' | 'startOffset' | 'cleanedTo' | 'segmentsWithAborts' | 'cleanShutdown'
+    >,
+  ): Promise<void> {
+    const path = `${directory.path}/${name}`;
+    try {
+      const { producerIdExpirationMs, minSnapshotBytes } = this.#options;
+      const config = this.#options.configOf(topic, checkpoints.startOffset !== undefined);
+      const own = { directory: path, topic, partition, config, producerIdExpirationMs, minSnapshotBytes };
+      const log = await openLog({ ...own, durableLater: true, ...checkpoints }, this.#logDependencies(directory));
+      const other = this.#logs.get(name);
+      if (other !== undefined) throw duplicatePartition(name, other.directory.path, directory.path);
+      this.#register(directory, log);
+    } catch (error) {
+      if (error instanceof SluiceError && error.code === 'DUPLICATE_PARTITION') throw error;
+      if (isOutOfDescriptors(error)) throw error;
+      const isUnidentified = error instanceof SluiceError && error.code === 'CORRUPT_PARTITION_METADATA';
+      if (!isUnidentified && !this.#failsAlone(directory, error)) {
+        directory.fail(error, `load ${path}`);
+        return;
+      }
+      this.#logger.error('A partition is offline', { name, error: messageOf(error), remedy: failureOf(error).remedy });
+      directory.unloaded.set(name, { topic, partition });
+      // Its recovery is unfinished, so the next start must not skip that.
+      if (!isUnidentified) directory.isSuspect = true;
+      this.#offlineLogs.set(name, error);
+    }
+  }
+
+  #failsAlone(directory: LogDirectory, error: unknown): boolean {
+    return directory.survives(error) && this.#options.canFailAlone?.() !== false;
+  }
+
+  #noteOffline(name: string, error: unknown): void {
+    const isKnown = this.#offlineLogs.has(name);
+    this.#offlineLogs.set(name, error);
+    if (!isKnown) this.#options.onLogFailure?.();
+  }
+
+  get offlineLogs(): ReadonlyMap<string, unknown> {
+    return this.#offlineLogs;
+  }
+
+  hasFailed({ topic, partition }: TopicPartition): boolean {
+    return this.#offlineLogs.size > 0 && this.#offlineLogs.has(partitionName(topic, partition));
+  }
+
+  /** Which names of topics the directories cannot store. Known after `assignIdentity`. */
+  nameRules(): { readonly ignoresCase: boolean; readonly reservesDeviceNames: boolean } {
+    return {
+      ignoresCase: this.#directories.some((each) => each.ignoresCase),
+      reservesDeviceNames: this.#reservesDeviceNames,
+    };
+  }
+
+  /**
+   * Renames the directories of logs that belong to no partition of this broker. Call this only when the metadata is at least as
+   * new as that of the previous run, or logs of new topics would be renamed. Deletes those that a record has removed.
+   */
+  setAsideStrays(isRemoved: (log: Log) => boolean = () => false): void {
+    for (const { log, directory } of [...this.#logs.values()]) {
+      if (this.#options.isStray?.(log) !== true) continue;
+      if (isRemoved(log)) {
+        this.#rename(directory, log, 'deleted');
+        continue;
+      }
+      this.#logger.warn('Renaming a log that belongs to no topic on this broker', {
+        directory: `${directory.path}/${partitionName(log.topic, log.partition)}*-stray`,
+        topicId: log.topicId,
+        remedy:
+          'That is right if the topic was deleted or the replica was moved. If not, see sluice log restore-strays.',
+      });
+      this.#rename(directory, log, 'stray');
+    }
+  }
+
+  #logDependencies(directory: LogDirectory | undefined): Parameters<typeof openLog>[1] {
+    return {
+      ...(directory === undefined ? {} : { diskSpace: directory.reserve, writer: directory.writer }),
+      fileSystem: this.#fileSystem,
+      clock: this.#clock,
+      logger: this.#logger,
+      random: this.#random,
+      files: this.#files,
+      indexes: this.#indexes,
+      tailMemory: this.#tailMemory,
+    };
+  }
+
+  #register(directory: LogDirectory, log: Log): void {
+    const name = partitionName(log.topic, log.partition);
+    const { listeners, checkpoints, compaction } = Log.partsOf(log);
+    listeners.onFailure = (error) => {
+      if (this.#failsAlone(directory, error)) this.#noteOffline(name, error);
+      else directory.fail(error, `use ${name}`);
+    };
+    // The written recovery point may be above the new end, and recovery after a crash must not use it.
+    listeners.onTruncated = () => {
+      void checkpoints.rewritingRecoveryPoint(directory.checkpointRecoveryPoints());
+      if (compaction.cleanedTo !== undefined) void directory.checkpointCleaned();
+    };
+    listeners.writeRecoveryPointNow = () => directory.checkpointRecoveryPointsNow();
+    listeners.writeStartOffsetNow = () => directory.checkpointStartOffsetsNow();
+    listeners.writeStartOffset = () => directory.checkpointStartOffsets();
+    directory.logs.set(name, log);
+    this.#logs.set(name, { log, directory });
+  }
+
+  /** The log of a partition, or undefined if there is none. The log may be offline. */
+  get({ topic, partition }: TopicPartition): Log | undefined {
+    return this.#logs.get(partitionName(topic, partition))?.log;
+  }
+
+  get files(): OpenFiles {
+    return this.#files;
+  }
+
+  *all(): Iterable<Log> {
+    for (const { log } of this.#logs.values()) yield log;
+  }
+
+  /** Path of the log directory that has a partition's log. */
+  directoryOf({ topic, partition }: TopicPartition): string | undefined {
+    return this.#logs.get(partitionName(topic, partition))?.directory.path;
+  }
+
+  /** The high watermark that was in replication-offset-checkpoint at start. */
+  checkpointedHighWatermark({ topic, partition }: TopicPartition): Offset | undefined {
+    return this.#highWatermarks.get(partitionName(topic, partition));
+  }
+
+  /** Whether this partition has no log, not even in a directory whose content is unknown. */
+  isAbsent(id: TopicPartition): boolean {
+    const name = partitionName(id.topic, id.partition);
+    const isUnknown = this.#directories.some(({ contentUnknown, unloaded }) => contentUnknown || unloaded.has(name));
+    return !isUnknown && !this.#logs.has(name);
+  }
+
+  /**
+   * Returns the log of a partition. If there is none, creates it in the directory with the fewest logs. Renames a log
+   * of a deleted topic with the same name. `isNew` means that the partition was just assigned to this broker. Otherwise
+   * its log may be in an offline directory, and then none is created. Throws SluiceError STORAGE_FAILED.
+   */
+  getOrCreate(id: TopicPartition, topicId: Uuid, config: LogConfig, { isNew = false }: { isNew?: boolean } = {}): Log {
+    const name = partitionName(id.topic, id.partition);
+    const known = this.#logs.get(name);
+    if (known !== undefined) {
+      if (known.log.topicId === undefined) known.log.setTopicId(topicId);
+      if (known.log.topicId === topicId) return known.log;
+      this.#logger.warn('Renaming the log of a deleted topic with the same name', {
+        name,
+        topicId: known.log.topicId,
+      });
+      this.#rename(known.directory, known.log, 'stray');
+    }
+    if (!isNew && this.#directories.some((directory) => directory.contentUnknown)) {
+      throw storageFailed(`${name} may be in a log directory that is offline`);
+    }
+    this.#leftovers.get(name)?.();
+    // No new log may take the place of one that is still on a disk.
+    if (this.#leftovers.has(name)) throw storageFailed(`an earlier log of ${name} cannot be renamed`);
+    if (this.#directories.some(({ unloaded }) => unloaded.has(name))) {
+      throw storageFailed(`the log ${name} could not be loaded: ${messageOf(this.#offlineLogs.get(name))}`);
+    }
+    const preferred = this.#preferred.get(name);
+    const directory = preferred?.online === true ? preferred : this.#emptiest(isNew);
+    try {
+      const { producerIdExpirationMs } = this.#options;
+      const { topic, partition } = id;
+      const other = directory.logInPlaceOf(id);
+      if (other !== undefined) throw sameNameOnDisk(topic, other.topic, directory.path);
+      const log = createLog(
+        { directory: `${directory.path}/${name}`, topic, partition, topicId, config, producerIdExpirationMs },
+        this.#logDependencies(directory),
+      );
+      this.#highWatermarks.delete(name);
+      this.#preferred.delete(name);
+      this.#offlineLogs.delete(name);
+      this.#register(directory, log);
+      // After a crash, the entry of an earlier log with this name would make uncommitted records count as committed.
+      for (const each of this.#directories)
+        if (each.loaded && each.mayHaveHighWatermarkOf(log)) void this.#checkpointHighWatermarks(each);
+      return log;
+    } catch (error) {
+      if (directory.survives(error)) this.#noteOffline(name, error);
+      else directory.noteError(error, `create the log ${name}`);
+      throw storageFailed(`the log ${name} cannot be created`, error);
+    }
+  }
+
+  #checkpointHighWatermarks(directory: LogDirectory): Promise<boolean> {
+    return directory.checkpointHighWatermarks(this.#options.highWatermarkOf ?? ((log) => log.highWatermark));
+  }
+
+  #emptiest(isNew: boolean): LogDirectory {
+    const cordoned = new Set(this.#options.cordonedDirectories?.());
+    // If a missing directory comes back, it takes the place of a new one, and hides the logs in that.
+    const substitutes = this.#directories.filter((directory) => directory.isNew || directory.logs.size === 0);
+    if (isNew && substitutes.length > 0 && this.#options.awaitsDirectory?.() === true) {
+      for (const { path } of substitutes) cordoned.add(path);
+    }
+    const responding = this.#directories.filter(({ writer }) => !writer.isStalled);
+    // If all directories are cordoned, a partition that was assigned to this broker still needs one.
+    const best =
+      emptiest(responding.filter(({ path }) => !cordoned.has(path))) ??
+      emptiest(responding) ??
+      emptiest(this.#directories);
+    if (best === undefined) throw storageFailed('every log directory is offline');
+    return best;
+  }
+
+  /**
+   * Deletes a partition's log. Its files are removed after file.delete.delay.ms, and responses that send from them
+   * complete. Returns false if there is none.
+   */
+  delete({ topic, partition }: TopicPartition): boolean {
+    const name = partitionName(topic, partition);
+    const known = this.#logs.get(name);
+    this.#offlineLogs.delete(name);
+    if (known !== undefined) this.#rename(known.directory, known.log, 'deleted');
+    for (const directory of this.#directories) {
+      if (!directory.unloaded.delete(name)) continue;
+      // Its topic id was never read, so it may have the records of another topic.
+      const to = this.#renamedPath(directory, { topic, partition }, 'stray');
+      this.#highWatermarks.delete(name);
+      this.#freeName(directory, { name, from: `${directory.path}/${name}`, to }, () => directory.updateCheckpoints());
+    }
+    return known !== undefined;
+  }
+
+  #rename(directory: LogDirectory, log: Log, kind: 'deleted' | 'stray'): void {
+    const name = partitionName(log.topic, log.partition);
+    this.#moves.cancel(name);
+    this.#logs.delete(name);
+    directory.logs.delete(name);
+    this.#highWatermarks.delete(name);
+    this.#offlineLogs.delete(name);
+    const path = this.#renamedPath(directory, log, kind);
+    const from = log.directory;
+    try {
+      // An operator looks for the records of a stray log in its `.log` files.
+      if (kind === 'stray') Log.partsOf(log).compaction.settleSwap?.();
+      if (kind === 'stray') directory.storeStartOffsetIn(log);
+    } catch (error) {
+      directory.notePartitionError(error, `prepare ${name} to be set aside`);
+    }
+    Log.partsOf(log).partitionDirectory.path = path;
+    log.abandon();
+    this.#freeName(directory, { name, from, to: path }, () => {
+      if (kind === 'deleted') this.#removals.remove(path, log.config.fileDeleteDelayMs);
+      directory.updateCheckpointsOf(log);
+    });
+  }
+
+  #renamedPath(directory: LogDirectory, partition: TopicPartition, kind: 'deleted' | 'stray'): string {
+    const id = this.#random.bytes(ID_BYTES).toString('hex');
+    return `${directory.path}/${renamedDirectoryName(partition, { kind, id })}`;
+  }
+
+  /** If the rename fails, as on Windows while another program has a file open, it is repeated when the name is needed. */
+  #freeName(
+    directory: LogDirectory,
+    move: Readonly<Record<'name' | 'from' | 'to', string>>,
+    onRenamed: () => void,
+  ): void {
+    const { name, from, to } = move;
+    this.#leftovers.delete(name);
+    try {
+      this.#fileSystem.rename(from, to);
+    } catch (error) {
+      directory.notePartitionError(error, `rename ${from}`);
+      if (!directory.online) return;
+      if (systemErrorCode(error) !== 'ENOENT') {
+        this.#leftovers.set(name, () => this.#freeName(directory, move, onRenamed));
+        return;
+      }
+    }
+    onRenamed();
+  }
+
+  /**
+   * Moves a partition's log to another log directory while it is used, for AlterReplicaLogDirs. If the partition has no
+   * log yet, returns REPLICA_NOT_AVAILABLE and creates the log in that directory later.
+   */
+  move(id: TopicPartition, path: string): ErrorCode {
+    const destination = this.#directories.find((directory) => directory.path === path);
+    if (destination === undefined) return ErrorCode.LOG_DIR_NOT_FOUND;
+    if (!destination.online) return ErrorCode.KAFKA_STORAGE_ERROR;
+    const name = partitionName(id.topic, id.partition);
+    const known = this.#logs.get(name);
+    if (known === undefined) {
+      this.#preferred.set(name, destination);
+      return ErrorCode.REPLICA_NOT_AVAILABLE;
+    }
+    const { log, directory } = known;
+    if (log.failure !== undefined || !isMovable(log) || destination.logInPlaceOf(log) !== undefined)
+      return ErrorCode.KAFKA_STORAGE_ERROR;
+    if (directory === destination) {
+      this.#moves.cancel(name);
+      return ErrorCode.NONE;
+    }
+    if (this.#moves.destinationOf(name) === destination) return ErrorCode.NONE;
+    try {
+      this.#moves.begin(log, directory, destination);
+    } catch (error) {
+      if (systemErrorCode(error) === undefined) throw error;
+      destination.notePartitionError(error, `move ${name} to it`);
+      return ErrorCode.KAFKA_STORAGE_ERROR;
+    }
+    return ErrorCode.NONE;
+  }
+
+  #createCopy(log: Log, directory: string, startOffset: Offset): Log {
+    const { topic, partition, topicId, config } = log;
+    const { cleanedTo } = Log.partsOf(log).compaction;
+    const { producerIdExpirationMs } = this.#options;
+    const options = { directory, topic, partition, topicId, config, producerIdExpirationMs, startOffset, cleanedTo };
+    const destination = this.#directories.find(({ path }) => directory.startsWith(`${path}/`));
+    return createLog(options, this.#logDependencies(destination));
+  }
+
+  #replace(current: Log, future: Log, destination: LogDirectory): void {
+    const name = partitionName(current.topic, current.partition);
+    const source = this.#logs.get(name)!.directory;
+    source.logs.delete(name);
+    Log.partsOf(current).listeners.onFailure = undefined;
+    this.#register(destination, future);
+    for (const directory of [source, destination]) directory.updateCheckpointsOf(future);
+    this.#options.onMoved?.(future);
+  }
+
+  directories(): LogDirectoryState[] {
+    return this.#directories.map((directory) => ({
+      path: directory.path,
+      id: directory.id,
+      formerIds: directory.properties?.formerIds,
+      online: directory.online,
+      failure: directory.failure,
+      isFull: directory.reserve.isFull,
+      isStalled: directory.writer.isStalled,
+      logs: [...directory.logs.values()],
+      futures: this.#moves.into(directory),
+    }));
+  }
+
+  /** Everything below is compacted in a partition's log, and in the copy that a move is making of it. */
+  cleanedTo(partition: TopicPartition): Offset {
+    const log = this.get(partition);
+    if (log === undefined) return 0;
+    const future = this.#moves.futureOf(partitionName(log.topic, log.partition)) ?? log;
+    return Math.min(firstDirtyOffset(Log.partsOf(log)), firstDirtyOffset(Log.partsOf(future)));
+  }
+
+  /** Undefined until the logs are loaded. */
+  get cleaner():
+    | Readonly<Pick<LogCleaner, 'compactions' | 'failures' | 'msSinceLastRun' | 'hasGivenUp' | 'heldMs'>>
+    | undefined {
+    return this.#cleaner;
+  }
+
+  /** Size and free space of a log directory's volume. Rejects with the system's error. */
+  volume(path: string): Promise<{ totalBytes: number; usableBytes: number }> {
+    return this.#fileSystem.volume(path);
+  }
+
+  /**
+   * Makes everything durable and records a clean shutdown, so that the next start need not check the logs. Never
+   * rejects.
+   */
+  async close({ brokerEpoch = NO_BROKER_EPOCH }: { brokerEpoch?: number } = {}): Promise<void> {
+    this.#stopTasks?.();
+    for (const { writer } of this.#directories) writer.beginClose();
+    this.#metadataWriter?.beginClose();
+    await this.#cleaner?.close();
+    await this.#moves.stop();
+    this.#removals.stop();
+    await Promise.all(this.#directories.map((directory) => this.#closeDirectory(directory, brokerEpoch)));
+    await this.#metadataWriter?.drain();
+    this.#metadataWriter?.stop();
+    this.#logs.clear();
+  }
+
+  async #closeDirectory(directory: LogDirectory, brokerEpoch: number): Promise<void> {
+    for (const log of directory.logs.values()) log.startWrite();
+    await directory.writer.drain();
+    const logs = [...directory.logs.values()];
+    if (!directory.online || !directory.loaded) {
+      // If the start was cancelled, the checkpoints on disk have logs that were not loaded, so do not overwrite them.
+      directory.abandon();
+      return;
+    }
+    await this.#checkpointHighWatermarks(directory);
+    await directory.syncInBulk({ closing: true });
+    let clean = directory.loaded && directory.online && !directory.isSuspect;
+    await inParallel(logs, { limit: CLOSES_PER_DIRECTORY }, async (log) => {
+      try {
+        await log.close();
+      } catch (error) {
+        clean = false;
+        this.#logger.warn('Closing a log failed', { log: log.directory, error: messageOf(error) });
+      }
+    });
+    await directory.checkpointAborts();
+    await directory.checkpointRecoveryPoints();
+    await directory.checkpointStartOffsets();
+    // A broker that stops before it registers has changed nothing since its last clean shutdown.
+    const epoch = brokerEpoch === NO_BROKER_EPOCH ? directory.previousBrokerEpoch : brokerEpoch;
+    if (clean && directory.online) directory.markClean(epoch);
+    await directory.writer.drain();
+    directory.release();
+  }
+}

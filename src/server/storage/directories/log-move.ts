@@ -1,0 +1,264 @@
+/**
+ * Copies one partition's log to another log directory while it is appended to and read (KIP-113). The copy catches up
+ * in slices and is made durable. For the rest, the log's writes are held back. When the copy has all written records
+ * durably, `LogMoves` puts it in the log's place, and it writes the held ones. The event loop waits for none of this.
+ */
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import type { FileRegion } from '../../../common/base/files/file-region.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import { type Backoff, backoffMs, withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { Log } from '../log/log.ts';
+import { tierStartOf } from '../log/tier-start.ts';
+
+const SLICE_BYTES = 2 ** 20;
+/** Flush the copy after so many bytes, so that the last flush is short. */
+const FLUSH_INTERVAL_BYTES = 64 * 2 ** 20;
+/** The longest time that the last step holds writes back. It doubles after each miss, so that a move to a slow disk ends too. */
+const HOLD: Backoff = { firstMs: 2000, maxMs: 16_000 };
+
+export interface LogMoveParts {
+  readonly current: Log;
+  /** An empty log in the other directory. */
+  readonly future: Log;
+  /** Called after `bytes` were copied. Resolves when more may be copied; undefined if more may be copied now. */
+  readonly throttle: (bytes: number) => Promise<void> | undefined;
+  /** Resolves with whether the checkpoints of the other directory have the offsets of `future` durably. */
+  readonly writeCheckpoints: () => Promise<boolean>;
+  readonly logger: Logger;
+}
+
+/** First offset of a copy: the log's local start offset, or the base offset of a batch that holds it. */
+export function firstOffsetToCopy(log: Log): Offset {
+  const first = log.read(log.localStartOffset, { maxBytes: 1, minOneBatch: true, upTo: log.endOffset });
+  if (!first.ok) throw readFailed(log, first.message);
+  first.region?.release();
+  return Math.min(first.startOffset, log.localStartOffset);
+}
+
+export class LogMove {
+  readonly current: Log;
+  readonly future: Log;
+  readonly #throttle: LogMoveParts['throttle'];
+  readonly #writeCheckpoints: LogMoveParts['writeCheckpoints'];
+  readonly #logger: Logger;
+  readonly #buffer = Buffer.allocUnsafe(SLICE_BYTES);
+  #truncations: number;
+  #unflushedBytes = 0;
+  #cancelled = false;
+  #wake: () => void = () => undefined;
+  readonly #cancellation = new Promise<void>((resolve) => {
+    this.#wake = resolve;
+  });
+
+  constructor(parts: LogMoveParts) {
+    this.current = parts.current;
+    this.future = parts.future;
+    this.#throttle = parts.throttle;
+    this.#writeCheckpoints = parts.writeCheckpoints;
+    this.#logger = parts.logger;
+    this.#truncations = Log.partsOf(parts.current).offsets.truncations;
+  }
+
+  /** Number of offsets that the copy is behind. */
+  get lag(): number {
+    return Math.max(0, this.current.endOffset - this.future.endOffset);
+  }
+
+  get isCancelled(): boolean {
+    return this.#cancelled;
+  }
+
+  /** Stops the copying. `run` then resolves. */
+  cancel(): void {
+    this.#cancelled = true;
+    this.#wake();
+  }
+
+  /** Calls `onComplete` in a moment in which the copy is complete and durable. Rejects if one of the logs fails. */
+  async run(onComplete: () => void): Promise<void> {
+    const { writes, clock } = Log.partsOf(this.current);
+    for (let attempt = 1; !this.#cancelled; attempt++) {
+      await this.#catchUp();
+      await this.#flush();
+      await this.#catchUp();
+      await writes.hold;
+      if (this.#cancelled) return;
+      const completed = this.#complete(onComplete);
+      const ended = Promise.race([Promise.allSettled([completed]), this.#cancellation]);
+      writes.holdUntil(withTimeout(clock, backoffMs(HOLD, attempt), ended));
+      if (await completed) return;
+    }
+  }
+
+  /** Under load there is always another batch, so half a slice is close enough to the end. */
+  async #catchUp(): Promise<void> {
+    const { segments } = Log.partsOf(this.current);
+    while (!this.#cancelled) {
+      const bytes = await this.#copySlice();
+      if (bytes === 0) return;
+      const pause = this.#throttle(bytes);
+      if (pause !== undefined) await Promise.race([pause, this.#cancellation]);
+      const later = segments.all.filter(({ baseOffset }) => baseOffset >= this.#nextOffset);
+      if (later.reduce((sum, { size }) => sum + size, bytes) < SLICE_BYTES / 2) return;
+    }
+  }
+
+  /** The last step. Resolves with false if the log has changed meanwhile. */
+  async #complete(onComplete: () => void): Promise<boolean> {
+    const { current, future } = this;
+    const { writes } = Log.partsOf(current);
+    const { durability } = Log.partsOf(future);
+    await this.#untilIdle(current);
+    while (!this.#cancelled && (await this.#copySlice()) > 0 && writes.hold !== undefined);
+    await this.#untilIdle(future);
+    if (this.#cancelled || this.#restartIfNeeded()) return false;
+    if (this.lag > 0 && !future.isWriting) this.#copyLastGap();
+    if (this.lag > 0) return false;
+    const { startOffset, config } = current;
+    future.setConfig(config);
+    for (const name of current.marks.names) future.marks.add(name);
+    future.advanceStartOffset(startOffset);
+    // Records may have been acknowledged as durable, so the copy must be durable before it replaces the log.
+    const [isWritten] = await Promise.all([this.#writeCheckpoints(), this.#flush()]);
+    if (!isWritten) throw new SluiceError('STORAGE_FAILED', 'the checkpoints cannot be written');
+    // A flush would fail if the copy's directory were renamed meanwhile.
+    await durability.pendingFlushes();
+    if (this.#cancelled || this.#restartIfNeeded()) return false;
+    if (this.lag > 0 || writes.hasJob || current.startOffset !== startOffset) return false;
+    onComplete();
+    return true;
+  }
+
+  /** Waits for the job and the changes that the log's disk is working on. */
+  async #untilIdle(log: Log): Promise<void> {
+    const { writes, fileSystem } = Log.partsOf(log);
+    await Promise.race([
+      Promise.all([writes.afterJob(), fileSystem.pendingChanges?.(log.directory)]),
+      this.#cancellation,
+    ]);
+  }
+
+  /** Gives the complete copy all that its batches do not say, and closes the log. Pending flushes of the log succeed. */
+  handOver(): void {
+    const [from, to] = [Log.partsOf(this.current), Log.partsOf(this.future)];
+    this.future.setConfig(from.config);
+    to.producers.takeOver(from.producers);
+    to.verifications.takeOver(from.verifications);
+    to.missedBatches.takeOver(from.missedBatches);
+    to.writes.takeOver(from.writes);
+    to.durability.takeOver(from.durability);
+    if (from.offsets.replicatedTo !== undefined) this.future.updateHighWatermark(from.offsets.replicatedTo);
+    // The batches do not show where an epoch began whose first records are compacted.
+    to.epochs.clear();
+    for (const { epoch, startOffset } of from.epochs.entries) to.epochs.assign(epoch, startOffset);
+    from.health.supersede();
+    void Promise.resolve(from.durability.pendingFlushes()).then(() => this.current.abandon());
+  }
+
+  async #flush(): Promise<void> {
+    this.#unflushedBytes = 0;
+    if (!this.#cancelled) await this.future.flush();
+  }
+
+  /** Copies up to SLICE_BYTES. Resolves with the number of bytes. */
+  async #copySlice(): Promise<number> {
+    this.#restartIfNeeded();
+    if (this.#lacksTier) await this.#startFromRemote();
+    if (this.#cancelled) return 0;
+    await this.current.warm(this.#nextOffset);
+    if (this.#cancelled) return 0;
+    const region = this.#next();
+    if (region === undefined) return 0;
+    const bytes = this.#bufferFor(region);
+    try {
+      await region.file.read(bytes, region.position);
+    } finally {
+      region.release();
+    }
+    await this.future.pressure.untilRoom(bytes.length);
+    if (this.#cancelled) return 0;
+    // If the log was truncated during the read, these bytes may be no longer in it.
+    const written = this.#restartIfNeeded() ? undefined : this.#append(bytes);
+    if (this.future.nextOffset > this.future.endOffset) await Promise.race([written, this.#cancellation]);
+    if (this.#cancelled) return 0;
+    if (this.#unflushedBytes >= FLUSH_INTERVAL_BYTES) await this.#flush();
+    return bytes.length;
+  }
+
+  #bufferFor(region: FileRegion): Buffer {
+    return region.length <= SLICE_BYTES ? this.#buffer.subarray(0, region.length) : Buffer.allocUnsafe(region.length);
+  }
+
+  /** The copy begins below the log's start if that lies inside a batch. */
+  get #nextOffset(): Offset {
+    return Math.max(this.future.endOffset, this.current.localStartOffset);
+  }
+
+  /** For a log that ends later than its last batch. */
+  #copyLastGap(): void {
+    const { writes, offsets } = Log.partsOf(this.future);
+    const region = this.#next();
+    region?.release();
+    if (region !== undefined) return;
+    writes.roll(this.current.endOffset);
+    offsets.appendedTo(this.current.endOffset);
+  }
+
+  /** The next bytes to copy, or undefined. */
+  #next(): FileRegion | undefined {
+    const { current } = this;
+    const outcome = current.read(this.#nextOffset, {
+      maxBytes: SLICE_BYTES,
+      minOneBatch: true,
+      upTo: current.endOffset,
+    });
+    if (!outcome.ok) throw readFailed(current, outcome.message);
+    return outcome.region;
+  }
+
+  /** If the write is pending, the result waits for it. */
+  #append(bytes: Buffer): Promise<void> | undefined {
+    const outcome = this.future.appendAsFollower(bytes, {}, 'soon');
+    if (!outcome.ok) throw new SluiceError('STORAGE_FAILED', `the copy was refused: ${outcome.message}`);
+    this.#unflushedBytes += bytes.length;
+    return outcome.durable;
+  }
+
+  /** Whether the copy knows nothing of records that the log has in the tier. */
+  get #lacksTier(): boolean {
+    const { startOffset, localStartOffset } = this.current;
+    return startOffset < localStartOffset && startOffset < this.future.startOffset;
+  }
+
+  async #startFromRemote(): Promise<void> {
+    await this.#flush();
+    if (!this.#cancelled && this.#lacksTier) this.future.startFromRemote(tierStartOf(Log.partsOf(this.current)));
+  }
+
+  /**
+   * Starts the copy again if the log was truncated, or its start moved beyond the copy. Returns whether it did, or whether the
+   * next slice will.
+   */
+  #restartIfNeeded(): boolean {
+    const { current, future } = this;
+    const isTruncated = Log.partsOf(current).offsets.truncations !== this.#truncations;
+    const isOvertaken = future.endOffset < current.localStartOffset && future.endOffset < firstOffsetToCopy(current);
+    if (!isTruncated && !isOvertaken) return this.#lacksTier;
+    this.#truncations = Log.partsOf(current).offsets.truncations;
+    this.#logger.info('Copying a log again from its start', { log: current.directory, isTruncated });
+    future.truncateFullyAndStartAt(firstOffsetToCopy(current));
+    return true;
+  }
+}
+
+function readFailed(log: Log, message: string): SluiceError {
+  return new SluiceError('STORAGE_FAILED', `${log.directory} cannot be copied: ${message}`);
+}
+
+/** The message of an error and of its cause, for logging. */
+export function messageWithCause(error: unknown): string {
+  return error instanceof SluiceError && error.cause !== undefined
+    ? `${error.message}: ${messageOf(error.cause)}`
+    : messageOf(error);
+}

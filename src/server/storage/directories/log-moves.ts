@@ -1,0 +1,263 @@
+/**
+ * Moves logs to other log directories. The copy of a log is in `<topic>-<partition>.<id>-future`. It replaces the log
+ * in three steps, each durable before the next, so that a crash leaves one of these states:
+ *
+ *   t-0 and t-0.<id>-future          The copy is incomplete. A start removes it and begins the move again.
+ *   t-0.<id>-delete, t-0.<id>-future The copy is complete. A start renames it to t-0.
+ *   t-0.<id>-delete and t-0          The move is complete.
+ *   t-0 in the new directory         The old files are removed, too.
+ */
+import { resolve } from 'node:path';
+import type { Clock } from '../../../common/base/clock.ts';
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Random } from '../../../common/base/random.ts';
+import { type Offset, partitionName } from '../../../common/base/units.ts';
+import { Throttle } from '../cleaner/throttle.ts';
+import { Log } from '../log/log.ts';
+import { isNameShortened, renamedDirectoryName } from '../log/log-files.ts';
+import type { LogDirectory } from './log-directory.ts';
+import { firstOffsetToCopy, LogMove, messageWithCause } from './log-move.ts';
+
+/** What `LogManager` does for moves. */
+export interface MoveHost {
+  /** Creates an empty log of the same partition and configuration at `path`. Throws the system's error. */
+  createCopy(log: Log, path: string, startOffset: Offset): Log;
+  /** `future` is the partition's log from now on. */
+  replace(current: Log, future: Log, destination: LogDirectory): void;
+  /** Removes a directory after a delay. */
+  removeLater(path: string, delayMs: number): void;
+}
+
+interface Entry {
+  readonly move: LogMove;
+  readonly id: string;
+  readonly source: LogDirectory;
+  readonly destination: LogDirectory;
+  readonly done: Promise<void>;
+}
+
+/** A copy, for DescribeLogDirs. */
+export interface MovingLog {
+  readonly log: Log;
+  readonly lag: number;
+}
+
+const ID_BYTES = 16;
+const WAITS_PER_SECOND = 10;
+
+export class LogMoves {
+  readonly #host: MoveHost;
+  readonly #bytesPerSecond: () => number | undefined;
+  readonly #fileSystem: FileSystem;
+  readonly #logger: Logger;
+  readonly #random: Random;
+  readonly #throttle: Throttle;
+  /** By partition name. */
+  readonly #entries = new Map<string, Entry>();
+  /** Of copies that are in use, but do not have the log's name yet. */
+  readonly #renames = new Set<Promise<void>>();
+  #isStopped = false;
+
+  constructor(
+    options: { readonly host: MoveHost; readonly bytesPerSecond: () => number | undefined },
+    dependencies: {
+      readonly fileSystem: FileSystem;
+      readonly clock: Clock;
+      readonly logger: Logger;
+      readonly random: Random;
+    },
+  ) {
+    this.#host = options.host;
+    this.#bytesPerSecond = options.bytesPerSecond;
+    this.#fileSystem = dependencies.fileSystem;
+    this.#logger = dependencies.logger;
+    this.#random = dependencies.random;
+    this.#throttle = new Throttle(dependencies);
+  }
+
+  /** The copies that are being made in a directory. */
+  into(directory: LogDirectory): MovingLog[] {
+    return [...this.#entries.values()]
+      .filter(({ destination }) => destination === directory)
+      .map(({ move }) => ({ log: move.future, lag: move.lag }));
+  }
+
+  /** The copy that is being made of a partition's log, or undefined. */
+  futureOf(name: string): Log | undefined {
+    return this.#entries.get(name)?.move.future;
+  }
+
+  /** The directory that a partition's log is being moved to, or undefined. */
+  destinationOf(name: string): LogDirectory | undefined {
+    return this.#entries.get(name)?.destination;
+  }
+
+  /** Begins a move. Cancels a move of the same log to another directory. Throws the system's error. */
+  begin(log: Log, source: LogDirectory, destination: LogDirectory): void {
+    const name = partitionName(log.topic, log.partition);
+    this.cancel(name);
+    const id = this.#random.bytes(ID_BYTES).toString('hex');
+    const path = `${destination.path}/${renamedDirectoryName(log, { kind: 'future', id })}`;
+    const future = this.#host.createCopy(log, path, firstOffsetToCopy(log));
+    Log.partsOf(future).listeners.onFailure = (error) => {
+      if (!destination.survives(error)) destination.fail(error, `copy ${name} to it`);
+    };
+    const move = new LogMove({
+      current: log,
+      future,
+      throttle: (bytes) => (this.#bytesPerSecond() === undefined ? undefined : this.#wait(bytes)),
+      writeCheckpoints: () => destination.checkpointCopy(future),
+      logger: this.#logger,
+    });
+    this.#logger.info('Moving a log to another directory', { log: log.directory, to: destination.path });
+    const entry = { move, id, source, destination };
+    const done = move
+      .run(() => this.#switch(name, entry))
+      .catch((error: unknown) => (move.isCancelled ? undefined : this.#failed(name, entry, error)));
+    this.#entries.set(name, { ...entry, done });
+  }
+
+  /** Splits the wait into short steps, so that a changed limit applies soon. */
+  async #wait(bytes: number): Promise<void> {
+    for (let left = bytes; left > 0; ) {
+      const limit = this.#bytesPerSecond();
+      if (limit === undefined) return;
+      const part = Math.min(left, Math.max(1, limit / WAITS_PER_SECOND));
+      await this.#throttle.spend(part, limit);
+      left -= part;
+    }
+  }
+
+  /** Puts the complete copy in the log's place. */
+  #switch(name: string, { move, id, source, destination }: Omit<Entry, 'done'>): void {
+    const { current, future } = move;
+    const old = `${source.path}/${renamedDirectoryName(current, { kind: 'deleted', id })}`;
+    let pending: Promise<void> | undefined;
+    this.#fileSystem.rename(current.directory, old);
+    try {
+      this.#fileSystem.syncDirectory(source.path);
+      pending = this.#fileSystem.pendingChanges?.(old);
+      if (pending === undefined) this.#renameCopy(future, destination);
+    } catch (error) {
+      this.#restoreName(name, old);
+      throw error;
+    }
+    if (pending !== undefined) {
+      const renamed = this.#renameCopyAfter(pending, future, destination).then(() => {
+        this.#renames.delete(renamed);
+        // A copy that has failed was not renamed. Without the old log, the next start would remove it.
+        if (future.failure === undefined) this.#removeOld(current, destination);
+      });
+      this.#renames.add(renamed);
+      // Until the old log has lost its name on the disk, a start would remove the copy.
+      Log.partsOf(future).writes.holdUntil(renamed);
+    }
+    Log.partsOf(current).partitionDirectory.path = old;
+    this.#entries.delete(name);
+    destination.copies.delete(future);
+    move.handOver();
+    this.#host.replace(current, future, destination);
+    this.#logger.info('Moved a log to another directory', { log: `${destination.path}/${name}`, from: source.path });
+    if (pending === undefined) this.#removeOld(current, destination);
+  }
+
+  #renameCopy(future: Log, destination: LogDirectory): void {
+    const { name, partitionDirectory } = Log.partsOf(future);
+    this.#fileSystem.rename(future.directory, `${destination.path}/${name}`);
+    partitionDirectory.path = `${destination.path}/${name}`;
+  }
+
+  async #renameCopyAfter(pending: Promise<void>, future: Log, destination: LogDirectory): Promise<void> {
+    const { durability, health, name } = Log.partsOf(future);
+    await pending;
+    while (durability.pendingFlushes() !== undefined) await durability.pendingFlushes();
+    try {
+      if (health.isOnline) this.#renameCopy(future, destination);
+    } catch (error) {
+      health.fail(error as Error, `complete the move of ${name}`);
+    }
+  }
+
+  /** Until the copy has its new name on the disk, only the old directory tells a start that the copy is complete. */
+  #removeOld(old: Log, destination: LogDirectory): void {
+    try {
+      this.#fileSystem.syncDirectory(destination.path);
+    } catch (error) {
+      destination.noteError(error, `make the move of ${old.directory} durable`);
+    }
+    void Promise.resolve(destination.files?.changes.after(destination.files.path)).then(() => {
+      const failure = destination.files?.changes.failureOf(resolve(destination.path, Log.partsOf(old).name));
+      if (destination.online && failure === undefined && !this.#isStopped)
+        this.#host.removeLater(old.directory, old.config.fileDeleteDelayMs);
+    });
+  }
+
+  /** If the log cannot get its name back, the next start deletes it. Then the copy must stay. */
+  #restoreName(name: string, old: string): void {
+    const { move, source } = this.#entries.get(name)!;
+    try {
+      this.#fileSystem.rename(old, move.current.directory);
+    } catch (error) {
+      this.#entries.delete(name);
+      move.future.abandon();
+      source.fail(error as Error, `undo the move of ${name}`);
+    }
+  }
+
+  #failed(name: string, { move, destination }: Omit<Entry, 'done'>, error: unknown): void {
+    this.#logger.warn('Cannot move a log; it stays where it is', {
+      log: move.current.directory,
+      destination: destination.path,
+      error: messageWithCause(error),
+    });
+    if (this.#entries.get(name)?.move === move) this.cancel(name);
+  }
+
+  /** Ends the moves from and to a directory that has failed, because they may wait for its disk. */
+  failIn(directory: LogDirectory, error: Error): void {
+    for (const [name, entry] of this.#entries) {
+      if (entry.source === directory || entry.destination === directory) this.#failed(name, entry, error);
+    }
+  }
+
+  /** Cancels a move and removes the copy. Returns false if there is none. */
+  cancel(name: string): boolean {
+    const entry = this.#entries.get(name);
+    if (entry === undefined) return false;
+    this.#entries.delete(name);
+    const { move, destination } = entry;
+    move.cancel();
+    move.future.abandon();
+    destination.copies.delete(move.future);
+    destination.updateCheckpointsOf(move.future);
+    const remove = (): void => {
+      if (destination.online) this.#host.removeLater(move.future.directory, 0);
+    };
+    // A flush creates files. If they kept the directory from being removed, the next start would begin the move again.
+    const flushes = Log.partsOf(move.future).durability.pendingFlushes();
+    if (flushes === undefined) remove();
+    else void flushes.then(remove);
+    return true;
+  }
+
+  /** Stops all moves. The next start begins them again. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    const entries = [...this.#entries.values()];
+    this.#entries.clear();
+    for (const { move } of entries) move.cancel();
+    await Promise.all([...entries.map(({ done }) => done), ...this.#renames]);
+    for (const { move, destination } of entries) {
+      move.future.abandon();
+      destination.copies.delete(move.future);
+    }
+  }
+}
+
+/**
+ * Whether a log can be moved. If the topic name is too long, the name of the copy's directory would not identify it.
+ */
+export function isMovable(log: Log): boolean {
+  return !isNameShortened(log);
+}

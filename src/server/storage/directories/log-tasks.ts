@@ -1,0 +1,110 @@
+/** The periodic tasks of a broker's logs: retention, flushes, checkpoints and the expiration of idle producers. */
+import type { Clock } from '../../../common/base/clock.ts';
+import { messageOf } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import { Log } from '../log/log.ts';
+import { RetentionClock } from '../log/retention-clock.ts';
+import type { LogDirectory } from './log-directory.ts';
+
+/** Kafka's broker options, with Kafka's defaults. */
+export interface TaskPeriods {
+  /** log.retention.check.interval.ms */
+  readonly retentionCheckMs: number;
+  /** How often flush.ms is checked. Kafka never checks it by default, even if a topic sets it. */
+  readonly flushCheckMs: number;
+  /** log.flush.offset.checkpoint.interval.ms */
+  readonly recoveryPointCheckpointMs: number;
+  /** log.flush.start.offset.checkpoint.interval.ms */
+  readonly startOffsetCheckpointMs: number;
+  /** replica.high.watermark.checkpoint.interval.ms */
+  readonly highWatermarkCheckpointMs: number;
+  /** How often the free space of the disks is checked. */
+  readonly diskSpaceCheckMs: number;
+  /** producer.id.expiration.check.interval.ms */
+  readonly producerExpirationCheckMs: number;
+}
+
+export interface TaskTimes extends Partial<TaskPeriods> {
+  /** Time of the first retention check after the start, if its period is longer. */
+  readonly firstRetentionMs?: number;
+}
+
+const DEFAULTS: TaskPeriods = {
+  retentionCheckMs: 300_000,
+  flushCheckMs: 1000,
+  recoveryPointCheckpointMs: 60_000,
+  startOffsetCheckpointMs: 60_000,
+  highWatermarkCheckpointMs: 5000,
+  diskSpaceCheckMs: 1000,
+  producerExpirationCheckMs: 600_000,
+};
+
+/** As in Kafka, so that a disk that was full at the start does not wait for a whole period. */
+const FIRST_RETENTION_MS = 30_000;
+
+export interface TaskTargets {
+  readonly directories: readonly LogDirectory[];
+  readonly highWatermarkOf: ((log: Log) => Offset | undefined) | undefined;
+  /** producer.id.expiration.ms; undefined for the value that each log was opened with. */
+  readonly producerIdExpirationMs: () => number | undefined;
+}
+
+/** Starts the tasks; the returned function stops them. */
+export function startLogTasks(
+  { directories, highWatermarkOf = (log) => log.highWatermark, producerIdExpirationMs }: TaskTargets,
+  { firstRetentionMs = FIRST_RETENTION_MS, ...periods }: TaskTimes,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): () => void {
+  const retentionClock = new RetentionClock(clock);
+  let stopped = false;
+  const eachLog = async (logs: Iterable<Log>, visit: (log: Log) => void): Promise<void> => {
+    const budget = TurnBudget.of(clock);
+    for (const log of [...logs]) {
+      if (stopped) return;
+      if (log.failure === undefined) visit(log);
+      if (budget.isSpent()) await budget.next('maintaining logs');
+    }
+  };
+  const tasks: Readonly<Record<keyof TaskPeriods, (directory: LogDirectory) => Promise<unknown>>> = {
+    retentionCheckMs: (directory) =>
+      eachLog(directory.logs.values(), (log) => log.applyRetention(retentionClock.now())),
+    flushCheckMs: (directory) => eachLog(directory.logs.values(), (log) => flushIfDue(log, clock.monotonicMs())),
+    recoveryPointCheckpointMs: (directory) =>
+      Promise.all([directory.checkpointAborts(), directory.checkpointRecoveryPoints()]),
+    startOffsetCheckpointMs: (directory) => directory.checkpointStartOffsets(),
+    highWatermarkCheckpointMs: (directory) => directory.checkpointHighWatermarks(highWatermarkOf),
+    diskSpaceCheckMs: (directory) => directory.reserve.check(),
+    producerExpirationCheckMs: (directory) =>
+      eachLog(directory.logs.values(), (log) => log.expireProducers(retentionClock.now(), producerIdExpirationMs())),
+  };
+  const timers = Object.entries(tasks).flatMap(([name, run]) => {
+    const running = new Set<LogDirectory>();
+    const periodMs = periods[name as keyof TaskPeriods] ?? DEFAULTS[name as keyof TaskPeriods];
+    const runOnce = (): void => {
+      for (const directory of directories) {
+        const isStalled = name === 'retentionCheckMs' ? directory.writer.isHanging : directory.writer.isStalled;
+        // On a slow disk a run can take longer than the period.
+        if (running.has(directory) || !directory.online || isStalled) continue;
+        running.add(directory);
+        run(directory)
+          .catch((error: unknown) => logger.error('A log task failed', { task: name, error: messageOf(error) }))
+          .finally(() => running.delete(directory));
+      }
+    };
+    const isEarly = name === 'retentionCheckMs' && firstRetentionMs < periodMs;
+    return [clock.every(periodMs, runOnce), ...(isEarly ? [clock.after(firstRetentionMs, runOnce)] : [])];
+  });
+  return () => {
+    stopped = true;
+    for (const timer of timers) timer.cancel();
+  };
+}
+
+function flushIfDue(log: Log, nowMs: number): void {
+  if (log.recoveryPoint >= log.endOffset || nowMs - Log.partsOf(log).durability.lastFlushMs < log.config.flushMs)
+    return;
+  // If the flush fails, `LogHealth` reports that and takes the log out of service.
+  log.flush().catch(() => undefined);
+}

@@ -1,0 +1,175 @@
+/**
+ * `meta.properties` of a log directory: its cluster, its node and its own id (KIP-858). A broker refuses a directory of
+ * another node or cluster. A Java properties file; version 1 has node.id, version 0 broker.id.
+ */
+import { assert } from '../../../common/base/assert.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import { type Uuid, uuidToBytes } from '../../../common/base/uuid.ts';
+import { copiedDirectory, foreignDirectory } from './log-directory-errors.ts';
+
+export const META_PROPERTIES_FILE = 'meta.properties';
+const VERSION = 1;
+/** Kafka ignores these keys. See `LogDirectory.replaceId`. */
+const REPLICA_DIRECTORY_KEY = 'sluice.replica.directory.id';
+const FORMER_IDS_KEY = 'sluice.former.directory.ids';
+const TIER_KEY = 'sluice.tiered.storage';
+const TIER_REFUSAL = 'do not change this file: its logs may be tiered, which needs a newer version of Sluice';
+/**
+ * A version without tiered storage takes the first local offset of a log for its start, and the older records then leave the
+ * store. Such versions do not join continued lines, so they refuse these ids and print them. Kafka sees one unknown property.
+ */
+const TIER_MARK = `${TIER_KEY}=\\\nnode.id=${TIER_REFUSAL} \\\nbroker.id=${TIER_REFUSAL}\n`;
+const MIRROR_KEY = 'sluice.mirrors';
+const MIRROR_REFUSAL = 'do not change this file: the cluster has mirrors, which need a newer version of Sluice';
+/**
+ * A version without mirrors would let producers write to mirrored topics. It does not know that three backslashes continue a line,
+ * so it refuses these ids too.
+ */
+const MIRROR_MARK = `${MIRROR_KEY}=\\\\\\\nnode.id=${MIRROR_REFUSAL} \\\\\\\nbroker.id=${MIRROR_REFUSAL}\n`;
+const KNOWN_KEYS = ['version', 'cluster.id', 'node.id', 'broker.id', 'directory.id'];
+
+export interface MetaProperties {
+  /** Undefined if `cluster.id` is missing (version 0) or empty, because the directory has joined no cluster yet. */
+  readonly clusterId: string | undefined;
+  readonly nodeId: BrokerId | undefined;
+  readonly directoryId: Uuid | undefined;
+  /** Set if the replicas in the directory go by another id than `directoryId`. */
+  readonly replicaDirectoryId?: Uuid;
+  /** The ids of the directories of which this one is an older copy. */
+  readonly formerIds?: readonly Uuid[];
+}
+
+/** Reads the file in `directory`. Undefined if there is none. Throws SluiceError CORRUPT_META_PROPERTIES. */
+export function readMetaProperties(directory: string, fileSystem: FileSystem): MetaProperties | undefined {
+  const path = `${directory}/${META_PROPERTIES_FILE}`;
+  if (!fileSystem.exists(path)) return undefined;
+  const values = parseProperties(fileSystem.readFile(path).toString('latin1'));
+  if (!KNOWN_KEYS.some((key) => values.has(key))) throw corrupt(path, 'it has none of the known properties');
+  const version = versionIn(values);
+  if (version !== 0 && version !== VERSION) throw corrupt(path, `version ${version} is unknown`);
+  const node = values.get(version === VERSION ? 'node.id' : 'broker.id');
+  const writtenId = values.get('cluster.id');
+  if (node !== undefined && !/^\d+$/.test(node)) throw corrupt(path, `the node id '${node}' is not a number`);
+  if (version === VERSION && (node === undefined || writtenId === undefined)) {
+    throw corrupt(path, 'cluster.id or node.id is missing');
+  }
+  const directoryId = values.get('directory.id');
+  const replicaDirectoryId = values.get(REPLICA_DIRECTORY_KEY);
+  const formerIds = values.get(FORMER_IDS_KEY)?.split(',');
+  for (const id of [directoryId, replicaDirectoryId, ...(formerIds ?? [])]) {
+    if (id !== undefined && uuidToBytes(id) === undefined)
+      throw corrupt(path, `the directory id '${id}' is not a UUID`);
+  }
+  const clusterId = writtenId === '' ? undefined : writtenId;
+  return {
+    clusterId,
+    nodeId: node === undefined ? undefined : Number(node),
+    directoryId,
+    ...(replicaDirectoryId !== undefined && { replicaDirectoryId }),
+    ...(formerIds !== undefined && { formerIds }),
+  };
+}
+
+/** Returns why the directories cannot all be those of one node, or undefined if they can. */
+export function directoryConflict(
+  directories: readonly { readonly path: string; readonly properties: MetaProperties | undefined }[],
+  expected: { readonly nodeId: BrokerId; readonly clusterId: string | undefined },
+): SluiceError | undefined {
+  const ids = new Set<Uuid>();
+  for (const { path, properties } of directories) {
+    const { clusterId, nodeId, directoryId } = properties ?? {};
+    if (clusterId !== undefined && clusterId !== expected.clusterId) {
+      return foreignDirectory(path, `cluster ${clusterId}`, `cluster ${expected.clusterId}`);
+    }
+    if (nodeId !== undefined && nodeId !== expected.nodeId) {
+      return foreignDirectory(path, `node ${nodeId}`, `node ${expected.nodeId}`);
+    }
+    if (directoryId === undefined) continue;
+    if (ids.has(directoryId)) return copiedDirectory(path, directoryId);
+    ids.add(directoryId);
+  }
+  return undefined;
+}
+
+function corrupt(path: string, problem: string): SluiceError {
+  return new SluiceError('CORRUPT_META_PROPERTIES', `${path} cannot be used: ${problem}`, {
+    remedy: 'Restore the file from another directory of the same node, with a directory.id of its own.',
+  });
+}
+
+function versionIn(values: ReadonlyMap<string, string>): number {
+  return Number(values.get('version') ?? '0');
+}
+
+export interface DirectoryIdentity {
+  readonly clusterId: string;
+  readonly nodeId: BrokerId;
+  readonly directoryId: Uuid;
+  readonly replicaDirectoryId?: Uuid;
+  readonly formerIds?: readonly Uuid[];
+}
+
+/**
+ * Keeps the version of an existing file, because Kafka in ZooKeeper mode accepts only version 0. Throws the system's
+ * error.
+ */
+export function writeMetaProperties(directory: string, identity: DirectoryIdentity, fileSystem: FileSystem): void {
+  const path = `${directory}/${META_PROPERTIES_FILE}`;
+  const known = fileSystem.exists(path) ? parseProperties(fileSystem.readFile(path).toString('latin1')) : undefined;
+  const content = encodeMetaProperties(identity, known === undefined ? VERSION : versionIn(known));
+  const marks = (known?.has(TIER_KEY) ? TIER_MARK : '') + (known?.has(MIRROR_KEY) ? MIRROR_MARK : '');
+  fileSystem.replaceFile(path, Buffer.concat([content, Buffer.from(marks)]));
+}
+
+/** Adds or removes the mark that keeps versions without tiered storage away. Throws the system's error. */
+export function setTierMark(directory: string, isMarked: boolean, fileSystem: FileSystem): void {
+  setMark(directory, TIER_MARK, isMarked, fileSystem);
+}
+
+/** The same for versions without mirrors. */
+export function setMirrorMark(directory: string, isMarked: boolean, fileSystem: FileSystem): void {
+  setMark(directory, MIRROR_MARK, isMarked, fileSystem);
+}
+
+export function hasMirrorMark(directory: string, fileSystem: FileSystem): boolean {
+  const path = `${directory}/${META_PROPERTIES_FILE}`;
+  return fileSystem.exists(path) && parseProperties(fileSystem.readFile(path).toString('latin1')).has(MIRROR_KEY);
+}
+
+function setMark(directory: string, mark: string, isMarked: boolean, fileSystem: FileSystem): void {
+  const path = `${directory}/${META_PROPERTIES_FILE}`;
+  const text = fileSystem.readFile(path).toString('latin1');
+  if (text.includes(mark) === isMarked) return;
+  const changed = isMarked ? `${text.trimEnd()}\n${mark}` : text.replace(mark, '');
+  fileSystem.replaceFile(path, Buffer.from(changed, 'latin1'));
+}
+
+export function encodeMetaProperties(properties: DirectoryIdentity, version = VERSION): Buffer {
+  assert(properties.clusterId !== '', 'the cluster id is known when it is written');
+  const lines = [
+    '#',
+    `version=${version}`,
+    `cluster.id=${escapeValue(properties.clusterId)}`,
+    `${version === VERSION ? 'node.id' : 'broker.id'}=${properties.nodeId}`,
+    `directory.id=${properties.directoryId}`,
+  ];
+  if (properties.replicaDirectoryId !== undefined)
+    lines.push(`${REPLICA_DIRECTORY_KEY}=${properties.replicaDirectoryId}`);
+  if (properties.formerIds !== undefined) lines.push(`${FORMER_IDS_KEY}=${properties.formerIds.join(',')}`);
+  return Buffer.from(`${lines.join('\n')}\n`, 'latin1');
+}
+
+function escapeValue(value: string): string {
+  return value.replace(/[\\:=#!]/g, '\\$&');
+}
+
+function parseProperties(text: string): Map<string, string> {
+  const values = new Map<string, string>();
+  for (const line of text.replace(/(?<!\\)((?:\\\\)*)\\\r?\n/g, '$1').split(/\r?\n/)) {
+    const match = /^\s*([^#!=:\s][^=:\s]*)\s*[=:]\s*(.*)$/.exec(line);
+    if (match !== null) values.set(match[1]!, match[2]!.trimEnd().replace(/\\(.)/g, '$1'));
+  }
+  return values;
+}

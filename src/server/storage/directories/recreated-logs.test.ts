@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { until } from '../../../common/base/until.test-support.ts';
+import { appendEach, ManualClock, testDependencies, withDirectory } from '../log/log.test-support.ts';
+import { defaultLogConfig } from '../log/log-config.ts';
+import { HIGH_WATERMARK_FILE } from './log-directory.ts';
+import { LogManager } from './log-manager.ts';
+
+const T0 = { topic: 't', partition: 0 };
+
+test('a new log does not wait for the next checkpoint to lose the high watermark of an earlier one', () =>
+  withDirectory(async (path) => {
+    const open = async () => {
+      const options = { directories: [path], nodeId: 1, configOf: () => defaultLogConfig };
+      const manager = new LogManager(options, testDependencies({ clock: new ManualClock() }));
+      await manager.open();
+      return manager;
+    };
+    const stored = () => /^t 0 (\d+)$/m.exec(readFileSync(`${path}/${HIGH_WATERMARK_FILE}`, 'utf8'))?.[1];
+    const first = await open();
+    const log = first.getOrCreate(T0, 'ckhF3xLEQsqTd6aJf9KTaQ', defaultLogConfig);
+    appendEach(log, ['a', 'b']);
+    log.updateHighWatermark(2);
+    await first.close();
+    assert.equal(stored(), '2');
+
+    const second = await open();
+    second.delete(T0);
+    second.getOrCreate(T0, 'b3RoZXItdG9waWMtaWQtMQ', defaultLogConfig);
+    await until(() => stored() === '0').finally(() => second.close());
+  }));

@@ -1,0 +1,69 @@
+/** The asynchronous calls to one directory. They follow the pending changes of their files, and have limits of their own. */
+import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
+import type { FileCall, FileThreads } from '../../system/file-threads/file-call.ts';
+import type { ChangeQueue } from './change-queue.ts';
+
+/** Threads for each kind of work, so that slow syncs of segments do not delay reads. */
+const MAX_THREADS = { sync: 4, read: 3, removal: 1, space: 1 } as const;
+export type Lane = keyof typeof MAX_THREADS;
+
+export class BackgroundCalls {
+  readonly #changes: ChangeQueue;
+  readonly #threads: FileThreads;
+  readonly #onActivity: () => void;
+  readonly #lanes = new Map<Lane, Semaphore>();
+  readonly #rejections = new Set<(error: Error) => void>();
+
+  constructor(changes: ChangeQueue, threads: FileThreads, onActivity: () => void) {
+    this.#changes = changes;
+    this.#threads = threads;
+    this.#onActivity = onActivity;
+  }
+
+  get isBusy(): boolean {
+    return this.#rejections.size > 0;
+  }
+
+  /** Makes the call after the changes that hold `path` back. Rejects with the system's error. */
+  run(lane: Lane, path: string | undefined, callOf: () => FileCall): Promise<unknown> {
+    return this.after(path, () =>
+      this.#inLane(lane, () => {
+        if (this.#changes.failure !== undefined) throw this.#changes.failure;
+        return this.#threads.run(callOf());
+      }),
+    );
+  }
+
+  /** Rejects as soon as the directory fails, even if `work` hangs. */
+  after<Value>(path: string | undefined, work: () => Promise<Value>): Promise<Value> {
+    const begin = async (): Promise<Value> => {
+      if (path !== undefined) await this.#changes.after(path);
+      const failure = this.#changes.failureOf(path);
+      if (failure !== undefined) throw failure;
+      return work();
+    };
+    return new Promise((resolve, reject) => {
+      this.#rejections.add(reject);
+      this.#onActivity();
+      begin()
+        .finally(() => this.#rejections.delete(reject))
+        .then(resolve, reject);
+    });
+  }
+
+  /** Closes a file that has no name, which takes as long as a removal. Also after the directory has failed. */
+  closeRemoved(call: FileCall): void {
+    this.#inLane('removal', () => this.#threads.run(call)).catch(() => undefined);
+  }
+
+  #inLane(name: Lane, work: () => Promise<unknown>): Promise<unknown> {
+    const lane = this.#lanes.get(name) ?? new Semaphore(MAX_THREADS[name]);
+    this.#lanes.set(name, lane);
+    return lane.run(work);
+  }
+
+  stop(failure: Error): void {
+    for (const reject of this.#rejections) reject(failure);
+    this.#rejections.clear();
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * Remembers the configs that change what a log's records mean, and that cannot be turned off. Metadata can lose them: Kafka drops
+ * them from its snapshots, and so does a rebuild. Each is an empty file in the partition's directory, which Kafka leaves alone.
+ */
+import { systemErrorCode } from '../../../common/base/errors.ts';
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { PartitionDirectory } from './partition-directory.ts';
+
+const FILE_PREFIX = 'sluice-has-';
+
+interface MarkedLog {
+  readonly partitionDirectory: PartitionDirectory;
+  readonly fileSystem: FileSystem;
+  readonly logger: Logger;
+}
+
+export class ConfigMarks {
+  readonly #log: MarkedLog;
+  #names: readonly string[];
+
+  constructor(log: MarkedLog, fileNames: readonly string[]) {
+    this.#log = log;
+    this.#names = fileNames
+      .filter((name) => name.startsWith(FILE_PREFIX))
+      .map((name) => name.slice(FILE_PREFIX.length));
+  }
+
+  get names(): readonly string[] {
+    return this.#names;
+  }
+
+  add(name: string): void {
+    if (this.#names.includes(name)) return;
+    this.#names = [...this.#names, name];
+    const { fileSystem, logger, partitionDirectory } = this.#log;
+    try {
+      fileSystem.open(`${partitionDirectory.path}/${FILE_PREFIX}${name}`).close();
+      partitionDirectory.noteChange();
+    } catch (error) {
+      if (systemErrorCode(error) === undefined) throw error;
+      logger.warn(`Cannot write ${FILE_PREFIX}${name}; the next start tries again`, { reason: systemErrorCode(error) });
+    }
+  }
+}

@@ -1,0 +1,41 @@
+/** A process without free file descriptors cannot open a file. That says nothing about the disk, and nothing was changed. */
+import type { Clock } from '../../../common/base/clock.ts';
+import { systemErrorCode } from '../../../common/base/errors.ts';
+import type { FileHandle, FileSystem } from '../../../common/base/files/file-system.ts';
+import { sleep } from '../../../common/base/scheduling/waiting.ts';
+
+const RETRY_MS = 100;
+/** For a truncation: the last segments with their indexes, a producer snapshot and the directory. */
+const DESCRIPTORS_FOR_CHANGE = 24;
+
+export function isOutOfDescriptors(error: unknown): boolean {
+  const code = systemErrorCode(error);
+  return code === 'EMFILE' || code === 'ENFILE';
+}
+
+/** Repeats `work` while it lacks descriptors and `mayRetry` agrees. */
+export async function retryForDescriptors(
+  clock: Clock,
+  work: () => Promise<void>,
+  mayRetry: (error: unknown) => boolean,
+): Promise<void> {
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!isOutOfDescriptors(error)) throw error;
+      await sleep(clock, RETRY_MS);
+      if (!mayRetry(error)) throw error;
+    }
+  }
+}
+
+/** Throws the system's error if descriptors are too short to begin a truncation. `path` is any file. */
+export function requireDescriptors(fileSystem: FileSystem, path: string): void {
+  const files: FileHandle[] = [];
+  try {
+    while (files.length < DESCRIPTORS_FOR_CHANGE && fileSystem.exists(path)) files.push(fileSystem.openReadOnly(path));
+  } finally {
+    for (const file of files) file.close();
+  }
+}

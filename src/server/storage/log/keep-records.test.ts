@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { test } from 'node:test';
+import { makeTemporaryDirectory } from '../../system/files/temporary-directory.ts';
+import { failingDisk } from '../directories/failing-file-system.test-support.ts';
+import { appendEach, newLog, readAll, testDependencies } from './log.test-support.ts';
+import { Log } from './log.ts';
+
+const VALUES = ['a', 'b', 'c', 'd', 'e', 'f'];
+
+async function withLog(run: (log: Log, parent: string) => void, dependencies = testDependencies()): Promise<void> {
+  const parent = makeTemporaryDirectory('sluice-kept');
+  try {
+    mkdirSync(`${parent}/t-0`);
+    // Two batches per segment.
+    const log = newLog(`${parent}/t-0`, { segmentBytes: 150 }, dependencies);
+    appendEach(log, VALUES);
+    run(log, parent);
+    await log.close();
+  } finally {
+    rmSync(parent, { recursive: true, force: true });
+  }
+}
+
+function copiesIn(parent: string): string[] {
+  return readdirSync(parent).filter((name) => name !== 't-0');
+}
+
+test('committed records are copied byte for byte before a truncation removes them', async () => {
+  await withLog((log, parent) => {
+    log.updateHighWatermark(5);
+    const lost = readAll(log, 1);
+    assert.ok(Log.partsOf(log).segments.all.length > 1);
+    log.truncateTo(1);
+    assert.equal(log.endOffset, 1);
+    const [copy, ...others] = copiesIn(parent);
+    assert.match(copy!, /^t-0\.[0-9a-f]{32}-stray$/);
+    assert.deepEqual(others, []);
+    const files = readdirSync(`${parent}/${copy}`).sort();
+    assert.equal(files[0], '00000000000000000001.log');
+    assert.deepEqual(Buffer.concat(files.map((file) => readFileSync(`${parent}/${copy}/${file}`))), lost);
+  });
+});
+
+test('a truncation of uncommitted records copies nothing', async () => {
+  await withLog((log, parent) => {
+    log.updateHighWatermark(3);
+    log.truncateTo(3);
+    assert.deepEqual(copiesIn(parent), []);
+  });
+});
+
+test('a log is truncated even if the disk is full', async () => {
+  const { fileSystem, faults } = failingDisk();
+  await withLog((log) => {
+    log.updateHighWatermark(6);
+    faults.push({ operation: 'write', suffix: '00000000000000000002.log', code: 'ENOSPC' });
+    log.truncateTo(2);
+    assert.equal(log.endOffset, 2);
+    assert.equal(log.failure, undefined);
+  }, testDependencies({ fileSystem }));
+});
+
+test('deleted logs, future logs and other topics do not count as copies', async () => {
+  await withLog((log, parent) => {
+    for (const id of 'abcd') for (const end of ['delete', 'future', '0']) mkdirSync(`${parent}/t-0.${id}-${end}`);
+    log.updateHighWatermark(5);
+    log.truncateTo(1);
+    assert.equal(copiesIn(parent).filter((name) => name.endsWith('-stray')).length, 1);
+  });
+});

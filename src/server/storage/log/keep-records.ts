@@ -1,0 +1,95 @@
+/**
+ * Copies committed records before a truncation removes them. That happens after an unclean leader election: the new
+ * leader does not have these records, and this replica may hold the last copy. The copy is a segment in a directory of
+ * its own beside the log, with a name that ends with `-stray`. Only an operator reads it.
+ */
+import { basename, dirname } from 'node:path';
+import type { Offset } from '../../../common/base/units.ts';
+import { isOutOfDescriptors } from './descriptor-shortage.ts';
+import { offsetFileName, parsePartitionDirectory, renamedDirectoryName } from './log-files.ts';
+import { isTransient } from './log-health.ts';
+import type { LogState } from './log-state.ts';
+
+/** The broker waits for the copy, so it keeps only about this many bytes of the truncated records. */
+export const MAX_KEPT_BYTES = 256 * 2 ** 20;
+/** Per partition, so that repeated unclean elections do not fill the disk. */
+const MAX_COPIES = 4;
+/** Begins the id of what recovery has set aside. Those directories do not count as copies. */
+export const RECOVERY_ID_PREFIX = 'recovery';
+const CHUNK_BYTES = 2 ** 20;
+const ID_BYTES = 16;
+
+/** Copies the records from `offset` on. Does not throw if the disk is full: the log is truncated anyway. */
+export function keepRecords(log: LogState, offset: Offset): void {
+  const { partitionDirectory, name, offsets, fileSystem, logger } = log;
+  const parent = dirname(partitionDirectory.path);
+  // A log that is being moved to this directory is not the replica.
+  if (basename(partitionDirectory.path) !== name) return;
+  const savedEpoch = log.config.policy.savedEpochs?.[log.partition];
+  if (savedEpoch !== undefined && log.epochs.epochOf(offsets.end - 1) <= savedEpoch) return;
+  const range = { offset, highWatermark: offsets.highWatermark, endOffset: offsets.end };
+  try {
+    const copies = fileSystem.list(parent).filter((entry) => isCopyOf(log, entry.name)).length;
+    if (copies >= MAX_COPIES) {
+      logger.error('Dropping committed records that the leader does not have: the partition has enough copies', range);
+      return;
+    }
+    const id = log.random.bytes(ID_BYTES).toString('hex');
+    const path = `${parent}/${renamedDirectoryName(log, { kind: 'stray', id })}`;
+    fileSystem.makeDirectory(path);
+    const bytes = copySegments(log, offset, path);
+    logger.error('Copied committed records that the leader does not have, before truncating the log', {
+      ...range,
+      copy: path,
+      bytes,
+      remedy: 'Look at them with: sluice log dump. The copy may be the only one of these records.',
+    });
+  } catch (error) {
+    if (!isTransient(error) || isOutOfDescriptors(error)) throw error;
+    logger.error('Dropping committed records that the leader does not have: there is no space for a copy', range);
+  }
+}
+
+function isCopyOf(log: LogState, directoryName: string): boolean {
+  const id = parsePartitionDirectory(directoryName)?.id;
+  if (id === undefined || id.startsWith(RECOVERY_ID_PREFIX)) return false;
+  return directoryName === renamedDirectoryName(log, { kind: 'stray', id });
+}
+
+function copySegments({ segments, offsets, fileSystem }: LogState, offset: Offset, path: string): number {
+  // A pending write cannot report a full disk, and would keep the truncation from freeing space.
+  const usableBytes = fileSystem.usableBytes(path);
+  let copied = 0;
+  for (const [index, segment] of segments.all.entries()) {
+    const end = segments.all[index + 1]?.baseOffset ?? offsets.end;
+    if (end <= offset || copied >= MAX_KEPT_BYTES) continue;
+    const found = segment.baseOffset < offset ? segment.search(offset) : undefined;
+    const first = found?.outcome === 'found' ? found : { position: 0, baseOffset: segment.baseOffset };
+    const source = segment.file.use();
+    const target = fileSystem.open(`${path}/${offsetFileName(first.baseOffset, '.log')}`);
+    try {
+      const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
+      for (let at = first.position; at < segment.size && copied < MAX_KEPT_BYTES; ) {
+        const length = source.readSync(chunk.subarray(0, Math.min(CHUNK_BYTES, segment.size - at)), at);
+        if (length === 0) break;
+        if (copied + length > usableBytes) throw Object.assign(new Error('ENOSPC: no space'), { code: 'ENOSPC' });
+        target.writeSync([chunk.subarray(0, length)], at - first.position);
+        at += length;
+        copied += length;
+      }
+    } finally {
+      target.close();
+    }
+  }
+  // After all writes: behind a slow sync, they would exceed the limit of pending changes.
+  for (const { name } of fileSystem.list(path)) {
+    const target = fileSystem.openExisting(`${path}/${name}`);
+    try {
+      target.syncNow();
+    } finally {
+      target.close();
+    }
+  }
+  fileSystem.syncDirectory(path);
+  return copied;
+}

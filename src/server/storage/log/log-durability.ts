@@ -1,0 +1,320 @@
+/**
+ * Makes a log durable. Appends that wait at the same time share one fdatasync. The recovery point moves only when the
+ * batches, leader epochs and producer snapshots below it are on disk. A failed sync fails the log: the kernel may have
+ * dropped the pages, so a second sync would report success for lost bytes.
+ */
+import type { Clock } from '../../../common/base/clock.ts';
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import type { ProducerStates } from '../producers/producer-state.ts';
+import type { SnapshotFiles } from '../producers/snapshot-files.ts';
+import { isOutOfDescriptors, retryForDescriptors } from './descriptor-shortage.ts';
+import type { LeaderEpochs } from './leader-epochs.ts';
+import type { LogCheckpoints } from './log-checkpoints.ts';
+import { isTransient, type LogHealth } from './log-health.ts';
+import type { LogOffsets } from './log-offsets.ts';
+import type { LogSegments } from './log-segments.ts';
+import type { PartitionDirectory } from './partition-directory.ts';
+
+export interface DurableParts {
+  /** `topic-partition` */
+  readonly name: string;
+  readonly partitionDirectory: PartitionDirectory;
+  readonly segments: LogSegments;
+  readonly offsets: LogOffsets;
+  readonly epochs: LeaderEpochs;
+  readonly producers: ProducerStates;
+  readonly snapshots: SnapshotFiles;
+  readonly checkpoints: LogCheckpoints;
+  readonly health: LogHealth;
+  readonly writes: {
+    readonly isPending: boolean;
+    readonly end: Offset;
+    readonly listener: { onFlushed?(): void } | undefined;
+    written(): Promise<void>;
+  };
+}
+
+const FLUSH_RETRY_MS = 1000;
+
+/** A small file that must be durable before the recovery point moves could not be written. No record is lost. */
+class NotWritten extends Error {}
+
+function throwNotWritten(error: unknown): never {
+  throw isTransient(error) && !isOutOfDescriptors(error) ? new NotWritten(messageOf(error), { cause: error }) : error;
+}
+
+export class LogDurability {
+  readonly #parts: DurableParts;
+  readonly #fileSystem: FileSystem;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  /** The next flush, before it begins. It covers everything that is appended until then. */
+  #waiting: Promise<void> | undefined;
+  #running: Promise<void> = Promise.resolve();
+  #isRunning = false;
+  /**
+   * The log was truncated, and that is not durable yet. Nothing may be appended before it is: a power loss could
+   * bring the old bytes back after the new ones, or between them.
+   */
+  #isTruncationUnsynced = false;
+  /** End of the log at the last flush that flush.messages required. */
+  #requestedTo: Offset = 0;
+  #isRetryScheduled = false;
+  #lastFlushMs: number;
+  /** No append follows, so the indexes of the active segment become durable as well. */
+  #isClosing = false;
+  #isSnapshotDue = false;
+  /** Of the copy that has taken this log's place, and writes its staged batches. */
+  #successor: LogDurability | undefined;
+
+  constructor(
+    parts: DurableParts,
+    dependencies: { readonly fileSystem: FileSystem; readonly clock: Clock; readonly logger: Logger },
+  ) {
+    this.#parts = parts;
+    this.#fileSystem = dependencies.fileSystem;
+    this.#clock = dependencies.clock;
+    this.#logger = dependencies.logger;
+    this.#lastFlushMs = this.#clock.monotonicMs();
+  }
+
+  /** Time of the last flush on the monotonic clock. */
+  get lastFlushMs(): number {
+    return this.#lastFlushMs;
+  }
+
+  /** Resolves when the flushes until now have succeeded or failed. Undefined if they have already. */
+  pendingFlushes(): Promise<void> | undefined {
+    return this.#isRunning || this.#waiting !== undefined ? this.#running.catch(() => undefined) : undefined;
+  }
+
+  /** Resolves when everything written until now is durable. Rejects with SluiceError STORAGE_FAILED. */
+  flush(): Promise<void> {
+    if (this.#successor !== undefined) return this.#successor.flush();
+    if (this.#waiting !== undefined) return this.#waiting;
+    const begin = async (): Promise<void> => {
+      this.#waiting = undefined;
+      this.#isRunning = true;
+      try {
+        await this.#sync();
+      } finally {
+        this.#isRunning = false;
+      }
+    };
+    // If a sync runs, the next one begins after it. Otherwise wait for the rest of this turn of the event loop, so that
+    // all its appends share one sync.
+    const turn = this.#isRunning ? this.#running : new Promise<void>((resolve) => this.#clock.afterTurn(resolve));
+    this.#waiting = turn.then(begin, begin);
+    this.#running = this.#waiting;
+    // Nothing awaits a background flush. If it fails, `LogHealth` has reported that.
+    this.#running.catch(() => undefined);
+    return this.#waiting;
+  }
+
+  /** The same for everything appended until now. Also rejects if a pending write fails. */
+  flushAfterWrites(): Promise<void> {
+    const { writes } = this.#parts;
+    if (!writes.isPending) return this.flush();
+    const flushed = writes.written().then(() => this.flush());
+    flushed.catch(() => undefined);
+    return flushed;
+  }
+
+  /** Resolves when the pending records are written, and the flushes that flush.messages has required are done. */
+  afterWrites(): Promise<void> {
+    if (this.#requestedTo > this.#parts.offsets.recoveryPoint) return this.flushAfterWrites();
+    const written = this.#parts.writes.written();
+    written.catch(() => undefined);
+    return written;
+  }
+
+  /** Flushes if `flushMessages` records were appended since the last flush (flush.messages). */
+  flushIfDue(flushMessages: number): Promise<void> | undefined {
+    if (flushMessages < 1) return undefined;
+    const { end } = this.#parts.writes;
+    const { recoveryPoint } = this.#parts.offsets;
+    if (end - Math.max(recoveryPoint, this.#requestedTo) < flushMessages) return undefined;
+    this.#requestedTo = end;
+    return this.#flushRequested();
+  }
+
+  /** Makes the flushes that the staged batches of `other` wait for. */
+  takeOver(other: LogDurability): void {
+    other.#successor = this;
+    this.#requestedTo = other.#requestedTo;
+    if (this.#requestedTo > this.#parts.offsets.recoveryPoint) void this.#flushRequested();
+  }
+
+  /** The end of the log, without the records that wait for a flush that flush.messages requires. */
+  get committableOffset(): Offset {
+    const { recoveryPoint, end } = this.#parts.offsets;
+    return this.#requestedTo > recoveryPoint ? recoveryPoint : end;
+  }
+
+  #flushRequested(): Promise<void> {
+    const flushed = this.flushAfterWrites();
+    void flushed.then(this.#onFlushed, this.#onFlushFailed);
+    return flushed;
+  }
+
+  readonly #onFlushed = (): void => this.#parts.writes.listener?.onFlushed?.();
+
+  /** Consumers wait for the flush, and no further append may come to repeat it. */
+  readonly #onFlushFailed = (): void => {
+    const { writes, health } = this.#parts;
+    // If records were dropped, those that take their offsets need a flush of their own.
+    this.#requestedTo = Math.min(this.#requestedTo, writes.end);
+    if (this.#isRetryScheduled || !health.isOnline) return;
+    this.#isRetryScheduled = true;
+    const retry = (): void => {
+      this.#isRetryScheduled = false;
+      if (health.isOnline && !this.#isClosing) void this.#flushRequested();
+    };
+    this.#clock.after(FLUSH_RETRY_MS, retry, { keepsProcessAlive: false });
+  };
+
+  /** For a duplicate batch: acknowledge it no earlier than the first append of the batch at `lastOffset`. */
+  flushIfRequested(lastOffset: Offset): Promise<void> | undefined {
+    const isPending = lastOffset < this.#requestedTo && lastOffset >= this.#parts.offsets.recoveryPoint;
+    return isPending ? this.flushAfterWrites() : undefined;
+  }
+
+  async #sync(): Promise<void> {
+    const { health, offsets } = this.#parts;
+    if (health.isSuperseded) return;
+    if (health.failure !== undefined) throw health.unusableError();
+    const { end, truncations } = offsets;
+    try {
+      await retryForDescriptors(
+        this.#clock,
+        () => this.#syncFiles(),
+        (error) => this.#mayRetry(error),
+      );
+    } catch (error) {
+      if (health.isSuperseded) return;
+      // The log was deleted or closed during the sync: not a disk error.
+      if (health.isClosed) throw health.unusableError();
+      if (error instanceof NotWritten || isOutOfDescriptors(error)) throw this.#notDurable(error as Error);
+      health.fail(error, 'make the log durable');
+      throw health.unusableError();
+    }
+    this.#lastFlushMs = this.#clock.monotonicMs();
+    if (truncations !== offsets.truncations) return;
+    offsets.flushedTo(Math.min(end, this.#unsyncedFrom()));
+    this.#isTruncationUnsynced = false;
+    // A segment was closed during the sync. Callers wait for the recovery point, so sync that segment now.
+    if (offsets.recoveryPoint < end && !health.isClosed) await this.#sync();
+  }
+
+  #mayRetry(error: unknown): boolean {
+    const { health } = this.#parts;
+    health.noteError(error, 'make the log durable');
+    return health.isOnline && !this.#isClosing;
+  }
+
+  /** The recovery point stays, and the next flush tries again. */
+  #notDurable(cause: Error): SluiceError {
+    this.#logger.warn('Cannot make the log durable', { error: cause.message });
+    const message = `${this.#parts.name} cannot be made durable: ${cause.message}`;
+    return new SluiceError('STORAGE_FAILED', message, { retriable: true, cause });
+  }
+
+  /** Base offset of the first segment that was closed during the sync: its indexes are not on disk. */
+  #unsyncedFrom(): Offset {
+    const { segments, offsets } = this.#parts;
+    const { all, active } = segments;
+    for (let index = Math.max(0, segments.indexOf(offsets.recoveryPoint)); index < all.length; index++) {
+      const segment = all[index]!;
+      if (segment !== active && segment.hasDirtyIndexes) return segment.baseOffset;
+    }
+    return Number.POSITIVE_INFINITY;
+  }
+
+  async #syncFiles(): Promise<void> {
+    const { segments, offsets, partitionDirectory, snapshots, checkpoints, epochs, health } = this.#parts;
+    health.runDeferred();
+    for (const segment of segments.all.slice(Math.max(0, segments.indexOf(offsets.recoveryPoint)))) {
+      // Deleted or truncated away while another file was synced.
+      if (segment.file.isRetired) continue;
+      // Recovery cannot detect that a transaction index lost entries, so the index must be durable before the batches.
+      if (segment.transactionIndex.dirty) await segment.transactionIndex.sync();
+      if (segment !== segments.active || this.#isClosing) await segment.syncIndexes();
+      await segment.sync();
+    }
+    await partitionDirectory.syncMetadata();
+    if (await snapshots.sync()) partitionDirectory.noteChange();
+    // The epochs are written from the start offset on. If an older, lower start offset came back after a crash, the
+    // epochs before it would be unknown. The start can change while it is written, so check again without waiting.
+    while (checkpoints.isStartDirty) {
+      if (!(await checkpoints.writeStart())) throw new NotWritten('the start offset could not be written');
+    }
+    health.runDeferred();
+    await epochs.persist(offsets.end).catch(throwNotWritten);
+    if (health.isClosed) throw health.unusableError();
+    await partitionDirectory.syncNames();
+  }
+
+  /** Makes the batches durable before it returns. The recovery point stays. Throws the system's error. */
+  flushNow(): void {
+    this.#parts.health.runDeferred();
+    for (const segment of this.#parts.segments.all) segment.syncNow();
+    this.#fileSystem.syncDirectory(this.#parts.partitionDirectory.path);
+  }
+
+  /** The end of the log was truncated. */
+  markTruncated(): void {
+    this.#isTruncationUnsynced = true;
+    this.#requestedTo = Math.min(this.#requestedTo, this.#parts.offsets.end);
+  }
+
+  get isTruncationUnsynced(): boolean {
+    return this.#isTruncationUnsynced;
+  }
+
+  /** Call before an append: makes a truncation durable synchronously if no flush did. Throws the system's error. */
+  syncTruncation(): void {
+    if (!this.#isTruncationUnsynced) return;
+    const { segments, partitionDirectory, checkpoints, health } = this.#parts;
+    try {
+      segments.active.file.use().syncNow();
+      this.#fileSystem.syncDirectory(partitionDirectory.path);
+    } catch (error) {
+      if (!isOutOfDescriptors(error)) health.fail(error, 'make a truncation durable');
+      throw error;
+    }
+    try {
+      checkpoints.correctStart();
+    } catch (error) {
+      // Nothing was written, so the next append can try again.
+      health.noteError(error, 'write where the log starts');
+      throw error;
+    }
+    this.#isTruncationUnsynced = false;
+  }
+
+  /** No append follows: writes the indexes and the producers to their files. Throws the system's error. */
+  beginClose(): void {
+    const { checkpoints, segments, offsets, snapshots, producers } = this.#parts;
+    this.#isClosing = true;
+    this.#parts.health.runDeferred();
+    // Recovery trusts a snapshot at or below the recovery point, so that point must not be too high.
+    checkpoints.correctRecoveryPoint();
+    segments.active.finishIndexes();
+    // Like Kafka, write none for a log that never held a record: a broker may have thousands of those.
+    if (offsets.end > (snapshots.latest ?? 0)) snapshots.write(offsets.end, producers.entries);
+  }
+
+  /** Recovery had to check much of the active segment: a snapshot lets the next recovery begin at the log's end. */
+  requestSnapshot(): void {
+    this.#isSnapshotDue = true;
+  }
+
+  /** Call when everything that recovery found is durable, never before. Throws the system's error. */
+  writeRequestedSnapshot(): void {
+    const { offsets, snapshots, producers } = this.#parts;
+    if (this.#isSnapshotDue && offsets.end > (snapshots.latest ?? -1)) snapshots.write(offsets.end, producers.entries);
+  }
+}

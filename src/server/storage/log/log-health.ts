@@ -1,0 +1,169 @@
+/**
+ * Whether a log can be used, and what to do with an I/O error. A full disk or a lack of file descriptors is transient:
+ * the log refuses the request and stays in service. After any other error its files and its memory may disagree, so the
+ * log serves nothing until the broker restarts and recovers it.
+ */
+import type { Clock } from '../../../common/base/clock.ts';
+import { messageOf, SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import { isSegmentMissing } from '../directories/log-directory-errors.ts';
+import { type DiskSpace, isFullDisk } from '../files/disk-space.ts';
+import type { DirectoryPath } from '../segment/open-files.ts';
+import { isOutOfDescriptors } from './descriptor-shortage.ts';
+
+/** A full disk refuses every append; one log line per minute is enough. */
+const WARNING_INTERVAL_MS = 60_000;
+/** Consumers retry a damaged offset many times a second, so repeat a report only after ten minutes. */
+const DAMAGE_INTERVAL_MS = 600_000;
+const TRANSIENT_ERRORS = new Set(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'EINTR']);
+
+/** Whether the same call can succeed later, because a resource such as disk space is exhausted, but nothing is broken. */
+export function isTransient(error: unknown): boolean {
+  const code = systemErrorCode(error);
+  return code !== undefined && TRANSIENT_ERRORS.has(code);
+}
+
+export interface LogHealthOptions {
+  /** `topic-partition` */
+  readonly name: string;
+  readonly partitionDirectory: DirectoryPath;
+  /** Space on the log's disk; undefined to try every append. */
+  readonly diskSpace: DiskSpace | undefined;
+  readonly onFailure: (error: Error) => void;
+}
+
+export class LogHealth {
+  readonly #options: LogHealthOptions;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  /** Time of the last report, by damage. */
+  readonly #reportedMs = new Map<string, number>();
+  readonly #deferredSteps: (() => void)[] = [];
+  #failure: Error | undefined;
+  #isClosed = false;
+  #isSuperseded = false;
+  /** Set while writes fail with a transient error. */
+  #writeErrors: { readonly sinceMs: number; readonly warnedMs: number } | undefined;
+
+  constructor(options: LogHealthOptions, dependencies: { readonly clock: Clock; readonly logger: Logger }) {
+    this.#options = options;
+    this.#clock = dependencies.clock;
+    this.#logger = dependencies.logger;
+  }
+
+  /** The I/O error that took the log out of service. */
+  get failure(): Error | undefined {
+    return this.#failure;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Another log directory holds a durable copy, which is the partition's log now. */
+  get isSuperseded(): boolean {
+    return this.#isSuperseded;
+  }
+
+  /** Whether the log serves appends and reads. */
+  get isUsable(): boolean {
+    return this.isOnline && this.#deferredSteps.length === 0;
+  }
+
+  /** Whether the log is usable, or only waits for descriptors. */
+  get isOnline(): boolean {
+    return this.#failure === undefined && !this.#isClosed && !this.#isSuperseded;
+  }
+
+  /** For a repeatable step of a truncation. Without descriptors, it and the later steps wait for `runDeferred`. */
+  runOrDefer(step: () => void): void {
+    try {
+      if (this.#deferredSteps.push(step) === 1) this.runDeferred();
+    } catch (error) {
+      if (!isOutOfDescriptors(error)) throw error;
+    }
+  }
+
+  /** Throws the system's error. */
+  runDeferred(): void {
+    try {
+      for (const steps = this.#deferredSteps; steps.length > 0 && this.isOnline; steps.shift()) steps[0]!();
+    } catch (error) {
+      if (!isOutOfDescriptors(error)) this.fail(error, 'truncate the log');
+      throw error;
+    }
+  }
+
+  get unusableReason(): string {
+    if (this.isOnline) return 'a truncation waits for file descriptors';
+    if (this.#isSuperseded) return 'the log has moved to another directory';
+    return this.#failure === undefined ? 'the log is closed' : `the log failed: ${this.#failure.message}`;
+  }
+
+  /** The error that operations on an unusable log reject with. */
+  unusableError(): SluiceError {
+    return new SluiceError('STORAGE_FAILED', `${this.#options.name}: ${this.unusableReason}`, {
+      remedy: 'Look for an earlier disk error in the log, replace the disk, and restart the broker.',
+      cause: this.#failure,
+    });
+  }
+
+  /** Handles an I/O error: fails the log unless the error is transient or one segment is missing. Returns a message. */
+  noteError(error: unknown, doing: string): string {
+    if (isSegmentMissing(error)) this.reportDamage(error.message, { remedy: error.remedy });
+    else if (isTransient(error)) {
+      if (isFullDisk(error)) this.#options.diskSpace?.noteFull();
+      this.#warn(error, doing);
+    } else this.fail(error, doing);
+    return `cannot ${doing}: ${messageOf(error)}`;
+  }
+
+  #warn(error: unknown, doing: string): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#writeErrors !== undefined && nowMs - this.#writeErrors.warnedMs < WARNING_INTERVAL_MS) return;
+    this.#writeErrors = { sinceMs: this.#writeErrors?.sinceMs ?? nowMs, warnedMs: nowMs };
+    this.#logger.warn(`Cannot ${doing}`, {
+      directory: this.#options.partitionDirectory.path,
+      error: messageOf(error),
+      remedy: isOutOfDescriptors(error)
+        ? 'Raise the limit of open files (ulimit -n), or lower max.connections. The work is repeated.'
+        : 'Free space on that disk, or move partitions to other disks. Writes then continue without a restart.',
+    });
+  }
+
+  /** Call after each successful append. */
+  noteWrite(): void {
+    if (this.#writeErrors === undefined) return;
+    const forMs = Math.round(this.#clock.monotonicMs() - this.#writeErrors.sinceMs);
+    this.#writeErrors = undefined;
+    this.#logger.info('The log can be written again', { directory: this.#options.partitionDirectory.path, forMs });
+  }
+
+  /** Reports a part of the log that cannot be read; the log stays in service. The same text is the same damage. */
+  reportDamage(damage: string, fields?: { readonly remedy: string | undefined }): void {
+    const nowMs = this.#clock.monotonicMs();
+    const reportedMs = this.#reportedMs.get(damage);
+    if (reportedMs !== undefined && nowMs - reportedMs < DAMAGE_INTERVAL_MS) return;
+    this.#reportedMs.set(damage, nowMs);
+    this.#logger.error('Cannot read a part of a log', { damage, ...fields });
+  }
+
+  /** Takes the log out of service. Incomplete writes stay after the log's end, where recovery truncates them. */
+  fail(error: unknown, doing: string): void {
+    if (this.#failure !== undefined || this.#isClosed) return;
+    this.#failure = error instanceof Error ? error : new Error(messageOf(error));
+    this.#logger.error(`Failed to ${doing}; the log is offline`, { error: messageOf(error) });
+    this.#options.onFailure(this.#failure);
+  }
+
+  supersede(): void {
+    this.#isSuperseded = true;
+  }
+
+  /** Returns false if the log was closed before. */
+  close(): boolean {
+    if (this.#isClosed) return false;
+    this.#isClosed = true;
+    return true;
+  }
+}

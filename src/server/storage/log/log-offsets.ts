@@ -1,0 +1,127 @@
+/**
+ * The offsets that bound a log: start <= local start <= end, start <= high watermark <= end, and recovery point <= end.
+ * Every method keeps these true; only recovery, through `restore`, sets offsets one by one while it reads the log.
+ */
+import { assert } from '../../../common/base/assert.ts';
+import type { Offset } from '../../../common/base/units.ts';
+
+export class LogOffsets {
+  #start: Offset = 0;
+  #localStart: Offset = 0;
+  #end: Offset = 0;
+  #recoveryPoint: Offset = 0;
+  #replicatedTo: Offset | undefined;
+  #truncations = 0;
+  /** The first offset that each hold on retention needs. */
+  holds: Map<string, Offset> | undefined;
+  /** The local records below are known to be in tiered storage too. A restart forgets it. */
+  tieredTo: Offset = 0;
+  /** Called when records were removed from either end. The rest of the log may not have changed yet. */
+  onTrim: (() => void) | undefined;
+
+  /** Offset of the partition's first record: Kafka's logStartOffset. */
+  get start(): Offset {
+    return this.#start;
+  }
+
+  /** Offset of the first record that can be read from the segments: Kafka's localLogStartOffset. */
+  get localStart(): Offset {
+    return this.#localStart;
+  }
+
+  /** Offset of the next record. */
+  get end(): Offset {
+    return this.#end;
+  }
+
+  /** Everything below is durable. */
+  get recoveryPoint(): Offset {
+    return this.#recoveryPoint;
+  }
+
+  /** Everything below is replicated. If none was reported, there are no other replicas, and the whole log counts. */
+  get highWatermark(): Offset {
+    return this.#replicatedTo ?? this.#end;
+  }
+
+  /** The high watermark if the log's owner reported one. */
+  get replicatedTo(): Offset | undefined {
+    return this.#replicatedTo;
+  }
+
+  /** Counts truncations, so that asynchronous work can detect that the log was truncated while it waited. */
+  get truncations(): number {
+    return this.#truncations;
+  }
+
+  /** An empty log begins here. */
+  reset(offset: Offset): void {
+    this.restore({ start: offset, localStart: offset, end: offset, recoveryPoint: offset });
+  }
+
+  /** For recovery, before the log is in use. */
+  restore({
+    start = this.#start,
+    localStart = this.#localStart,
+    end = this.#end,
+    recoveryPoint = this.#recoveryPoint,
+  }): void {
+    this.#start = start;
+    this.#localStart = localStart;
+    this.#end = end;
+    this.#recoveryPoint = recoveryPoint;
+  }
+
+  appendedTo(end: Offset): void {
+    this.#end = end;
+  }
+
+  flushedTo(offset: Offset): void {
+    this.#recoveryPoint = Math.max(this.#recoveryPoint, offset);
+  }
+
+  /** May go back after a truncation. */
+  updateHighWatermark(offset: Offset): void {
+    this.#replicatedTo = offset;
+  }
+
+  /** Retention or DeleteRecords removed the records below `offset`. */
+  advanceStart(offset: Offset): void {
+    this.#start = Math.max(this.#start, offset);
+    this.#localStart = Math.max(this.#localStart, offset);
+    this.#boundHighWatermark();
+    this.onTrim?.();
+  }
+
+  /** Local retention removed the segments below `offset`, which stay in tiered storage. */
+  advanceLocalStart(offset: Offset): void {
+    assert(offset <= Math.max(this.tieredTo, this.#localStart), 'only records in tiered storage leave the local files');
+    this.#localStart = Math.max(this.#localStart, offset);
+    this.onTrim?.();
+  }
+
+  /** All segments are gone, and the next one begins at `offset`. */
+  startAgain(offset: Offset, start: Offset): void {
+    assert(start <= offset, 'the local files do not begin before the partition');
+    this.#start = start;
+    this.#localStart = offset;
+    this.truncateTo(offset);
+  }
+
+  truncateTo(end: Offset): void {
+    this.#truncations++;
+    this.holds = undefined;
+    this.tieredTo = 0;
+    this.#start = Math.min(this.#start, end);
+    this.#localStart = Math.min(this.#localStart, end);
+    this.#end = end;
+    this.#recoveryPoint = Math.min(this.#recoveryPoint, end);
+    this.#boundHighWatermark();
+    this.onTrim?.();
+  }
+
+  #boundHighWatermark(): void {
+    if (this.#replicatedTo === undefined) return;
+    this.#replicatedTo = Math.min(Math.max(this.#replicatedTo, this.#start), this.#end);
+  }
+}

@@ -1,0 +1,243 @@
+/**
+ * Finds the bytes in a segment file that answer a fetch. A read is synchronous and takes a few microseconds: it copies
+ * no record from a file, and for readers at the end of the log it makes no system call. `warm` loads cold data on the thread
+ * pool before a read, so that the read does not block the event loop.
+ */
+import type { FileRegion } from '../../../common/base/files/file-region.ts';
+import type { FileHandle } from '../../../common/base/files/file-system.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { isSegmentMissing } from '../directories/log-directory-errors.ts';
+import type { AbortedTransaction } from '../producers/transaction-index.ts';
+import type { FileSlot } from '../segment/open-files.ts';
+import { corruptBatchAt, type Segment } from '../segment/segment.ts';
+import type { LogState } from './log-state.ts';
+
+export interface ReadOptions {
+  readonly maxBytes: number;
+  /** Return the first batch whole even if it is larger than `maxBytes`, so that a consumer can always continue. */
+  readonly minOneBatch: boolean;
+  /** End of what the reader may see: a high watermark, a last stable offset, or the log's end. */
+  readonly upTo: Offset;
+  /** Also return the aborted transactions of the returned batches. */
+  readonly collectAborted?: boolean;
+  /** The reader follows the end of the log, and takes `copy` in place of `region`. */
+  readonly allowsCopy?: boolean;
+}
+
+export interface Read {
+  readonly ok: true;
+  /** Whole batches, but the last one may be incomplete; undefined if there is nothing to read. Release it once. */
+  readonly region: FileRegion | undefined;
+  /** In place of `region`, if the batches were in memory. It stays valid. Other readers may share it, so do not change it. */
+  readonly copy: Buffer | undefined;
+  readonly bytes: number;
+  /**
+   * The size of all batches from the first one to `upTo`, whatever `maxBytes` is. Infinity if `upTo` is in a later segment.
+   * Undefined if the local log has no such batch.
+   */
+  readonly availableBytes?: number;
+  /** Base offset of the first batch, which may be below the requested offset. */
+  readonly startOffset: Offset;
+  /** There is a batch, but it is larger than `maxBytes`. */
+  readonly tooLarge: boolean;
+  /** True only if there are batches, and none below `upTo` follows them. */
+  readonly reachesEnd: boolean;
+  /** Undefined unless requested. May include transactions whose records compaction removed. */
+  readonly aborted: readonly AbortedTransaction[] | undefined;
+}
+
+export interface ReadRefused {
+  readonly ok: false;
+  readonly errorCode: ErrorCode;
+  readonly message: string;
+  /** The records are in the object store, and a later read may find them downloaded. */
+  readonly isPending?: boolean;
+}
+
+export type ReadOutcome = Read | ReadRefused;
+
+/** How much `warm` loads at once. */
+const WARM_BYTES = 4 * 2 ** 20;
+const WARM_CHUNK_BYTES = 2 ** 20;
+
+class SegmentRegion implements FileRegion {
+  readonly file: FileHandle;
+  readonly position: number;
+  readonly length: number;
+  readonly isRecent: boolean;
+  readonly #slot: FileSlot;
+  #isReleased = false;
+
+  constructor(slot: FileSlot, position: number, length: number, isRecent: boolean) {
+    this.file = slot.borrow();
+    this.position = position;
+    this.length = length;
+    this.isRecent = isRecent;
+    this.#slot = slot;
+  }
+
+  release(): void {
+    if (this.#isReleased) return;
+    this.#isReleased = true;
+    this.#slot.giveBack();
+  }
+}
+
+export function read(log: LogState, offset: Offset, options: ReadOptions): ReadOutcome {
+  const { health, offsets } = log;
+  if (!health.isUsable) return refuse(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
+  if (offset < offsets.localStart || offset > offsets.end) {
+    return refuse(ErrorCode.OFFSET_OUT_OF_RANGE, `offset ${offset} is not in ${offsets.localStart}..${offsets.end}`);
+  }
+  const limit = Math.min(options.upTo, offsets.end);
+  if (offset >= limit) {
+    if (options.allowsCopy === true) log.recentWrites.expectReader();
+    return emptyRead(offset, options);
+  }
+  try {
+    return readSegments(log, offset, limit, options);
+  } catch (error) {
+    const errorCode = isSegmentMissing(error) ? ErrorCode.CORRUPT_MESSAGE : ErrorCode.KAFKA_STORAGE_ERROR;
+    return refuse(errorCode, health.noteError(error, 'read from the log'));
+  }
+}
+
+function refuse(errorCode: ErrorCode, message: string): ReadRefused {
+  return { ok: false, errorCode, message };
+}
+
+function emptyRead(offset: Offset, { collectAborted }: ReadOptions, tooLarge = false): Read {
+  const aborted = collectAborted === true ? [] : undefined;
+  return {
+    ok: true,
+    region: undefined,
+    copy: undefined,
+    bytes: 0,
+    startOffset: offset,
+    tooLarge,
+    reachesEnd: false,
+    aborted,
+  };
+}
+
+/** Reads from one segment: that of `offset`, or a later one if compaction removed the rest of that segment. */
+function readSegments(log: LogState, offset: Offset, limit: Offset, options: ReadOptions): ReadOutcome {
+  const { segments, recentWrites } = log;
+  const { all, active, tail } = segments;
+  for (let index = segments.indexOf(offset); index < all.length; index++) {
+    const segment = all[index]!;
+    if (segment.baseOffset >= limit) break;
+    const found = (segment === active ? tail.find(offset) : undefined) ?? segment.search(offset);
+    if (found.outcome === 'corrupt') {
+      return refuse(ErrorCode.CORRUPT_MESSAGE, reportCorruptBatch(log, segment, offset, found.position));
+    }
+    if (found.outcome === 'absent') {
+      reportMissingRecords(log, index);
+      continue;
+    }
+    const { position, baseOffset, bytes } = found;
+    const available = endPosition(log, index, limit) - position;
+    if (available <= 0) break;
+    const length = readLength(segment, { position, firstBytes: bytes, available }, options);
+    const availableBytes = segment !== active && limit >= all[index + 1]!.baseOffset ? Infinity : available;
+    if (length === 0) return { ...emptyRead(baseOffset, options, true), availableBytes };
+    const aborted =
+      options.collectAborted === true
+        ? segments.abortedTransactionsOfRead(offset, { index, position: position + length, limit })
+        : undefined;
+    const copy = options.allowsCopy === true ? recentWrites.read(segment, position, length) : undefined;
+    const region =
+      copy === undefined
+        ? new SegmentRegion(segment.file, position, length, recentWrites.isRecent(segment, position))
+        : undefined;
+    const reachesEnd = segment === active && length === available;
+    return {
+      ok: true,
+      region,
+      copy,
+      bytes: length,
+      availableBytes,
+      startOffset: baseOffset,
+      tooLarge: false,
+      reachesEnd,
+      aborted,
+    };
+  }
+  return emptyRead(offset, options);
+}
+
+function reportCorruptBatch({ health }: LogState, segment: Segment, offset: Offset, position: number): string {
+  health.reportDamage(corruptBatchAt(segment, position), {
+    remedy: 'Let consumers continue at a later offset, or restore the file from a copy.',
+  });
+  return `segment ${segment.baseOffset} has a corrupt batch before offset ${offset}`;
+}
+
+/** Like Kafka, a read skips a gap between segments. Unless the log knows the gap, records are missing. */
+function reportMissingRecords({ segments, gaps, health }: LogState, index: number): void {
+  const next = segments.all[index + 1];
+  if (next === undefined || gaps.isKnown(next.baseOffset)) return;
+  gaps.noteLost({ endOffset: next.baseOffset, wereLast: false });
+  health.reportDamage(`records between ${segments.all[index]!.file.path} and ${next.file.path} are missing`);
+}
+
+/** Position in the segment at `index` where the first batch begins that holds `limit` or a later offset. */
+function endPosition({ segments, offsets }: LogState, index: number, limit: Offset): number {
+  const segment = segments.all[index]!;
+  const next = segments.all[index + 1];
+  if (next !== undefined) return limit >= next.baseOffset ? segment.size : segment.positionOf(limit);
+  if (limit >= offsets.end) return segment.size;
+  return segments.tail.positionOf(limit) ?? segment.positionOf(limit);
+}
+
+function readLength(
+  segment: Segment,
+  { position, firstBytes, available }: { position: number; firstBytes: number; available: number },
+  { maxBytes, minOneBatch }: ReadOptions,
+): number {
+  if (available <= maxBytes) return available;
+  if (firstBytes >= maxBytes) return minOneBatch || firstBytes === maxBytes ? firstBytes : 0;
+  if (!segment.isReady) return maxBytes;
+  // An incomplete batch at the end would be sent again with the next fetch. The index knows a batch boundary near the
+  // limit, so end there.
+  const boundary = segment.offsetIndex.boundaryAtMost(position + maxBytes);
+  return boundary >= position + firstBytes ? boundary - position : maxBytes;
+}
+
+/** Loads what a `read` at `offset` needs from the disk. Undefined if it needs nothing. Never rejects. */
+export function warm(log: LogState, offset: Offset): Promise<void> | undefined {
+  const { health, offsets, segments } = log;
+  if (!health.isUsable || offset < offsets.localStart || offset >= offsets.end) return undefined;
+  const segment = segments.all[segments.indexOf(offset)];
+  if (segment === undefined) return undefined;
+  if (segment === segments.active && segments.tail.positionOf(offset) !== undefined) return undefined;
+  if (segment.isReady && segment.isCached(segment.offsetIndex.positionFor(offset))) return undefined;
+  return readAhead(log, segment, offset);
+}
+
+/** All readers share it, because its content is not used. */
+let warmBuffer: Buffer | undefined;
+
+async function readAhead({ health }: LogState, segment: Segment, offset: Offset): Promise<void> {
+  let file: FileHandle | undefined;
+  try {
+    file = segment.borrow();
+    await segment.offsetIndex.file.loadAsync();
+    if (segment.file.isRetired) return;
+    segment.check();
+    const position = segment.offsetIndex.positionFor(offset);
+    if (segment.isCached(position)) return;
+    const end = Math.min(segment.size, position + WARM_BYTES);
+    warmBuffer ??= Buffer.allocUnsafe(WARM_CHUNK_BYTES);
+    for (let at = position; at < end; at += warmBuffer.length) {
+      await file.read(warmBuffer.subarray(0, Math.min(warmBuffer.length, end - at)), at);
+    }
+    segment.noteCached(position, end);
+  } catch (error) {
+    // If the segment was deleted meanwhile, the read that follows reports that.
+    if (!segment.file.isRetired) health.noteError(error, 'read ahead');
+  } finally {
+    if (file !== undefined) segment.file.giveBack();
+  }
+}

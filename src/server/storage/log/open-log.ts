@@ -1,0 +1,105 @@
+/** Opens and creates the logs of partitions. */
+
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { listLogFiles, recover } from '../recovery/recovery.ts';
+import { Log } from './log.ts';
+import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from './log-files.ts';
+import { type LogDependencies, type LogOptions, LogState } from './log-state.ts';
+import { readPartitionMetadata, writePartitionMetadata } from './partition-metadata.ts';
+
+export interface OpenLogOptions extends Omit<LogOptions, 'topicId'> {
+  /** From the checkpoints of the log directory; default 0. */
+  readonly recoveryPoint?: Offset;
+  readonly startOffset?: Offset | undefined;
+  readonly segmentsWithAborts?: readonly Offset[] | undefined;
+  /** Whether the last process shut down cleanly; default false. */
+  readonly cleanShutdown?: boolean;
+  /** See RecoveryOptions; default 64 KiB. */
+  readonly minSnapshotBytes?: number | undefined;
+  /** Called after each segment that had to be checked. */
+  readonly onProgress?: ((segmentsLeft: number) => void) | undefined;
+  /** The caller calls `makeDurable` before it uses the log. */
+  readonly durableLater?: boolean;
+}
+
+export interface CreateLogOptions extends LogOptions {
+  /** Offset of the first record; default 0. */
+  readonly startOffset?: Offset;
+}
+
+/** Opens the log in an existing directory. Rejects with the system's error, or a SluiceError for a corrupt file. */
+export async function openLog(options: OpenLogOptions, dependencies: LogDependencies): Promise<Log> {
+  const topicId = readTopicId(options, dependencies);
+  const fileNames = listLogFiles(options.directory, dependencies.fileSystem);
+  const parts = new LogState({ ...options, topicId }, fileNames, dependencies);
+  await recover(parts, {
+    recoveryPoint: options.recoveryPoint ?? 0,
+    startOffset: options.startOffset,
+    cleanShutdown: options.cleanShutdown ?? false,
+    segmentsWithAborts: new Set(options.segmentsWithAborts),
+    minSnapshotBytes: options.minSnapshotBytes,
+    onProgress: options.onProgress,
+    fileNames,
+  });
+  const { recoveryPoint = 0, cleanShutdown } = options;
+  // After a crash, the checkpoint may be older than a truncation.
+  if (cleanShutdown && recoveryPoint > parts.offsets.end)
+    parts.gaps.noteLost({ endOffset: recoveryPoint, wereLast: true });
+  const log = new Log(parts);
+  if (options.cleanShutdown !== true && options.durableLater !== true) await makeDurable(log);
+  return log;
+}
+
+/**
+ * Makes a log durable that was opened after an unclean shutdown. If the disk is full, the log can be read, and the next
+ * flush tries again. Rejects with the error that made the log fail.
+ */
+export async function makeDurable(log: Log): Promise<void> {
+  try {
+    await log.flush();
+    Log.partsOf(log).durability.writeRequestedSnapshot();
+  } catch {
+    if (log.failure !== undefined) throw log.failure;
+  }
+}
+
+/**
+ * A power loss can damage `partition.metadata` of a log that was never flushed. `LogManager` then sets the topic id
+ * again.
+ */
+function readTopicId({ directory, cleanShutdown }: OpenLogOptions, dependencies: LogDependencies): Uuid | undefined {
+  try {
+    return readPartitionMetadata(directory, dependencies.fileSystem);
+  } catch (error) {
+    if (cleanShutdown === true || !(error instanceof SluiceError)) throw error;
+    dependencies.logger.warn('The topic id of a log is unknown', { error: error.message });
+    return undefined;
+  }
+}
+
+/** Creates a log in a directory that is empty or does not exist. Throws the system's error and leaves it empty. */
+export function createLog(options: CreateLogOptions, dependencies: LogDependencies): Log {
+  const { fileSystem } = dependencies;
+  const { directory, topicId, startOffset = 0 } = options;
+  fileSystem.makeDirectory(directory);
+  if (fileSystem.list(directory).length > 0) {
+    throw new SluiceError('DIRECTORY_NOT_EMPTY', `${directory} holds files already; no log is created over them`);
+  }
+  try {
+    if (topicId !== undefined) writePartitionMetadata(directory, topicId, fileSystem);
+    const log = new LogState(options, [], dependencies);
+    log.partitionDirectory.markUnsynced();
+    log.epochs.initialize();
+    log.segments.set([log.segments.create(startOffset)]);
+    log.offsets.reset(startOffset);
+    log.producers.reset(startOffset);
+    return new Log(log);
+  } catch (error) {
+    // Listing needs a descriptor. If there is none, these files would keep the next attempt from creating the log.
+    for (const name of [PARTITION_METADATA_FILE, LEADER_EPOCH_FILE]) fileSystem.remove(`${directory}/${name}`);
+    for (const { name } of fileSystem.list(directory)) fileSystem.remove(`${directory}/${name}`);
+    throw error;
+  }
+}

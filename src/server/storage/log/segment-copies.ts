@@ -1,0 +1,119 @@
+/** What tiered storage needs to know about the local segments of a log. */
+
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { Offset, Timestamp } from '../../../common/base/units.ts';
+import type { EpochStart } from '../directories/checkpoint-file.ts';
+import { producersAt } from '../producers/producer-replay.ts';
+import { encodeSnapshot } from '../producers/producer-snapshot.ts';
+import { intactBytes } from '../segment/intact-bytes.ts';
+import type { Segment } from '../segment/segment.ts';
+import type { LogState } from './log-state.ts';
+
+export interface SegmentSummary {
+  readonly baseOffset: Offset;
+  /** The base offset of the next segment, or the log's end. */
+  readonly nextOffset: Offset;
+  readonly sizeBytes: number;
+  /** The timestamp that retention uses. Reading it may read the end of the segment. */
+  readonly maxTimestamp: Timestamp;
+}
+
+export interface ClosedSegment extends SegmentSummary {
+  readonly path: string;
+  /** The epochs of the segment's records. The first one begins no earlier than the segment. */
+  readonly epochs: readonly EpochStart[];
+  /** The epochs from the start of the log to the end of the segment. */
+  readonly lineage: readonly EpochStart[];
+  readonly offsetIndex: Buffer;
+  readonly timeIndex: Buffer;
+  /** Empty if no transaction was aborted. */
+  readonly transactionIndex: Buffer;
+  /** The producers at `nextOffset`. */
+  readonly producerSnapshot: Buffer;
+  /** False once the log was truncated or closed, or the segment deleted: the file may then have other bytes. */
+  isUnchanged(): boolean;
+}
+
+/** Does the work of the function `intactBytes` in another thread. */
+export interface SegmentChecker {
+  intactBytes(path: string, sizeBytes: number, signal?: AbortSignal): Promise<number>;
+}
+
+export function summarizeSegments({ segments, offsets }: LogState): SegmentSummary[] {
+  return segments.all.map((segment, index, all) => ({
+    baseOffset: segment.baseOffset,
+    nextOffset: all[index + 1]?.baseOffset ?? offsets.end,
+    sizeBytes: segment.size,
+    get maxTimestamp() {
+      return segment.retentionTimestamp();
+    },
+  }));
+}
+
+export async function readClosedSegment(
+  log: LogState,
+  baseOffset: Offset,
+  signal?: AbortSignal,
+  checker?: SegmentChecker,
+): Promise<ClosedSegment | undefined> {
+  const index = log.segments.indexOf(baseOffset);
+  const segment = log.segments.all[index];
+  const nextOffset = log.segments.all[index + 1]?.baseOffset;
+  if (segment?.baseOffset !== baseOffset || nextOffset === undefined) return undefined;
+  const { truncations } = log.offsets;
+  const isUnchanged = (): boolean => log.offsets.truncations === truncations && !segment.file.isRetired;
+  try {
+    await checkBatches(segment, signal, checker);
+    const indexes = isUnchanged() ? await readIndexes(segment) : undefined;
+    if (indexes === undefined || !isUnchanged()) return undefined;
+    const producerSnapshot = encodeSnapshot((await producersAt(log, nextOffset)).entries);
+    if (!isUnchanged()) return undefined;
+    const lineage = log.epochs.entries.filter(({ startOffset }) => startOffset < nextOffset);
+    return {
+      baseOffset,
+      nextOffset,
+      sizeBytes: segment.size,
+      maxTimestamp: segment.retentionTimestamp(),
+      path: segment.file.path,
+      epochs: epochsFrom(lineage, baseOffset),
+      lineage,
+      ...indexes,
+      producerSnapshot,
+      isUnchanged,
+    };
+  } catch (error) {
+    if (isUnchanged()) throw error;
+    return undefined;
+  }
+}
+
+/** All replicas delete their files after the copy, so a damaged file would replace their intact ones. */
+async function checkBatches(segment: Segment, signal?: AbortSignal, checker?: SegmentChecker): Promise<void> {
+  const { file, size } = segment;
+  const checkHere = () => intactBytes(segment.borrow(), size, signal).finally(() => file.giveBack());
+  const position = await (checker?.intactBytes(file.path, size, signal) ?? checkHere());
+  if (position === size) return;
+  throw new SluiceError('STORAGE_FAILED', `${file.path} has a corrupt batch at byte ${position}`, {
+    remedy: `Let another in-sync replica lead the partition: put it first with "sluice cluster reassign", and run "sluice cluster elect-leaders". Without one, stop the broker and put back an intact file, or give up the rest of its records: truncate it to ${position} bytes, and remove its .index and .timeindex.`,
+  });
+}
+
+async function readIndexes(segment: Segment) {
+  await segment.loadLargest();
+  await Promise.all([segment.offsetIndex.file.readAll(), segment.timeIndex.file.readAll()]);
+  if (segment.file.isRetired) return undefined;
+  // Nothing can repair an index in the bucket.
+  if (!segment.offsetIndex.isPlausible(segment.size) || !segment.timeIndex.isPlausible()) segment.rebuildIndexes();
+  return {
+    offsetIndex: await segment.offsetIndex.file.readAll(),
+    timeIndex: await segment.timeIndex.file.readAll(),
+    transactionIndex: await segment.transactionIndex.file.readAll(),
+  };
+}
+
+function epochsFrom(lineage: readonly EpochStart[], offset: Offset): EpochStart[] {
+  const first = lineage.findLastIndex(({ startOffset }) => startOffset <= offset);
+  return lineage
+    .slice(Math.max(0, first))
+    .map(({ epoch, startOffset }) => ({ epoch, startOffset: Math.max(startOffset, offset) }));
+}

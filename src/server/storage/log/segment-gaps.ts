@@ -1,0 +1,158 @@
+/**
+ * Knows where offsets may be missing between two segments, so that recovery can tell a gap from the lost end of a segment.
+ *
+ * A roll names the new segment after the log's end, so the gaps that a replica copies lie inside segments. Gaps between segments
+ * come from compaction, and rarely from a roll. Before one appears, the segments below it are durable, and an empty file
+ * `sluice-gaps-below-OFFSET` says so. The file travels with the partition's directory, and needs no space on a full disk.
+ * A log that has never had to do with compaction has no such file.
+ */
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { isOutOfDescriptors } from './descriptor-shortage.ts';
+import type { LogConfig } from './log-config.ts';
+import type { DurableParts, LogDurability } from './log-durability.ts';
+
+interface GapParts extends DurableParts {
+  readonly durability: LogDurability;
+  readonly config: LogConfig;
+  readonly compaction: { readonly cleanedTo: Offset | undefined };
+  readonly fileSystem: FileSystem;
+}
+
+/** Records that a log should have, and whose files are gone. */
+export interface LostRecords {
+  /** The offset after them. */
+  readonly endOffset: Offset;
+  /** They were the newest ones, so their offsets are used again. */
+  readonly wereLast: boolean;
+}
+
+const FILE_PREFIX = 'sluice-gaps-below-';
+
+export class SegmentGaps {
+  readonly #log: GapParts;
+  /** The offsets in the names of the files, ascending. A crash can leave several, and the highest counts. */
+  #files: Offset[];
+  /** Kafka or an earlier version may have rolled the segments up to this one. They record no gaps. */
+  #inheritedTo: Offset = 0;
+  #hasCompactedBatches = false;
+  #lost: LostRecords[] = [];
+
+  constructor(log: GapParts, fileNames: readonly string[]) {
+    this.#log = log;
+    this.#files = storedGapLimits(fileNames);
+  }
+
+  get #stored(): Offset | undefined {
+    return this.#files.at(-1);
+  }
+
+  /** Whether the log has the file. Then a gap that is not `isKnown` is a loss. */
+  get isRecorded(): boolean {
+    return this.#stored !== undefined;
+  }
+
+  /** Whether anything suggests that the log was compacted, here or by another replica. */
+  get mayBeCompacted(): boolean {
+    return this.#hasCompactedBatches || this.#log.compaction.cleanedTo !== undefined || this.#log.config.compactPolicy;
+  }
+
+  /** Whether a gap before the segment at `baseOffset` is known to be legitimate. */
+  isKnown(baseOffset: Offset): boolean {
+    return baseOffset <= this.#limit;
+  }
+
+  get #limit(): Offset {
+    const recorded = this.#stored ?? (this.mayBeCompacted ? this.#inheritedTo : 0);
+    return Math.max(recorded, this.#log.compaction.cleanedTo ?? 0);
+  }
+
+  /** The newest known losses, until the log starts after them. */
+  get lost(): LostRecords[] {
+    return this.#lost.filter(({ endOffset }) => endOffset > this.#log.offsets.localStart);
+  }
+
+  noteLost(lost: LostRecords): void {
+    const isAlike = ({ wereLast }: LostRecords) => wereLast === lost.wereLast;
+    if (lost.endOffset > (this.#lost.find(isAlike)?.endOffset ?? 0))
+      this.#lost = [...this.#lost.filter((each) => !isAlike(each)), lost];
+  }
+
+  /** Call for each batch, with the end offset before it. */
+  noteBatch(bytes: Buffer, at: number, previousEnd: Offset): void {
+    this.#hasCompactedBatches ||= batch.showsCompaction(bytes, at, previousEnd);
+  }
+
+  /** Recovery has accepted all present segments. */
+  noteRecovered(): void {
+    this.#inheritedTo = this.#log.segments.active.baseOffset;
+  }
+
+  /** Call before a roll. It writes once in the life of most logs, or never. Throws the system's error. */
+  prepareRoll(baseOffset: Offset): void {
+    if (!this.#leavesGap(baseOffset)) {
+      this.forbidNewGaps();
+      return;
+    }
+    try {
+      this.#log.durability.flushNow();
+    } catch (error) {
+      if (!isOutOfDescriptors(error)) this.#log.health.fail(error, 'make the log durable');
+      throw error;
+    }
+    this.#storeNow(baseOffset);
+  }
+
+  /** From now on, recovery takes a gap after the active segment for a loss. Throws the system's error. */
+  forbidNewGaps(): void {
+    const { baseOffset } = this.#log.segments.active;
+    // After a truncation, both limits can be too high.
+    this.#inheritedTo = Math.min(this.#inheritedTo, baseOffset);
+    if (this.isRecorded || this.mayBeCompacted) this.#storeNow(Math.min(this.#limit, baseOffset));
+  }
+
+  #leavesGap(baseOffset: Offset): boolean {
+    const { offsets, segments } = this.#log;
+    if (baseOffset > offsets.end) return true;
+    // A truncation can end the log inside a gap.
+    if (offsets.truncations === 0 || segments.tail.find(baseOffset - 1) !== undefined) return false;
+    return segments.active.search(baseOffset - 1).outcome === 'absent';
+  }
+
+  /** Call before compaction replaces the segments below `offset`, which must be durable. Rejects with the system's error. */
+  async allowBelow(offset: Offset): Promise<void> {
+    const { fileSystem } = this.#log;
+    const limit = Math.max(this.#limit, offset);
+    if (limit === this.#stored) return;
+    await fileSystem.replaceFileAsync(this.#path(limit), Buffer.alloc(0));
+    // A roll may have stored another limit meanwhile.
+    this.#files = [...new Set([...this.#files, limit])].sort((left, right) => left - right);
+    for (const lower of this.#files.splice(0, this.#files.length - 1)) await fileSystem.removeAsync(this.#path(lower));
+  }
+
+  #storeNow(limit: Offset): void {
+    const stored = this.#stored;
+    if (limit === stored) return;
+    const { fileSystem, partitionDirectory } = this.#log;
+    for (const lower of this.#files.slice(0, -1)) fileSystem.remove(this.#path(lower));
+    const exists = stored !== undefined && fileSystem.exists(this.#path(stored));
+    if (exists) fileSystem.rename(this.#path(stored), this.#path(limit));
+    else fileSystem.open(this.#path(limit)).close();
+    this.#files = [limit];
+    fileSystem.syncDirectory(partitionDirectory.path);
+  }
+
+  #path(limit: Offset): string {
+    return `${this.#log.partitionDirectory.path}/${FILE_PREFIX}${limit}`;
+  }
+}
+
+/** Ascending. */
+export function storedGapLimits(fileNames: readonly string[]): Offset[] {
+  return fileNames
+    .filter((name) => name.startsWith(FILE_PREFIX))
+    .map((name) => Number(name.slice(FILE_PREFIX.length)))
+    .filter(Number.isSafeInteger)
+    .sort((left, right) => left - right);
+}

@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import { silentLogger } from '../../../common/base/logging/logger.ts';
+import { seededRandom } from '../../../common/base/random.ts';
+import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
+import { LogMove } from '../directories/log-move.ts';
+import { appendEach, buildRecords, ManualClock, newLog, testDependencies } from './log.test-support.ts';
+import { Log } from './log.ts';
+import { defaultLogConfig } from './log-config.ts';
+import { openLog } from './open-log.ts';
+import type { RemoteStart } from './tier-start.ts';
+
+const tier = { localRetentionMs: -1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: -1, isCopyDisabled: false };
+const EPOCHS = [
+  { epoch: 1, startOffset: 10 },
+  { epoch: 3, startOffset: 40 },
+];
+const IN_TRANSACTION = { values: ['open'], producerId: 7, producerEpoch: 0, baseSequence: 0, transactional: true };
+const dependenciesOf = (fileSystem: FileSystem) => testDependencies({ fileSystem, clock: new ManualClock() });
+const bootDisk = () => new SimulatedDisk({ random: seededRandom(1) }).boot();
+
+/** The last tiered record, at offset 99, begins a transaction. */
+function tierStart(): RemoteStart {
+  const leader = newLog('/t-0', {}, dependenciesOf(bootDisk()));
+  assert.ok(leader.appendAsFollower(buildRecords({ ...IN_TRANSACTION, baseOffset: 99, leaderEpoch: 3 })).ok);
+  const producers = [...Log.partsOf(leader).producers.entries.values()];
+  return { startOffset: 10, offset: 100, epochs: [{ epoch: 1, startOffset: 5 }, EPOCHS[1]!], producers };
+}
+
+function assertStarted(log: Log, message?: string): void {
+  const { startOffset, localStartOffset, epochStarts, lastStableOffset } = log;
+  assert.deepEqual([startOffset, localStartOffset, lastStableOffset, epochStarts], [10, 100, 99, EPOCHS], message);
+  assert.ok(log.hasAppended(buildRecords(IN_TRANSACTION)), message);
+}
+
+/** The epochs and snapshots of records that the log does not have. */
+function stateAbove(log: Log): unknown[] {
+  const snapshots = Log.partsOf(log).snapshots.offsets.filter((offset) => offset > log.endOffset);
+  return [...log.epochStarts.filter(({ epoch }) => epoch > 0), ...snapshots];
+}
+
+test('after a crash at any step of a start from the tier, a log has all of its state or has skipped nothing', async () => {
+  const start = tierStart();
+  const outcomes = new Set<boolean>();
+  for (const mode of ['kill', 'journal', 'unordered'] as const) {
+    for (let step = 0, isComplete = false; !isComplete; step++) {
+      const disk = new SimulatedDisk({ random: seededRandom(step), mode: mode === 'kill' ? 'journal' : mode });
+      const fileSystem = disk.boot();
+      const log = newLog('/t-0', { tier }, dependenciesOf(fileSystem));
+      fileSystem.syncDirectory('/');
+      appendEach(log, ['a', 'b']);
+      await log.flush();
+      disk.crashAt = disk.operations + step;
+      try {
+        log.startFromRemote(start);
+        assertStarted(log);
+        await log.flush();
+        isComplete = true;
+      } catch (error) {
+        if (disk.isUp) throw error;
+      }
+      if (mode !== 'kill') disk.losePower();
+      const options = { directory: '/t-0', topic: 't', partition: 0, config: { ...defaultLogConfig, tier } };
+      const opened = await openLog(options, dependenciesOf(disk.boot()));
+      const hasSkipped = opened.endOffset > start.startOffset;
+      outcomes.add(hasSkipped);
+      if (hasSkipped || isComplete) assertStarted(opened, `${mode}, step ${step}`);
+      else assert.deepEqual(stateAbove(opened), [], `${mode}, step ${step}`);
+    }
+  }
+  assert.equal(outcomes.size, 2);
+});
+
+test('a truncation keeps the state from the tier, or returns to the start of the partition', () => {
+  const log = newLog('/t-0', { tier }, dependenciesOf(bootDisk()));
+  log.startFromRemote(tierStart());
+  assert.ok(log.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 100, leaderEpoch: 4 })).ok);
+  log.truncateTo(100);
+  assertStarted(log);
+  log.truncateTo(50);
+  assert.deepEqual([log.startOffset, log.endOffset], [10, 10]);
+});
+
+test('a copy in another directory knows the start, the epochs and the producers of the tiered records', async () => {
+  const dependencies = dependenciesOf(bootDisk());
+  const current = newLog('/t-0', { tier }, dependencies);
+  current.startFromRemote(tierStart());
+  assert.ok(current.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 100, leaderEpoch: 3 })).ok);
+  const future = newLog('/t-0.future', { tier }, dependencies);
+  const move = new LogMove({
+    current,
+    future,
+    throttle: () => undefined,
+    writeCheckpoints: async () => true,
+    logger: silentLogger,
+  });
+  await move.run(() => undefined);
+  assertStarted(future);
+  assert.equal(future.endOffset, 101);
+});

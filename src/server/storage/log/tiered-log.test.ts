@@ -1,0 +1,131 @@
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { AssertionError } from '../../../common/base/assert.ts';
+import { appendEach, FIRST_TIMESTAMP, newLog, testDependencies, withDirectory } from './log.test-support.ts';
+import type { Log } from './log.ts';
+import { openLog } from './open-log.ts';
+
+const LATER = FIRST_TIMESTAMP + 10_000;
+const tier = { localRetentionMs: 1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: -1, isCopyDisabled: false };
+
+/** Segments at 0, 2 and 4, all past both retentions. */
+function withLog(run: (log: Log) => Promise<void> | void): Promise<void> {
+  return withDirectory(async (directory) => {
+    const log = newLog(directory, { segmentBytes: 150, retentionMs: 1, tier });
+    appendEach(log, ['a', 'b', 'c', 'd', 'e', 'f']);
+    try {
+      await run(log);
+    } finally {
+      await log.close();
+    }
+  });
+}
+
+function freeDisk(log: Log, upTo: number): void {
+  log.markTiered(upTo);
+  log.applyRetention(LATER);
+}
+
+const startsOf = (log: Log) => [log.startOffset, log.localStartOffset];
+
+test('a tiered log deletes only the segments that are in the tier, and rolls an expired active one', () =>
+  withLog((log) => {
+    assert.equal(log.applyRetention(LATER), 0);
+    assert.deepEqual(
+      log.segmentSummaries().map(({ baseOffset }) => baseOffset),
+      [0, 2, 4, 6],
+    );
+    freeDisk(log, 3);
+    assert.deepEqual(startsOf(log), [0, 2]);
+    assert.equal(log.epochOf(0), 0);
+  }));
+
+test('the start stays below the local files if the checkpoint or the leader epochs are lost', () =>
+  withLog(async (log) => {
+    log.advanceStartOffset(1);
+    freeDisk(log, 4);
+    await log.close();
+    const reopen = async (startOffset: number | undefined) => {
+      const { directory, topic, partition, config } = log;
+      const opened = await openLog({ directory, topic, partition, config, startOffset }, testDependencies());
+      await opened.close();
+      return startsOf(opened);
+    };
+    for (const checkpointed of [1, undefined]) assert.deepEqual(await reopen(checkpointed), [1, 4]);
+    assert.deepEqual(await reopen(0), [0, 4], 'as in Kafka, an old checkpoint counts');
+    rmSync(`${log.directory}/leader-epoch-checkpoint`);
+    assert.deepEqual(await reopen(1), [1, 4]);
+    assert.deepEqual(await reopen(1), [1, 4], 'with the rebuilt epochs');
+  }));
+
+test('rebuilt leader epochs do not become the start when local retention has passed them', () =>
+  withLog(async (log) => {
+    freeDisk(log, 2);
+    await log.close();
+    rmSync(`${log.directory}/leader-epoch-checkpoint`);
+    const { directory, topic, partition, config } = log;
+    const reopen = () => openLog({ directory, topic, partition, config, startOffset: 0 }, testDependencies());
+    const rebuilt = await reopen();
+    rebuilt.updateHighWatermark(6);
+    freeDisk(rebuilt, 4);
+    await rebuilt.close();
+    const opened = await reopen();
+    await opened.close();
+    assert.deepEqual(startsOf(opened), [0, 4]);
+  }));
+
+test('a truncation below the local files does not move the start, and forgets what was tiered', () =>
+  withLog((log) => {
+    freeDisk(log, 4);
+    log.updateHighWatermark(0);
+    log.truncateTo(3);
+    assert.deepEqual([log.startOffset, log.tieredTo], [0, 0]);
+  }));
+
+test('without tiered storage, the log starts with its local files', () =>
+  withLog((log) => {
+    freeDisk(log, 4);
+    log.setConfig({ ...log.config, tier: undefined });
+    assert.deepEqual(startsOf(log), [4, 4]);
+  }));
+
+test('a segment that is damaged or truncated is not fit for a copy', () =>
+  withLog(async (log) => {
+    const [first, second] = [(await log.closedSegment(0))!, (await log.closedSegment(2))!];
+    assert.deepEqual([second.nextOffset, second.epochs], [4, [{ epoch: 0, startOffset: 2 }]]);
+    const bytes = readFileSync(first.path);
+    bytes[bytes.length - 2]! ^= 1;
+    writeFileSync(first.path, bytes);
+    await assert.rejects(log.closedSegment(0), /corrupt batch/);
+    assert.ok(second.isUnchanged());
+    log.updateHighWatermark(0);
+    log.truncateTo(3);
+    assert.ok(!second.isUnchanged());
+  }));
+
+test('a segment that is deleted while it is prepared for a copy breaks no invariant', (context) =>
+  withLog(async (log) => {
+    const broken: string[] = [];
+    AssertionError.onCreated = ({ message }) => broken.push(message);
+    context.after(() => {
+      AssertionError.onCreated = undefined;
+    });
+    const prepared = log.closedSegment(0);
+    freeDisk(log, 4);
+    assert.equal(await prepared, undefined);
+    assert.deepEqual(broken, []);
+  }));
+
+test('a timestamp in the future keeps an uploaded segment only for the local retention after its last write', () =>
+  withLog((log) => {
+    appendEach(log, ['future'], { timestamp: LATER + 1_000_000 });
+    appendEach(log, ['h', 'i']);
+    log.markTiered(8);
+    const path = `${log.directory}/${'6'.padStart(20, '0')}.log`;
+    utimesSync(path, LATER / 1000, LATER / 1000);
+    log.applyRetention(LATER);
+    assert.deepEqual(startsOf(log), [0, 6]);
+    log.applyRetention(LATER + 2);
+    assert.deepEqual(startsOf(log), [0, 8]);
+  }));

@@ -1,0 +1,68 @@
+/**
+ * The first batches of new producers that the log could not take. An unknown producer may begin with any sequence number
+ * (KIP-360), so its next batch in flight would be accepted, and the retry of the first one would then be out of order for ever.
+ * Kafka prevents that only for transactions. Only in memory.
+ */
+import type { ProducerId } from '../../../common/base/units.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import * as batch from '../../../common/records/batch.ts';
+import type { ProducerRefusal, ProducerStates } from './producer-state.ts';
+
+/** For each log, whatever clients do. */
+const MAX_BYTES = 1024;
+const PRODUCER_BYTES = 128;
+
+export class MissedBatches {
+  /** A batch did not fit. From then on, `EarlyBatches` keeps the order, at the cost of a retry. */
+  hasForgotten = false;
+  readonly #written: ProducerStates;
+  #first: Map<ProducerId, { readonly epoch: number; readonly sequence: number }> | undefined;
+
+  constructor(written: ProducerStates) {
+    this.#written = written;
+  }
+
+  /** The batch at `at` was refused or dropped, and its producer will send it again. Reads only its header. */
+  add(bytes: Buffer, at: number): void {
+    const producerId = batch.producerId(bytes, at);
+    const epoch = batch.producerEpoch(bytes, at);
+    const sequence = batch.baseSequence(bytes, at);
+    if (producerId === batch.NO_PRODUCER_ID || sequence < 0 || this.#written.entries.has(producerId)) return;
+    this.#first ??= new Map();
+    const known = this.#first.get(producerId);
+    if (known !== undefined && (known.epoch > epoch || (known.epoch === epoch && known.sequence <= sequence))) return;
+    if (known === undefined && this.#first.size * PRODUCER_BYTES >= MAX_BYTES) this.hasForgotten = true;
+    else this.#first.set(producerId, { epoch, sequence });
+  }
+
+  /** Why the batch at `at` must wait for an earlier one, or undefined. `producers` includes the staged batches. */
+  refusalOf(bytes: Buffer, at: number, producers: ProducerStates): ProducerRefusal | undefined {
+    if (this.#first === undefined) return undefined;
+    const producerId = batch.producerId(bytes, at);
+    const missed = this.#first.get(producerId);
+    if (missed === undefined || producers.entries.has(producerId)) return undefined;
+    const sequence = batch.baseSequence(bytes, at);
+    if (missed.epoch !== batch.producerEpoch(bytes, at) || sequence <= missed.sequence) return undefined;
+    const message = `sequence ${sequence} of producer ${producerId} arrived before sequence ${missed.sequence}`;
+    return { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, message };
+  }
+
+  /** Call before producers expire: those that have written may begin with any sequence number again afterwards. */
+  removeWritten(): void {
+    if (this.#first === undefined) return;
+    for (const producerId of this.#first.keys())
+      if (this.#written.entries.has(producerId)) this.#first.delete(producerId);
+    if (this.#first.size === 0) this.clear();
+  }
+
+  /** Call after a truncation, because another leader may have taken the batches. */
+  clear(): void {
+    this.#first = undefined;
+  }
+
+  /** Continues from a log that this one is a copy of. */
+  takeOver(other: MissedBatches): void {
+    this.#first = other.#first;
+    this.hasForgotten = other.hasForgotten;
+  }
+}

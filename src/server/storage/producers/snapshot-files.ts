@@ -1,0 +1,140 @@
+/**
+ * The producer snapshot files of one partition: one for each segment, and the newest. A corrupt snapshot is removed,
+ * because the producers can be rebuilt from an older one and the batches after it.
+ */
+import type { FileHandle, FileSystem } from '../../../common/base/files/file-system.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { offsetFileName, offsetOfFileName, SNAPSHOT_SUFFIX } from '../log/log-files.ts';
+import type { DirectoryPath } from '../segment/open-files.ts';
+import type { ProducerEntry } from './producer-entry.ts';
+import { decodeSnapshot, encodeSnapshot } from './producer-snapshot.ts';
+
+export class SnapshotFiles {
+  readonly #directory: DirectoryPath;
+  readonly #fileSystem: FileSystem;
+  /** Rising. */
+  #offsets: Offset[] = [];
+  readonly #unsynced = new Set<Offset>();
+
+  constructor(
+    options: { readonly partitionDirectory: DirectoryPath; readonly names: readonly string[] },
+    fileSystem: FileSystem,
+  ) {
+    this.#directory = options.partitionDirectory;
+    this.#fileSystem = fileSystem;
+    for (const name of options.names) {
+      const offset = offsetOfFileName(name, SNAPSHOT_SUFFIX);
+      if (offset !== undefined) this.#offsets.push(offset);
+    }
+    this.#offsets.sort((left, right) => left - right);
+  }
+
+  get offsets(): readonly Offset[] {
+    return this.#offsets;
+  }
+
+  get latest(): Offset | undefined {
+    return this.#offsets.at(-1);
+  }
+
+  /** Writes a snapshot. `sync` makes it durable. */
+  write(offset: Offset, entries: ReadonlyMap<number, ProducerEntry>): void {
+    const file = this.create(offset);
+    try {
+      file.writeSync([encodeSnapshot(entries)], 0);
+    } finally {
+      file.close();
+    }
+    this.noteWritten(offset);
+  }
+
+  /** Writes a snapshot that is durable, with its name, when this returns. */
+  writeDurably(offset: Offset, entries: ReadonlyMap<number, ProducerEntry>): void {
+    this.#fileSystem.replaceFile(this.#path(offset), encodeSnapshot(entries));
+    this.noteWritten(offset);
+  }
+
+  /** An empty file for a snapshot. Call `noteWritten` when it has its content. */
+  create(offset: Offset): FileHandle {
+    this.#fileSystem.remove(this.#path(offset));
+    return this.#fileSystem.open(this.#path(offset));
+  }
+
+  noteWritten(offset: Offset): void {
+    if (!this.#offsets.includes(offset)) {
+      this.#offsets.push(offset);
+      this.#offsets.sort((left, right) => left - right);
+    }
+    this.#unsynced.add(offset);
+  }
+
+  /** Reads the newest valid snapshot and removes corrupt ones after it. */
+  readLatest(): { offset: Offset; entries: ProducerEntry[] } | undefined {
+    for (let offset = this.latest; offset !== undefined; offset = this.latest) {
+      const entries = decodeSnapshot(this.#fileSystem.readFile(this.#path(offset)));
+      if (entries !== undefined) return { offset, entries };
+      this.remove(offset);
+    }
+    return undefined;
+  }
+
+  /** Reads the newest valid snapshot up to `offset`. */
+  readAtMost(offset: Offset): { offset: Offset; entries: ProducerEntry[] } | undefined {
+    for (const candidate of this.#offsets.toReversed()) {
+      if (candidate > offset) continue;
+      const entries = decodeSnapshot(this.#fileSystem.readFile(this.#path(candidate)));
+      if (entries !== undefined) return { offset: candidate, entries };
+    }
+    return undefined;
+  }
+
+  remove(offset: Offset): void {
+    this.#fileSystem.remove(this.#path(offset));
+    this.#offsets = this.#offsets.filter((other) => other !== offset);
+    this.#unsynced.delete(offset);
+  }
+
+  removeWhere(isUnwanted: (offset: Offset) => boolean): void {
+    for (const offset of this.#offsets.filter(isUnwanted)) this.remove(offset);
+  }
+
+  /** Removes snapshots that belong to no segment, except the one that a clean shutdown wrote at the log's end. */
+  removeStrays(segmentBases: ReadonlySet<Offset>, newestBase: Offset): void {
+    const newest = this.latest;
+    this.removeWhere((offset) => !segmentBases.has(offset) && (offset !== newest || offset < newestBase));
+  }
+
+  /** The last process may have ended before it synced the newest snapshot. */
+  distrustLatest(): void {
+    if (this.latest !== undefined) this.#unsynced.add(this.latest);
+  }
+
+  get hasUnsynced(): boolean {
+    return this.#unsynced.size > 0;
+  }
+
+  /** The whole volume was synced. */
+  noteSynced(): void {
+    this.#unsynced.clear();
+  }
+
+  /** Makes the content of new snapshots durable, but not their names. Resolves with false if there were none. */
+  async sync(): Promise<boolean> {
+    if (this.#unsynced.size === 0) return false;
+    for (const offset of [...this.#unsynced]) {
+      if (!this.#unsynced.has(offset)) continue;
+      const file = this.#fileSystem.open(this.#path(offset));
+      this.#unsynced.delete(offset);
+      try {
+        await file.sync();
+      } finally {
+        file.close();
+      }
+    }
+    return true;
+  }
+
+  #path(offset: Offset): string {
+    return `${this.#directory.path}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`;
+  }
+}

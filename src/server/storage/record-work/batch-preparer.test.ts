@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { systemClock } from '../../../common/base/clock.ts';
+import { silentLogger } from '../../../common/base/logging/logger.ts';
+import { buildBatch } from '../../../common/records/builder.ts';
+import { CODECS } from '../../../common/records/compression/codec-numbers.ts';
+import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
+import { BatchPreparer, MAX_GROWTH_BYTES } from './batch-preparer.ts';
+import { recordCostUs } from './record-cost.ts';
+
+const config: LogConfig = { ...defaultLogConfig, compression: { codec: CODECS.none } };
+
+/** Batches of zeros, for a topic that stores them uncompressed. */
+function prepare(count: number, valueBytes: number, onLaterWork?: (workMs: number) => void) {
+  const sent = buildBatch({
+    codec: CODECS.gzip,
+    records: [{ key: null, value: Buffer.alloc(valueBytes), timestamp: 1 }],
+  });
+  const costUs = recordCostUs(config, sent, 1);
+  assert.equal(recordCostUs(defaultLogConfig, sent, 1), 0);
+  const batches = Array.from({ length: count }, () => ({
+    records: Buffer.from(sent),
+    config,
+    costUs,
+    logger: silentLogger,
+  }));
+  return new BatchPreparer(systemClock).prepare(batches, { produceVersion: 9, onLaterWork });
+}
+
+test('a few small batches are prepared at once, and many in slices that count towards the quota', async () => {
+  assert.ok(prepare(3, 100) instanceof Map);
+  let laterMs = 0;
+  const many = prepare(300, 100, (workMs) => (laterMs += workMs));
+  assert.ok(many instanceof Promise);
+  assert.equal((await many).size, 300);
+  assert.ok(laterMs > 0);
+});
+
+test('a small request cannot fill the memory with batches that wait for their append', async () => {
+  assert.equal((await prepare(100, 1e6)).size, Math.ceil(MAX_GROWTH_BYTES / 1e6));
+});

@@ -1,0 +1,90 @@
+/**
+ * Validates and recompresses the batches of a request before their append, so that other clients do not wait for it. It decides
+ * nothing that depends on the state of a log: the append checks leader, sequence numbers and transaction as for any batch.
+ */
+import type { Clock } from '../../../common/base/clock.ts';
+import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import { leaderRules, type PreparedBatch } from '../log/prepare-append.ts';
+import { assumedBytes, type CostlyBatch, isCompressed, MAX_INLINE_US } from './record-cost.ts';
+import { asBuffer, type JobResult, type PrepareJob, runJob } from './record-jobs.ts';
+import { RecordThreads } from './record-threads.ts';
+
+/** By the records as they were sent. The append does the work for those without an entry. */
+export type PreparedBatches = Map<Buffer, PreparedBatch>;
+
+export interface PrepareOptions {
+  readonly produceVersion: number;
+  /** Reports work after `prepare` has returned, for the client's quota. */
+  readonly onLaterWork?: (workMs: number) => void;
+}
+
+const MAX_REQUESTS = 8;
+/** By how much the recompressed batches of a request may exceed their originals, which count as requests in memory. */
+export const MAX_GROWTH_BYTES = 16 * 2 ** 20;
+/** A batch that costs less runs in a slice, because passing it to a thread takes about as long. */
+const MIN_THREAD_US = 200;
+/** So that a tiny batch needs no thread, however well it is compressed. */
+const MIN_UNPACKED_BYTES = 32 * 1024;
+
+export class BatchPreparer {
+  readonly #clock: Clock;
+  readonly #requests = new Semaphore(MAX_REQUESTS);
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The records must stay unchanged until the result is there. */
+  prepare(batches: readonly CostlyBatch[], options: PrepareOptions): PreparedBatches | Promise<PreparedBatches> {
+    const prepared: PreparedBatches = new Map();
+    let costUs = 0;
+    for (const [at, each] of batches.entries()) {
+      costUs += each.costUs;
+      const result = costUs <= MAX_INLINE_US ? runAsEstimated(this.#jobFor(each, options)) : undefined;
+      if (result === undefined)
+        return this.#requests.run(() => this.#prepareLater(batches.slice(at), options, prepared));
+      prepared.set(each.records, adopt(each, result));
+    }
+    return prepared;
+  }
+
+  /** One batch at a time, so that requests take turns in the threads. */
+  async #prepareLater(
+    batches: readonly CostlyBatch[],
+    options: PrepareOptions,
+    prepared: PreparedBatches,
+  ): Promise<PreparedBatches> {
+    const budget = TurnBudget.of(this.#clock);
+    let growthBytes = 0;
+    for (const each of batches) {
+      if (growthBytes > MAX_GROWTH_BYTES) break;
+      const isSmall = each.costUs < MIN_THREAD_US;
+      if (isSmall && budget.isSpent()) await budget.next('work on records', 'urgent');
+      const job = this.#jobFor(each, options);
+      const result =
+        (isSmall ? runAsEstimated(job) : undefined) ?? (await RecordThreads.of(this.#clock).run(job, each.logger));
+      options.onLaterWork?.(result.threadMs ?? each.costUs / 1000);
+      growthBytes += (result.converted?.length ?? 0) - each.records.length;
+      prepared.set(each.records, adopt(each, result));
+    }
+    return prepared;
+  }
+
+  #jobFor({ records, config }: CostlyBatch, { produceVersion }: PrepareOptions): PrepareJob {
+    const rules = { ...leaderRules(config, { origin: 'client', produceVersion }, this.#clock.wallMs()) };
+    return { kind: 'prepare', batch: records, rules, compression: config.compression };
+  }
+}
+
+/** Undefined if the batch may have failed only because it unpacks to more than the estimate has assumed. */
+function runAsEstimated(job: PrepareJob): JobResult | undefined {
+  const sent = asBuffer(job.batch);
+  const result = runJob(job, Math.max(MIN_UNPACKED_BYTES, assumedBytes(sent)));
+  return (result.valid!.ok && result.refusal === undefined) || !isCompressed(sent) ? result : undefined;
+}
+
+function adopt({ records, config }: CostlyBatch, { valid, header, converted, refusal }: JobResult): PreparedBatch {
+  if (header !== undefined) records.set(header);
+  return { config, valid: valid!, stored: refusal ?? asBuffer(converted ?? records) };
+}

@@ -1,0 +1,62 @@
+/** Estimates from its header how long a topic's work on the records of a client's batch takes, in microseconds. */
+
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Timestamp } from '../../../common/base/units.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { CODECS } from '../../../common/records/compression/codec-numbers.ts';
+import { readsRecords } from '../../../common/records/validate.ts';
+import type { LogConfig } from '../log/log-config.ts';
+import { leaderRules } from '../log/prepare-append.ts';
+
+export interface CostlyBatch {
+  readonly records: Buffer;
+  readonly config: LogConfig;
+  readonly costUs: number;
+  readonly logger: Logger;
+}
+
+/** For all batches of a request. */
+export const MAX_INLINE_US = 1000;
+
+const RECORD_US = 0.1;
+const CODEC_CALL_US = 20;
+const BYTES_PER_US = { read: 4000, unpack: 400, fastCodec: 200, gzip: 30, highLevel: 3 };
+const MAX_FAST_LEVEL = 6;
+/** Most records shrink by less. */
+const ASSUMED_RATIO = 10;
+const FROM_CLIENT = { origin: 'client' } as const;
+
+/** 0 if the topic needs only the header. */
+export function recordCostUs(config: LogConfig, sent: Buffer, nowMs: Timestamp): number {
+  if (sent.length < batch.BATCH_HEADER_BYTES || sent.length > config.maxMessageBytes) return 0;
+  const { compression } = config;
+  const converts = compression !== 'producer' && compression.codec !== batch.codecOf(batch.attributes(sent, 0));
+  const reads = readsRecords(sent, 0, leaderRules(config, FROM_CLIENT, nowMs));
+  if (!converts && !reads) return 0;
+  const bytes = assumedBytes(sent);
+  const unpackUs = isCompressed(sent) ? CODEC_CALL_US + bytes / BYTES_PER_US.unpack : 0;
+  const readUs = unpackUs + Math.abs(batch.recordCount(sent, 0)) * RECORD_US + bytes / BYTES_PER_US.read;
+  return (reads ? readUs : 0) + (converts ? unpackUs + CODEC_CALL_US + bytes / speedOf(compression) : 0);
+}
+
+/** A compressed batch can hide any amount of work. */
+export function isSurelyQuick(batches: readonly CostlyBatch[]): boolean {
+  let sumUs = 0;
+  for (const { records, costUs } of batches) sumUs += isCompressed(records) ? Number.POSITIVE_INFINITY : costUs;
+  return sumUs <= MAX_INLINE_US;
+}
+
+/** The uncompressed size up to which the estimate holds. */
+export function assumedBytes(sent: Buffer): number {
+  return isCompressed(sent) ? ASSUMED_RATIO * sent.length : sent.length;
+}
+
+export function isCompressed(sent: Buffer): boolean {
+  return batch.codecOf(batch.attributes(sent, 0)) !== CODECS.none;
+}
+
+function speedOf({ codec, level = 0 }: Exclude<LogConfig['compression'], 'producer'>): number {
+  if (codec !== CODECS.gzip && codec !== CODECS.zstd) return BYTES_PER_US.fastCodec;
+  if (level > MAX_FAST_LEVEL) return BYTES_PER_US.highLevel;
+  return codec === CODECS.gzip ? BYTES_PER_US.gzip : BYTES_PER_US.fastCodec;
+}

@@ -1,0 +1,78 @@
+/** Work on the records of batches. It needs no state, so it gives the same result on the event loop and in a thread. */
+import type { Int64 } from '../../../common/base/bytes/int64.ts';
+import type { LeaderEpoch, Offset } from '../../../common/base/units.ts';
+import { BATCH_HEADER_BYTES, leaderEpoch } from '../../../common/records/batch.ts';
+import { CODECS } from '../../../common/records/compression/codec-numbers.ts';
+import { openRecords } from '../../../common/records/reader.ts';
+import { recompress } from '../../../common/records/recompress.ts';
+import { type ValidationResult, type ValidationRules, validateBatches } from '../../../common/records/validate.ts';
+import type { LogConfig } from '../log/log-config.ts';
+import { type AppendRefused, applyCompression } from '../log/prepare-append.ts';
+
+export type RecordJob = PrepareJob | SearchJob | UnpackJob;
+
+export interface PrepareJob {
+  readonly kind: 'prepare';
+  readonly batch: Uint8Array;
+  readonly rules: ValidationRules;
+  readonly compression: LogConfig['compression'];
+}
+
+export interface SearchJob {
+  readonly kind: 'search';
+  readonly batch: Uint8Array;
+  readonly timestamp: Int64;
+  readonly from: Offset;
+}
+
+interface UnpackJob {
+  readonly kind: 'unpack';
+  readonly batch: Uint8Array;
+  readonly maxBytes: number;
+}
+
+export interface TimestampedOffset {
+  readonly offset: Offset;
+  readonly timestamp: Int64;
+  /** -1 if the record's batch has none. */
+  readonly leaderEpoch: LeaderEpoch;
+}
+
+export interface JobResult {
+  /** The batch in another codec. */
+  readonly converted?: Uint8Array;
+  readonly valid?: ValidationResult;
+  /** Validation may have corrected it. */
+  readonly header?: Uint8Array;
+  /** Why a valid batch cannot be stored in the topic's codec. */
+  readonly refusal?: AppendRefused;
+  readonly found?: TimestampedOffset;
+  readonly threadMs?: number;
+}
+
+/** Records that unpack to more than `maxUncompressedBytes` count as corrupt. Only `prepare` never throws CorruptRecords. */
+export function runJob(job: RecordJob, maxUncompressedBytes?: number): JobResult {
+  const batch = asBuffer(job.batch);
+  if (job.kind === 'unpack') return { converted: recompress(batch, 0, CODECS.none, undefined, job.maxBytes) };
+  if (job.kind === 'search') return search(batch, job, maxUncompressedBytes);
+  const { rules, compression } = job;
+  const valid = validateBatches(batch, { ...rules, maxUncompressedBytes });
+  if (!valid.ok) return { valid };
+  const header = new Uint8Array(batch.subarray(0, BATCH_HEADER_BYTES));
+  if (compression === 'producer' || compression.codec === valid.codec) return { valid, header };
+  const stored = applyCompression({ compression, maxMessageBytes: rules.maxMessageBytes }, batch, maxUncompressedBytes);
+  return Buffer.isBuffer(stored) ? { valid, header, converted: stored } : { valid, header, refusal: stored };
+}
+
+function search(batch: Buffer, { timestamp, from }: SearchJob, maxUncompressedBytes: number | undefined): JobResult {
+  for (const records = openRecords(batch, 0, { maxUncompressedBytes }); records.next(); ) {
+    if (records.exactTimestamp < timestamp || records.offset < from) continue;
+    return { found: { offset: records.offset, timestamp: records.exactTimestamp, leaderEpoch: leaderEpoch(batch, 0) } };
+  }
+  return {};
+}
+
+/** A message between threads turns a Buffer into a plain array. */
+export function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}

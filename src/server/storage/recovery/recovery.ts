@@ -1,0 +1,404 @@
+/**
+ * Loads the log in a partition's directory. After a clean shutdown recovery trusts the files. After any other it checks
+ * every batch from the recovery point on, truncates the log at the first corrupt one, and rebuilds indexes, leader
+ * epochs and producers from the batches that stay. A missing or corrupt index alone never truncates a log. Valid batches
+ * that cannot stay are set aside.
+ */
+import { messageOf } from '../../../common/base/errors.ts';
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { crc32c } from '../../../common/records/crc32c.ts';
+import {
+  CLEANED_SUFFIX,
+  DELETED_SUFFIX,
+  LEADER_EPOCH_FILE,
+  LOG_SUFFIX,
+  OFFSET_INDEX_SUFFIX,
+  offsetFileName,
+  offsetOfFileName,
+  SWAP_SUFFIX,
+  TIME_INDEX_SUFFIX,
+  TRANSACTION_INDEX_SUFFIX,
+} from '../log/log-files.ts';
+import type { LogState } from '../log/log-state.ts';
+import { checkTransactionIndexes } from '../producers/check-transaction-indexes.ts';
+import { rebuildProducersAsync } from '../producers/producer-replay.ts';
+import { BatchCursor, nextBatch, nextBatchAsync } from '../segment/batch-cursor.ts';
+import { OFFSET_ENTRY_BYTES } from '../segment/offset-index.ts';
+import type { Segment } from '../segment/segment.ts';
+import { TIME_ENTRY_BYTES } from '../segment/time-index.ts';
+import { settleInterruptedSwap } from './interrupted-swap.ts';
+import { setAside } from './set-aside.ts';
+
+export interface RecoveryOptions {
+  /** From recovery-point-offset-checkpoint. */
+  readonly recoveryPoint: Offset;
+  /** From log-start-offset-checkpoint; undefined if that has no entry. */
+  readonly startOffset: Offset | undefined;
+  readonly cleanShutdown: boolean;
+  /** If recovery checks this much of the active segment, it writes a snapshot so that the next recovery checks less. */
+  readonly minSnapshotBytes?: number | undefined;
+  /** Called after each segment that had to be checked. */
+  readonly onProgress?: ((segmentsLeft: number) => void) | undefined;
+  /** The base offsets of the segments that had a transaction index. They may be outdated. */
+  readonly segmentsWithAborts: ReadonlySet<Offset>;
+  /** Result of `listLogFiles`. */
+  readonly fileNames: readonly string[];
+}
+
+const CHECK_WINDOW_BYTES = 2 ** 20;
+/** Checking less than this again is cheaper than writing a snapshot. */
+const DEFAULT_MIN_SNAPSHOT_BYTES = 64 * 1024;
+const UNFINISHED_SUFFIXES = [DELETED_SUFFIX, SWAP_SUFFIX, CLEANED_SUFFIX];
+
+/** Loads a log that has no segments yet from its directory. Rejects with the system's error. */
+export async function recover(log: LogState, options: RecoveryOptions): Promise<void> {
+  const { segments, offsets } = log;
+  const hasEpochs = loadEpochs(log);
+  segments.set(loadSegments(log, new Set(options.fileNames)));
+  const firstOffset = segments.all[0]?.baseOffset ?? 0;
+  const localStart = Math.max(options.startOffset ?? 0, firstOffset);
+  const start = log.config.tier === undefined ? localStart : tieredStart(log, options.startOffset, firstOffset);
+  offsets.restore({ start, localStart, recoveryPoint: options.recoveryPoint });
+  if (!hasEpochs || lacksEpochFile(log, options) || (!options.cleanShutdown && lacksFirstEpochs(log)))
+    await readEpochs(log);
+  const unchecked = await firstUnchecked(log, options);
+  if (unchecked < segments.all.length) await checkFrom(log, unchecked, options);
+  else await loadClean(log);
+  // The recovery point may be above these segments, and then no flush looks at them again.
+  for (const { transactionIndex } of segments.all) if (transactionIndex.dirty) await transactionIndex.sync();
+  if (segments.all.length > 0 && offsets.end < offsets.start) await removeAll(log);
+  if (segments.all.length === 0) startEmpty(log);
+  finish(log, options);
+  // New entries would hide what the time index lacks.
+  if (segments.active.lacksTimes) await segments.active.loadLargest();
+}
+
+/**
+ * The names of the files say nothing about the start of a tiered log. The leader epochs may lack the oldest ones, if this replica
+ * or an uploader has rebuilt them. So they count only without a checkpoint: a start that is too late would delete records.
+ */
+function tieredStart({ epochs }: LogState, checkpointed: Offset | undefined, firstOffset: Offset): Offset {
+  return checkpointed ?? Math.min(epochs.entries[0]?.startOffset ?? 0, firstOffset);
+}
+
+/** Completes or reverts what the last process left unfinished, and lists the log's files. Throws the system's error. */
+export function listLogFiles(directory: string, fileSystem: FileSystem): string[] {
+  const names = fileSystem.list(directory).flatMap((entry) => (entry.directory ? [] : [entry.name]));
+  // Usually nothing is unfinished, and then thousands of directories are listed only once each.
+  if (!names.some((name) => UNFINISHED_SUFFIXES.some((suffix) => name.endsWith(suffix)))) return names;
+  for (const name of names) {
+    const isDeleted = name.endsWith(DELETED_SUFFIX) && !name.endsWith(`.checkpoint${DELETED_SUFFIX}`);
+    if (isDeleted) fileSystem.remove(`${directory}/${name}`);
+  }
+  settleInterruptedSwap(directory, fileSystem);
+  return fileSystem.list(directory).map((entry) => entry.name);
+}
+
+/** Returns false if the file is corrupt. Then the epochs must be read from the batches. */
+function loadEpochs({ epochs, logger }: LogState): boolean {
+  try {
+    epochs.load();
+    return true;
+  } catch (error) {
+    logger.warn('Reading the leader epochs from the batches', { error: messageOf(error) });
+    return false;
+  }
+}
+
+function loadSegments(log: LogState, names: ReadonlySet<string>): Segment[] {
+  const { fileSystem, partitionDirectory, segments } = log;
+  const bases: Offset[] = [];
+  for (const name of names) {
+    const base = offsetOfFileName(name, LOG_SUFFIX);
+    if (base !== undefined) bases.push(base);
+    else removeOrphan(log, name, names);
+  }
+  bases.sort((left, right) => left - right);
+  return bases.map((base) => {
+    const size = (suffix: string): number =>
+      fileSystem.sizeOf(`${partitionDirectory.path}/${offsetFileName(base, suffix)}`) ?? -1;
+    const bytes = {
+      log: size(LOG_SUFFIX),
+      offsetIndex: size(OFFSET_INDEX_SUFFIX),
+      timeIndex: size(TIME_INDEX_SUFFIX),
+      // There is no such file if no transaction was aborted.
+      transactionIndex: Math.max(0, size(TRANSACTION_INDEX_SUFFIX)),
+    };
+    const isCorrupt = bytes.offsetIndex % OFFSET_ENTRY_BYTES !== 0 || bytes.timeIndex % TIME_ENTRY_BYTES !== 0;
+    if (!isCorrupt) return segments.open(base, bytes);
+    const segment = segments.open(base, { ...bytes, offsetIndex: 0, timeIndex: 0 });
+    segment.distrustIndexes();
+    return segment;
+  });
+}
+
+function removeOrphan(
+  { logger, fileSystem, partitionDirectory }: LogState,
+  name: string,
+  names: ReadonlySet<string>,
+): void {
+  for (const suffix of [OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX]) {
+    const base = offsetOfFileName(name, suffix);
+    if (base === undefined || names.has(offsetFileName(base, LOG_SUFFIX))) continue;
+    logger.warn('Removing an index without a segment', { file: name });
+    fileSystem.remove(`${partitionDirectory.path}/${name}`);
+  }
+}
+
+/** Whether the file is missing although there are batches that recovery does not check. A new log has no file yet. */
+function lacksEpochFile({ segments, offsets }: LogState, options: RecoveryOptions): boolean {
+  if (options.fileNames.includes(LEADER_EPOCH_FILE)) return false;
+  const skipsBatches = options.cleanShutdown || options.recoveryPoint > offsets.localStart;
+  return skipsBatches && segments.all.some(({ size }) => size > 0);
+}
+
+/**
+ * The epochs are written from the start offset on. If the start offset was advanced and a crash brought the old one
+ * back, the file lacks the epochs of the first records.
+ */
+function lacksFirstEpochs({ epochs, segments, offsets }: LogState): boolean {
+  const [first] = epochs.entries;
+  return segments.all.length > 0 && first !== undefined && first.startOffset > offsets.localStart;
+}
+
+async function readEpochs(log: LogState): Promise<void> {
+  log.epochs.clear();
+  for (const segment of log.segments.all) {
+    const cursor = new BatchCursor({ from: 0, to: segment.size });
+    const file = segment.borrow();
+    try {
+      while (await nextBatchAsync(cursor, file)) addEpoch(log, cursor);
+    } finally {
+      segment.file.giveBack();
+    }
+  }
+}
+
+/** The first batch of an epoch gives it its start offset. */
+function addEpoch({ epochs }: LogState, { bytes, at }: BatchCursor): void {
+  const epoch = batch.leaderEpoch(bytes, at);
+  if (epoch < 0 || epoch === epochs.latest) return;
+  // If the file has newer epochs, a truncation removed their batches.
+  epochs.removeAfter(epoch);
+  epochs.assign(epoch, batch.baseOffset(bytes, at));
+}
+
+/** Index of the first segment whose batches must be checked; the number of segments if none must. */
+async function firstUnchecked(log: LogState, options: RecoveryOptions): Promise<number> {
+  const segments = log.segments.all;
+  if (segments.length === 0) return 0;
+  const first = options.cleanShutdown ? segments.length : Math.max(0, log.segments.indexOf(options.recoveryPoint));
+  // This comes first, because the lack of the other indexes shows that a transaction index may be lost.
+  await checkTransactionIndexes(log, segments.slice(0, first), options.segmentsWithAborts);
+  for (const segment of segments.slice(0, first)) {
+    if (segment.hasIndexes) continue;
+    log.logger.warn('Rebuilding the indexes of a segment', { segment: segment.baseOffset });
+    segment.rebuildIndexes();
+  }
+  // A clean shutdown leaves nothing after the last batch. If there is something, the shutdown was not clean.
+  return first === segments.length && !endsWithBatch(log) ? segments.length - 1 : first;
+}
+
+/** Sets the end offset from the last segment. Returns false if its file has other bytes after the last batch. */
+function endsWithBatch({ segments, offsets }: LogState): boolean {
+  const { active } = segments;
+  let from = active.offsetIndex.lastPosition();
+  if (from >= active.size && active.size > 0) {
+    active.rebuildIndexes();
+    from = active.offsetIndex.lastPosition();
+  }
+  const cursor = new BatchCursor({ from, to: active.size });
+  let end = active.baseOffset;
+  while (nextBatch(cursor, active.file.use())) end = batch.lastOffset(cursor.bytes, cursor.at) + 1;
+  offsets.restore({ end });
+  return cursor.position === active.size;
+}
+
+async function loadClean(log: LogState): Promise<void> {
+  const { segments, offsets } = log;
+  if (segments.all.length === 0) return;
+  offsets.restore({ recoveryPoint: offsets.end });
+  await rebuildProducersAsync(log, offsets.end);
+}
+
+async function checkFrom(log: LogState, first: number, options: RecoveryOptions): Promise<void> {
+  const { segments, offsets, logger } = log;
+  const resumed = findResumePoint(log, segments.all[first]!, options);
+  const from = resumed?.offset ?? segments.all[first]!.baseOffset;
+  await rebuildProducersAsync(log, from);
+  offsets.restore({ end: from });
+  // The file may have epochs that a truncation removed. The batches from here on have the true ones.
+  log.epochs.truncateFromEnd(from);
+  for (let index = first; index < segments.all.length; index++) {
+    const segment = segments.all[index]!;
+    offsets.restore({ end: index === first ? from : segment.baseOffset });
+    if (index > first) log.snapshots.write(segment.baseOffset, log.producers.entries);
+    const segmentsDropped = segments.all.length - index - 1;
+    const indexedTo = segmentsDropped > 0 ? indexedEnd(segment) : 0;
+    const cutBytes = await checkSegment(log, segment, index === first ? resumed : undefined);
+    const endOffset = offsets.end;
+    if (cutBytes > 0) {
+      logger.warn('Truncating the log at the first corrupt batch', { endOffset, cutBytes, segmentsDropped });
+      await truncateAfter(log, index);
+    } else if (await hasLostItsEnd(log, index, indexedTo)) {
+      const nextSegment = segments.all[index + 1]!.baseOffset;
+      logger.warn('Truncating the log where batches are missing', { endOffset, nextSegment, segmentsDropped });
+      await truncateAfter(log, index);
+    }
+    options.onProgress?.(segments.all.length - index - 1);
+  }
+  const { active } = segments;
+  const checkedBytes = active.size - (active.baseOffset <= from ? (resumed?.position ?? 0) : 0);
+  if (checkedBytes >= (options.minSnapshotBytes ?? DEFAULT_MIN_SNAPSHOT_BYTES)) log.durability.requestSnapshot();
+}
+
+interface ResumePoint {
+  readonly offset: Offset;
+  readonly position: number;
+}
+
+/**
+ * Where in the first segment the check can begin: at the newest producer snapshot up to the recovery point, which the
+ * last clean shutdown or recovery wrote. Everything below it is durable. Undefined if there is none in the segment.
+ */
+function findResumePoint(log: LogState, segment: Segment, options: RecoveryOptions): ResumePoint | undefined {
+  const { recoveryPoint, segmentsWithAborts } = options;
+  if (segment.transactionIndex.isBlank && segmentsWithAborts.has(segment.baseOffset)) return undefined;
+  const offset = log.snapshots.offsets.findLast((candidate) => candidate <= recoveryPoint);
+  if (offset === undefined || offset <= segment.baseOffset || offset <= log.offsets.localStart) return undefined;
+  const position = segment.positionToResume(offset);
+  return position === undefined ? undefined : { offset, position };
+}
+
+/** The segment had records up to this offset at least, according to the time index that the last process left. */
+function indexedEnd({ timeIndex }: Segment): Offset {
+  const { timestamp, offset } = timeIndex.lastEntry();
+  return timestamp > 0 ? offset + 1 : 0;
+}
+
+/**
+ * Call after the check of the segment at `index`. Segments reach the disk in any order, so the next one can be complete although
+ * the end of this one was lost.
+ */
+async function hasLostItsEnd(log: LogState, index: number, indexedTo: Offset): Promise<boolean> {
+  const { segments, offsets, gaps } = log;
+  const next = segments.all[index + 1]?.baseOffset ?? offsets.end;
+  if (next <= offsets.end) return next < offsets.end;
+  if (gaps.isKnown(next)) return false;
+  if (gaps.isRecorded || (indexedTo > offsets.end && indexedTo <= next)) return true;
+  // Kafka and earlier versions do not record their gaps, so signs of compaction decide.
+  for (const segment of segments.all.slice(Math.max(0, index - 1))) await lookForCompaction(log, segment);
+  return !gaps.mayBeCompacted;
+}
+
+async function lookForCompaction({ gaps }: LogState, segment: Segment): Promise<void> {
+  if (gaps.mayBeCompacted) return;
+  const cursor = new BatchCursor({
+    from: 0,
+    to: segment.size,
+    windowBytes: CHECK_WINDOW_BYTES,
+    need: batch.batchBytes,
+  });
+  const file = segment.borrow();
+  try {
+    let end = segment.baseOffset;
+    while (!gaps.mayBeCompacted && (await nextBatchAsync(cursor, file)) && isValid(segment, cursor, end)) {
+      gaps.noteBatch(cursor.bytes, cursor.at, end);
+      end = batch.lastOffset(cursor.bytes, cursor.at) + 1;
+    }
+  } finally {
+    segment.file.giveBack();
+  }
+}
+
+/** Ends the log with the checked batches of the segment at `index`. The damage goes last, so that a crash cannot hide it. */
+async function truncateAfter(log: LogState, index: number): Promise<void> {
+  const { segments, durability } = log;
+  const last = segments.all[index]!;
+  // The last one first: a crash in between leaves no gap.
+  const removed = segments.all.slice(index + 1).reverse();
+  await setAside(log, removed, last);
+  segments.set(segments.all.slice(0, index + 1));
+  segments.delete(removed);
+  last.file.use().truncateSync(last.size);
+  durability.markTruncated();
+}
+
+/** Takes in the valid batches from the resume point on. Returns how many bytes the file has after them. */
+async function checkSegment(log: LogState, segment: Segment, resumed: ResumePoint | undefined): Promise<number> {
+  const fileBytes = segment.size;
+  const from = resumed?.position ?? 0;
+  const cursor = new BatchCursor({ from, to: fileBytes, windowBytes: CHECK_WINDOW_BYTES, need: batch.batchBytes });
+  if (resumed === undefined) {
+    segment.clearIndexes();
+    segment.transactionIndex.clear();
+  } else segment.resumeAt(resumed.offset, resumed.position);
+  const file = segment.borrow();
+  try {
+    while ((await nextBatchAsync(cursor, file)) && isValid(segment, cursor, log.offsets.end)) {
+      log.gaps.noteBatch(cursor.bytes, cursor.at, log.offsets.end);
+      segment.added(cursor.bytes, cursor.at);
+      addEpoch(log, cursor);
+      const completed = log.producers.apply(cursor.bytes, cursor.at);
+      log.offsets.appendedTo(batch.lastOffset(cursor.bytes, cursor.at) + 1);
+      if (completed !== undefined) log.segments.indexTransaction(segment, completed);
+    }
+  } finally {
+    segment.file.giveBack();
+  }
+  segment.finishIndexes();
+  segment.dirty = true;
+  return fileBytes - segment.size;
+}
+
+function isValid(segment: Segment, { bytes, at, size }: BatchCursor, previousEnd: Offset): boolean {
+  const base = batch.baseOffset(bytes, at);
+  if (base < previousEnd || !Number.isSafeInteger(base) || batch.lastOffsetDelta(bytes, at) < 0) return false;
+  if (!segment.canHold(batch.lastOffset(bytes, at))) return false;
+  return crc32c(bytes, at + batch.CRC_START, at + size) === batch.storedCrc(bytes, at);
+}
+
+/** According to the checkpoint, all records in the files were deleted. This happens if an older directory was restored. */
+async function removeAll(log: LogState): Promise<void> {
+  const { segments, offsets, epochs, snapshots, durability, logger } = log;
+  logger.warn('Dropping all segments because they are below the log start offset', { startOffset: offsets.start });
+  const deleted = segments.all;
+  await setAside(log, deleted);
+  segments.set([]);
+  segments.delete(deleted);
+  durability.markTruncated();
+  epochs.clear();
+  snapshots.removeWhere(() => true);
+}
+
+function startEmpty({ segments, offsets, producers, snapshots }: LogState): void {
+  // A start from the tier writes its snapshot before its segment.
+  snapshots.removeWhere((offset) => offset > offsets.start);
+  segments.set([segments.create(offsets.start)]);
+  offsets.restore({ end: offsets.start });
+  producers.reset(offsets.start);
+}
+
+function finish(log: LogState, options: RecoveryOptions): void {
+  const { segments, offsets, epochs, producers, snapshots, checkpoints, durability, partitionDirectory } = log;
+  const recoveryPoint = options.cleanShutdown ? offsets.recoveryPoint : options.recoveryPoint;
+  offsets.restore({ recoveryPoint: Math.min(recoveryPoint, offsets.end) });
+  if (options.recoveryPoint > offsets.end) checkpoints.recoveryPointTooHigh();
+  if (!options.cleanShutdown) {
+    // What the last process wrote, renamed or truncated may be in the page cache only. The flush at the end of the
+    // opening makes it durable, and costs little if it is already on disk.
+    durability.markTruncated();
+    partitionDirectory.markUnsynced();
+    snapshots.distrustLatest();
+  }
+  log.gaps.noteRecovered();
+  producers.updateEndOffset(offsets.end);
+  epochs.truncateFromEnd(offsets.end);
+  epochs.truncateFromStart(offsets.start);
+  snapshots.removeStrays(new Set(segments.all.map((segment) => segment.baseOffset)), segments.active.baseOffset);
+  // Load what an append needs from the active segment, so that it does not wait for the disk.
+  segments.active.largestTimestamp();
+  segments.active.timeIndex.lastTimestamp();
+}

@@ -1,0 +1,150 @@
+/**
+ * Checks a downloaded range before anybody reads it. A batch's checksum does not cover its offset, so offsets must rise from
+ * batch to batch, up to the first batch of the next range, and must agree with the indexes. Gaps are allowed, because a
+ * topic may have been compacted before it was tiered.
+ */
+import type { Offset } from '../../../common/base/units.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { matchesChecksum, wholeBatchBytes } from '../../../common/records/bounds.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import { crc32c } from '../../../common/records/crc32c.ts';
+import { OFFSET_ENTRY_BYTES } from '../segment/offset-index.ts';
+import type { SegmentLayout, SegmentRange } from './segment-layout.ts';
+import type { StoredSegment } from './segment-source.ts';
+
+/** What readers need to know about the batches of a range. */
+export interface RangeContent {
+  /** The base offsets of some batches, including the first, and their positions in the range. */
+  readonly offsets: readonly Offset[];
+  readonly positions: readonly number[];
+  readonly endOffset: Offset;
+  readonly hasTransactions: boolean;
+}
+
+export interface CheckedRange extends RangeContent {
+  /** The producers of the control batches, by offset. */
+  readonly markers: ReadonlyMap<Offset, number>;
+}
+
+export type CheckedSegment = Pick<StoredSegment, 'baseOffset' | 'lastOffset' | 'sizeBytes' | 'epochAt'>;
+
+export const MARK_INTERVAL_BYTES = 16 * 1024;
+/** Checked and written in one turn of the event loop. */
+const STEP_BYTES = 512 * 1024;
+
+/** A download includes the base offset of the next batch, if the segment has one. */
+export function downloadBytes(segment: Pick<StoredSegment, 'sizeBytes'>, { position, length }: SegmentRange): number {
+  return Math.min(length + batch.LOG_OVERHEAD, segment.sizeBytes - position);
+}
+
+/** Checks the downloaded bytes and writes them with `write`, and calls `pause` before each step. Rejects with CorruptRecords. */
+export async function checkAndWrite(
+  check: RangeCheck,
+  write: (bytes: Buffer, position: number) => void,
+  pause: () => Promise<void>,
+): Promise<CheckedRange> {
+  while (!check.isDone) {
+    await pause();
+    const from = check.position;
+    write(check.advance(STEP_BYTES), from);
+  }
+  const { offsets, positions, endOffset, hasTransactions, markers } = check;
+  return { offsets, positions, endOffset, hasTransactions, markers };
+}
+
+/** The last check of a range. Throws CorruptRecords. */
+export function checkAborts(layout: SegmentLayout, { offsets, endOffset, markers }: CheckedRange): void {
+  for (const { lastOffset, producerId } of layout.abortsIn(offsets[0]!, endOffset)) {
+    if (markers.get(lastOffset) === producerId) continue;
+    throw new CorruptRecords(`the transaction index names a marker at offset ${lastOffset}, which is not there`);
+  }
+}
+
+export class RangeCheck implements CheckedRange {
+  readonly offsets: Offset[] = [];
+  readonly positions: number[] = [];
+  endOffset: Offset;
+  hasTransactions = false;
+  readonly markers = new Map<Offset, number>();
+  /** The bytes below it are checked. */
+  position = 0;
+  readonly #segment: CheckedSegment;
+  readonly #range: SegmentRange;
+  readonly #bytes: Buffer;
+  #entryAt = 0;
+  /** Some versions of Kafka index several batches at once: with the position of the first and the offset of the last. */
+  #awaitedOffset: Offset | undefined;
+
+  constructor(segment: CheckedSegment, range: SegmentRange, bytes: Buffer) {
+    this.#segment = segment;
+    this.#range = range;
+    this.#bytes = bytes;
+    this.endOffset = segment.baseOffset;
+    if (bytes.length !== downloadBytes(segment, range)) throw this.#corrupt('the object is cut short');
+  }
+
+  get isDone(): boolean {
+    return this.position === this.#range.length;
+  }
+
+  /** Checks about `maxBytes` more, sets their leader epochs and returns them. Throws CorruptRecords. */
+  advance(maxBytes: number): Buffer {
+    const { length } = this.#range;
+    const from = this.position;
+    const goal = Math.min(length, this.position + maxBytes);
+    while (this.position < goal) this.position += this.#checkBatch(this.position);
+    if (this.position === length) this.#checkEnd();
+    return this.#bytes.subarray(from, this.position);
+  }
+
+  #checkBatch(at: number): number {
+    const bytes = this.#bytes;
+    const size = wholeBatchBytes(bytes, at, this.#range.length);
+    if (size <= 0 || batch.magic(bytes, at) !== batch.MAGIC_V2) throw this.#corrupt('there is no whole batch');
+    if (!matchesChecksum(bytes, at)) {
+      // The value tells damage that is the same in each download from that of the network.
+      throw this.#corrupt(`a batch has the wrong checksum ${crc32c(bytes, at + batch.CRC_START, at + size)}`);
+    }
+    const baseOffset = batch.baseOffset(bytes, at);
+    const lastOffset = batch.lastOffset(bytes, at);
+    if (baseOffset < this.endOffset || lastOffset > this.#segment.lastOffset) {
+      throw this.#corrupt(`a batch has the offset ${baseOffset}, which is out of order`);
+    }
+    this.#checkIndex(at, lastOffset);
+    const bits = batch.attributes(bytes, at);
+    if (batch.isTransactional(bits)) this.hasTransactions = true;
+    if (batch.isControl(bits) && batch.isTransactional(bits)) this.markers.set(baseOffset, batch.producerId(bytes, at));
+    const epoch = this.#segment.epochAt(baseOffset);
+    if (epoch >= 0 && epoch !== batch.leaderEpoch(bytes, at)) batch.setOffsetAndEpoch(bytes, at, baseOffset, epoch);
+    if (at === 0 || at - this.positions.at(-1)! >= MARK_INTERVAL_BYTES) {
+      this.offsets.push(baseOffset);
+      this.positions.push(at);
+    }
+    this.endOffset = lastOffset + 1;
+    return size;
+  }
+
+  #checkIndex(at: number, lastOffset: Offset): void {
+    const { entries, position } = this.#range;
+    if (this.#entryAt < entries.length && entries.readInt32BE(this.#entryAt + 4) === position + at) {
+      if (this.#awaitedOffset !== undefined) throw this.#corrupt('the offset index does not match the batches');
+      this.#awaitedOffset = this.#segment.baseOffset + entries.readInt32BE(this.#entryAt);
+      this.#entryAt += OFFSET_ENTRY_BYTES;
+    }
+    if (this.#awaitedOffset === lastOffset) this.#awaitedOffset = undefined;
+  }
+
+  #checkEnd(): void {
+    const { entries, length } = this.#range;
+    if (this.#entryAt < entries.length || this.#awaitedOffset !== undefined) {
+      throw this.#corrupt('the offset index does not match the batches');
+    }
+    if (this.#bytes.length >= length + batch.LOG_OVERHEAD && batch.baseOffset(this.#bytes, length) < this.endOffset) {
+      throw this.#corrupt('a batch overlaps the one before it');
+    }
+  }
+
+  #corrupt(reason: string): CorruptRecords {
+    return new CorruptRecords(`${reason} (position ${this.#range.position + this.position})`);
+  }
+}

@@ -1,0 +1,150 @@
+/** Writes, reads and deletes the three objects of a remote segment. Every function rejects with the store's errors. */
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import type { FileHandle } from '../../../common/base/files/file-system.ts';
+import { visibleText } from '../../../common/base/text/visible-text.ts';
+import { crc32c } from '../../../common/records/crc32c.ts';
+import { isObjectNotFound, type ObjectStore, type PutOptions } from '../../object-store/object-store.ts';
+import { decodeEpochs, type EpochStart } from '../directories/checkpoint-file.ts';
+import type { ProducerEntry } from '../producers/producer-entry.ts';
+import { decodeSnapshot } from '../producers/producer-snapshot.ts';
+import type { AbortedTransaction } from '../producers/transaction-index.ts';
+import { recordedPrefix } from './custom-metadata.ts';
+import {
+  corruptObject,
+  decodeManifest,
+  encodeManifest,
+  type IndexKind,
+  joinIndexes,
+  MAX_MANIFEST_BYTES,
+  type Manifest,
+  type SegmentIndexes,
+} from './manifest.ts';
+import { OBJECT_KINDS, objectName } from './object-names.ts';
+import { epochInSegment, type RemoteSegment, type RemoteSegmentName } from './remote-segment.ts';
+import type { TransferThreads } from './transfer-threads.ts';
+
+export interface SegmentContent {
+  /** The `.log` file. Its first `sizeBytes` are uploaded. */
+  readonly file: FileHandle;
+  readonly indexes: SegmentIndexes;
+}
+
+export interface UploadOptions extends PutOptions {
+  readonly beforeManifest?: () => Promise<void>;
+  /** They upload the `.log` file, to the same store. */
+  readonly threads?: TransferThreads | undefined;
+}
+
+/** The manifest comes last, so a segment that has one is complete. */
+export async function uploadSegment(
+  store: ObjectStore,
+  segment: RemoteSegment,
+  { file, indexes }: SegmentContent,
+  { beforeManifest, threads, ...options }: UploadOptions = {},
+): Promise<void> {
+  const [key, length] = [objectName(segment, 'log'), segment.sizeBytes];
+  await (threads?.put(key, file.path, length, options) ?? store.put(key, { file, position: 0, length }, options));
+  await store.put(objectName(segment, 'indexes'), joinIndexes(indexes), options);
+  await beforeManifest?.();
+  await store.put(objectName(segment, 'rsm-manifest'), encodeManifest(segment, indexes), options);
+}
+
+/** Also rejects with OBJECT_DAMAGED or UNSUPPORTED_REMOTE_SEGMENT. */
+export async function loadManifest(
+  store: ObjectStore,
+  name: RemoteSegmentName & Partial<Pick<RemoteSegment, 'customMetadata'>>,
+  signal?: AbortSignal,
+): Promise<Manifest> {
+  try {
+    return decodeManifest(name, await store.get(objectName(name, 'rsm-manifest'), MAX_MANIFEST_BYTES, signal));
+  } catch (error) {
+    const prefix = name.customMetadata && isObjectNotFound(error) ? recordedPrefix(name.customMetadata) : undefined;
+    if (prefix === undefined) throw error;
+    const message = `${messageOf(error)}. Kafka has uploaded it with rsm.config.key.prefix=${visibleText(prefix)}`;
+    const remedy = 'Sluice reads only below its current prefix. If that is another one, copy the objects there.';
+    throw new SluiceError('OBJECT_NOT_FOUND', message, { remedy });
+  }
+}
+
+/** An index that the segment does not have is empty. Rejects with OBJECT_DAMAGED if its checksum is wrong. */
+export async function loadIndex(
+  store: ObjectStore,
+  manifest: Manifest,
+  kind: IndexKind,
+  signal?: AbortSignal,
+): Promise<Buffer> {
+  const key = objectName(manifest.segment, 'indexes');
+  const { position, size, crc32c: expected } = manifest.indexes[kind];
+  const bytes = size === 0 ? Buffer.alloc(0) : await store.read(key, { position, length: size }, signal);
+  const actual = expected === undefined ? undefined : crc32c(bytes, 0, bytes.length);
+  if (actual !== expected) throw corruptObject(key, `the checksum of its ${kind} index is ${actual}, not ${expected}`);
+  return bytes;
+}
+
+/** The leader epochs of the partition and its producers, as they were at the end of the segment. */
+export async function loadStateAfter(
+  store: ObjectStore,
+  segment: RemoteSegment,
+  signal?: AbortSignal,
+): Promise<{ readonly epochs: EpochStart[]; readonly producers: ProducerEntry[] }> {
+  const key = objectName(segment, 'indexes');
+  const manifest = await loadManifest(store, segment, signal);
+  const producers = decodeSnapshot(await loadIndex(store, manifest, 'producerSnapshot', signal));
+  if (producers === undefined) throw corruptObject(key, 'its producer snapshot is invalid');
+  const checkpoint = await loadIndex(store, manifest, 'leaderEpoch', signal);
+  const epochs = decodeEpochs(key, checkpoint).filter(({ startOffset }) => startOffset <= segment.endOffset);
+  if (epochs.at(-1)?.epoch !== epochInSegment(segment, segment.endOffset)) {
+    throw corruptObject(key, 'its leader epochs do not end with that of the segment');
+  }
+  return { epochs, producers };
+}
+
+/** The transactions that are open at the end of the segment, as if the next offset had their abort markers. */
+export async function loadOpenTransactions(
+  store: ObjectStore,
+  manifest: Manifest,
+  signal?: AbortSignal,
+): Promise<AbortedTransaction[]> {
+  const lastOffset = manifest.segment.endOffset + 1;
+  return (await loadProducers(store, manifest, signal))
+    .filter(({ transactionStart }) => transactionStart >= 0)
+    .map(({ producerId, transactionStart: firstOffset }) => {
+      return { producerId, firstOffset, lastOffset, lastStableOffset: lastOffset + 1 };
+    });
+}
+
+/** As they are at the end of the segment. */
+export async function loadProducers(
+  store: ObjectStore,
+  manifest: Manifest,
+  signal?: AbortSignal,
+): Promise<ProducerEntry[]> {
+  const producers = decodeSnapshot(await loadIndex(store, manifest, 'producerSnapshot', signal));
+  if (producers !== undefined) return producers;
+  throw corruptObject(objectName(manifest.segment, 'indexes'), 'its producer snapshot is invalid');
+}
+
+/**
+ * Whether this store has all objects of the segment, with the right sizes. Rejects like `loadManifest` if this broker could
+ * not read them.
+ */
+export async function hasSegmentObjects(
+  store: ObjectStore,
+  segment: RemoteSegment,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  const heads = OBJECT_KINDS.map((kind) => store.head(objectName(segment, kind), signal));
+  const [log, indexes, manifest] = await Promise.all(heads);
+  if (log === undefined || indexes === undefined || manifest === undefined) return false;
+  const ranges = Object.values((await loadManifest(store, segment, signal)).indexes);
+  return log.size === segment.sizeBytes && ranges.every(({ position, size }) => position + size <= indexes.size);
+}
+
+/** The manifest goes first, so that what a failure leaves is not taken for a complete segment. */
+export async function deleteSegmentObjects(
+  store: ObjectStore,
+  name: RemoteSegmentName,
+  signal?: AbortSignal,
+): Promise<void> {
+  for (const kind of OBJECT_KINDS.toReversed()) await store.delete(objectName(name, kind), signal);
+}

@@ -1,0 +1,92 @@
+/**
+ * Uploads large segments, or downloads large ranges, in threads of low priority that have their own connections to the store.
+ * So no byte of them passes the event loop. The threads decide nothing. They start with their first job, and end when idle.
+ */
+import type { Clock } from '../../../common/base/clock.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import { type PutOptions, storeUnavailable } from '../../object-store/object-store.ts';
+import { Operations } from '../../object-store/operations.ts';
+import { fileBeside } from '../../system/process/installation.ts';
+import { startThread } from '../../system/workers/start-thread.ts';
+import { hasWorkerFiles, WorkerPool } from '../../system/workers/worker-pool.ts';
+import type { CheckedRange } from './range-check.ts';
+import type { RangeDownload, StoreAddress, TransferJob } from './transfer-worker.ts';
+
+/** Less than this is not worth the memory of a thread. */
+const MIN_BYTES = 2 ** 20;
+const MAX_THREADS = 4;
+const IDLE_MS = 60_000;
+
+export interface TransferThreadsDependencies {
+  /** Half of them get a thread. */
+  readonly cores: number;
+  readonly hasObjects: () => boolean;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class TransferThreads {
+  readonly #hasObjects: () => boolean;
+  readonly #pool: WorkerPool<TransferJob>;
+  readonly #operations = new Operations();
+  #hasPut = false;
+  #isUsable = hasWorkerFiles;
+
+  constructor(workerData: StoreAddress, { cores, hasObjects, clock, logger }: TransferThreadsDependencies) {
+    this.#hasObjects = hasObjects;
+    this.#pool = new WorkerPool({
+      clock,
+      maxWorkers: Math.min(MAX_THREADS, Math.max(1, cores >> 1)),
+      idleMs: IDLE_MS,
+      start: (events) =>
+        startThread({ file: fileBeside(import.meta.url, 'transfer-worker'), workerData, cleansUp: true, ...events }),
+      errorOf: ({ kind, reason }) => {
+        if (kind !== 'closed') {
+          this.#isUsable = false;
+          logger.warn('A thread for tiered storage has failed, so the event loop does its work', { reason });
+        }
+        return storeUnavailable(`a thread for tiered storage has failed: ${reason}`);
+      },
+    });
+  }
+
+  /** If not, the caller does the work itself. */
+  takes(sizeBytes: number): boolean {
+    return this.#isUsable && sizeBytes >= MIN_BYTES;
+  }
+
+  /** Like the function `intactBytes`. */
+  intactBytes(path: string, length: number, signal?: AbortSignal): Promise<number> {
+    return this.#run({ kind: 'check', path, length }, { signal });
+  }
+
+  /** Like `ObjectStore.put`, for the first `length` bytes of a file. */
+  async put(key: string, path: string, length: number, options: PutOptions): Promise<void> {
+    // A new thread cannot know that an empty directory had objects before.
+    const hasObjects = this.#hasPut || this.#hasObjects();
+    await this.#run({ kind: 'put', key, path, length, hasObjects }, options);
+    this.#hasPut = true;
+  }
+
+  /** Downloads and checks a range, and writes it to its file. Rejects like `ObjectStore.read`, or with CorruptRecords. */
+  download(download: RangeDownload, signal: AbortSignal): Promise<CheckedRange> {
+    // A message would copy the whole index, of which the entries are a part.
+    const range = { ...download.range, entries: Buffer.from(Uint8Array.from(download.range.entries).buffer) };
+    return this.#run({ ...download, kind: 'download', range }, { signal });
+  }
+
+  /** Aborts all jobs, and does not wait for the threads. */
+  close(): void {
+    this.#operations.close();
+    void this.#pool.close();
+  }
+
+  #run<Result>(job: TransferJob, { signal, throttle }: PutOptions): Promise<Result> {
+    return this.#operations
+      .run(signal, (stop) => this.#pool.run<Result>(job, { signal: stop, respond: throttle }))
+      .catch((error: Error) => {
+        throw error.name === 'CorruptRecords' ? new CorruptRecords(error.message) : error;
+      });
+  }
+}

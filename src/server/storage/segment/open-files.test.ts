@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync } from 'node:fs';
+import { test } from 'node:test';
+import { disk } from '../../system/files/disk.ts';
+import { makeTemporaryDirectory } from '../../system/files/temporary-directory.ts';
+import { OpenFiles } from './open-files.ts';
+
+function withFiles(limit: number, run: (files: OpenFiles, directory: { path: string }) => void): void {
+  const path = makeTemporaryDirectory('sluice-files');
+  try {
+    run(new OpenFiles({ limit }, { fileSystem: disk }), { path });
+  } finally {
+    rmSync(path, { recursive: true, force: true });
+  }
+}
+
+test('the number of open files stays within the limit', () => {
+  withFiles(20, (files, directory) => {
+    const slots = Array.from({ length: 100 }, (_, index) => files.slot(directory, `${index}`));
+    for (let round = 0; round < 3; round++) {
+      for (const [index, slot] of slots.entries()) {
+        slot.use().writeSync([Buffer.from(`${index} ${round}`)], 0);
+        assert.ok(files.count <= 20);
+      }
+    }
+    assert.equal(readFileSync(`${directory.path}/99`, 'utf8'), '99 2');
+    for (const slot of slots) slot.retire();
+    assert.equal(files.count, 0);
+  });
+});
+
+test('borrowed files stay open, even beyond the limit', () => {
+  withFiles(16, (files, directory) => {
+    const slots = Array.from({ length: 40 }, (_, index) => files.slot(directory, `${index}`));
+    const handles = slots.map((slot) => slot.borrow());
+    assert.equal(files.count, 40);
+    for (const handle of handles) assert.equal(handle.size(), 0);
+    for (const slot of slots) slot.giveBack();
+    files.slot(directory, 'another').use();
+    assert.ok(files.count <= 16);
+    for (const slot of slots) slot.retire();
+  });
+});
+
+test('files that were not used recently are closed first', () => {
+  withFiles(16, (files, directory) => {
+    const hot = files.slot(directory, 'hot');
+    const handle = hot.use();
+    for (let index = 0; index < 200; index++) {
+      files.slot(directory, `${index}`).use();
+      assert.equal(hot.use(), handle);
+    }
+  });
+});
+
+test('files can be used after their directory was renamed', () => {
+  withFiles(16, (files, directory) => {
+    const slot = files.slot(directory, 'x');
+    slot.use().writeSync([Buffer.from('a')], 0);
+    slot.close();
+    disk.makeDirectory(`${directory.path}/moved`);
+    disk.rename(`${directory.path}/x`, `${directory.path}/moved/x`);
+    const before = directory.path;
+    directory.path = `${before}/moved`;
+    assert.equal(slot.use().size(), 1);
+    slot.retire();
+    directory.path = before;
+  });
+});
+
+test('a retired file is closed when its last borrower gives it back, and not opened again', () => {
+  withFiles(16, (files, directory) => {
+    const slot = files.slot(directory, 'x');
+    const handle = slot.borrow();
+    slot.retire();
+    assert.equal(handle.size(), 0);
+    slot.giveBack();
+    assert.equal(files.count, 0);
+    assert.throws(() => slot.use());
+  });
+});

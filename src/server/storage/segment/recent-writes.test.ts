@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { seededRandom } from '../../../common/base/random.ts';
+import { appendEach, ManualClock, newLog, readAll, testDependencies, withDirectory } from '../log/log.test-support.ts';
+import type { Log, Read } from '../log/log.ts';
+import { TailMemory } from './tail-memory.ts';
+
+function read(log: Log, offset: number, upTo = log.endOffset): Read {
+  const outcome = log.read(offset, { maxBytes: 2 ** 20, minOneBatch: true, upTo, allowsCopy: true });
+  assert.ok(outcome.ok);
+  outcome.region?.release();
+  return outcome;
+}
+
+test('writes are copied only while a reader follows the end of the log', () =>
+  withDirectory(async (directory) => {
+    const log = newLog(directory);
+    appendEach(log, ['nobody has read yet']);
+    assert.equal(read(log, 0).copy, undefined);
+    appendEach(log, ['a', 'b']);
+    assert.deepEqual(read(log, 1).copy, readAll(log, 1));
+    assert.equal(read(log, 1).copy, read(log, 1).copy);
+    appendEach(log, Array(40).fill('x'.repeat(1000)));
+    assert.equal(read(log, log.endOffset - 1).copy, undefined);
+    await log.close();
+  }));
+
+test('a region is recent only for a moment after it was written', () =>
+  withDirectory(async (directory) => {
+    const clock = new ManualClock();
+    const log = newLog(directory, {}, testDependencies({ clock }));
+    const large = 'x'.repeat(20_000);
+    appendEach(log, [large]);
+    assert.equal(read(log, 0).region?.isRecent, true);
+    clock.advance(3_600_000);
+    assert.equal(read(log, 0).region?.isRecent, false);
+    appendEach(log, [large]);
+    assert.equal(read(log, 0).region?.isRecent, false);
+    assert.equal(read(log, 1).region?.isRecent, true);
+    await log.close();
+  }));
+
+for (const seed of [1, 2, 3]) {
+  test(`copies equal the file, through truncations, rolls and a full memory (seed ${seed})`, () =>
+    withDirectory(async (directory) => {
+      const random = seededRandom(seed);
+      const dependencies = { ...testDependencies(), tailMemory: new TailMemory(16 * 1024) };
+      const logs = ['a', 'b'].map((name) => newLog(directory + name, { segmentBytes: 60_000 }, dependencies));
+      const kept: { copy: Buffer; expected: Buffer }[] = [];
+      for (let step = 0; step < 1500; step++) {
+        const log = logs[random.below(2)]!;
+        if (random.below(60) === 0) log.truncateTo(Math.max(0, log.endOffset - random.below(4)));
+        else appendEach(log, [`${step}`.repeat(1 + random.below(random.below(20) === 0 ? 5000 : 200))]);
+        const from = Math.max(0, log.endOffset - random.below(random.below(5) === 0 ? 40 : 4));
+        const upTo = Math.max(from, log.endOffset - random.below(2));
+        const { copy, bytes } = read(log, from, upTo);
+        if (copy !== undefined) kept.push({ copy, expected: readAll(log, from, upTo).subarray(0, bytes) });
+      }
+      assert.ok(kept.length > 300, `${kept.length} reads came from memory`);
+      for (const { copy, expected } of kept) assert.ok(copy.equals(expected));
+      for (const log of logs) await log.close();
+    }));
+}

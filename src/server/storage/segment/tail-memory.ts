@@ -1,0 +1,54 @@
+/**
+ * One ring of bytes for the last small writes of all logs. New bytes overwrite the oldest, so an idle log holds no memory and
+ * nothing is evicted. Readers get copies, because a response can wait in a queue for longer than the ring keeps its bytes.
+ */
+import { assert } from '../../../common/base/assert.ts';
+
+const DEFAULT_BYTES = 4 * 2 ** 20;
+
+export class TailMemory {
+  readonly #size: number;
+  #ring: Buffer | undefined;
+  /** Reading `#ring.buffer` is a call into the runtime. */
+  #ringMemory: ArrayBufferLike | undefined;
+  /** Addresses count all bytes that were ever added, so none is used twice. */
+  #nextAddress = 0;
+  #lastCopy: Buffer | undefined;
+  #lastCopyAddress = -1;
+
+  constructor(sizeBytes = DEFAULT_BYTES) {
+    this.#size = sizeBytes;
+  }
+
+  /** Returns the address of the first byte. */
+  add(bytes: Uint8Array): number {
+    assert(bytes.length <= this.#size, 'a write fits into the ring');
+    this.#ring ??= Buffer.allocUnsafeSlow(this.#size);
+    const left = this.#size - (this.#nextAddress % this.#size);
+    const address = bytes.length <= left ? this.#nextAddress : this.#nextAddress + left;
+    this.#ring.set(bytes, address % this.#size);
+    this.#nextAddress = address + bytes.length;
+    return address;
+  }
+
+  holds(address: number): boolean {
+    return this.#nextAddress - address <= this.#size;
+  }
+
+  /** The readers that wait for the same write ask one after the other, and share one copy. */
+  lastCopyOf(address: number, length: number): Buffer | undefined {
+    return address === this.#lastCopyAddress && length === this.#lastCopy!.length ? this.#lastCopy : undefined;
+  }
+
+  /** The caller fills the buffer with the bytes of a log from the one at `address` on. */
+  beginCopy(address: number, length: number): Buffer {
+    this.#lastCopyAddress = address;
+    this.#lastCopy = Buffer.allocUnsafe(length);
+    return this.#lastCopy;
+  }
+
+  copyTo(target: Buffer, at: number, address: number, length: number): void {
+    this.#ringMemory ??= this.#ring!.buffer;
+    target.set(new Uint8Array(this.#ringMemory, address % this.#size, length), at);
+  }
+}

@@ -1,0 +1,48 @@
+/** The findings of an offline check. They are reported at once and not collected. */
+import type { Offset } from '../../../common/base/units.ts';
+
+/** `error`: consumers get wrong data or none. `warning`: the next start repairs it. `note`: nothing is wrong. */
+export type Severity = 'error' | 'warning' | 'note';
+
+export interface Finding {
+  readonly severity: Severity;
+  readonly path: string;
+  /** Position in the file. */
+  readonly position?: number;
+  readonly offset?: Offset;
+  readonly problem: string;
+  /** What the next start of a broker does about it, or what an operator must do. */
+  readonly recovery: string;
+}
+
+/** Number of similar findings in one file that are reported one by one. */
+const MAX_SIMILAR = 10;
+
+/** Reports findings. If a file has many similar ones, reports the first ones and the number of others. */
+export class Findings {
+  readonly #report: (finding: Finding) => void;
+  readonly #similar = new Map<string, { finding: Finding; count: number }>();
+  readonly counts: Record<Severity, number> = { error: 0, warning: 0, note: 0 };
+
+  constructor(report: (finding: Finding) => void) {
+    this.#report = report;
+  }
+
+  add(finding: Finding): void {
+    this.counts[finding.severity]++;
+    const key = `${finding.path}\n${finding.recovery}`;
+    const similar = this.#similar.get(key) ?? { finding, count: 0 };
+    this.#similar.set(key, similar);
+    if (++similar.count <= MAX_SIMILAR) this.#report(finding);
+  }
+
+  /** Reports how many findings were left out. Call after each file. */
+  flush(): void {
+    for (const { finding, count } of this.#similar.values()) {
+      if (count <= MAX_SIMILAR) continue;
+      const { severity, path, recovery } = finding;
+      this.#report({ severity, path, problem: `${count - MAX_SIMILAR} more of this kind`, recovery });
+    }
+    this.#similar.clear();
+  }
+}

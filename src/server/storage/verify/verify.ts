@@ -1,0 +1,186 @@
+/**
+ * Checks a log directory that no broker uses: every batch, index, snapshot, checkpoint and identity file. Reports what
+ * is wrong and what the next start does about it, and changes nothing. Keeps only one batch in memory, and a small part
+ * of each index.
+ */
+import { basename } from 'node:path';
+import { messageOf } from '../../../common/base/errors.ts';
+import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import { partitionName } from '../../../common/base/units.ts';
+import { readOffsets } from '../directories/checkpoint-file.ts';
+import { HIGH_WATERMARK_FILE, RECOVERY_POINT_FILE, START_OFFSET_FILE } from '../directories/log-directory.ts';
+import { META_PROPERTIES_FILE, readMetaProperties } from '../directories/meta-properties.ts';
+import { LOG_SUFFIX, parsePartitionDirectory } from '../log/log-files.ts';
+import { CLEAN_SHUTDOWN_FILE } from '../recovery/clean-shutdown.ts';
+import { CACHE_DIRECTORY } from '../remote/range-cache.ts';
+import { type Finding, Findings, type Severity } from './finding.ts';
+import { verifyMetadataSnapshots } from './verify-metadata-snapshots.ts';
+import { type VerifiedLog, verifyPartition } from './verify-partition.ts';
+
+export type { Finding, Severity } from './finding.ts';
+
+export interface VerifyProgress {
+  readonly partition: string;
+  readonly doneBytes: number;
+  readonly totalBytes: number;
+}
+
+export interface VerifyListeners {
+  readonly onFinding: (finding: Finding) => void;
+  readonly onProgress?: (progress: VerifyProgress) => void;
+}
+
+export interface VerifySummary {
+  readonly partitions: number;
+  readonly segments: number;
+  readonly batches: number;
+  readonly bytes: number;
+  readonly findings: Readonly<Record<Severity, number>>;
+}
+
+const CLEANER_FILE = 'cleaner-offset-checkpoint';
+const CHECKPOINTS = [RECOVERY_POINT_FILE, START_OFFSET_FILE, HIGH_WATERMARK_FILE, CLEANER_FILE] as const;
+const WITHOUT_CHECKPOINT = {
+  [RECOVERY_POINT_FILE]: ' and takes longer, because it reads the logs',
+  [START_OFFSET_FILE]: ', so deleted records that are still in a segment can be read again; delete them again',
+  [HIGH_WATERMARK_FILE]: ', so consumers may wait until the followers have fetched',
+  [CLEANER_FILE]: ', so compaction begins again at the start of each log',
+};
+const METADATA_TOPIC = '__cluster_metadata';
+
+type Offsets = ReadonlyMap<string, number>;
+
+/**
+ * Checks `directory`, which is a log directory or the directory of one partition. The caller makes sure that no broker
+ * uses it. Rejects with the system's error.
+ */
+export async function verifyDirectory(
+  directory: string,
+  listeners: VerifyListeners,
+  fileSystem: FileSystem,
+): Promise<VerifySummary> {
+  const findings = new Findings(listeners.onFinding);
+  const isPartition = fileSystem.list(directory).some(({ name }) => name.endsWith(LOG_SUFFIX));
+  const partitions = isPartition ? [directory] : partitionsIn(directory, findings, fileSystem);
+  const checkpoints = isPartition ? NO_CHECKPOINTS : readCheckpoints(directory, findings, fileSystem);
+  const cleanShutdown = !isPartition && fileSystem.exists(`${directory}/${CLEAN_SHUTDOWN_FILE}`);
+  if (!isPartition) checkIdentity(directory, findings, fileSystem);
+  const totalBytes = partitions.reduce((total, path) => total + segmentBytes(path, fileSystem), 0);
+  const logs = new Map<string, VerifiedLog>();
+  let doneBytes = 0;
+  for (const path of partitions) {
+    const name = basename(path);
+    const onBytes = (bytes: number): void => {
+      doneBytes += bytes;
+      listeners.onProgress?.({ partition: name, doneBytes, totalBytes });
+    };
+    const recoveryPoint = checkpoints.get(RECOVERY_POINT_FILE)?.get(name) ?? 0;
+    const cleanedTo = checkpoints.get(CLEANER_FILE)?.get(name);
+    logs.set(
+      name,
+      await verifyPartition(
+        { directory: path, cleanShutdown, recoveryPoint, cleanedTo, onBytes },
+        findings,
+        fileSystem,
+      ),
+    );
+    if (name.startsWith(METADATA_TOPIC)) verifyMetadataSnapshots(path, findings, fileSystem);
+  }
+  compareCheckpoints(directory, checkpoints, logs, findings);
+  findings.flush();
+  const sum = (count: (log: VerifiedLog) => number): number => [...logs.values()].reduce((n, log) => n + count(log), 0);
+  return {
+    partitions: logs.size,
+    segments: sum(({ segments }) => segments),
+    batches: sum(({ batches }) => batches),
+    bytes: totalBytes,
+    findings: findings.counts,
+  };
+}
+
+const NO_CHECKPOINTS: ReadonlyMap<string, Offsets> = new Map();
+
+function partitionsIn(directory: string, findings: Findings, fileSystem: FileSystem): string[] {
+  const paths: string[] = [];
+  for (const { name, directory: isDirectory } of fileSystem.list(directory)) {
+    if (!isDirectory || name === CACHE_DIRECTORY) continue;
+    const path = `${directory}/${name}`;
+    const kind = parsePartitionDirectory(name)?.kind;
+    if (kind === 'live') paths.push(path);
+    else if (kind === 'deleted') {
+      const problem = 'a deleted partition is not removed yet';
+      findings.add({ severity: 'note', path, problem, recovery: 'the next start removes it' });
+    } else if (kind === 'future') {
+      const problem = 'a move between log directories was interrupted';
+      const recovery = 'keep it, because it may be the only copy; the next start completes the move or removes it';
+      findings.add({ severity: 'note', path, problem, recovery });
+    } else {
+      const problem = kind === undefined ? 'the directory is not a partition' : 'the directory is not used any more';
+      findings.add({ severity: 'note', path, problem, recovery: 'a broker ignores it' });
+    }
+  }
+  return paths.sort();
+}
+
+function segmentBytes(directory: string, fileSystem: FileSystem): number {
+  let total = 0;
+  for (const { name } of fileSystem.list(directory)) {
+    if (name.endsWith(LOG_SUFFIX)) total += fileSystem.sizeOf(`${directory}/${name}`) ?? 0;
+  }
+  return total;
+}
+
+function readCheckpoints(directory: string, findings: Findings, fileSystem: FileSystem): ReadonlyMap<string, Offsets> {
+  const checkpoints = new Map<string, Offsets>();
+  for (const file of CHECKPOINTS) {
+    const path = `${directory}/${file}`;
+    try {
+      const entries = readOffsets(path, fileSystem);
+      checkpoints.set(file, new Map(entries.map((each) => [partitionName(each.topic, each.partition), each.offset])));
+    } catch (error) {
+      const recovery = `the next start ignores it${WITHOUT_CHECKPOINT[file]}`;
+      findings.add({ severity: 'warning', path, problem: messageOf(error), recovery });
+    }
+  }
+  return checkpoints;
+}
+
+function checkIdentity(directory: string, findings: Findings, fileSystem: FileSystem): void {
+  const path = `${directory}/${META_PROPERTIES_FILE}`;
+  try {
+    const properties = readMetaProperties(directory, fileSystem);
+    if (properties !== undefined) return;
+    const problem = 'the cluster and node of the directory are unknown';
+    findings.add({
+      severity: 'warning',
+      path,
+      problem,
+      recovery: 'the next broker that starts with it writes its own',
+    });
+  } catch (error) {
+    const recovery = 'no broker starts with it; restore it from another directory of the node';
+    findings.add({ severity: 'error', path, problem: messageOf(error), recovery });
+  }
+}
+
+function compareCheckpoints(
+  directory: string,
+  checkpoints: ReadonlyMap<string, Offsets>,
+  logs: ReadonlyMap<string, VerifiedLog>,
+  findings: Findings,
+): void {
+  for (const [file, offsets] of checkpoints) {
+    const path = `${directory}/${file}`;
+    for (const [name, offset] of offsets) {
+      const log = logs.get(name);
+      if (log === undefined) {
+        const problem = `${name} is not in this directory`;
+        findings.add({ severity: 'note', path, problem, recovery: 'the next start removes the entry' });
+      } else if (offset > log.endOffset) {
+        const problem = `${name} is at ${offset}, after the log's end at ${log.endOffset}`;
+        const recovery = 'records were lost, or the file is older or newer than the log; the next start uses the log';
+        findings.add({ severity: file === CLEANER_FILE ? 'warning' : 'error', path, offset, problem, recovery });
+      }
+    }
+  }
+}

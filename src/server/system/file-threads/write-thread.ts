@@ -1,0 +1,38 @@
+/** A thread that works on files, as a dependency: a worker in production, a simulated one in tests. It does one round at a time. */
+import type { FileHandle } from '../../../common/base/files/file-system.ts';
+
+export type FileJob =
+  /** With `isAppend`, a failed write is cut off again. */
+  | {
+      readonly kind: 'write';
+      readonly file: FileHandle;
+      readonly bytes: Uint8Array;
+      readonly position: number;
+      readonly isAppend: boolean;
+    }
+  /** Waits until the directory's file system accepts a change. */
+  | { readonly kind: 'probe' };
+
+export interface JobResult {
+  /** The system's error. */
+  readonly error: Error | undefined;
+  /** A failed append could not be cut off. */
+  readonly isTorn: boolean;
+  readonly durationMs: number;
+}
+
+export const MAX_ROUND_JOBS = 256;
+
+export interface WriteThread {
+  /** Begins a round, after the last one has finished. Copies the bytes. Each file must stay open until its job has finished. */
+  run(jobs: readonly FileJob[]): void;
+  /** The result of a job of this round; undefined until it has finished. Jobs finish in their order. */
+  resultOf(index: number): JobResult | undefined;
+  /** Blocks until the job has finished, or for `timeoutMs`. */
+  wait(index: number, timeoutMs: number): void;
+  /** A running round still finishes. */
+  close(): void;
+}
+
+/** The thread calls `onProgress` on the event loop after jobs have finished. */
+export type StartWriteThread = (directory: string, onProgress: () => void) => WriteThread;

@@ -1,0 +1,33 @@
+import { messageOf, systemErrorCode } from '../../../common/base/errors.ts';
+
+/** Tells the operator what to do about a file system error at `path`; undefined if the error code gives no hint. */
+export function diskRemedy(error: unknown, path: string): string | undefined {
+  switch (systemErrorCode(error)) {
+    case 'ENOSPC':
+      return `Make room on the volume of ${path}. df -h ${path} shows its free bytes, and df -i ${path} its free inodes.`;
+    case 'EDQUOT':
+      return `Make room on the volume of ${path} by deleting files of this user, or raise the user's quota.`;
+    case 'EMFILE':
+      return 'Raise the limit of open files of this process: ulimit -n, or LimitNOFILE with systemd.';
+    case 'ENFILE':
+      return 'Raise the limit of open files of the system: sysctl fs.file-max.';
+    case 'EROFS':
+      return `The volume of ${path} is mounted read-only. Find the reason in the system log, then mount it read-write.`;
+    case 'EACCES':
+    case 'EPERM':
+      return `Give the user of this process${userOfProcess()} write access to ${path}.`;
+    default:
+      return undefined;
+  }
+}
+
+function userOfProcess(): string {
+  const id = process.getuid?.();
+  return id === undefined ? '' : ` (id ${id})`;
+}
+
+/** The error's message with the path, which the system omits for files that are already open. */
+export function diskErrorText(error: unknown, path: string): string {
+  const text = messageOf(error);
+  return text.includes(path) ? text : `${path}: ${text}`;
+}

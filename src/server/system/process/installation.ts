@@ -1,0 +1,271 @@
+/**
+ * Lets a process load its own code after an upgrade has replaced or removed the package. Much is loaded on first use: the
+ * console, codecs, threads and libraries. Loading it all at the start would cost time and memory, so the process only keeps
+ * the files open. If they are no longer in their place when it needs one, it copies them from the descriptors into its cache
+ * directory, and loads from there.
+ *
+ * `require` is redirected for all code, and the bundle has no `import()`. Code that gives the path of an installed file to
+ * anything else passes it through `installedPath`.
+ */
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readlinkSync,
+  readSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { createRequire, isBuiltin, Module } from 'node:module';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+import { messageOf } from '../../../common/base/errors.ts';
+import { type Logger, silentLogger } from '../../../common/base/logging/logger.ts';
+import { dependenciesOf, filesIn, type InstalledPackage, loadableFilesIn } from './installed-files.ts';
+
+/** The start of a process does not pay for the opening, and neither does a process that ends soon. */
+const OPEN_DELAY_MS = 1000;
+const THREAD_DATA = 'sluice.installation';
+/** A copy has each file under its absolute path, below a directory of this form. */
+const OWN_COPY = new RegExp(`^.*?/running-${process.pid}-\\w{6}(?=/)`);
+
+/** Plain data, so that threads can get it. */
+interface OpenFiles {
+  /** By the path at which the file was installed. */
+  readonly descriptors: ReadonlyMap<string, number>;
+  readonly links: readonly InstalledPackage[];
+  /** The directory of the current copy, or an empty string while the installed files are in use. */
+  copy: string;
+}
+
+export interface KeptPackage {
+  /** The directory of the package. */
+  readonly root: string;
+  /** The folder with the files that the program loads from the package. */
+  readonly folder: string;
+}
+
+export interface KeepOptions extends KeptPackage {
+  readonly maxOpenFiles: () => number;
+  readonly logger: Logger;
+}
+
+let kept: OpenFiles | undefined;
+let location: KeptPackage | undefined;
+let pending: KeepOptions | undefined;
+let logger: Logger | undefined;
+let isChecked = false;
+let stampAtStart: string | undefined;
+
+/** Affects the whole process, so only the command line calls it. */
+export function keepInstallation(options: KeepOptions): void {
+  if (logger !== undefined) return;
+  logger = options.logger;
+  pending = options;
+  stampAtStart = stampOf(options);
+  setTimeout(openInstallation, OPEN_DELAY_MS).unref();
+}
+
+/** Opens the files now, if that is still to do. A thread gets only those that are open when it starts. */
+export function openInstallation(): void {
+  const options = pending;
+  pending = undefined;
+  if (options === undefined) return;
+  if (stampOf(options) !== stampAtStart) {
+    options.logger.error('The package has changed while this process was starting', {
+      remedy: 'Restart it. Until then, it can fail when it loads more of its code.',
+    });
+    return;
+  }
+  try {
+    kept = openFiles(options);
+  } catch (error) {
+    options.logger.info('Stop this process before you upgrade its package', { reason: messageOf(error) });
+    return;
+  }
+  location = options;
+  setEnvironmentData(THREAD_DATA, kept);
+  redirectRequire(kept);
+  process.once('exit', removeCopies);
+  options.logger.debug('The files of the package are kept open for an upgrade', { files: kept.descriptors.size });
+}
+
+/** A thread that loads code late calls this first. Its creator calls `openInstallation` before. */
+export function keepInstallationInThread(): void {
+  kept = getEnvironmentData(THREAD_DATA) as OpenFiles | undefined;
+  if (kept !== undefined) redirectRequire(kept);
+}
+
+/** Where a child process finds the version of this one. Undefined if this one does not keep its files. */
+export function keptPackage(): KeptPackage | undefined {
+  return location && { root: installedPath(location.root), folder: installedPath(location.folder) };
+}
+
+/** A child process that loads code late calls this first. Its parent has checked the limit of open files. */
+export function keepInstallationInChild(ofParent: KeptPackage): void {
+  keepInstallation({ ...ofParent, maxOpenFiles: () => Number.POSITIVE_INFINITY, logger: silentLogger });
+  openInstallation();
+}
+
+/** Where a file or folder of the package is now, with the content that it had at the start. Use the result at once. */
+export function installedPath(path: string): string {
+  if (kept === undefined) return path;
+  // One load needs many files.
+  if (!isChecked) {
+    isChecked = true;
+    queueMicrotask(() => (isChecked = false));
+    if (!isInPlace(kept)) moveToCopy(kept);
+  }
+  return kept.copy + originalOf(path);
+}
+
+/** The path of a file beside a module, with the same extension: `.ts` when run from source, `.js` when built. */
+export function fileBeside(moduleUrl: string, name: string): string {
+  return fileURLToPath(new URL(`./${name}${moduleUrl.slice(moduleUrl.lastIndexOf('.'))}`, moduleUrl));
+}
+
+/** A path that starts the Node of this process. On Linux, that works even if an upgrade has deleted its file. */
+export function runningNode(): string {
+  if (process.platform !== 'linux') return process.execPath;
+  const link = '/proc/self/exe';
+  return existsSync(link) && readlinkSync(link) !== process.execPath ? link : process.execPath;
+}
+
+/** Tells installations apart. A new file can get the inode of a removed one, and archives have fixed times of modification. */
+function stampOf({ root }: KeptPackage): string | undefined {
+  const stats = statSync(join(root, 'package.json'), { throwIfNoEntry: false });
+  return stats && `${stats.ino} ${stats.birthtimeMs} ${stats.size}`;
+}
+
+function openFiles({ root, folder, maxOpenFiles }: KeepOptions): OpenFiles {
+  const packages = dependenciesOf(root);
+  const paths = new Set([join(root, 'package.json'), ...filesIn(folder)]);
+  for (const { realPath } of packages) for (const path of loadableFilesIn(realPath)) paths.add(path);
+  if (paths.size > maxOpenFiles()) throw new Error(`the limit of open files is too low to keep ${paths.size} open`);
+  const descriptors = new Map<string, number>();
+  try {
+    for (const path of paths) descriptors.set(path, openSync(path, 'r'));
+  } catch (error) {
+    for (const descriptor of descriptors.values()) closeSync(descriptor);
+    throw error;
+  }
+  return { descriptors, links: packages.filter(({ path, realPath }) => path !== realPath), copy: '' };
+}
+
+function redirectRequire(files: OpenFiles): void {
+  const load = Module.prototype.require;
+  /** Code may ask for a library for each request. Node then has it in memory, so the files need no check. */
+  const loaders = new Map<string, Module>();
+  Module.prototype.require = function (this: Module, id: string) {
+    if (isBuiltin(id) || !this.filename || !files.descriptors.has(originalOf(this.filename)))
+      return load.call(this, id);
+    const key = `${this.filename}\0${id}`;
+    const loader = loaders.get(key) ?? moduleAt(installedPath(this.filename), this);
+    const exports = load.call(loader, id);
+    loaders.set(key, loader);
+    return exports;
+  } as typeof load;
+}
+
+/** A module that looks for others as if its file were at `path`. */
+function moduleAt(path: string, module: Module): Module {
+  if (path === module.filename) return module;
+  const paths = createRequire(path).resolve.paths('any')!;
+  return Object.assign(new Module(path), { filename: path, paths });
+}
+
+/** The path at which a file was installed. For a process that was started from another's copy, that copy is the installation. */
+function originalOf(path: string): string {
+  return path.replace(OWN_COPY, '');
+}
+
+function isInPlace({ descriptors, links, copy }: OpenFiles): boolean {
+  try {
+    for (const [path, descriptor] of descriptors) {
+      const { ino } = statSync(copy + path);
+      if (copy === '' && ino !== fstatSync(descriptor).ino) return false;
+    }
+    return links.every(({ path, realPath }) => realpathSync.native(copy + path) === copy + realPath);
+  } catch {
+    return false;
+  }
+}
+
+/** If that fails, the process continues with what is installed, and tries again at the next load. */
+function moveToCopy(files: OpenFiles): void {
+  let copy: string | undefined;
+  try {
+    mkdirSync(cacheDirectory(), { recursive: true, mode: 0o700 });
+    removeCopiesOf((pid) => !isRunning(pid));
+    copy = realpathSync.native(mkdtempSync(join(cacheDirectory(), `running-${process.pid}-`)));
+    writeCopy(files, copy);
+  } catch (error) {
+    if (copy !== undefined) rmSync(copy, { recursive: true, force: true });
+    logger?.error('The package has changed, and this process cannot copy its own version', {
+      reason: messageOf(error),
+      remedy: 'Restart it, or let its user write to the directory.',
+    });
+    return;
+  }
+  // What is loaded must not be loaded a second time from the copy.
+  const { cache } = createRequire(`${copy}/`);
+  for (const [path, module] of Object.entries(cache)) {
+    const original = originalOf(path);
+    if (files.descriptors.has(original)) cache[copy + original] = module;
+  }
+  files.copy = copy;
+  logger?.info('The package has changed. This process keeps its version until it restarts', { copy });
+}
+
+function writeCopy({ descriptors, links }: OpenFiles, copy: string): void {
+  for (const [path, descriptor] of descriptors) {
+    const content = Buffer.allocUnsafe(fstatSync(descriptor).size);
+    if (readSync(descriptor, content, 0, content.length, 0) < content.length) throw new Error(`cannot read ${path}`);
+    mkdirSync(dirname(copy + path), { recursive: true });
+    writeFileSync(copy + path, content);
+  }
+  for (const { path, realPath } of links) {
+    mkdirSync(dirname(copy + path), { recursive: true });
+    if (!existsSync(copy + path)) symlinkSync(copy + realPath, copy + path);
+  }
+}
+
+/** Not the temporary directory: Node would look for a missing package in /tmp/node_modules, which every user can create. */
+function cacheDirectory(): string {
+  const { CACHE_DIRECTORY, XDG_CACHE_HOME } = process.env;
+  return join(CACHE_DIRECTORY?.split(':')[0] || XDG_CACHE_HOME || join(homedir(), '.cache'), 'sluice');
+}
+
+/** Threads make copies too, and so do child processes, which are killed before they can remove theirs. */
+function removeCopies(): void {
+  removeCopiesOf((pid) => pid === process.pid || !isRunning(pid));
+}
+
+/** A process whose copy is removed by mistake makes a new one. */
+function removeCopiesOf(matches: (pid: number) => boolean): void {
+  try {
+    for (const name of readdirSync(cacheDirectory())) {
+      const pid = /^running-(\d+)-\w{6}$/.exec(name)?.[1];
+      if (pid !== undefined && matches(Number(pid))) rmSync(join(cacheDirectory(), name), { recursive: true });
+    }
+  } catch {
+    // There is no cache directory, or another process removes the same copy.
+  }
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'ESRCH';
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * The time limits of waiting requests, with one timer for all. Nearly every request ends long before its limit, and a timer of
+ * its own would cost more than the request.
+ */
+import type { Clock, Timer } from '../../../common/base/clock.ts';
+import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
+
+/** Each expiry looks at all waits, so later ones wait this long for the next look. */
+const MIN_PAUSE_MS = 1;
+export const NO_DEADLINE = -1;
+
+export interface Expiring {
+  /** Belongs to `Deadlines`. Begins as NO_DEADLINE. */
+  deadlineIndex: number;
+  /** Called at most once for each `add`. */
+  expire(): void;
+}
+
+export class Deadlines {
+  readonly #clock: Clock;
+  readonly #wakeUp: WakeUp;
+  readonly #waits: (Expiring | undefined)[] = [];
+  readonly #timesMs: number[] = [];
+  #count = 0;
+  #timer: Timer | undefined;
+  #timerMs = Number.POSITIVE_INFINITY;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#wakeUp = WakeUp.of(clock);
+  }
+
+  addAfter(wait: Expiring, timeoutMs: number): void {
+    this.add(wait, this.#wakeUp.monotonicMs() + timeoutMs);
+  }
+
+  /** `atMs` is on the monotonic clock. The timer does not keep the process alive: the request's connection does. */
+  add(wait: Expiring, atMs: number): void {
+    wait.deadlineIndex = this.#count;
+    this.#waits[this.#count] = wait;
+    this.#timesMs[this.#count++] = atMs;
+    if (atMs < this.#timerMs) this.#startTimer(atMs);
+  }
+
+  /** Has no effect if the wait has expired or was removed. */
+  remove(wait: Expiring): void {
+    const index = wait.deadlineIndex;
+    if (index === NO_DEADLINE) return;
+    const last = this.#waits[--this.#count]!;
+    this.#waits[index] = last;
+    this.#timesMs[index] = this.#timesMs[this.#count]!;
+    this.#waits[this.#count] = undefined;
+    last.deadlineIndex = index;
+    wait.deadlineIndex = NO_DEADLINE;
+  }
+
+  #startTimer(atMs: number): void {
+    this.#timer?.cancel();
+    this.#timerMs = atMs;
+    this.#timer = this.#clock.after(atMs - this.#clock.monotonicMs(), this.#expire, { keepsProcessAlive: false });
+  }
+
+  readonly #expire = (): void => {
+    // The timer of a host can fire a fraction of a millisecond early.
+    const nowMs = Math.max(this.#clock.monotonicMs(), this.#timerMs);
+    const due: Expiring[] = [];
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (let index = 0; index < this.#count; index++) {
+      const atMs = this.#timesMs[index]!;
+      if (atMs <= nowMs) due.push(this.#waits[index]!);
+      else nextMs = Math.min(nextMs, atMs);
+    }
+    this.#timerMs = Number.POSITIVE_INFINITY;
+    if (due.length < this.#count) this.#startTimer(Math.max(nextMs, nowMs + MIN_PAUSE_MS));
+    for (const wait of due) {
+      // The expiry of one wait can end another, and its owner can use it again.
+      if (wait.deadlineIndex === NO_DEADLINE || this.#timesMs[wait.deadlineIndex]! > nowMs) continue;
+      this.remove(wait);
+      wait.expire();
+    }
+  };
+}

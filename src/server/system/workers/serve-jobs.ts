@@ -1,0 +1,112 @@
+/** The worker's side of worker-pool.ts, in a thread or a child process. */
+import { writeFileSync } from 'node:fs';
+import { setPriority } from 'node:os';
+import { parentPort, Worker } from 'node:worker_threads';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { onAbort } from '../../../common/base/scheduling/waiting.ts';
+import { type KeptPackage, keepInstallationInChild, keepInstallationInThread } from '../process/installation.ts';
+import { type FromWorker, type Outcome, outcomeOf, outputOf, type ToWorker } from './messages.ts';
+
+const PARENT_CHECK_MS = 500;
+
+/** The only argument of a child process, as JSON. */
+export interface ChildSettings {
+  readonly parentPid: number;
+  readonly kept: KeptPackage | undefined;
+}
+
+export interface RunningJob {
+  readonly signal: AbortSignal;
+  /** Calls the job's `respond` in the parent. Rejects with ABORTED if the job is aborted or has ended. */
+  readonly ask: <Response>(question: unknown) => Promise<Response>;
+  /** The job adds the memory of its result that moves without a copy. */
+  readonly transfer: ArrayBuffer[];
+}
+
+const ABORTED = new SluiceError('ABORTED', 'the job was aborted');
+const running = new Map<number, AbortController>();
+const questions = new Map<number, (outcome: Outcome) => void>();
+let nextQuestion = 0;
+
+export function serveJobs<Input>(
+  work: (input: Input, job: RunningJob) => unknown,
+  { niceness, onClose }: { readonly niceness?: number; readonly onClose?: () => void } = {},
+): void {
+  if (niceness !== undefined) lowerPriority(niceness);
+  if (parentPort === null) prepareProcess();
+  else keepInstallationInThread();
+  (parentPort ?? process).on('message', (message: ToWorker) => {
+    if ('input' in message) void run(message.job, (job) => work(message.input as Input, job));
+    else if ('question' in message) questions.get(message.question)?.(message);
+    else if ('abort' in message) running.get(message.abort)?.abort(ABORTED);
+    else {
+      for (const job of running.values()) job.abort(ABORTED);
+      onClose?.();
+      parentPort?.close();
+    }
+  });
+}
+
+async function run(job: number, work: (job: RunningJob) => unknown): Promise<void> {
+  const controller = new AbortController();
+  const transfer: ArrayBuffer[] = [];
+  running.set(job, controller);
+  const outcome = await outcomeOf(() => work({ signal: controller.signal, transfer, ask: (input) => ask(job, input) }));
+  running.delete(job);
+  send({ job, ...outcome }, transfer);
+}
+
+async function ask<Response>(job: number, input: unknown): Promise<Response> {
+  const signal = running.get(job)?.signal;
+  if (signal === undefined || signal.aborted) throw ABORTED;
+  const question = nextQuestion++;
+  send({ job, question, input });
+  const detach = onAbort(signal, () => questions.get(question)!({ error: ABORTED }));
+  const outcome = await new Promise<Outcome>((resolve) => questions.set(question, resolve));
+  detach();
+  questions.delete(question);
+  return outputOf(outcome) as Response;
+}
+
+function send(message: FromWorker, transfer?: ArrayBuffer[]): void {
+  if (parentPort === null) process.send!(message);
+  else parentPort.postMessage(message, transfer);
+}
+
+function lowerPriority(niceness: number): void {
+  try {
+    // Other systems would change the priority of the whole process.
+    if (process.platform === 'linux') setPriority(0, niceness);
+  } catch {
+    // The process has a lower priority already, or may not change it.
+  }
+}
+
+/** Tells the parent that this process is ready. The process ends with the parent. */
+function prepareProcess(): void {
+  const { parentPid, kept } = JSON.parse(process.argv[2]!) as ChildSettings;
+  if (kept !== undefined) keepInstallationInChild(kept);
+  // A service manager may signal all processes. The parent finishes its requests first, and then ends this one.
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => undefined);
+  // If the machine runs out of memory, Linux ends this process and not the broker.
+  setForLinux('oom_score_adj', '1000');
+  // A program that collects core dumps gets them despite their size limit. With this, they have no memory in them.
+  setForLinux('coredump_filter', '0');
+  watchParent(parentPid);
+  process.send!('ready');
+}
+
+/** An idle process ends when its channel closes. One that is in an endless loop needs another thread to notice. */
+function watchParent(parentPid: number): void {
+  const check = `process.ppid === ${parentPid} || process.kill(process.pid, 'SIGKILL')`;
+  new Worker(`setInterval(() => ${check}, ${PARENT_CHECK_MS})`, { eval: true, execArgv: [] }).unref();
+}
+
+function setForLinux(name: string, value: string): void {
+  if (process.platform !== 'linux') return;
+  try {
+    writeFileSync(`/proc/self/${name}`, value, { flag: 'r+' });
+  } catch {
+    // A container may forbid it.
+  }
+}

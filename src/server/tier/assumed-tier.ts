@@ -1,0 +1,27 @@
+/**
+ * A log that starts below its files stays tiered although its topic lacks the config, because the metadata may be older than the
+ * log. But after a crash, the checkpoint of any log can have such a start. The catalog and the store tell which it is.
+ */
+import { SluiceError } from '../../common/base/errors.ts';
+import { listObjects } from '../object-store/object-store.ts';
+import { parseObjectName, partitionPrefix } from '../storage/remote/object-names.ts';
+import type { TieredReplica } from './tiered-replica.ts';
+
+/** Resolves if the log loses nothing without the tier. */
+export async function refuseToLeaveTier(replica: TieredReplica, signal: AbortSignal): Promise<void> {
+  if (!(await hasRemoteRecords(replica, signal))) return;
+  const alter = `sluice topics alter ${replica.partition.topic}`;
+  throw new SluiceError('INVALID_CONFIG', 'it keeps all records and uploads none', {
+    remedy: `The metadata may be older than the log. Run "${alter} --config remote.storage.enable=true --config retention.ms=-1 --config cleanup.policy=delete", and set its retention again. To delete the records that are only in the store, run "${alter} --config remote.log.delete.on.disable=true".`,
+  });
+}
+
+async function hasRemoteRecords({ partition, catalog, context }: TieredReplica, signal: AbortSignal): Promise<boolean> {
+  const { log } = partition;
+  if (log.startOffset >= log.localStartOffset) return false;
+  await catalog.catchUp(signal);
+  if (catalog.totals().segments > 0) return true;
+  for await (const { key } of listObjects(context.store, partitionPrefix(partition), signal))
+    if (parseObjectName(key)?.kind === 'rsm-manifest') return true;
+  return false;
+}

@@ -1,0 +1,65 @@
+/**
+ * Relates remote segments to the history of a replica. Segments of different leaders overlap, and after an unclean election
+ * they may have other records at the same offsets. Records with the same offset and leader epoch are the same.
+ */
+import type { LeaderEpoch, Offset } from '../../../common/base/units.ts';
+import { epochInSegment, type RemoteSegment, RemoteSegmentState } from '../../storage/remote/remote-segment.ts';
+import type { Lineage, PartitionCatalog } from './catalog.ts';
+
+/** The epoch of the record at `offset`, or -1 if the lineage does not have that offset. */
+export function epochAt({ epochs, logEndOffset }: Lineage, offset: Offset): LeaderEpoch {
+  if (offset >= logEndOffset) return -1;
+  return epochs.findLast((entry) => entry.startOffset <= offset)?.epoch ?? -1;
+}
+
+/**
+ * Whether all records of the segment belong to the lineage. Those before its start cannot be compared and do not count, but a
+ * segment that has no others must end in the first epoch.
+ */
+export function isInLineage(segment: RemoteSegment, lineage: Lineage): boolean {
+  const first = lineage.epochs[0];
+  if (first === undefined) return false;
+  if (segment.endOffset < first.startOffset) return epochInSegment(segment, segment.endOffset) === first.epoch;
+  return sharedEndOffset(segment, lineage) > segment.endOffset;
+}
+
+/** The first offset of the segment that does not belong to the lineage, or the offset after the segment. */
+export function sharedEndOffset(segment: RemoteSegment, lineage: Lineage): Offset {
+  const from = Math.max(segment.startOffset, lineage.epochs[0]?.startOffset ?? 0);
+  let end = Math.min(segment.endOffset + 1, Math.max(lineage.logEndOffset, segment.startOffset));
+  // The two can begin to differ only where an epoch begins in one of them.
+  const compareAt = (offset: Offset): void => {
+    if (offset >= from && offset < end && epochInSegment(segment, offset) !== epochAt(lineage, offset)) end = offset;
+  };
+  compareAt(from);
+  for (const { startOffset } of segment.leaderEpochs) compareAt(startOffset);
+  for (const { startOffset } of lineage.epochs) compareAt(startOffset);
+  return end;
+}
+
+/**
+ * The finished copy from which to read `offset`. After an unclean election, the only one may end with records of another
+ * lineage, so a reader must stop at `sharedEndOffset`. The latest comes first, because it may replace a lost one.
+ */
+export function findInLineage(catalog: PartitionCatalog, lineage: Lineage, offset: Offset): RemoteSegment | undefined {
+  // A log that was compacted or restored can begin with offsets that have no record and no epoch.
+  const known = Math.max(offset, lineage.epochs[0]?.startOffset ?? 0);
+  const epoch = epochAt(lineage, known);
+  if (epoch < 0) return undefined;
+  const matching = catalog
+    .covering(known)
+    .filter((each) => each.startOffset <= offset && epochInSegment(each, known) === epoch);
+  matching.sort((left, right) => right.eventTimestampMs - left.eventTimestampMs);
+  return matching.find((segment) => isInLineage(segment, lineage)) ?? matching[0];
+}
+
+/** The finished copies that end at or after `from` and belong to the lineage, by start offset. They may overlap. */
+export function* segmentsInLineage(
+  catalog: PartitionCatalog,
+  lineage: Lineage,
+  from: Offset = 0,
+): Generator<RemoteSegment, void, void> {
+  for (const segment of catalog.segments(from)) {
+    if (segment.state === RemoteSegmentState.COPY_SEGMENT_FINISHED && isInLineage(segment, lineage)) yield segment;
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * Keeps a broker from using a store that is writable but not the cluster's: a mistyped prefix, or a directory that is not shared.
+ * No other broker would find its uploads, and its deletions would leave the real objects behind.
+ */
+import { SluiceError } from '../../common/base/errors.ts';
+import { OBJECT_KINDS, objectName } from '../storage/remote/object-names.ts';
+import { type RemoteSegment, RemoteSegmentState } from '../storage/remote/remote-segment.ts';
+import { findInLineage } from './catalog/lineage.ts';
+import type { TierContext } from './tier-context.ts';
+import { lineageOf, type TieredReplica } from './tiered-replica.ts';
+
+const MAX_OTHER_PARTITIONS = 8;
+
+/** Rejects unless the store has the partition's newest copy. Before the first copy, that of one of `others` will do. */
+export async function checkStore(
+  replica: TieredReplica,
+  others: Iterable<TieredReplica>,
+  signal: AbortSignal,
+): Promise<void> {
+  const own = newestCopy(replica);
+  await requireAnyCopy(replica.context, own === undefined ? newestCopies(others) : [own], signal);
+}
+
+/**
+ * Rejects if there are `copies` and the store has none of them. Lost objects look like a wrong store, so an operator can confirm
+ * the store with an object. A config would also confirm the wrong ones.
+ */
+export async function requireAnyCopy(
+  { store, image }: Pick<TierContext, 'store' | 'image'>,
+  copies: readonly RemoteSegment[],
+  signal: AbortSignal,
+): Promise<void> {
+  if (copies[0] === undefined) return;
+  const confirmation = `sluice-store-of-${image().clusterId}`;
+  for (const key of [...copies.flatMap((copy) => OBJECT_KINDS.map((kind) => objectName(copy, kind))), confirmation]) {
+    if ((await store.head(key, signal)) !== undefined) return;
+  }
+  const { location } = store;
+  const url = location.endsWith('*') ? location.slice(0, -1) : location.replace(/\/?$/, '/');
+  const message = `${location} may be the wrong store: it lacks ${objectName(copies[0], 'log')}, which broker ${copies[0].brokerId} has uploaded`;
+  throw new SluiceError('OBJECT_NOT_FOUND', message, {
+    remedy: `Give all brokers the same sluice.remote.storage.url, share a directory between them, and move misplaced objects there. If this store is right and the objects are lost, create the empty object ${url}${confirmation}.`,
+  });
+}
+
+export function newestCopies(replicas: Iterable<TieredReplica>): RemoteSegment[] {
+  const copies: RemoteSegment[] = [];
+  for (const replica of replicas) {
+    const isUploading = replica.partition.log.config.tier?.isCopyDisabled === false;
+    const copy = isUploading && replica.catalog.isLoaded ? newestCopy(replica) : undefined;
+    if (copy !== undefined && copies.push(copy) === MAX_OTHER_PARTITIONS) break;
+  }
+  return copies;
+}
+
+/** Copies below the start do not count, because the removal may be deleting them. */
+function newestCopy({ partition: { log }, catalog }: TieredReplica): RemoteSegment | undefined {
+  const lineage = lineageOf(log);
+  const offset = catalog.highestOffset(lineage)?.offset ?? -1;
+  if (offset >= log.startOffset) return findInLineage(catalog, lineage, offset);
+  // After an unclean election, all copies may be of another lineage.
+  for (const segment of catalog.segments(log.startOffset)) {
+    if (segment.state === RemoteSegmentState.COPY_SEGMENT_FINISHED) return segment;
+  }
+  return undefined;
+}

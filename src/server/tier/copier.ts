@@ -1,0 +1,289 @@
+/**
+ * Copies the closed segments of a partition to the store during one leader epoch. A copy that fails stays in
+ * COPY_SEGMENT_STARTED until a retry finishes it or the removal deletes it. Brokers do not serve such a copy.
+ */
+import { assert } from '../../common/base/assert.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { onAbort } from '../../common/base/scheduling/waiting.ts';
+import type { Offset, Timestamp } from '../../common/base/units.ts';
+import { newUuid } from '../../common/base/uuid.ts';
+import { crc32c } from '../../common/records/crc32c.ts';
+import { encodeEpochs } from '../storage/directories/checkpoint-file.ts';
+import type { TierConfig } from '../storage/log/log-config.ts';
+import type { ClosedSegment, SegmentSummary } from '../storage/log/segment-copies.ts';
+import { writeEndNote } from '../storage/remote/end-notes.ts';
+import { objectName, partitionPrefix } from '../storage/remote/object-names.ts';
+import { type RemoteSegment, RemoteSegmentState } from '../storage/remote/remote-segment.ts';
+import { uploadSegment } from '../storage/remote/segment-objects.ts';
+import type { TransferThreads } from '../storage/remote/transfer-threads.ts';
+import { type Failure, failureOf } from '../system/problem.ts';
+import { checkStore } from './check-store.ts';
+import { LostCopies } from './lost-copies.ts';
+import type { PartitionFigures } from './tier-figures.ts';
+import { copyAt, type TieredReplica } from './tiered-replica.ts';
+
+/** A copy that the catalog knows, and that has not finished. */
+interface StartedCopy {
+  readonly segment: RemoteSegment;
+  readonly fingerprint: string;
+  readonly isUnchanged: () => boolean;
+}
+
+export class Copier {
+  readonly lostCopies: LostCopies;
+  readonly #replica: TieredReplica;
+  readonly #others: () => Iterable<TieredReplica>;
+  readonly #signal: AbortSignal;
+  /** The tier has all records of the local files below. */
+  #copiedTo: Offset = 0;
+  #remoteSegments = 0;
+  #isCaughtUp = false;
+  #isStoreChecked = false;
+  #started: StartedCopy | undefined;
+  /** When each waiting segment was first seen, by base offset. */
+  #dueSinceMs = new Map<Offset, Timestamp>();
+  #lastError: Failure | undefined;
+
+  /** `others` are the tiered replicas of the broker. `signal` fires at the end of the leader epoch. */
+  constructor(replica: TieredReplica, others: () => Iterable<TieredReplica>, signal: AbortSignal) {
+    this.#replica = replica;
+    this.#others = others;
+    this.#signal = signal;
+    this.lostCopies = new LostCopies(replica, signal);
+    onAbort(signal, () => this.#setStarted(undefined));
+  }
+
+  /** Copies the oldest segment that is due. Resolves with false if there is none. */
+  async copyNext(): Promise<boolean> {
+    const { catalog, context } = this.#replica;
+    try {
+      await this.lostCopies.advance();
+      if (this.#due().length === 0) {
+        this.#setStarted(undefined);
+        this.#lastError = undefined;
+        return false;
+      }
+      if (!this.#isCaughtUp) await catalog.catchUp(this.#signal);
+      this.#isCaughtUp = true;
+      if (!this.#isStoreChecked) await checkStore(this.#replica, this.#others(), this.#signal);
+      this.#isStoreChecked = true;
+      await context.copyLimits.run(this.#signal, () => this.#copyOldest());
+      this.#lastError = undefined;
+      return true;
+    } catch (error) {
+      // The record that failed may have been written.
+      this.#isCaughtUp = false;
+      this.#lastError = failureOf(error);
+      if (!this.#signal.aborted) context.counters.failed('copy', this.#lastError.message, context.clock.wallMs());
+      throw error;
+    }
+  }
+
+  #due(): SegmentSummary[] {
+    return this.#waiting().filter(({ nextOffset }) => nextOffset <= this.#replica.partition.log.lastStableOffset);
+  }
+
+  /** Also those that an open transaction holds back. */
+  #waiting(): SegmentSummary[] {
+    const { partition, catalog, context } = this.#replica;
+    const { log } = partition;
+    const remoteSegments = catalog.isLoaded ? catalog.totals().segments : this.#remoteSegments;
+    // A deleted copy may have been one of local records, if tiered storage was turned off and on again.
+    if (remoteSegments < this.#remoteSegments) this.#copiedTo = 0;
+    this.#remoteSegments = remoteSegments;
+    this.#copiedTo = Math.max(this.#copiedTo, log.localStartOffset);
+    while (catalog.isLoaded) {
+      const copy = copyAt(this.#replica, this.#copiedTo);
+      if (copy === undefined) break;
+      this.#copiedTo = copy.nextOffset;
+    }
+    const nowMs = context.clock.wallMs();
+    const again = this.lostCopies.range ?? { from: this.#copiedTo, to: 0 };
+    const from = Math.min(this.#copiedTo, again.from);
+    const due = log.config.tier === undefined ? [] : dueSegments(log.segmentSummaries(), from, log.config.tier, nowMs);
+    const waiting = due.filter(({ baseOffset, nextOffset }) => baseOffset < again.to || nextOffset > this.#copiedTo);
+    const sinceMs = this.#dueSinceMs;
+    this.#dueSinceMs = new Map(waiting.map(({ baseOffset }) => [baseOffset, sinceMs.get(baseOffset) ?? nowMs]));
+    return waiting;
+  }
+
+  async #copyOldest(): Promise<void> {
+    const { partition, catalog, context } = this.#replica;
+    const [due] = this.#due();
+    if (due === undefined) return;
+    // While the store is away, retries must not read the segment again.
+    if (this.#lastError !== undefined) await context.store.head(`${partitionPrefix(partition)}probe`, this.#signal);
+    const local = await partition.log.closedSegment(due.baseOffset, this.#signal, this.#threadsFor(due));
+    if (local === undefined) {
+      if (partition.log.failure !== undefined) throw partition.log.failure;
+      throw new SluiceError('STORAGE_FAILED', `the segment at ${due.baseOffset} changed before its copy`);
+    }
+    assert(
+      this.#signal.aborted || local.nextOffset <= partition.log.highWatermark,
+      'only committed records are copied',
+    );
+    const segment = (await this.#resume(local)) ?? (await this.#start(local));
+    if (!(await this.#upload(segment, local))) return;
+    await writeEndNote(context.store, segment, this.#signal);
+    this.#signal.throwIfAborted();
+    assert(context.runningCopies.has(segment.segmentId), 'the removal spares a copy until it is finished');
+    assert(
+      segment.endOffset === local.nextOffset - 1 && segment.sizeBytes === local.sizeBytes,
+      'the catalog describes what was uploaded',
+    );
+    await catalog.update(segment, RemoteSegmentState.COPY_SEGMENT_FINISHED, this.#signal);
+    this.#setStarted(undefined);
+    // Otherwise this copy would make up for one that was deleted meanwhile.
+    this.#remoteSegments++;
+    this.lostCopies.onCopied(local);
+    this.#copiedTo = Math.max(this.#copiedTo, local.nextOffset);
+    context.counters.succeeded('copy', segment.sizeBytes);
+    const { topic, startOffset, endOffset } = segment;
+    context.logger.debug('Copied a segment', { topic, partition: segment.partition, startOffset, endOffset });
+  }
+
+  async #start(local: ClosedSegment): Promise<RemoteSegment> {
+    const segment = this.#describe(local);
+    this.#signal.throwIfAborted();
+    this.#setStarted({ segment, fingerprint: fingerprintOf(local), isUnchanged: local.isUnchanged });
+    await this.#replica.catalog.add(segment, this.#signal);
+    return segment;
+  }
+
+  /**
+   * A retry keeps the segment id, so that a store that refuses writes does not fill the metadata topic. A write that has failed
+   * may still arrive, so the objects must have the same content.
+   */
+  async #resume(local: ClosedSegment): Promise<RemoteSegment | undefined> {
+    if (this.#started === undefined) return undefined;
+    const { segment, fingerprint, isUnchanged } = this.#started;
+    if (!isUnchanged() || fingerprint !== fingerprintOf(local) || !this.#isStarted(segment)) return undefined;
+    const { store } = this.#replica.context;
+    try {
+      // The removal spares the parts of a segment that the catalog has.
+      const uploads = await store.listUploads(objectName(segment, 'log'), this.#signal);
+      for (const upload of uploads) await store.abortUpload(upload, this.#signal);
+    } catch (error) {
+      // Uploads work without these two rights.
+      if (!(error instanceof SluiceError && error.code === 'OBJECT_STORE_MISCONFIGURED')) throw error;
+    }
+    return segment;
+  }
+
+  #setStarted(copy: StartedCopy | undefined): void {
+    const { runningCopies } = this.#replica.context;
+    if (this.#started !== undefined) runningCopies.delete(this.#started.segment.segmentId);
+    if (copy !== undefined) runningCopies.add(copy.segment.segmentId);
+    this.#started = copy;
+  }
+
+  #isStarted({ segmentId }: RemoteSegment): boolean {
+    const state = this.#replica.catalog.unfinished().find((each) => each.segmentId === segmentId)?.state;
+    return state === RemoteSegmentState.COPY_SEGMENT_STARTED;
+  }
+
+  #threadsFor({ sizeBytes }: SegmentSummary): TransferThreads | undefined {
+    const { uploadThreads } = this.#replica.context;
+    return uploadThreads?.takes(sizeBytes) ? uploadThreads : undefined;
+  }
+
+  #describe(local: ClosedSegment): RemoteSegment {
+    const { partition, context } = this.#replica;
+    if (local.epochs.length === 0) {
+      throw new SluiceError('STORAGE_FAILED', `the records of ${local.path} have no leader epoch`);
+    }
+    return {
+      topicId: partition.topicId,
+      topic: partition.topic,
+      partition: partition.partition,
+      segmentId: newUuid(context.random),
+      startOffset: local.baseOffset,
+      endOffset: local.nextOffset - 1,
+      maxTimestampMs: local.maxTimestamp,
+      brokerId: context.brokerId,
+      eventTimestampMs: context.clock.wallMs(),
+      leaderEpochs: local.epochs,
+      sizeBytes: local.sizeBytes,
+      customMetadata: null,
+      isTransactionIndexEmpty: local.transactionIndex.length === 0,
+      state: RemoteSegmentState.COPY_SEGMENT_STARTED,
+    };
+  }
+
+  /** Resolves with false if the segment was deleted, truncated or moved meanwhile. */
+  async #upload(segment: RemoteSegment, local: ClosedSegment): Promise<boolean> {
+    const { store, fileSystem, copyLimits } = this.#replica.context;
+    if (!local.isUnchanged()) return false;
+    const signal = this.#signal;
+    const indexes = {
+      offset: local.offsetIndex,
+      timestamp: local.timeIndex,
+      producerSnapshot: local.producerSnapshot,
+      leaderEpoch: encodeEpochs(local.lineage),
+      transaction: segment.isTransactionIndexEmpty ? null : local.transactionIndex,
+    };
+    // The log closes its own descriptor when it deletes the segment.
+    const file = fileSystem.openReadOnly(local.path);
+    try {
+      const throttle = (bytes: number) => copyLimits.throttle(bytes, signal);
+      const threads = this.#threadsFor(local);
+      const beforeManifest = () => this.#checkWanted(segment);
+      await uploadSegment(store, segment, { file, indexes }, { signal, throttle, beforeManifest, threads });
+    } finally {
+      file.close();
+    }
+    return local.isUnchanged();
+  }
+
+  /** A later leader may have removed the copy. Its objects must then stay incomplete, or they would look like another cluster's. */
+  async #checkWanted(segment: RemoteSegment): Promise<void> {
+    await this.#replica.catalog.catchUp(this.#signal);
+    if (!this.#isStarted(segment))
+      throw new SluiceError('STORAGE_FAILED', `another broker has given up the copy ${segment.segmentId}`);
+  }
+
+  figures(): Pick<
+    PartitionFigures,
+    `waiting${'Bytes' | 'Segments' | 'SinceMs'}` | 'openTransactionOffset' | 'problem'
+  > {
+    const waiting = this.#waiting();
+    const { lastStableOffset, highWatermark } = this.#replica.partition.log;
+    const isHeld = lastStableOffset < Math.min(highWatermark, waiting[0]?.nextOffset ?? 0);
+    return {
+      waitingBytes: waiting.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+      waitingSegments: waiting.length,
+      waitingSinceMs: this.#dueSinceMs.values().next().value ?? -1,
+      openTransactionOffset: isHeld ? lastStableOffset : -1,
+      problem: this.#lastError,
+    };
+  }
+}
+
+/** Differs if the objects of two attempts would: indexes can be rebuilt, and producers and epochs expire. */
+function fingerprintOf(local: ClosedSegment): string {
+  const { offsetIndex, timeIndex, transactionIndex, producerSnapshot } = local;
+  const indexes = [offsetIndex, timeIndex, transactionIndex, producerSnapshot, encodeEpochs(local.lineage)];
+  const checksums = indexes.map((bytes) => `${bytes.length}:${crc32c(bytes, 0, bytes.length)}`);
+  return [local.baseOffset, local.nextOffset, local.sizeBytes, ...checksums].join();
+}
+
+/** The closed segments with records from `from` on, as far as their copy lag has passed (KIP-1241). */
+export function dueSegments(
+  segments: readonly SegmentSummary[],
+  from: Offset,
+  { copyLagMs, copyLagBytes, isCopyDisabled }: TierConfig,
+  nowMs: Timestamp,
+): SegmentSummary[] {
+  const due: SegmentSummary[] = [];
+  let newerBytes = segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  const isOld = ({ maxTimestamp }: SegmentSummary) => maxTimestamp > nowMs || nowMs - maxTimestamp >= copyLagMs;
+  for (const segment of isCopyDisabled ? [] : segments.slice(0, -1)) {
+    newerBytes -= segment.sizeBytes;
+    if (segment.nextOffset <= from) continue;
+    const isDueBySize = copyLagBytes >= 0 && newerBytes >= copyLagBytes;
+    const isDue = copyLagMs === 0 || isDueBySize || (copyLagMs > 0 && isOld(segment));
+    if (!isDue) break;
+    due.push(segment);
+  }
+  return due;
+}

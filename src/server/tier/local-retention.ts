@@ -1,0 +1,57 @@
+/**
+ * Frees the disk of a leader or a follower. A local segment goes only if the catalog has a finished copy of the same lineage, and
+ * this broker has just seen that copy in its own store: another broker may have another URL, or a directory that is not shared.
+ */
+import { SluiceError } from '../../common/base/errors.ts';
+import type { Offset } from '../../common/base/units.ts';
+import { copyAt, lineageOf, problemOfCopy, type TieredReplica } from './tiered-replica.ts';
+
+const LET_IT_LEAD =
+  'let this broker lead the partition ("sluice cluster reassign" and "elect-leaders"), so that it uploads its segments again';
+
+/** Rejects with the reason if segments stay that should go. `onLostCopy` gets the first offset whose copy is not intact. */
+export async function applyLocalRetention(
+  replica: TieredReplica,
+  signal: AbortSignal,
+  onLostCopy: (offset: Offset) => void,
+): Promise<void> {
+  const { partition, catalog, context } = replica;
+  const { store, clock } = context;
+  const { log } = partition;
+  const { truncations } = log;
+  const isUnchanged = () => !signal.aborted && partition.log === log && log.truncations === truncations;
+  if (log.offline || log.isHanging) return;
+  log.applyRetention(clock.wallMs());
+  const expiredTo = log.locallyExpiredTo(clock.wallMs());
+  // If the catalog cannot load, this rejects with the reason.
+  if (!catalog.isLoaded && log.localStartOffset < expiredTo) await catalog.catchUp(signal);
+  while (isUnchanged() && catalog.isLoaded) {
+    const from = Math.max(log.tieredTo, log.localStartOffset);
+    if (from >= expiredTo) return;
+    const copy = copyAt(replica, from);
+    if (copy === undefined) return refuseGap(replica, from);
+    const problem = await problemOfCopy(store, copy.segment, signal);
+    if (problem !== undefined) {
+      if (!isUnchanged() || log.startOffset >= copy.nextOffset) return;
+      // The leader may have replaced the copy meanwhile.
+      if (copyAt(replica, from)?.segment.segmentId !== copy.segment.segmentId) continue;
+      onLostCopy(from);
+      const remedy = `Give all brokers the same sluice.remote.storage.url, and share a directory between them. If the object is lost and the leader does not replace it, ${LET_IT_LEAD}.`;
+      throw new SluiceError('OBJECT_NOT_FOUND', `${problem}, so the local segments stay`, { remedy });
+    }
+    // The rest of the copy is checked again when its time has come.
+    const tieredTo = Math.min(copy.nextOffset, expiredTo);
+    // Recovery cannot rebuild leader epochs and producers from segments that are gone.
+    if (isUnchanged() && log.recoveryPoint < tieredTo) await log.flush();
+    if (!isUnchanged() || log.isHanging) return;
+    log.markTiered(tieredTo);
+    log.applyRetention(clock.wallMs());
+  }
+}
+
+/** Leaders copy in the order of the offsets. So a follower waits in vain for a copy before the newest one. */
+function refuseGap({ partition, catalog }: TieredReplica, offset: Offset): void {
+  if (partition.isLeader || (catalog.highestOffset(lineageOf(partition.log))?.offset ?? -1) < offset) return;
+  const message = `the tier has no copy of offset ${offset} of ${partition.topic}-${partition.partition}, so the local segments stay`;
+  throw new SluiceError('OBJECT_NOT_FOUND', message, { remedy: `If this lasts, ${LET_IT_LEAD}.` });
+}

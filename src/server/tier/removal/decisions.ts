@@ -1,0 +1,155 @@
+/** Where retention puts the start of a tiered log, and which segments may then leave the store. */
+import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/units.ts';
+import type { SegmentSummary } from '../../storage/log/segment-copies.ts';
+import { type RemoteSegment, RemoteSegmentState } from '../../storage/remote/remote-segment.ts';
+import type { Lineage } from '../catalog/catalog.ts';
+import { sharedEndOffset } from '../catalog/lineage.ts';
+
+export interface TieredLog {
+  readonly startOffset: Offset;
+  readonly localStartOffset: Offset;
+  readonly lineage: Lineage;
+  /** The segments in the catalog that end at or after `from`, by start offset. */
+  remoteSegments(from: Offset): Iterable<RemoteSegment>;
+  readonly localSegments: readonly SegmentSummary[];
+  /** The segments that end in an earlier epoch are from before a loss of all disks, and the only copy of their records. */
+  readonly lostBeforeEpoch?: LeaderEpoch | undefined;
+}
+
+export interface Retention {
+  /** -1 for no limit. */
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+  /** Records from here on stay, because they are not committed or wait for their delivery time. */
+  readonly keepFrom: Offset;
+}
+
+/** The new start offset. As in a local log, size retention never leaves less than `retentionBytes`. */
+export function retainedStart(log: TieredLog, retention: Retention, nowMs: Timestamp): Offset {
+  const { retentionMs, retentionBytes, keepFrom } = retention;
+  let excessBytes = Number.NEGATIVE_INFINITY;
+  if (retentionBytes >= 0) {
+    excessBytes = -retentionBytes;
+    for (const { sizeBytes } of partsOf(log)) excessBytes += sizeBytes;
+  }
+  let start = log.startOffset;
+  for (const { nextOffset, sizeBytes, maxTimestamp } of partsOf(log)) {
+    const isOld = retentionMs >= 0 && maxTimestamp >= 0 && nowMs - maxTimestamp > retentionMs;
+    if (nextOffset > keepFrom || !(isOld || excessBytes >= sizeBytes)) break;
+    excessBytes -= sizeBytes;
+    start = nextOffset;
+  }
+  return start;
+}
+
+/** The log from its start, with each offset once, although segments of different leaders and of the disk overlap. */
+function* partsOf(log: TieredLog): Generator<SegmentSummary> {
+  let position = log.startOffset;
+  for (const segment of log.remoteSegments(position)) {
+    if (segment.startOffset >= log.localStartOffset) break;
+    const baseOffset = Math.max(position, segment.startOffset);
+    const nextOffset = Math.min(readableEnd(segment, log.lineage), log.localStartOffset);
+    if (nextOffset <= baseOffset) continue;
+    const share = (nextOffset - baseOffset) / (segment.endOffset + 1 - segment.startOffset);
+    yield { baseOffset, nextOffset, sizeBytes: Math.ceil(segment.sizeBytes * share), maxTimestamp: timeOf(segment) };
+    position = nextOffset;
+  }
+  for (const segment of log.localSegments) {
+    if (segment.nextOffset > Math.max(position, segment.baseOffset)) yield segment;
+  }
+}
+
+function readableEnd(segment: RemoteSegment, lineage: Lineage): Offset {
+  const isReadable = segment.state === RemoteSegmentState.COPY_SEGMENT_FINISHED;
+  return isReadable ? sharedEndOffset(segment, lineage) : segment.startOffset;
+}
+
+/** Whether finished copies of this lineage have all offsets of the log from `from` up to and including `last`. */
+export function isCovered(log: TieredLog, from: Offset, last: Offset): boolean {
+  let position = Math.max(from, log.startOffset);
+  for (const segment of log.remoteSegments(position)) {
+    if (position > last || segment.startOffset > position) break;
+    position = Math.max(position, readableEnd(segment, log.lineage));
+  }
+  return position > last;
+}
+
+/**
+ * Whether an unfinished copy must not be finished after the others, which have all its records. Kafka's brokers read an offset
+ * from the copy that begins last before it. So this one would hide the rest of a longer copy, or serve a tail of another lineage.
+ */
+export function isSuperseded(log: TieredLog, segment: RemoteSegment): boolean {
+  const sharedEnd = sharedEndOffset(segment, log.lineage);
+  if (!isCovered(log, segment.startOffset, sharedEnd - 1)) return false;
+  if (sharedEnd <= segment.endOffset) return true;
+  for (const other of log.remoteSegments(sharedEnd)) {
+    if (other.startOffset >= sharedEnd) break;
+    if (other.state === RemoteSegmentState.COPY_SEGMENT_FINISHED) return true;
+  }
+  return false;
+}
+
+/** The first offset from the start on that the tier or the disk has. */
+export function firstAvailableOffset(log: TieredLog): Offset {
+  for (const { baseOffset } of partsOf(log))
+    return Math.max(log.startOffset, Math.min(baseOffset, log.localStartOffset));
+  return log.localStartOffset;
+}
+
+/**
+ * The segments that the leader may delete, if all in-sync replicas have the start offset of `log`. `unfinished` are the catalog's,
+ * without the copies that a broker may still be making.
+ *
+ * No replica relies on an unfinished copy, and an earlier leader cannot finish one that the catalog has given up. A finished
+ * copy of a lost lineage may be the only one of its first records, or become valid again by an unclean election, so it stays
+ * until the start has passed its offsets or its epochs.
+ */
+export function* removableSegments(
+  log: TieredLog,
+  unfinished: readonly RemoteSegment[],
+  leaderEpoch: LeaderEpoch,
+): Generator<RemoteSegment> {
+  for (const segment of unfinished) {
+    if (segment.state === RemoteSegmentState.DELETE_SEGMENT_STARTED || lastEpochOf(segment) <= leaderEpoch)
+      yield segment;
+  }
+  const [first] = log.lineage.epochs;
+  // Epochs that were rebuilt from the local segments say nothing about older records.
+  const hasLeftEpochs = first !== undefined && first.startOffset <= log.startOffset;
+  const firstEpoch = hasLeftEpochs ? first.epoch : -1;
+  for (const segment of log.remoteSegments(0)) {
+    if (segment.state !== RemoteSegmentState.COPY_SEGMENT_FINISHED || lastEpochOf(segment) > leaderEpoch) continue;
+    const isBehind = segment.endOffset < log.startOffset || lastEpochOf(segment) < firstEpoch;
+    if (isBehind && !isLost(segment, log)) yield segment;
+    // The search ends early, so that its cost does not grow with the log.
+    else if (segment.startOffset > log.startOffset) return;
+  }
+}
+
+/** The segments of a lost log, by start offset. */
+export function* lostSegments(log: TieredLog): Generator<RemoteSegment> {
+  if (!log.lostBeforeEpoch) return;
+  for (const segment of log.remoteSegments(0)) if (isLost(segment, log)) yield segment;
+}
+
+/** Neither the start offset nor the size of the new log says anything about a lost one, so only its age counts. */
+export function* expiredLostSegments(log: TieredLog, retentionMs: number, nowMs: Timestamp): Generator<RemoteSegment> {
+  if (retentionMs < 0) return;
+  for (const segment of lostSegments(log)) {
+    if (segment.state !== RemoteSegmentState.COPY_SEGMENT_FINISHED) continue;
+    if (nowMs - timeOf(segment) <= retentionMs) return;
+    yield segment;
+  }
+}
+
+function isLost(segment: RemoteSegment, { lostBeforeEpoch = 0 }: TieredLog): boolean {
+  return lastEpochOf(segment) < lostBeforeEpoch;
+}
+
+function timeOf({ maxTimestampMs, eventTimestampMs }: RemoteSegment): Timestamp {
+  return maxTimestampMs >= 0 ? maxTimestampMs : eventTimestampMs;
+}
+
+function lastEpochOf({ leaderEpochs }: RemoteSegment): LeaderEpoch {
+  return leaderEpochs.at(-1)?.epoch ?? Number.POSITIVE_INFINITY;
+}

@@ -1,0 +1,136 @@
+/**
+ * Decides when the objects of a topic that the metadata lacks may go. Metadata can be rebuilt or restored, so the absence of a topic
+ * says nothing. A broker that sees the deletion commits DELETE_PARTITION_MARKED to the catalog, and the grace period runs from then.
+ */
+import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
+import type { Timestamp } from '../../../common/base/units.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { listObjects } from '../../object-store/object-store.ts';
+import { partitionPrefix, topicPrefix } from '../../storage/remote/object-names.ts';
+import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
+import { ATTACHMENTS_FOLDER, PURGES_FOLDER, purgeKey } from '../../storage/remote/store-notes.ts';
+import type { Problem } from '../../system/problem.ts';
+import { UNKNOWN_TOPIC } from '../tier-problems.ts';
+import { soleSinceMs } from './kept-objects.ts';
+import { type RemovalContext, withCatalog } from './removal-context.ts';
+
+const MAX_SEEN_DELETIONS = 10_000;
+
+export class DeletionRecords {
+  readonly #context: RemovalContext;
+  readonly #delayMs: number;
+  /** When this broker has applied the deletion of each topic. */
+  readonly #seenAtMs = new BoundedMap<Uuid, Timestamp>(MAX_SEEN_DELETIONS);
+  /** What the catalog has, by the prefix of the partition. */
+  readonly #markedAtMs = new Map<string, Timestamp>();
+  /** The partitions that are missing without a record, by prefix. */
+  readonly #unexplained = new Map<string, TopicIdPartition>();
+  readonly #announced = new BoundedMap<Uuid, true>(MAX_SEEN_DELETIONS);
+  /** The keys that `sluice tier purge` has written, as of this round. */
+  #purges: Promise<Set<string>> | undefined;
+
+  constructor(context: RemovalContext) {
+    this.#context = context;
+    this.#delayMs = context.config().get('sluice.remote.storage.delete.delay.ms');
+  }
+
+  onDeleted(topicId: Uuid): void {
+    this.#seenAtMs.set(topicId, this.#context.clock.wallMs());
+  }
+
+  /** `missing` has the prefixes of the partitions that this broker looks after. */
+  beginRound(missing: ReadonlyMap<string, unknown>): void {
+    this.#purges = undefined;
+    for (const known of [this.#markedAtMs, this.#unexplained])
+      for (const prefix of known.keys()) if (!missing.has(prefix)) known.delete(prefix);
+  }
+
+  /** Commits the deletion if this broker has seen it. Resolves with its time, or undefined if no broker has recorded one. */
+  async record(partition: TopicIdPartition): Promise<Timestamp | undefined> {
+    const prefix = partitionPrefix(partition);
+    if (this.#markedAtMs.has(prefix)) return this.#markedAtMs.get(prefix);
+    const { clock, hasDeleted, signal } = this.#context;
+    const atMs = await withCatalog(this.#context, partition, async (catalog) => {
+      let seenAtMs = this.#seenAtMs.get(partition.topicId);
+      if (seenAtMs === undefined) {
+        const markedAtMs = catalog.deletedAtMs();
+        if (markedAtMs !== undefined || !hasDeleted(partition.topicId)) return markedAtMs;
+        // The brokers were down at the time, or were killed before they could commit it.
+        seenAtMs = clock.wallMs();
+      }
+      // This replaces the time of an earlier deletion that a repair has undone.
+      await catalog.markDeleted(seenAtMs, signal);
+      if (catalog.totals().segments > 0) this.#announce(partition);
+      return seenAtMs;
+    });
+    if (atMs !== undefined) this.#markedAtMs.set(prefix, atMs);
+    return atMs;
+  }
+
+  isRecorded(partition: TopicIdPartition): boolean {
+    return this.#markedAtMs.has(partitionPrefix(partition));
+  }
+
+  /** Why the objects may go now; undefined if they stay. Call it after the controller has said that it lacks the topic. */
+  async reasonToRemove(partition: TopicIdPartition): Promise<string | undefined> {
+    const { clock, dependents } = this.#context;
+    const deletedAtMs = await this.record(partition);
+    this.#purges ??= this.listPurges();
+    const purges = await this.#purges;
+    const isForced = purges.has(purgeKey(partition.topicId, { isForced: true }));
+    const isPurged = isForced || purges.has(purgeKey(partition.topicId, { isForced: false }));
+    if (deletedAtMs === undefined && !isPurged) {
+      this.#unexplained.set(partitionPrefix(partition), partition);
+      return undefined;
+    }
+    this.#unexplained.delete(partitionPrefix(partition));
+    if (!isPurged && Math.max(clock.wallMs() - deletedAtMs!, 0) < this.#delayMs) return undefined;
+    if (!isForced && (await dependents.need(partition))) return undefined;
+    return isPurged ? 'sluice tier purge was run' : 'its topic was deleted';
+  }
+
+  /** Call it before the first object goes, so that the removal ends also if the note of a purge is gone by then. */
+  markDue(partition: TopicIdPartition): Promise<void> {
+    return withCatalog(this.#context, partition, (catalog) => catalog.markDeleted(0, this.#context.signal));
+  }
+
+  /** Deletes the notes about a topic if it has no objects any more. */
+  async dropNotes(topic: TopicIdPartition): Promise<void> {
+    const { store, signal } = this.#context;
+    for await (const _ of listObjects(store, topicPrefix(topic), signal)) return;
+    for (const folder of [ATTACHMENTS_FOLDER, PURGES_FOLDER])
+      for await (const { key } of listObjects(store, folder + topic.topicId, signal)) await store.delete(key, signal);
+  }
+
+  *problems(): Iterable<Problem> {
+    const { location } = this.#context.store;
+    for (const [topicId, topic] of new Map([...this.#unexplained.values()].map((each) => [each.topicId, each.topic]))) {
+      const where = `${location} --topic=${topicId}`;
+      const remedy = `If its logs were set aside, see sluice log restore-strays. Otherwise run "sluice tier restore ${where}" to get the topic back, and "sluice tier purge ${where}" to remove the old objects.`;
+      const message = 'no record says that it was deleted, so its objects stay';
+      yield { kind: UNKNOWN_TOPIC, subject: topic, failure: { message, remedy } };
+    }
+  }
+
+  /** A purge from before a change of the owner may have been meant for the other cluster. */
+  async listPurges(): Promise<Set<string>> {
+    const { store, signal } = this.#context;
+    const keys = new Set<string>();
+    let sinceMs: number | undefined;
+    for await (const { key, modifiedMs } of listObjects(store, PURGES_FOLDER, signal)) {
+      sinceMs ??= await soleSinceMs(store, signal);
+      if (modifiedMs >= sinceMs) keys.add(key);
+    }
+    return keys;
+  }
+
+  #announce({ topic, topicId }: TopicIdPartition): void {
+    const { logger, store } = this.#context;
+    if (this.#delayMs === 0 || this.#announced.has(topicId)) return;
+    this.#announced.set(topicId, true);
+    logger.info(`The objects of the deleted topic ${topic} stay for the grace period`, {
+      delayMs: this.#delayMs,
+      remedy: `To get the topic back, run "sluice tier restore ${store.location} --topic=${topicId}".`,
+    });
+  }
+}

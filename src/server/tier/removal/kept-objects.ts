@@ -1,0 +1,55 @@
+import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { SOLE_CLUSTER_MARKER } from '../../config/remote-log-topic.ts';
+import type { ObjectInfo, ObjectStore } from '../../object-store/object-store.ts';
+import type { Problem } from '../../system/problem.ts';
+import { LOST, SHARED } from '../tier-problems.ts';
+
+export class KeptObjects {
+  readonly #store: ObjectStore;
+  readonly #ownership: { readonly rivalKey: string | undefined };
+  #foreign: ObjectInfo | undefined;
+  /** The partitions that this broker leads, and whose records from before a loss of all disks are in the store. */
+  readonly lostLogs = new Set<TopicPartition>();
+
+  constructor({ store }: { readonly store: ObjectStore }, ownership: { readonly rivalKey: string | undefined }) {
+    this.#ownership = ownership;
+    this.#store = store;
+  }
+
+  /**
+   * The key of an object that another cluster with the same topic ids has written. The broker then removes nothing at all,
+   * because in a quiet partition nothing shows that the other cluster needs the objects.
+   */
+  get foreignKey(): string | undefined {
+    return this.#foreign?.key ?? this.#ownership.rivalKey;
+  }
+
+  noteForeign(object: ObjectInfo): void {
+    if (object.modifiedMs >= (this.#foreign?.modifiedMs ?? Number.NEGATIVE_INFINITY)) this.#foreign = object;
+  }
+
+  noteLostLog(partition: TopicPartition): void {
+    this.lostLogs.add(partition);
+  }
+
+  *problems(): Iterable<Problem> {
+    const key = this.foreignKey;
+    if (key !== undefined) yield { kind: SHARED, subject: key, failure: { message: 'this broker removes no objects' } };
+    const failure = { message: 'only the store has its earlier records' };
+    for (const { topic, partition } of this.lostLogs)
+      yield { kind: LOST, subject: partitionName(topic, partition), failure };
+  }
+
+  async checkMarker(signal: AbortSignal): Promise<void> {
+    if (this.#foreign === undefined) return;
+    const sinceMs = await soleSinceMs(this.#store, signal);
+    if (this.#foreign.modifiedMs <= sinceMs) this.#foreign = undefined;
+  }
+}
+
+/** When a person has declared that only one cluster uses the store, by the store's clock. Older objects prove nothing. */
+export async function soleSinceMs(store: ObjectStore, signal: AbortSignal): Promise<number> {
+  // A list has the time as exactly as that of the other objects.
+  const { objects } = await store.list(SOLE_CLUSTER_MARKER, { signal });
+  return objects.find(({ key }) => key === SOLE_CLUSTER_MARKER)?.modifiedMs ?? Number.NEGATIVE_INFINITY;
+}

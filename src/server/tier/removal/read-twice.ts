@@ -1,0 +1,14 @@
+import { SluiceError } from '../../../common/base/errors.ts';
+
+/** For an object without a checksum, two reads must agree. Undefined if there is none, or if it is damaged. */
+export async function readTwice<T>(key: string, load: () => Promise<T>): Promise<T | undefined> {
+  const read = () => load().catch(unlessDamaged);
+  const [first, second] = await Promise.all([read(), read()]);
+  if (JSON.stringify(first) === JSON.stringify(second)) return first;
+  throw new SluiceError('OBJECT_STORE_UNAVAILABLE', `two reads of ${key} differ`);
+}
+
+export function unlessDamaged(error: unknown): undefined {
+  const codes = ['OBJECT_DAMAGED', 'OBJECT_NOT_FOUND', 'UNSUPPORTED_REMOTE_SEGMENT'];
+  if (!(error instanceof SluiceError && codes.includes(error.code))) throw error;
+}

@@ -1,0 +1,169 @@
+/** Runs retention and all removal from the store, once in each `remote.log.manager.task.interval.ms`. */
+
+import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
+import { sleep } from '../../../common/base/scheduling/waiting.ts';
+import { type LeaderEpoch, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../../config/remote-log-topic.ts';
+import type { TopicImage } from '../../metadata/image.ts';
+import type { ArchivedPartition } from '../../replication/partition-roles.ts';
+import type { LogConfig } from '../../storage/log/log-config.ts';
+import { type Failure, failureOf, type Problem } from '../../system/problem.ts';
+import { REMOVAL } from '../tier-problems.ts';
+import { DeletedTopics } from './deleted-topics.ts';
+import { PartitionRemoval } from './partition-removal.ts';
+import { hasSegments, type RemovalContext } from './removal-context.ts';
+
+type Task = readonly [partition: TopicPartition, run: () => Promise<void>];
+/** By the name of the partition. */
+type Failures = Map<string, Failure>;
+type FindTasks = (failures: Failures) => Promise<Task[]>;
+
+export class TierRemoval {
+  readonly #context: RemovalContext;
+  readonly #partitions: () => Iterable<ArchivedPartition>;
+  readonly #led = new Map<ArchivedPartition, PartitionRemoval>();
+  readonly #deleted: DeletedTopics;
+  /** The epoch in which each log began at offset 0. The log forgets it when its start moves. */
+  readonly #originEpochs = new WeakMap<ArchivedPartition, LeaderEpoch>();
+  readonly #wasTiered = new WeakSet<ArchivedPartition>();
+  /** For the leaders that are not tiered. A result holds for one config and leader epoch. */
+  readonly #untiered = new WeakMap<
+    ArchivedPartition,
+    { config: LogConfig; leaderEpoch: LeaderEpoch; hasSegments: boolean }
+  >();
+  /** Of the last round of each loop. */
+  readonly #failures = new Map<FindTasks, Failures>();
+
+  /** `partitions` are all of this broker. */
+  constructor(context: RemovalContext, partitions: () => Iterable<ArchivedPartition>) {
+    this.#context = context;
+    this.#partitions = partitions;
+    this.#deleted = new DeletedTopics(context);
+    for (const partition of partitions()) this.onChanged(partition);
+  }
+
+  /** Call it when a partition has a new leader or config, before a request can move its start. */
+  onChanged(partition: ArchivedPartition): void {
+    const { log, isLeader, state } = partition;
+    if (log.offline || log.config.tier === undefined || log.config.tier.isAssumed) return;
+    this.#wasTiered.add(partition);
+    if (isLeader) this.#deleted.watch(partition);
+    const [first] = log.epochStarts;
+    if (log.endOffset === 0) this.#originEpochs.set(partition, isLeader ? state.leaderEpoch : 0);
+    else if (first?.startOffset === 0) this.#originEpochs.set(partition, first.epoch);
+  }
+
+  onTopicDeleted(topic: TopicImage): void {
+    this.#deleted.onDeleted(topic);
+  }
+
+  /** Resolves after the context's signal has fired. The loops are apart, so that none waits for another one's trouble. */
+  async run(): Promise<void> {
+    const deleted = this.#deleted;
+    const { uncatalogued } = deleted;
+    const closeAll = (): void => {
+      for (const removal of this.#led.values()) removal.close();
+    };
+    this.#context.signal.addEventListener('abort', closeAll, { once: true });
+    await Promise.all([
+      this.#repeat(async () => this.#tasks((removal) => removal.applyRetention())),
+      this.#repeat(async (failures) => {
+        await this.#context.kept.checkMarker(this.#context.signal);
+        // What one partition shows about another cluster protects the objects of all.
+        await this.#runAll(
+          this.#tasks((removal) => removal.inspect()),
+          failures,
+        );
+        return this.#tasks((removal) => removal.removeObjects());
+      }),
+      this.#repeat(async () => this.#searchesOfUntiered()),
+      this.#repeat(async () => (await deleted.find()).map((each) => [each, () => deleted.remove(each)])),
+      this.#repeat(async () => (await uncatalogued.find()).map((each) => [each, () => uncatalogued.remove(each)])),
+    ]);
+  }
+
+  #tasks(run: (removal: PartitionRemoval) => Promise<void>): Task[] {
+    const wanted = new Set<ArchivedPartition>();
+    for (const partition of this.#partitions())
+      if (partition.isLeader && this.#usesTier(partition)) wanted.add(partition);
+    for (const [partition, removal] of this.#led) {
+      if (wanted.has(partition) && removal.isCurrent) continue;
+      removal.close();
+      this.#led.delete(partition);
+    }
+    return [...wanted].map((partition) => {
+      const removal =
+        this.#led.get(partition) ??
+        new PartitionRemoval(partition, this.#context, {
+          originEpoch: this.#originEpochs.get(partition) ?? 0,
+          wasTiered: this.#wasTiered.has(partition),
+        });
+      this.#led.set(partition, removal);
+      const runWhileCurrent = () =>
+        run(removal).catch((error: unknown) => {
+          if (removal.isCurrent) throw error;
+        });
+      return [partition, async () => (removal.isCurrent ? runWhileCurrent() : undefined)];
+    });
+  }
+
+  #usesTier(partition: ArchivedPartition): boolean {
+    return partition.log.config.tier !== undefined || this.#untiered.get(partition)?.hasSegments === true;
+  }
+
+  /** A topic may have turned tiering off before this broker started, so the catalog says which ones have segments. */
+  #searchesOfUntiered(): Task[] {
+    if (!this.#context.image().topics.byName.has(REMOTE_LOG_METADATA_TOPIC)) return [];
+    return [...this.#partitions()].flatMap((partition): Task[] => {
+      const { config } = partition.log;
+      const { leaderEpoch } = partition.state;
+      const last = this.#untiered.get(partition);
+      if (!partition.isLeader || config.tier !== undefined || partition.topic === REMOTE_LOG_METADATA_TOPIC) return [];
+      if (last?.config === config && last.leaderEpoch === leaderEpoch) return [];
+      const search = async (): Promise<void> => {
+        // A partition that was tiered a moment ago may get a late segment or object.
+        const found = this.#wasTiered.has(partition) || (await hasSegments(this.#context, partition));
+        this.#untiered.set(partition, { config, leaderEpoch, hasSegments: found });
+      };
+      return [[partition, search]];
+    });
+  }
+
+  async #repeat(findTasks: FindTasks): Promise<void> {
+    const { clock, config, signal } = this.#context;
+    for (;;) {
+      await sleep(clock, config().get('remote.log.manager.task.interval.ms'), {
+        signals: [signal],
+        keepsProcessAlive: false,
+      });
+      if (signal.aborted) return;
+      const failures: Failures = new Map();
+      const tasks = await findTasks(failures).catch((error: unknown) => this.#report('all topics', error, failures));
+      await this.#runAll(tasks ?? [], failures);
+      this.#failures.set(findTasks, failures);
+    }
+  }
+
+  async #runAll(tasks: readonly Task[], failures: Failures): Promise<void> {
+    const { config, signal } = this.#context;
+    const limit = config().get('remote.log.manager.expiration.thread.pool.size');
+    await inParallel(tasks, { limit }, async ([{ topic, partition }, run]) => {
+      if (!signal.aborted)
+        await run().catch((error: unknown) => this.#report(partitionName(topic, partition), error, failures));
+    });
+  }
+
+  #report(subject: string, error: unknown, failures: Failures): undefined {
+    const { clock, counters, signal } = this.#context;
+    if (signal.aborted) return;
+    const failure = failureOf(error);
+    counters.failed('delete', failure.message, clock.wallMs());
+    failures.set(subject, failure);
+  }
+
+  *problems(): Iterable<Problem> {
+    yield* this.#deleted.problems();
+    const all = new Map([...this.#failures.values()].flatMap((failures) => [...failures]));
+    for (const [subject, failure] of all) yield { kind: REMOVAL, subject, failure };
+  }
+}

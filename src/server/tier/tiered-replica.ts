@@ -1,0 +1,50 @@
+import { SluiceError } from '../../common/base/errors.ts';
+import type { Offset } from '../../common/base/units.ts';
+import type { ObjectStore } from '../object-store/object-store.ts';
+import type { ArchivedPartition } from '../replication/partition-roles.ts';
+import type { ReadableLog } from '../storage/log/log-roles.ts';
+import { objectName } from '../storage/remote/object-names.ts';
+import type { RemoteSegment } from '../storage/remote/remote-segment.ts';
+import { hasSegmentObjects } from '../storage/remote/segment-objects.ts';
+import type { Lineage, PartitionCatalog } from './catalog/catalog.ts';
+import { findInLineage, sharedEndOffset } from './catalog/lineage.ts';
+import type { TierContext } from './tier-context.ts';
+
+/** What the tasks of a tiered partition work on. */
+export interface TieredReplica {
+  readonly partition: ArchivedPartition;
+  readonly catalog: PartitionCatalog;
+  readonly context: TierContext;
+}
+
+export function lineageOf(log: ReadableLog): Lineage {
+  return { epochs: log.epochStarts, logEndOffset: log.endOffset };
+}
+
+/** The finished copy of this replica's records from `offset` on, and where the two part. Throws while the catalog loads. */
+export function copyAt(
+  { partition, catalog }: TieredReplica,
+  offset: Offset,
+): { readonly segment: RemoteSegment; readonly nextOffset: Offset } | undefined {
+  const lineage = lineageOf(partition.log);
+  const segment = findInLineage(catalog, lineage, offset);
+  if (segment === undefined) return undefined;
+  const nextOffset = sharedEndOffset(segment, lineage);
+  return nextOffset > offset ? { segment, nextOffset } : undefined;
+}
+
+/** Why this broker cannot read a finished copy from its store; undefined if it can. Rejects if the store does not say. */
+export async function problemOfCopy(
+  store: ObjectStore,
+  copy: RemoteSegment,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  try {
+    if (await hasSegmentObjects(store, copy, signal)) return undefined;
+    return `${store.location} has no intact copy ${objectName(copy, 'log')}`;
+  } catch (error) {
+    const codes = ['OBJECT_NOT_FOUND', 'OBJECT_DAMAGED', 'UNSUPPORTED_REMOTE_SEGMENT'];
+    if (error instanceof SluiceError && codes.includes(error.code)) return error.message;
+    throw error;
+  }
+}

@@ -1,0 +1,134 @@
+/** Finds a wrong prefix, missing objects and expiry rules before a consumer does. Each look covers a few pages of the store's list. */
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
+import { partitionName } from '../../../common/base/units.ts';
+import type {
+  SluiceQueryResponse,
+  TierComparison,
+  TierCursor,
+  TierQuestion,
+} from '../../../common/protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { EXPIRY_REMEDY } from '../../object-store/object-store.ts';
+import type { Problem, ProblemKind } from '../../system/problem.ts';
+import type { TierContext } from '../tier-context.ts';
+import type { TieredPartition } from '../tiered-partition.ts';
+import { comparePage, FIRST_PAGE } from './compare-page.ts';
+
+/** Stores charge for lists. As many again are for the partitions that have a problem, so that it ends with its cause. */
+const MAX_PAGES_PER_LOOK = 8;
+const MIN_LOOK_INTERVAL_MS = 10_000;
+const MAX_QUESTIONS_AT_ONCE = 4;
+const MAX_WAITING_QUESTIONS = 100;
+
+const PREFIX: ProblemKind = {
+  check: 'tier-prefix',
+  severity: 'error',
+  summary: 'The store has none of the uploaded segments of a partition',
+  remedy:
+    'Correct the bucket and the prefix in sluice.remote.storage.url, or the mount. If they are right, the objects are lost: see docs/recovery.md.',
+};
+const MISSING: ProblemKind = {
+  check: 'tier-missing',
+  severity: 'error',
+  summary: 'The store lacks records that are no longer on the disk',
+  remedy: 'Run "sluice tier verify" for the whole list, and put the objects back: see docs/recovery.md.',
+};
+const EXPIRY: ProblemKind = {
+  check: 'tier-expiry',
+  severity: 'warning',
+  summary: 'The bucket will delete uploaded segments',
+  remedy: EXPIRY_REMEDY,
+};
+
+interface Look {
+  /** Stays at a page with lost records. */
+  readonly cursor: TierCursor;
+  readonly atMs: number;
+  readonly problems: readonly Problem[];
+}
+
+const NO_LOOK: Look = { cursor: FIRST_PAGE, atMs: -1, problems: [] };
+
+export class StoreWatch {
+  readonly #context: TierContext;
+  readonly #replicas: () => Iterable<TieredPartition>;
+  readonly #looks = new WeakMap<TieredPartition, Look>();
+  readonly #questions = new Semaphore(MAX_QUESTIONS_AT_ONCE);
+  #lookedMs = -Infinity;
+
+  constructor(context: TierContext, replicas: () => Iterable<TieredPartition>) {
+    this.#context = context;
+    this.#replicas = replicas;
+  }
+
+  async inspect(): Promise<void> {
+    const { clock, config } = this.#context;
+    const intervalMs = Math.min(MIN_LOOK_INTERVAL_MS, config().get('remote.log.manager.task.interval.ms'));
+    if (clock.monotonicMs() - this.#lookedMs < intervalMs) return;
+    const loaded = [...this.#replicas()].filter(({ catalog }) => catalog.isLoaded);
+    loaded.sort((left, right) => this.#lastLook(left).atMs - this.#lastLook(right).atMs);
+    const troubled = loaded.filter((replica) => this.#lastLook(replica).problems.length > 0);
+    const uploaded = loaded.filter(({ catalog }) => catalog.totals().segments > 0);
+    const chosen = new Set([troubled, uploaded].flatMap((replicas) => replicas.slice(0, MAX_PAGES_PER_LOOK)));
+    if (chosen.size > 0) this.#lookedMs = clock.monotonicMs();
+    await Promise.all(Array.from(chosen, (replica) => this.#look(replica)));
+  }
+
+  *problems(): Iterable<Problem> {
+    for (const replica of this.#replicas()) yield* this.#lastLook(replica).problems;
+  }
+
+  /** One step of `sluice tier verify`. */
+  async verify({ topic, partition, cursor }: TierQuestion): Promise<SluiceQueryResponse> {
+    const replica = [...this.#replicas()].find(
+      ({ partition: each }) => each.topic === topic && each.partition === partition,
+    );
+    if (!replica?.partition.isLeader) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+    if (this.#questions.waiting >= MAX_WAITING_QUESTIONS) return { errorCode: ErrorCode.REQUEST_TIMED_OUT };
+    const { signal } = replica;
+    try {
+      const tierComparison = await this.#questions.run(async () => {
+        await replica.catalog.catchUp(signal);
+        return comparePage(replica, cursor, { readsManifests: true, signal });
+      });
+      if (!replica.partition.isLeader) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+      // A later page without faults says nothing about an earlier one.
+      if (cursor.offset === 0 || tierComparison.faults.length > 0) this.#note(replica, cursor, tierComparison);
+      return { tierComparison };
+    } catch (error) {
+      if (signal.aborted) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+      if (!(error instanceof SluiceError)) throw error;
+      return { tierFailure: [messageOf(error), error.remedy].filter(Boolean).join('. ') };
+    }
+  }
+
+  #lastLook(replica: TieredPartition): Look {
+    return this.#looks.get(replica) ?? NO_LOOK;
+  }
+
+  async #look(replica: TieredPartition): Promise<void> {
+    const { cursor, problems } = this.#lastLook(replica);
+    const { signal } = replica;
+    try {
+      this.#note(replica, cursor, await comparePage(replica, cursor, { readsManifests: false, signal }));
+    } catch (error) {
+      // Uploads and reads report a store that is away. It may also have forgotten the token of the page.
+      if (!(error instanceof SluiceError) && !signal.aborted) throw error;
+      this.#looks.set(replica, { cursor: FIRST_PAGE, atMs: this.#context.clock.monotonicMs(), problems });
+    }
+  }
+
+  #note(replica: TieredPartition, cursor: TierCursor, { faults, isEmpty, expiry, next }: TierComparison): void {
+    const subject = partitionName(replica.partition.topic, replica.partition.partition);
+    // The leader uploads a lost segment again if it still has it.
+    const lost = faults.find(({ isOnDisk }) => isEmpty || !isOnDisk);
+    const problems: Problem[] = expiry === null ? [] : [{ kind: EXPIRY, subject, failure: { message: expiry } }];
+    if (lost !== undefined) {
+      const message = `offsets ${lost.startOffset} to ${lost.endOffset - 1}: ${lost.problem}`;
+      problems.push({ kind: isEmpty ? PREFIX : MISSING, subject, failure: { message } });
+    }
+    const atMs = this.#context.clock.monotonicMs();
+    this.#looks.set(replica, { cursor: lost ? cursor : (next ?? FIRST_PAGE), atMs, problems });
+  }
+}

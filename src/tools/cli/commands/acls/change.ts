@@ -1,0 +1,45 @@
+/** `sluice acls create` and `sluice acls delete` */
+import type { Acl } from '../../../../client/admin/acls.ts';
+import { Admin } from '../../../../client/admin/admin.ts';
+import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { printAcls } from './list.ts';
+import { operationOf, principalOf, type ResourceOptions, requiredResource } from './resources.ts';
+
+interface ChangeAclsOptions extends ResourceOptions {
+  readonly operation: readonly string[];
+  readonly prefixed: boolean;
+  readonly deny: boolean;
+  readonly host: string;
+}
+
+export async function createAcls(options: ChangeAclsOptions): Promise<void> {
+  const acls = aclsOf(options);
+  await using cluster = await openCluster(options, 'sluice-acls');
+  allOrThrow(await new Admin(cluster).createAcls(acls));
+  printAcls(acls, options.json);
+}
+
+export async function deleteAcls(options: ChangeAclsOptions): Promise<void> {
+  const acls = aclsOf(options);
+  await using cluster = await openCluster(options, 'sluice-acls');
+  const outcomes = allOrThrow(await new Admin(cluster).deleteAcls(acls));
+  const deleted = outcomes.flatMap((each) => each.deleted);
+  if (deleted.length === 0) {
+    throw new SluiceError('RESOURCE_NOT_FOUND', 'there is no such ACL', { remedy: 'sluice acls list shows them.' });
+  }
+  printAcls(deleted, options.json);
+}
+
+function aclsOf(options: ChangeAclsOptions): Acl[] {
+  if (options.operation.length === 0) throw new SluiceError('INVALID_ARGUMENT', 'give --operation');
+  return options.operation.map((operation) => ({
+    ...requiredResource(options),
+    patternType: options.prefixed ? 'prefixed' : 'literal',
+    principal: principalOf(options),
+    host: options.host,
+    operation: operationOf(operation),
+    permission: options.deny ? 'deny' : 'allow',
+  }));
+}

@@ -1,0 +1,66 @@
+/** `sluice backup create`, and how it and the restores run */
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { createBackup } from '../../../../server/backup/create.ts';
+import type { ClusterJob, Job } from '../../../../server/backup/job.ts';
+import type { Manifest } from '../../../../server/backup/manifest.ts';
+import { openBackupStore } from '../../../../server/backup/open-backup-store.ts';
+import type { BackupStore } from '../../../../server/backup/store.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { printJson, printRows } from '../../output/output.ts';
+import { formatBytes } from '../../output/progress.ts';
+import { onStopSignal } from '../../stop-signals.ts';
+import { BackupDisplay, SUMMARY_COLUMNS, summaryOf } from './display.ts';
+
+interface CreateCommandOptions extends ClientOptions {
+  readonly topic: readonly string[];
+  readonly exclude: readonly string[];
+  readonly allowIncomplete: boolean;
+  readonly full: boolean;
+  readonly verify: boolean;
+}
+
+export function create(directory: string, options: CreateCommandOptions): Promise<void> {
+  return transfer(openBackupStore(directory), options, (job) =>
+    createBackup(job, { ...options, topics: options.topic }),
+  );
+}
+
+export async function transfer(
+  store: BackupStore,
+  options: ClientOptions,
+  run: (job: Job) => Promise<{ readonly manifest: Manifest; readonly copiedBytes: number }>,
+): Promise<void> {
+  const { result, notes } = await runJob(options, (job) => run({ ...job, store }));
+  const { manifest, copiedBytes } = result;
+  const summary = summaryOf(manifest);
+  if (options.json) printJson({ ...summary, copiedBytes, notes });
+  else {
+    const row = { ...summary, size: formatBytes(summary.bytes), copied: formatBytes(copiedBytes) };
+    printRows([row], { json: false, columns: [...SUMMARY_COLUMNS, 'copied'] });
+  }
+}
+
+/** Connects, shows progress and notes, and stops at a signal. */
+export async function runJob<Result>(
+  options: ClientOptions,
+  run: (job: ClusterJob) => Promise<Result>,
+): Promise<{ result: Result; notes: readonly string[] }> {
+  await using cluster = await openCluster(options, 'sluice-backup');
+  const display = new BackupDisplay(options);
+  const stop = new AbortController();
+  const removeHandlers = onStopSignal(() => stop.abort());
+  const { note, notes, onProgress } = display;
+  const result = await run({ cluster, signal: stop.signal, note, onProgress })
+    .catch((error: unknown) => {
+      if (!stop.signal.aborted) throw error;
+      throw new SluiceError('INTERRUPTED', 'interrupted before the end', {
+        remedy: 'Run the command again to continue.',
+      });
+    })
+    .finally(() => {
+      removeHandlers();
+      display.end();
+    });
+  return { result, notes };
+}

@@ -1,0 +1,76 @@
+/** Lets the reassignments of an operator go before those of the balancer, and keeps it from undoing a drain. */
+import type { Admin } from '../../../../client/admin/admin.ts';
+import { balancerReport } from '../../../../client/admin/balancer.ts';
+import { availableBrokers, type ClusterState } from '../../../../client/admin/cluster-state.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { type BrokerId, partitionName } from '../../../../common/base/units.ts';
+import type { BalancerReport } from '../../../../common/protocol/apis/sluice-query.ts';
+import { printMessage } from '../../output/output.ts';
+
+type Reassignment = Awaited<ReturnType<Admin['ongoingReassignments']>>[number];
+
+const EXCLUDED_BROKERS = 'sluice.balancer.excluded.brokers';
+const MAX_ATTEMPTS = 3;
+
+/** Undefined if it is off, or if its broker does not tell this user. */
+export async function enabledBalancer(cluster: Cluster): Promise<BalancerReport | undefined> {
+  const report = await balancerReport(cluster).catch((error: unknown) => {
+    if (!(error instanceof SluiceError)) throw error;
+    return undefined;
+  });
+  return report?.enabled === true ? report : undefined;
+}
+
+/**
+ * An empty broker is the best target of the balancer. It would get replicas back just when the operator takes it for empty and
+ * removes it. So this rejects if the drain `executes`, and otherwise prints the same as a warning.
+ */
+export async function checkExcluded(
+  admin: Admin,
+  balancer: BalancerReport,
+  { id, executes }: { readonly id: BrokerId; readonly executes: boolean },
+): Promise<void> {
+  if (!availableBrokers(await admin.describeCluster()).includes(id)) return;
+  if (balancer.brokers.some(({ broker, state }) => broker === id && state === 'excluded')) return;
+  // The report is as old as the last plan, and the option may be newer.
+  const resource = { type: 'broker' as const, name: String(balancer.broker), options: [EXCLUDED_BROKERS] };
+  const [described] = await admin.describeConfigs([resource]);
+  const excluded = (described?.ok === true ? described.entries[0]?.value?.match(/\d+/g) : undefined)?.map(Number) ?? [];
+  if (excluded.includes(id)) return;
+  const message = `the balancer is on, and would move replicas back to broker ${id}`;
+  const remedy = `Exclude it first: sluice config alter broker --set ${EXCLUDED_BROKERS}=${[...excluded, id].join(',')}`;
+  if (executes) throw new SluiceError('BROKER_NOT_DRAINED', message, { remedy });
+  printMessage(`${message}. ${remedy}`);
+}
+
+/** All reassignments in progress, and those of them that an operator has started. */
+export async function ongoingBeside(cluster: Cluster, admin: Admin, isBalancerOn: boolean) {
+  for (let attempt = 1; ; attempt++) {
+    const all = await admin.ongoingReassignments();
+    const balancer = isBalancerOn && all.length > 0 ? await enabledBalancer(cluster) : undefined;
+    const ofOperators = all.filter((each) => balancer === undefined || !isBalancerCopy(each, balancer));
+    // A copy can begin or end between the two responses.
+    if (balancer === undefined || ofOperators.length === 0 || attempt === MAX_ATTEMPTS) return { all, ofOperators };
+  }
+}
+
+function isBalancerCopy({ topic, partition, adding, removing }: Reassignment, { moves }: BalancerReport): boolean {
+  const move = moves.find((each) => each.running && each.topic === topic && each.partition === partition);
+  return move !== undefined && adding.join() === String(move.to) && removing.join() === String(move.from);
+}
+
+/** A partition has one more replica while it is copied, which a plan must not take for its replication factor. */
+export function beforeCopies(state: ClusterState, copies: readonly Reassignment[]): ClusterState {
+  const originals = new Map(
+    copies.map(({ topic, partition, replicas, adding }) => [
+      partitionName(topic, partition),
+      replicas.filter((id) => !adding.includes(id)),
+    ]),
+  );
+  const partitions = state.partitions.map((each) => ({
+    ...each,
+    replicas: originals.get(partitionName(each.topic, each.partition)) ?? each.replicas,
+  }));
+  return { ...state, partitions };
+}

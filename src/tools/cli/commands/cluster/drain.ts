@@ -1,0 +1,18 @@
+/** `sluice cluster drain` */
+import { planDrain } from '../../../../client/admin/rebalance-plan.ts';
+import { wholeNumber } from '../../input/arguments.ts';
+import { type MoveOptions, moveReplicas } from './move-replicas.ts';
+
+/** Moves all replicas off a broker, those of internal topics too. */
+export async function drain(broker: string, options: MoveOptions): Promise<void> {
+  const drainedId = wholeNumber('broker', broker);
+  await moveReplicas(
+    options,
+    ({ brokers, partitions, cordonedBrokers = [] }) =>
+      planDrain(
+        brokers.filter(({ id, fenced }) => id !== drainedId && !fenced && !cordonedBrokers.includes(id)),
+        partitions.filter(({ replicas }) => replicas.includes(drainedId)),
+      ),
+    drainedId,
+  );
+}

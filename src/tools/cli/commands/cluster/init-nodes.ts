@@ -1,0 +1,141 @@
+/** The nodes of a new secured cluster: their addresses and their configurations. */
+
+import { isIP } from 'node:net';
+import { formatEndpoint } from '../../../../common/base/endpoint.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { isLoopback } from '../../../../common/base/ip-address.ts';
+import { isWildcard } from '../../../../server/config/listeners.ts';
+import { invalidArgument } from '../../input/arguments.ts';
+import { AUTHORITY, BROKER } from '../certificates/create.ts';
+
+export interface NewNode {
+  readonly id: number;
+  readonly host: string;
+  readonly isController: boolean;
+  readonly ports: Readonly<Record<'CLIENT' | 'CONTROLLER' | 'INTERNAL' | 'http', number>>;
+  /** Whether the machine has other nodes too. */
+  readonly sharesMachine: boolean;
+}
+
+export interface SharedSettings {
+  /** The user name of all nodes. It has a random part, so that an administrator cannot give it to a client by accident. */
+  readonly nodeUser: string;
+  /** The value of `sluice.initial.scram.credentials`. */
+  readonly initialUsers: string;
+  readonly metricsToken: string;
+  readonly dataDirectory: string | undefined;
+}
+
+export const ADMIN = 'admin';
+const CONTROLLERS = 3;
+const MAX_REPLICAS = 3;
+const MAX_NODES = 100;
+const PORT_STEP = 10;
+const MAX_PORT = 65_535;
+const MAX_HOST_LENGTH = 253;
+/** The last label is no number, because resolvers take such a name for an address. */
+const HOST_NAME = /^(?:[a-z0-9_][a-z0-9_-]*\.)*(?!\d+$)[a-z0-9_][a-z0-9_-]*$/;
+
+/** Throws SluiceError INVALID_ARGUMENT. */
+export function planNodes(
+  given: readonly string[],
+  first: { readonly port: number; readonly httpPort: number },
+): NewNode[] {
+  if (given.length > MAX_NODES) throw new SluiceError('INVALID_ARGUMENT', `give at most ${MAX_NODES} hosts`);
+  const hosts = given.length === 0 ? ['localhost'] : given.map(hostOf);
+  const local = hosts.find(isLoopback);
+  if (local !== undefined && !hosts.every(isLoopback))
+    throw invalidArgument('--host', local, 'give an address that the other nodes can reach');
+  const machines = hosts.map((host) => (isLoopback(host) ? 'localhost' : host));
+  // Two controllers would survive no failure, and each of them could stop the cluster.
+  const controllers = hosts.length < CONTROLLERS ? 1 : CONTROLLERS;
+  const positions = machines.map(
+    (machine, index) => machines.slice(0, index).filter((each) => each === machine).length,
+  );
+  const preferred = [...hosts.keys()].sort((one, other) => positions[one]! - positions[other]!).slice(0, controllers);
+  return hosts.map((host, index) => {
+    const distance = positions[index]! * PORT_STEP;
+    const port = first.port + distance;
+    const ports = { CLIENT: port, CONTROLLER: port + 1, INTERNAL: port + 2, http: first.httpPort + distance };
+    const sharesMachine = machines.filter((each) => each === machines[index]).length > 1;
+    return { id: index + 1, host, isController: preferred.includes(index), ports, sharesMachine };
+  });
+}
+
+/** Throws SluiceError INVALID_ARGUMENT. */
+export function checkPorts(nodes: readonly NewNode[]): void {
+  // Nodes at the same position on their machines have the same ports.
+  const ports = [...new Map(nodes.map((node) => [node.ports.CLIENT, Object.values(node.ports)])).values()].flat();
+  const wrong = ports.find((port, index) => port > MAX_PORT || ports.indexOf(port) !== index);
+  if (wrong === undefined) return;
+  const message = wrong > MAX_PORT ? `a listener would get port ${wrong}` : `two listeners would get port ${wrong}`;
+  throw new SluiceError('INVALID_ARGUMENT', message, { remedy: 'Choose another --port or --http-port.' });
+}
+
+function hostOf(text: string): string {
+  const host = text.toLowerCase().replace(/^\[(.*:.*)\]$/, '$1');
+  const isValid = isIP(host) === 0 ? host.length <= MAX_HOST_LENGTH && HOST_NAME.test(host) : !host.includes('%');
+  if (!isValid) throw invalidArgument('--host', text, 'give one host name or address, without a port');
+  const shortest = isIP(host) === 6 ? new URL(`http://[${host}]`).hostname.slice(1, -1) : host;
+  if (isWildcard(shortest)) throw invalidArgument('--host', text, 'give an address that clients can connect to');
+  return shortest;
+}
+
+/** The content of `server.properties`. Its paths are relative to the folder of the node. */
+export function nodeProperties(node: NewNode, nodes: readonly NewNode[], shared: SharedSettings): string {
+  const { id, host, ports, isController } = node;
+  // A machine may have another address than the one that others use, and may resolve its own name to a loopback address.
+  const bound = isLoopback(host) ? host : '';
+  const names = isController ? (['CLIENT', 'CONTROLLER', 'INTERNAL'] as const) : (['CLIENT', 'INTERNAL'] as const);
+  const listeners = (at: string): string =>
+    names.map((name) => `${name}://${formatEndpoint({ host: at, port: ports[name] })}`).join(',');
+  const voters = nodes
+    .filter((each) => each.isController)
+    .map((each) => `${each.id}@${formatEndpoint({ host: each.host, port: each.ports.CONTROLLER })}`);
+  const replicas = Math.min(MAX_REPLICAS, nodes.length);
+  const httpHost = bound || (isIP(host) === 6 ? '::' : '0.0.0.0');
+  return `# Start this node in this folder: sluice start --config server.properties
+node.id=${id}
+process.roles=${isController ? 'broker,controller' : 'broker'}
+controller.quorum.voters=${voters.join(',')}
+log.dirs=${propertyValue(dataDirectoryOf(node, shared))}
+default.replication.factor=${replicas}
+min.insync.replicas=${Math.max(1, replicas - 1)}
+
+listeners=${listeners(bound)}
+advertised.listeners=${listeners(host)}
+listener.security.protocol.map=CLIENT:SASL_SSL,CONTROLLER:SSL,INTERNAL:SSL
+controller.listener.names=CONTROLLER
+inter.broker.listener.name=INTERNAL
+ssl.keystore.location=${BROKER}.pem
+ssl.truststore.location=${AUTHORITY.certificate}
+
+# Nodes log in with their certificates. No rule matches other certificates, so those are refused.
+listener.name.controller.ssl.client.auth=required
+listener.name.internal.ssl.client.auth=required
+ssl.principal.mapping.rules=RULE:^CN=${BROKER}$/${shared.nodeUser}/
+
+# Clients log in with a password, and need an ACL for everything.
+sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+allow.everyone.if.no.acl.found=false
+super.users=User:${ADMIN};User:${shared.nodeUser}
+${isController ? `# Creates admin at the first start of the cluster, and after the loss of all disks.\nsluice.initial.scram.credentials=${shared.initialUsers}\n` : ''}
+sluice.http.listener=${formatEndpoint({ host: httpHost, port: ports.http })}
+sluice.http.ssl.keystore.location=${BROKER}.pem
+sluice.http.metrics.token=${shared.metricsToken}
+`;
+}
+
+function dataDirectoryOf({ id, sharesMachine }: NewNode, { dataDirectory }: SharedSettings): string {
+  if (dataDirectory === undefined) return 'data';
+  return sharesMachine ? `${dataDirectory.replace(/[\\/]+$/, '')}/node-${id}` : dataDirectory;
+}
+
+/** Escapes what Java's properties files cannot contain as it is. */
+export function propertyValue(text: string): string {
+  return text
+    .replaceAll('\\', '\\\\')
+    .replaceAll('\n', '\\n')
+    .replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}

@@ -1,0 +1,176 @@
+/**
+ * What `cluster rebalance`, `drain` and `reassign` have in common: they print a plan and, with --execute, start the
+ * reassignment. The controller stores its progress, so the command can be interrupted and run again.
+ */
+import { Admin } from '../../../../client/admin/admin.ts';
+import { type ClusterState, readClusterState } from '../../../../client/admin/cluster-state.ts';
+import type { PlannedMove, RebalancePlan } from '../../../../client/admin/rebalance-plan.ts';
+import {
+  cancelMoves,
+  type MovePlan,
+  newReplicas,
+  removeThrottle,
+  startMoves,
+} from '../../../../client/admin/replica-moves.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { type BrokerId, partitionName, type TopicPartition } from '../../../../common/base/units.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { byteCount } from '../../input/arguments.ts';
+import { printOutcomes, reportFailures } from '../../output/outcomes.ts';
+import { PLAN_MESSAGE, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
+import { formatBytes, formatCounted } from '../../output/progress.ts';
+import { beforeCopies, checkExcluded, enabledBalancer, ongoingBeside } from './beside-balancer.ts';
+import { watchReassignments } from './watch-reassignments.ts';
+
+export interface MoveOptions extends ClientOptions {
+  readonly execute: boolean;
+  readonly watch: boolean;
+  readonly cancel: boolean;
+  /** Bytes per second for each broker, with an optional unit. */
+  readonly throttle?: string;
+}
+
+const BALANCER_WARNING =
+  'The balancer is on and may move replicas back. To prevent that, name the topics in sluice.balancer.excluded.topics.';
+
+/** `drainedId` is the broker that has no replicas at the end, if the command drains one. */
+export async function moveReplicas(
+  options: MoveOptions,
+  planMoves: (state: ClusterState) => MovePlan,
+  drainedId?: BrokerId,
+): Promise<void> {
+  const throttle = options.throttle === undefined ? undefined : byteCount('--throttle', options.throttle);
+  await using cluster = await openCluster(options, 'sluice-cluster');
+  const admin = new Admin(cluster);
+  if (options.cancel) return await cancelReassignments(admin, options);
+  const balancer = await enabledBalancer(cluster);
+  if (balancer !== undefined) {
+    if (drainedId === undefined) printMessage(BALANCER_WARNING);
+    else await checkExcluded(admin, balancer, { id: drainedId, executes: options.execute });
+  }
+  const { all, ofOperators: ongoing } = await ongoingBeside(cluster, admin, balancer !== undefined);
+  // The balancer starts new moves whenever it can, so a command that watched those might never end.
+  const watch = (own: readonly TopicPartition[]) => watchUntilMoved(admin, drainedId, balancer && own);
+  if (ongoing.length > 0) {
+    checkFollowing(ongoing.length, options);
+    return await watch(ongoing);
+  }
+  let state = await readClusterState(admin);
+  if (balancer !== undefined) state = beforeCopies(state, [...all, ...(await admin.ongoingReassignments())]);
+  if (drainedId !== undefined && !isKnownBroker(state, drainedId)) {
+    throw new SluiceError('BROKER_NOT_AVAILABLE', `there is no broker ${drainedId}`);
+  }
+  const plan = planMoves(state);
+  checkStuckPartitions(plan, drainedId);
+  printPlan(plan, options);
+  const { moves, directories = [] } = plan;
+  if (!options.execute) {
+    if (moves.length + directories.length > 0) printMessage(PLAN_MESSAGE);
+    return;
+  }
+  await startMoves(admin, plan, { throttle, brokers: state.brokers, onOutcomes: reportFailures });
+  if (options.watch) await watch(moves);
+  else if (moves.length > 0) printMessage('The reassignment has started. Run the command with --watch to follow it.');
+  else if (drainedId !== undefined) await checkDrained(admin, drainedId);
+}
+
+/** A new plan would conflict with a reassignment in progress, so the command only watches that one, or fails. */
+function checkFollowing(count: number, options: MoveOptions): void {
+  printMessage(`${formatCounted(count, 'partition')} ${count === 1 ? 'is' : 'are'} already being reassigned`);
+  if (!options.watch) {
+    throw new SluiceError('REASSIGNMENT_IN_PROGRESS', 'another reassignment is in progress', {
+      remedy: 'Wait for it with --watch, or cancel it with --cancel.',
+    });
+  }
+  if (options.json) printJson({ moves: [], bytes: 0 });
+}
+
+function isKnownBroker({ brokers, partitions }: ClusterState, id: BrokerId): boolean {
+  return brokers.some((broker) => broker.id === id) || partitions.some(({ replicas }) => replicas.includes(id));
+}
+
+function checkStuckPartitions({ stuck }: RebalancePlan, drainedId: BrokerId | undefined): void {
+  const [first] = stuck;
+  if (first === undefined) return;
+  const partitions = `${formatCounted(stuck.length, 'partition')}, such as ${partitionName(first.topic, first.partition)}`;
+  const message = `cannot move ${partitions}: every remaining broker already has a replica`;
+  if (drainedId === undefined) printMessage(message);
+  else throw new SluiceError('TOO_FEW_BROKERS', message, { remedy: 'Add a broker, or lower the replication factor.' });
+}
+
+const PLAN_COLUMNS = ['topic', 'partition', 'replicas', 'target', 'bytes'];
+
+function printPlan({ moves }: RebalancePlan, { json }: MoveOptions): void {
+  const totalBytes = moves.reduce((sum, move) => sum + bytesToCopy(move), 0);
+  if (json) {
+    const plan = moves.map((move) => {
+      const { topic, partition, replicas, target } = move;
+      return { topic, partition, replicas, target, bytes: bytesToCopy(move) };
+    });
+    printJson({ moves: plan, bytes: totalBytes });
+  } else if (moves.length > 0) {
+    const rows = moves.map((move) => ({
+      topic: move.topic,
+      partition: move.partition,
+      replicas: move.replicas.join(','),
+      target: move.target.join(','),
+      bytes: formatBytes(bytesToCopy(move)),
+    }));
+    printRows(rows, { json: false, columns: PLAN_COLUMNS });
+  }
+  if (moves.length === 0) {
+    printMessage('nothing to move');
+    return;
+  }
+  const copied = moves.filter((move) => newReplicas(move).length > 0).length;
+  const copying = `${formatCounted(copied, 'partition')} to copy to other brokers (${formatBytes(totalBytes)})`;
+  printMessage(`${copying}, ${moves.length - copied} to change without copying`);
+}
+
+function bytesToCopy(move: PlannedMove): number {
+  return move.bytes * newReplicas(move).length;
+}
+
+/** Waits for the reassignment, then removes the throttle and elects the preferred leaders. */
+async function watchUntilMoved(
+  admin: Admin,
+  drainedId: BrokerId | undefined,
+  only: readonly TopicPartition[] | undefined,
+): Promise<void> {
+  const cancelled = await watchReassignments(admin, only);
+  await removeThrottle(admin);
+  if (cancelled.length > 0) {
+    const count = formatCounted(cancelled.length, 'partition');
+    const message = `the reassignment of ${count} was cancelled, such as ${cancelled[0]}`;
+    const remedy = 'Run the command again to move the remaining replicas.';
+    reportError(new SluiceError('REASSIGNMENT_CANCELLED', message, { remedy }));
+    return;
+  }
+  for (const outcome of await admin.electLeaders('preferred')) if (!outcome.ok) printMessage(outcome.error.message);
+  if (drainedId === undefined) printMessage('all replicas are in place');
+  else await checkDrained(admin, drainedId);
+}
+
+async function checkDrained(admin: Admin, id: BrokerId): Promise<void> {
+  const { partitions } = await readClusterState(admin, { sizes: false });
+  const left = partitions.filter(({ replicas }) => replicas.includes(id));
+  const [first] = left;
+  if (first === undefined) {
+    printMessage(`broker ${id} has no replicas left: stop it, then run \`sluice cluster unregister ${id}\``);
+    return;
+  }
+  const count = formatCounted(left.length, 'replica');
+  const message = `broker ${id} still has ${count}, such as of ${partitionName(first.topic, first.partition)}`;
+  const remedy = 'Run the command again: topics may have been created in the meantime.';
+  reportError(new SluiceError('BROKER_NOT_DRAINED', message, { remedy }));
+}
+
+async function cancelReassignments(admin: Admin, { json }: MoveOptions): Promise<void> {
+  const outcomes = await cancelMoves(admin);
+  if (outcomes.length === 0 && !json) printMessage('no reassignment is in progress');
+  else {
+    const columns = ['topic', 'partition', 'cancelled'];
+    printOutcomes(outcomes, { json, columns }, ({ topic, partition }) => ({ topic, partition, cancelled: true }));
+  }
+}

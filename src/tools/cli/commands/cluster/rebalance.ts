@@ -1,0 +1,30 @@
+/** `sluice cluster rebalance` */
+import { planRebalance } from '../../../../client/admin/rebalance-plan.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { wholeNumber } from '../../input/arguments.ts';
+import { type MoveOptions, moveReplicas } from './move-replicas.ts';
+
+interface RebalanceOptions extends MoveOptions {
+  readonly topic: readonly string[];
+  readonly replicationFactor?: string;
+}
+
+export async function rebalance(options: RebalanceOptions): Promise<void> {
+  const { replicationFactor } = options;
+  const minReplicas = replicationFactor === undefined ? 1 : wholeNumber('--replication-factor', replicationFactor, 1);
+  await moveReplicas(options, ({ brokers, partitions, cordonedBrokers = [] }) => {
+    const topics = new Set(options.topic);
+    const missing = options.topic.find((name) => !partitions.some(({ topic }) => topic === name));
+    if (missing !== undefined) throw new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${missing}`);
+    const available = brokers.filter(({ id, fenced }) => !fenced && !cordonedBrokers.includes(id));
+    if (minReplicas > available.length) {
+      const message = `${minReplicas} replicas need as many brokers, but only ${available.length} are available`;
+      throw new SluiceError('INVALID_REPLICATION_FACTOR', message);
+    }
+    return planRebalance(
+      available,
+      partitions.filter(({ topic, internal }) => (topics.size === 0 ? !internal : topics.has(topic))),
+      { minReplicas },
+    );
+  });
+}

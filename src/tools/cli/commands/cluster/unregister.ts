@@ -1,0 +1,32 @@
+/** `sluice cluster unregister` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import { availableBrokers } from '../../../../client/admin/cluster-state.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { wholeNumber } from '../../input/arguments.ts';
+import { printRows } from '../../output/output.ts';
+
+interface UnregisterOptions extends ClientOptions {
+  readonly force: boolean;
+}
+
+export async function unregisterBroker(broker: string, options: UnregisterOptions): Promise<void> {
+  const id = wholeNumber('broker', broker);
+  await using cluster = await openCluster(options, 'sluice-cluster');
+  const admin = new Admin(cluster);
+  if (availableBrokers(await admin.describeCluster()).includes(id)) {
+    throw new SluiceError('BROKER_IS_UP', `broker ${id} is running: it would register again`, {
+      remedy: `Move its replicas away (sluice cluster drain ${id} --execute --watch), stop it, then unregister it.`,
+    });
+  }
+  const topics = options.force ? [] : await admin.listTopics();
+  const replicas = topics.flatMap(({ partitions }) => partitions.filter((each) => each.replicas.includes(id)));
+  if (replicas.length > 0) {
+    throw new SluiceError('BROKER_HOLDS_REPLICAS', `broker ${id} still has ${replicas.length} replicas`, {
+      remedy: `Move them to other brokers (sluice cluster drain ${id} --execute --watch), or use --force.`,
+    });
+  }
+  await admin.unregisterBroker(id);
+  printRows([{ broker: id, unregistered: true }], { json: options.json, columns: ['broker', 'unregistered'] });
+}

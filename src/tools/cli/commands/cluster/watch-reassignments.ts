@@ -1,0 +1,62 @@
+import type { Admin } from '../../../../client/admin/admin.ts';
+import { systemClock } from '../../../../common/base/clock.ts';
+import { sleep } from '../../../../common/base/scheduling/waiting.ts';
+import { type BrokerId, partitionName, type TopicPartition } from '../../../../common/base/units.ts';
+import { printMessage } from '../../output/output.ts';
+import { startProgress } from '../../output/progress.ts';
+
+const POLL_INTERVAL_MS = 1000;
+/** Without a terminal there is no progress bar, so a line now and then shows that the command still works. */
+const MESSAGE_INTERVAL_MS = 10_000;
+/** A broker learns later than the controller that a reassignment has finished, so a difference is checked again. */
+const MAX_RECHECKS = 3;
+
+/**
+ * Waits until no reassignment is in progress, or none of `only`. Returns the names of the partitions whose reassignment was
+ * cancelled.
+ */
+export async function watchReassignments(admin: Admin, only?: readonly TopicPartition[]): Promise<string[]> {
+  const watched = only && new Set(only.map(({ topic, partition }) => partitionName(topic, partition)));
+  const targets = new Map<string, readonly BrokerId[]>();
+  const progress = startProgress(1, systemClock);
+  let maxCount = 0;
+  let messageMs = systemClock.monotonicMs();
+  for (;;) {
+    const ongoing = (await admin.ongoingReassignments()).filter(
+      ({ topic, partition }) => watched?.has(partitionName(topic, partition)) ?? true,
+    );
+    for (const { topic, partition, replicas, removing } of ongoing) {
+      const target = replicas.filter((id) => !removing.includes(id));
+      targets.set(partitionName(topic, partition), target);
+    }
+    maxCount = Math.max(maxCount, ongoing.length);
+    if (ongoing.length === 0) break;
+    const state = `${maxCount - ongoing.length} of ${maxCount} partitions reassigned`;
+    progress.update((maxCount - ongoing.length) / maxCount, state);
+    if (!process.stderr.isTTY && systemClock.monotonicMs() - messageMs >= MESSAGE_INTERVAL_MS) {
+      messageMs = systemClock.monotonicMs();
+      printMessage(state);
+    }
+    await sleep(systemClock, POLL_INTERVAL_MS);
+  }
+  progress.end();
+  for (let rechecks = 0; ; rechecks++) {
+    const cancelled = await cancelledPartitions(admin, targets);
+    if (cancelled.length === 0 || rechecks === MAX_RECHECKS) return cancelled;
+    await sleep(systemClock, POLL_INTERVAL_MS);
+  }
+}
+
+/** A cancelled reassignment disappears from the list like a finished one, but its replicas are not on the target. */
+async function cancelledPartitions(admin: Admin, targets: ReadonlyMap<string, readonly BrokerId[]>): Promise<string[]> {
+  if (targets.size === 0) return [];
+  const names: string[] = [];
+  for (const { name: topic, partitions } of await admin.listTopics()) {
+    for (const { partition, replicas } of partitions) {
+      const name = partitionName(topic, partition);
+      const target = targets.get(name) ?? replicas;
+      if (target.length !== replicas.length || !target.every((id) => replicas.includes(id))) names.push(name);
+    }
+  }
+  return names;
+}

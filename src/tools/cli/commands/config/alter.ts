@@ -1,0 +1,60 @@
+/** `sluice config alter` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import type { ResourceType } from '../../../../client/admin/configs.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { shownValue } from '../../../../server/config/hidden-values.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { keyAndValue } from '../../input/arguments.ts';
+import { DRY_RUN_MESSAGE, printMessage, printRows, type Row, reportError } from '../../output/output.ts';
+import { rejectUnknownConfigs } from './unknown-configs.ts';
+
+interface AlterConfigOptions extends ClientOptions {
+  readonly set: readonly string[];
+  readonly reset: readonly string[];
+  readonly append: readonly string[];
+  readonly subtract: readonly string[];
+  readonly dryRun: boolean;
+}
+
+type Change = 'set' | 'append' | 'subtract' | 'reset';
+
+export async function alterConfig(
+  type: ResourceType,
+  name: string | undefined,
+  options: AlterConfigOptions,
+): Promise<void> {
+  const parse = (change: 'set' | 'append' | 'subtract') =>
+    Object.fromEntries(options[change].map((text) => keyAndValue(`--${change}`, text)));
+  const [set, append, subtract] = [parse('set'), parse('append'), parse('subtract')];
+  const changes: (readonly [Change, string, string | null])[] = [
+    ...Object.entries(set).map(([config, value]) => ['set', config, value] as const),
+    ...Object.entries(append).map(([config, value]) => ['append', config, value] as const),
+    ...Object.entries(subtract).map(([config, value]) => ['subtract', config, value] as const),
+    ...options.reset.map((config) => ['reset', config, null] as const),
+  ];
+  if (changes.length === 0) {
+    throw new SluiceError('INVALID_ARGUMENT', 'nothing to change: give --set, --reset, --append or --subtract');
+  }
+  if (name === undefined && type !== 'broker') {
+    throw new SluiceError('INVALID_ARGUMENT', `give the name of the ${type}`);
+  }
+  await using cluster = await openCluster(options, 'sluice-config');
+  const admin = new Admin(cluster);
+  // The empty name stands for the cluster-wide default of all brokers.
+  const resource = { type, name: name ?? '' };
+  await rejectUnknownConfigs(admin, resource, options.reset);
+  const [outcome] = await admin.alterConfigs([{ ...resource, set, append, subtract, remove: options.reset }], {
+    validateOnly: options.dryRun,
+  });
+  if (!outcome!.ok) {
+    reportError(outcome!.error);
+    return;
+  }
+  const shownName = options.json ? resource.name : resource.name || '(all)';
+  const rows = changes.map(([change, config, value]): Row => {
+    return { type, name: shownName, config, change, value: value === null ? null : shownValue(config, value) };
+  });
+  printRows(rows, { json: options.json, columns: ['type', 'name', 'config', 'change', 'value'] });
+  if (options.dryRun) printMessage(DRY_RUN_MESSAGE);
+}

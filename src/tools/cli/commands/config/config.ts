@@ -1,0 +1,62 @@
+/** `sluice config` */
+import { type Command, Option } from 'commander';
+import { RESOURCE_TYPES, type ResourceType } from '../../../../client/admin/configs.ts';
+import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
+import { collect } from '../../input/arguments.ts';
+import { lazy } from '../lazy-action.ts';
+import { addConfigurationOptions } from '../start/configuration-options.ts';
+
+const TYPES = Object.keys(RESOURCE_TYPES) as ResourceType[];
+
+const NAME_HELP = `
+TYPE is one of ${TYPES.join(', ')}. NAME is a topic, a broker id, a group or a client metrics subscription.
+broker-logger has the log levels of a node, such as root=DEBUG. For a dedicated controller, give its address as --brokers.`;
+
+export function addConfigCommand(program: Command): void {
+  const config = program
+    .command('config')
+    .description('show and change the configs of topics, brokers, groups and client metrics');
+  const addResourceArguments = (command: Command): Command =>
+    addClientOptions(command.addArgument(command.createArgument('<type>').choices(TYPES)).argument('[name]'));
+
+  addResourceArguments(config.command('describe'))
+    .description('show the configs of a topic, a broker, a group or a client metrics subscription')
+    .option('--all', 'include defaults and values from the configuration file', false)
+    .option('--option <name>', 'show only this config (repeatable)', collect, [])
+    .option('--synonyms', 'show all places where a value is set, in order of precedence', false)
+    .addHelpText(
+      'after',
+      `${NAME_HELP}\nWithout NAME, \`broker\` shows the cluster-wide defaults of all brokers, and other types show every resource.`,
+    )
+    .action(lazy(async () => (await import('./describe.ts')).describeConfig));
+
+  addResourceArguments(config.command('alter'))
+    .description('change dynamic configs, without a restart')
+    .option('--set <key=value>', 'set a config (repeatable)', collect, [])
+    .option('--reset <key>', 'reset a config to its default (repeatable)', collect, [])
+    .option('--append <key=value>', 'add a value to a list (repeatable)', collect, [])
+    .option('--subtract <key=value>', 'remove a value from a list (repeatable)', collect, [])
+    .option('--dry-run', 'check the change without applying it', false)
+    .addHelpText('after', `${NAME_HELP}\n\`broker\` without NAME changes the cluster-wide defaults of all brokers.`)
+    .action(lazy(async () => (await import('./alter.ts')).alterConfig));
+
+  addClientOptions(config.command('list'))
+    .description('list the topics, brokers, groups and client metrics that can have dynamic configs')
+    .addOption(
+      new Option('--type <type>', 'only resources of this type (repeatable)')
+        .choices(TYPES)
+        .argParser(collect)
+        .default([]),
+    )
+    .action(lazy(async () => (await import('./list.ts')).listConfigResources));
+
+  addConfigurationOptions(config.command('explain', { isDefault: true }))
+    .description('show the configuration that `sluice start` uses with these options, and where each value comes from')
+    .option('--changed', 'only options that differ from their default', false)
+    .addOption(jsonOption())
+    .addHelpText(
+      'after',
+      '\nEFFECT is "not yet" for options that a later version of Sluice will support, and "none" for those that it ignores.',
+    )
+    .action(lazy(async () => (await import('./explain.ts')).explainConfig));
+}

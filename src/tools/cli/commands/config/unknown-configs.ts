@@ -1,0 +1,30 @@
+import type { Admin } from '../../../../client/admin/admin.ts';
+import { availableBrokers } from '../../../../client/admin/cluster-state.ts';
+import type { ConfigResource } from '../../../../client/admin/configs.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { findBrokerOption } from '../../../../server/config/broker-options.ts';
+import { ORIGIN_CONFIG } from '../../../../server/config/mirrors.ts';
+
+/** Brokers accept the reset of a config that does not exist, so that a typing error would look like a success. */
+export async function rejectUnknownConfigs(
+  admin: Admin,
+  { type, name }: ConfigResource,
+  keys: readonly string[],
+): Promise<void> {
+  if (keys.length === 0) return;
+  // The cluster-wide default lists only configs that are set. A single broker lists all that exist.
+  const isClusterDefault = type === 'broker' && name === '';
+  const described = isClusterDefault ? String(availableBrokers(await admin.describeCluster())[0] ?? '') : name;
+  const [outcome] = await admin.describeConfigs([{ type, name: described }]);
+  if (outcome?.ok !== true) return;
+  const known = new Set(outcome.entries.map((entry) => entry.name));
+  // An earlier version hides it, but refuses all other changes of a topic that has it.
+  if (type === 'topic') known.add(ORIGIN_CONFIG);
+  // A broker describes neither unset throttle rates, nor the stored value of a listener's option while it ignores that value.
+  const isOption = (key: string): boolean => type === 'broker' && findBrokerOption(key) !== undefined;
+  const unknown = keys.filter((key) => !known.has(key) && !isOption(key));
+  if (unknown.length === 0) return;
+  throw new SluiceError('UNKNOWN_CONFIG', `${type}s have no config ${unknown.join(', ')}`, {
+    remedy: `sluice config describe ${type} ${described} --all lists all configs.`,
+  });
+}

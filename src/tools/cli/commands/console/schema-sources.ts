@@ -1,0 +1,60 @@
+/** The options of `sluice console` that say where schemas come from. */
+import { basename } from 'node:path';
+import { loadSchemaFiles } from '../../../../client/schemas/load-schema.ts';
+import { registryAddresses } from '../../../../client/schemas/registry-options.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import type { SchemaSources } from '../../../console/api/schemas/user-schemas.ts';
+import type { TopicFiles } from '../../../console/api/schemas/worker-messages.ts';
+import type { RegistryFlags } from '../../connection/connection-options.ts';
+import { namedUrl, registryLogin } from '../../connection/open-registry.ts';
+import { invalidArgument } from '../../input/arguments.ts';
+import { readSchemaFiles } from '../../input/schema-files.ts';
+
+export interface SchemaSourceOptions extends RegistryFlags {
+  readonly registryLogin: boolean;
+  readonly schemaFile: readonly string[];
+  readonly keySchemaFile: readonly string[];
+}
+
+/** Reads and checks the files, so that a mistake ends the command and does not wait for the first record. */
+export async function readSchemaSources(options: SchemaSourceOptions): Promise<SchemaSources> {
+  const url = namedUrl(options);
+  const registry = url === undefined ? undefined : { url, ...(await registryLogin('SLUICE_REGISTRY')) };
+  const addresses = registry === undefined ? [] : registryAddresses(registry);
+  if (options.registryLogin && (addresses.length !== 1 || addresses[0]!.auth !== undefined)) {
+    throw new SluiceError(
+      'INVALID_ARGUMENT',
+      '--registry-login needs --registry with one URL, and no other credentials',
+      {
+        remedy: "The cluster's own registry gets each user's login without these options.",
+      },
+    );
+  }
+  const files = new Map<string, TopicFiles>();
+  for (const [part, option, values] of [
+    ['key', '--key-schema-file', options.keySchemaFile],
+    ['value', '--schema-file', options.schemaFile],
+  ] as const) {
+    for (const [topic, { paths, message }] of pathsByTopic(option, values)) {
+      const [main, ...references] = await readSchemaFiles(option, paths);
+      loadSchemaFiles([main!, ...references]).codec(message);
+      // The pages show the name, and their users need not know the folders of this machine.
+      const schema = { files: [{ ...main!, name: basename(main!.name) }, ...references], message };
+      files.set(topic, { ...files.get(topic), [part]: schema });
+    }
+  }
+  return { registry, sharesLogin: options.registryLogin, files };
+}
+
+function pathsByTopic(option: string, values: readonly string[]) {
+  const topics = new Map<string, { readonly paths: string[]; readonly message: string | undefined }>();
+  for (const value of values) {
+    const [, topic, path, message] = /^([\w.-]+)=(.+?)(?:#([\w.]+))?$/s.exec(value) ?? [];
+    if (topic === undefined || path === undefined) {
+      throw invalidArgument(option, value, 'give the topic and the file, as in orders=order.avsc');
+    }
+    if (!topics.has(topic)) topics.set(topic, { paths: [], message });
+    topics.get(topic)!.paths.push(path);
+  }
+  return topics;
+}

@@ -1,0 +1,338 @@
+/** Prints records, either by reading partitions directly or as a member of a consumer group. */
+
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { Admin } from '../../../../client/admin/admin.ts';
+import { availablePartitions, incompleteResult } from '../../../../client/admin/availability.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { Consumer } from '../../../../client/consumer/consumer.ts';
+import type { ConsumerEvents } from '../../../../client/consumer/consumer-events.ts';
+import type { ObservedConsumerOptions, OffsetReset } from '../../../../client/consumer/consumer-options.ts';
+import type { ConsumedRecord } from '../../../../client/consumer/fetched-batch.ts';
+import { PartitionReader } from '../../../../client/consumer/reader.ts';
+import type { Isolation } from '../../../../client/list-offsets.ts';
+import { systemClock, type Timer } from '../../../../common/base/clock.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import type { TopicPartition } from '../../../../common/base/units.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { numberList, regularExpression, wholeNumber } from '../../input/arguments.ts';
+import { type OffsetRange, parseOffsetRange, resolveOffsetRange } from '../../input/offset-range.ts';
+import { type FilterOptions, recordFilter } from '../../input/record-filter.ts';
+import { duration } from '../../input/times.ts';
+import { onOutputClosed, printMessage, reportError } from '../../output/output.ts';
+import { formatCounted } from '../../output/progress.ts';
+import { recordFormatter } from '../../output/record-format.ts';
+import { recordUnpacker, type UnpackedRecord } from '../../output/record-unpack.ts';
+import { RecordWriter } from '../../output/record-writer.ts';
+import { onStopSignal } from '../../stop-signals.ts';
+import type { DecodedOutput, Decoding, DecodingOptions } from './decoding.ts';
+
+export interface ConsumeOptions extends DecodingOptions, FilterOptions {
+  readonly regex: boolean;
+  readonly partition: readonly string[];
+  readonly offset?: string;
+  readonly fromBeginning: boolean;
+  readonly max?: string;
+  readonly exit: boolean;
+  readonly idle?: string;
+  readonly format: string;
+  /** Replaces `format`. The caller then reports the number of records. */
+  readonly formatter?: ReturnType<typeof recordFormatter>;
+  readonly unpack: readonly string[];
+  readonly output: string;
+  readonly isolation: Isolation;
+  readonly group?: string;
+  readonly groupProtocol: 'classic' | 'consumer';
+  readonly instanceId?: string;
+  readonly commit: boolean;
+  readonly rack?: string;
+}
+
+export async function consumeRecords(topics: readonly string[], options: ConsumeOptions): Promise<void> {
+  const decoding = await openDecoding(options);
+  const printer = new RecordPrinter(options, decoding);
+  const settings: ReadSettings = {
+    options,
+    range: parseRange(options),
+    partitions: options.partition.flatMap((text) => numberList('--partition', text)),
+    idleMs: options.idle === undefined ? undefined : duration('--idle', options.idle),
+  };
+  if (options.group !== undefined) checkGroupOptions(settings);
+  const patterns = options.regex ? topics.map((text) => regularExpression('--regex', `^(?:${text})$`)) : undefined;
+  if (printer.max === 0) return;
+  await using cluster = await openCluster(options, 'sluice-consume');
+  decoding?.connect(cluster);
+  using _ = reportTierWaits();
+  if (options.group !== undefined) {
+    await consumeAsMember(cluster, patterns === undefined ? topics : anyOf(patterns), settings, printer);
+  } else {
+    const names = patterns === undefined ? topics : await matchingTopics(cluster, patterns);
+    await readPartitions(cluster, names, settings, printer);
+  }
+  await printer.close();
+  if (options.formatter === undefined) printMessage(formatCounted(printer.count, 'record'));
+}
+
+/** Undefined if nothing needs decoded records. */
+async function openDecoding(options: ConsumeOptions): Promise<Decoding | undefined> {
+  const output = decodedOutput(options, process.stdout.isTTY === true);
+  if (output === 'off' && options.filter === undefined) return undefined;
+  return (await import('./decoding.ts')).Decoding.open(options, output);
+}
+
+/** Programs read JSON, pipes and files, and they rely on the stored bytes. */
+export function decodedOutput(options: ConsumeOptions, isTerminal: boolean): DecodedOutput {
+  const { decode, registry, schemaFile, keySchemaFile, format } = options;
+  if (decode === false) return 'off';
+  if (decode || registry !== undefined || schemaFile.length + keySchemaFile.length > 0) return 'asked';
+  const wantsBytes = options.json || options.unpack.length > 0 || /^json$|\{(hex|base64|json|big32)\}|%R/.test(format);
+  return isTerminal && options.output === '-' && !wantsBytes ? 'offered' : 'off';
+}
+
+interface ReadSettings {
+  readonly options: ConsumeOptions;
+  readonly range: OffsetRange | undefined;
+  /** Empty for all partitions. */
+  readonly partitions: readonly number[];
+  readonly idleMs: number | undefined;
+}
+
+function parseRange({ offset, fromBeginning }: ConsumeOptions): OffsetRange | undefined {
+  if (fromBeginning && offset !== undefined) {
+    throw new SluiceError('INVALID_ARGUMENT', 'give one of --offset and --from-beginning');
+  }
+  if (fromBeginning) return { from: { at: 'start' }, until: undefined };
+  return offset === undefined ? undefined : parseOffsetRange(offset, systemClock.wallMs());
+}
+
+function checkGroupOptions({ options, partitions, range }: ReadSettings): void {
+  if (partitions.length > 0) {
+    const message = '--partition cannot be combined with --group, which assigns the partitions';
+    throw new SluiceError('INVALID_ARGUMENT', message);
+  }
+  const from = range?.from.at ?? 'end';
+  if (range?.until === undefined && (from === 'start' || from === 'end' || from === 'time')) return;
+  throw new SluiceError('INVALID_ARGUMENT', `--offset ${options.offset}: not possible with --group`, {
+    remedy:
+      'Give start, end or @TIME, which apply to partitions without a committed offset, or use sluice groups reset-offsets.',
+  });
+}
+
+async function matchingTopics(cluster: Cluster, patterns: readonly RegExp[]): Promise<string[]> {
+  const topics = (await new Admin(cluster).listTopics())
+    .filter(({ name, internal }) => !internal && patterns.some((regex) => regex.test(name)))
+    .map(({ name }) => name);
+  if (topics.length > 0) return topics;
+  throw new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', 'no topic matches', {
+    remedy: 'sluice topics list shows all topics.',
+  });
+}
+
+function anyOf(patterns: readonly RegExp[]): RegExp {
+  return new RegExp(patterns.map(({ source }) => source).join('|'), 'u');
+}
+
+async function readPartitions(
+  cluster: Cluster,
+  topics: readonly string[],
+  { options, partitions: numbers, range, idleMs }: ReadSettings,
+  printer: RecordPrinter,
+): Promise<void> {
+  const { isolation, rack } = options;
+  const partitions = await partitionsToRead(cluster, await selectPartitions(cluster, topics, numbers), options);
+  const ranges = new Map<string, { readonly from: number; readonly until: number }>();
+  const spec = range ?? { from: { at: 'end' }, until: undefined };
+  const resolved = await resolveOffsetRange(new Admin(cluster), partitions, spec, {
+    isolation,
+    stopAtEnd: options.exit,
+    onOutside: printMessage,
+  });
+  for (const each of resolved) ranges.set(`${each.topic}/${each.partition}`, each);
+  const rangeOf = ({ topic, partition }: TopicPartition) => ranges.get(`${topic}/${partition}`)!;
+  await using reader = await PartitionReader.open(cluster, {
+    partitions,
+    from: (partition) => ({ offset: rangeOf(partition).from }),
+    until: (partition) => rangeOf(partition).until,
+    isolation,
+    rack,
+    whenOutOfRange: 'fail',
+  });
+  using idle = new IdleTimer(idleMs, () => void reader.close());
+  using _ = onInterrupted(() => void reader.close());
+  for await (const batch of reader.batches()) {
+    idle.restart();
+    for (const record of batch.records()) {
+      // Awaiting only if there is something to wait for keeps this loop fast.
+      const more = printer.print(record);
+      if (!(typeof more === 'boolean' ? more : await more)) return;
+    }
+  }
+}
+
+/** A command without an end waits for unavailable partitions, because it would miss all their future records. */
+async function partitionsToRead(
+  cluster: Cluster,
+  selected: readonly TopicPartition[],
+  { exit }: ConsumeOptions,
+): Promise<readonly TopicPartition[]> {
+  const { results: available, unavailable } = await availablePartitions(cluster, selected);
+  if (unavailable.length === 0) return selected;
+  const error = incompleteResult(unavailable);
+  if (!exit) {
+    printMessage(`${error.message}; waiting. With --exit or --partition, the others are read at once.`);
+    return selected;
+  }
+  if (available.length === 0) throw error;
+  reportError(error);
+  return available;
+}
+
+async function selectPartitions(
+  cluster: Cluster,
+  topics: readonly string[],
+  numbers: readonly number[],
+): Promise<TopicPartition[]> {
+  const selected: TopicPartition[] = [];
+  for (const topic of new Set(topics)) {
+    const { partitions } = await cluster.topic(topic);
+    const missing = numbers.find((number) => partitions[number] === undefined);
+    if (missing !== undefined) {
+      throw new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', `${topic} has no partition ${missing}`, {
+        remedy: `Its partitions are 0 to ${partitions.length - 1}.`,
+      });
+    }
+    const all = partitions.map(({ partition }) => partition);
+    for (const partition of numbers.length > 0 ? numbers : all) selected.push({ topic, partition });
+  }
+  return selected;
+}
+
+async function consumeAsMember(
+  cluster: Cluster,
+  topics: RegExp | readonly string[],
+  { options, range, idleMs }: ReadSettings,
+  printer: RecordPrinter,
+): Promise<void> {
+  const consumerOptions: ObservedConsumerOptions = {
+    groupId: options.group,
+    groupProtocol: options.groupProtocol,
+    groupInstanceId: options.instanceId,
+    isolation: options.isolation,
+    rack: options.rack,
+    autoCommit: options.commit,
+    offsetReset: offsetResetOf(range),
+    until: options.exit ? 'end' : 'forever',
+    onReset: printMessage,
+  };
+  const consumer = new Consumer(cluster, consumerOptions);
+  consumer.subscribe(topics);
+  using idle = new IdleTimer(idleMs, () => void consumer.close());
+  using _ = onInterrupted(() => void consumer.close());
+  try {
+    for await (const record of consumer) {
+      idle.restart();
+      const more = printer.print(record);
+      const wantsMore = typeof more === 'boolean' ? more : await more;
+      if (wantsMore) continue;
+      await printer.flush();
+      // The consumer counts a record as processed when the loop asks for the next one, which it does not do here.
+      if (options.commit) await consumer.commit();
+      break;
+    }
+  } finally {
+    await printer.flush();
+    await consumer.close();
+  }
+}
+
+function reportTierWaits(): Disposable {
+  const name = 'sluice:consumer:waiting-for-tier';
+  const report = (message: unknown): void => {
+    const { topic, partition, position } = message as ConsumerEvents['waiting-for-tier'];
+    printMessage(`${topic}-${partition}: offset ${position} is only in object storage, which is slow or away; waiting`);
+  };
+  subscribe(name, report);
+  return { [Symbol.dispose]: () => void unsubscribe(name, report) };
+}
+
+function offsetResetOf(range: OffsetRange | undefined): OffsetReset {
+  const from = range?.from ?? { at: 'end' };
+  if (from.at === 'time') return { withinMs: Math.max(0, systemClock.wallMs() - from.time) };
+  return from.at === 'start' ? 'earliest' : 'latest';
+}
+
+/** Filters, formats, writes and counts records. */
+class RecordPrinter {
+  readonly max: number;
+  count = 0;
+  readonly #format: ReturnType<typeof recordFormatter>;
+  readonly #filter: ReturnType<typeof recordFilter>;
+  readonly #unpack: ReturnType<typeof recordUnpacker>;
+  readonly #decoding: Decoding | undefined;
+  readonly #writer: RecordWriter;
+
+  constructor(options: ConsumeOptions, decoding: Decoding | undefined) {
+    this.#decoding = decoding;
+    this.max = options.max === undefined ? Number.POSITIVE_INFINITY : wholeNumber('--max', options.max);
+    this.#format = options.formatter ?? recordFormatter(options.json ? 'json' : options.format);
+    this.#filter = recordFilter(options);
+    this.#unpack = recordUnpacker(options.unpack);
+    this.#writer = new RecordWriter(options.output);
+  }
+
+  /** Returns false if --max is reached. Returns a promise only if the caller must wait for the output or a schema. */
+  print(stored: ConsumedRecord): Promise<boolean> | boolean {
+    const record = this.#unpack === undefined ? stored : this.#unpack(stored);
+    if (this.#decoding === undefined) return this.#write(record);
+    const shown = this.#decoding.apply(record);
+    return shown instanceof Promise ? shown.then((each) => this.#write(each)) : this.#write(shown);
+  }
+
+  #write(record: UnpackedRecord | undefined): Promise<boolean> | boolean {
+    if (record === undefined || (this.#filter !== undefined && !this.#filter(record))) return true;
+    const written = this.#writer.write(this.#format(record, this.count));
+    const more = ++this.count < this.max;
+    return written === undefined ? more : written.then(() => more);
+  }
+
+  async flush(): Promise<void> {
+    await this.#writer.flush();
+  }
+
+  close(): Promise<void> {
+    return this.#writer.close();
+  }
+}
+
+/** Calls `onIdle` if `restart` is not called for `timeoutMs`. */
+class IdleTimer {
+  readonly #timeoutMs: number | undefined;
+  readonly #onIdle: () => void;
+  #timer: Timer | undefined;
+
+  constructor(timeoutMs: number | undefined, onIdle: () => void) {
+    this.#timeoutMs = timeoutMs;
+    this.#onIdle = onIdle;
+    this.restart();
+  }
+
+  restart(): void {
+    this.#timer?.cancel();
+    if (this.#timeoutMs !== undefined) this.#timer = systemClock.after(this.#timeoutMs, this.#onIdle);
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer?.cancel();
+  }
+}
+
+/** Calls `end` on Ctrl-C, and when the reader of standard output closes it. */
+function onInterrupted(end: () => void): Disposable {
+  const removeSignalHandlers = onStopSignal(end);
+  onOutputClosed(end);
+  return {
+    [Symbol.dispose]: () => {
+      removeSignalHandlers();
+      onOutputClosed(undefined);
+    },
+  };
+}

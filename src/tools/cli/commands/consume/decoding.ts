@@ -1,0 +1,127 @@
+/** Decodes records for the output of `consume` and for --filter. */
+
+import type { Cluster } from '../../../../client/cluster.ts';
+import type { ConsumedRecord } from '../../../../client/consumer/fetched-batch.ts';
+import { type DecodedPart, type DecodedRecord, RecordDecoder } from '../../../../client/schemas/record-decoder.ts';
+import type { RegistryClient } from '../../../../client/schemas/registry-client.ts';
+import type { SchemaLookup } from '../../../../client/schemas/registry-types.ts';
+import { visibleText } from '../../../../common/base/text/visible-text.ts';
+import { partitionName } from '../../../../common/base/units.ts';
+import { SCHEMA_ID_HEADERS } from '../../../../common/schemas/framing.ts';
+import { compileFieldFilter, type FieldFilter } from '../../../../server/inspect/field-filter/field-filter.ts';
+import type { RegistryFlags } from '../../connection/connection-options.ts';
+import { requireRegistry } from '../../connection/open-registry.ts';
+import { readSchemaFiles } from '../../input/schema-files.ts';
+import { printMessage } from '../../output/output.ts';
+import type { UnpackedRecord } from '../../output/record-unpack.ts';
+
+export interface DecodingOptions extends RegistryFlags {
+  readonly filter?: string;
+  readonly decode?: boolean;
+  readonly schemaFile: readonly string[];
+  readonly keySchemaFile: readonly string[];
+  readonly message?: string;
+  readonly keyMessage?: string;
+}
+
+/** `asked` by an option, `offered` to a person at a terminal, or `off` if only the filter needs decoded records. */
+export type DecodedOutput = 'asked' | 'offered' | 'off';
+
+/** Undefined if --filter leaves the record out. */
+type Shown = UnpackedRecord | undefined;
+
+const SCHEMA_HEADERS: readonly string[] = Object.values(SCHEMA_ID_HEADERS);
+
+export class Decoding {
+  readonly #options: DecodingOptions;
+  readonly #output: DecodedOutput;
+  readonly #filter: FieldFilter | undefined;
+  #decoder!: RecordDecoder;
+  #cluster!: Cluster;
+  #registry: Promise<RegistryClient> | undefined;
+  #reportedRegistry: string | undefined;
+
+  /** Throws INVALID_ARGUMENT or INVALID_SCHEMA. */
+  static async open(options: DecodingOptions, output: DecodedOutput): Promise<Decoding> {
+    const decoding = new Decoding(options, output);
+    const read = async (option: string, paths: readonly string[], message: string | undefined) =>
+      paths.length === 0 ? undefined : { files: await readSchemaFiles(option, paths), message };
+    decoding.#decoder = new RecordDecoder({
+      lookup: decoding.#lookup,
+      key: await read('--key-schema-file', options.keySchemaFile, options.keyMessage),
+      value: await read('--schema-file', options.schemaFile, options.message),
+    });
+    return decoding;
+  }
+
+  private constructor(options: DecodingOptions, output: DecodedOutput) {
+    this.#options = options;
+    this.#output = output;
+    this.#filter = options.filter === undefined ? undefined : compileFieldFilter(options.filter);
+  }
+
+  /** The registry is looked for when the first record names a schema. */
+  connect(cluster: Cluster): void {
+    this.#cluster = cluster;
+  }
+
+  readonly #lookup: SchemaLookup = {
+    schemaById: async (id, subject) => (await this.#findRegistry()).schemaById(id, subject),
+    schemaByGuid: async (guid) => (await this.#findRegistry()).schemaByGuid(guid),
+    version: async (subject, version, settings) => (await this.#findRegistry()).version(subject, version, settings),
+  };
+
+  #findRegistry(): Promise<RegistryClient> {
+    this.#registry ??= requireRegistry(this.#cluster, this.#options);
+    return this.#registry;
+  }
+
+  /** Returns a promise only while a schema is fetched. */
+  apply(record: UnpackedRecord): Shown | Promise<Shown> {
+    const isRead = (part: 'key' | 'value'): boolean => this.#output !== 'off' || this.#filter!.uses(part);
+    const decoded = this.#decoder.decode({
+      ...record,
+      key: isRead('key') ? record.key : null,
+      value: isRead('value') ? record.value : null,
+    });
+    return decoded instanceof Promise
+      ? decoded.then((each) => this.#shown(record, each))
+      : this.#shown(record, decoded);
+  }
+
+  #shown(record: UnpackedRecord, { key, value }: DecodedRecord): Shown {
+    this.#report(record, 'key', key);
+    this.#report(record, 'value', value);
+    const [newKey, newValue] = [key, value].map((part) => (part?.kind === 'decoded' ? part : undefined));
+    if (this.#filter?.matches({ ...record, key: newKey ?? record.key, value: newValue ?? record.value }) === false)
+      return undefined;
+    if (this.#output === 'off' || (key === undefined && value === undefined)) return record;
+    return {
+      ...record,
+      key: newKey === undefined ? record.key : Buffer.from(newKey.json),
+      value: newValue === undefined ? record.value : Buffer.from(newValue.json),
+      // The header would claim that the JSON is encoded, if the record were sent again.
+      headers: record.headers.filter(({ key: name }) => [newKey, newValue][SCHEMA_HEADERS.indexOf(name)] === undefined),
+      packed: record.packed ?? record,
+      decoded: { key, value },
+    };
+  }
+
+  /** Whoever asks for decoding or filters must not get bytes, or miss records, because the registry is away. */
+  #report(record: ConsumedRecord, name: 'key' | 'value', part: DecodedPart | undefined): void {
+    if (part?.kind !== 'failed') return;
+    const { registryError, reason } = part;
+    if (registryError === undefined) {
+      const place = `${partitionName(record.topic, record.partition)} at offset ${record.offset}`;
+      printMessage(visibleText(`cannot decode the ${name} of ${place}: ${reason}`));
+      return;
+    }
+    // Without a registry, a key that begins like a schema id is probably a binary number.
+    const isHarmless = registryError.code === 'NO_REGISTRY' && name === 'key' && !this.#filter?.uses('key');
+    if (isHarmless) return;
+    if (this.#output === 'asked' || this.#filter?.uses(name)) throw registryError;
+    if (this.#reportedRegistry === registryError.code) return;
+    this.#reportedRegistry = registryError.code;
+    printMessage(visibleText(`records are not decoded: ${registryError.message}. ${registryError.remedy ?? ''}`));
+  }
+}

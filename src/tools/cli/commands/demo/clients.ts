@@ -1,0 +1,166 @@
+/** The producer and the consumers of the demo, each with its own connections. */
+import { Cluster } from '../../../../client/cluster.ts';
+import { Consumer } from '../../../../client/consumer/consumer.ts';
+import type { ConsumedRecord } from '../../../../client/consumer/fetched-batch.ts';
+import { Producer } from '../../../../client/producer/producer.ts';
+import { systemClock } from '../../../../common/base/clock.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { sleep } from '../../../../common/base/scheduling/waiting.ts';
+import { partitionName } from '../../../../common/base/units.ts';
+import { readChunks, readLines } from '../../../../server/system/files/byte-source.ts';
+import { Pace } from '../perf/pace.ts';
+import { TOPIC } from './file-round-trip.ts';
+
+const MAX_SAMPLE_LINES = 20_000;
+/** A slow consumer pauses after this many records, because a pause after each one would be shorter than a timer can be. */
+const RECORDS_PER_PAUSE = 20;
+/** On a busy machine, timers fire late. The consumer catches up on at most this delay. */
+const MAX_CATCH_UP_MS = 300;
+const SESSION_TIMEOUT_MS = 3000;
+
+/** The first lines of a file. */
+export async function readSampleLines(file: string): Promise<Buffer[]> {
+  const sample: Buffer[] = [];
+  for await (const lines of readLines(readChunks(file))) {
+    // A line is a view of its chunk, so keeping it without a copy would keep the whole chunk.
+    for (const line of lines) sample.push(Buffer.from(line));
+    if (sample.length >= MAX_SAMPLE_LINES) break;
+  }
+  return sample.length === 0 ? [Buffer.from('the file is empty')] : sample;
+}
+
+/** Sends the same lines again and again, at a constant rate. */
+export class LineProducer {
+  sent = 0;
+  readonly #cluster: Cluster;
+  readonly #lines: readonly Buffer[];
+  #isStopped = false;
+  #ended: Promise<void> = Promise.resolve();
+
+  constructor(addresses: string, lines: readonly Buffer[]) {
+    this.#cluster = new Cluster({ bootstrapServers: addresses, clientId: 'producer' });
+    this.#lines = lines;
+  }
+
+  start(linesPerSecond: number): void {
+    this.#ended = this.#run(linesPerSecond);
+    // `stop` reports the error.
+    this.#ended.catch(() => undefined);
+  }
+
+  async #run(linesPerSecond: number): Promise<void> {
+    await using producer = new Producer(this.#cluster, { partitioner: 'round-robin', compression: 'lz4' });
+    const pace = new Pace(systemClock, linesPerSecond);
+    for (let index = 0; !this.#isStopped; index++) {
+      await pace.wait(index);
+      if (!producer.write({ topic: TOPIC, value: this.#lines[index % this.#lines.length]! })) await producer.drained();
+      this.sent++;
+    }
+    await producer.flush();
+  }
+
+  get isRunning(): boolean {
+    return !this.#isStopped && this.sent > 0;
+  }
+
+  /** Resolves when all lines are acknowledged. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#ended;
+    await this.#cluster.close();
+  }
+}
+
+export interface GroupConsumerOptions {
+  readonly addresses: string;
+  readonly group: string;
+  readonly name: string;
+  /** Infinity for no limit. */
+  readonly recordsPerSecond: number;
+  readonly onRecord: (record: ConsumedRecord) => void;
+  readonly onFailure: (error: unknown) => void;
+}
+
+export class GroupConsumer {
+  readonly name: string;
+  readonly group: string;
+  readonly #options: GroupConsumerOptions;
+  readonly #cluster: Cluster;
+  readonly #consumer: Consumer;
+  #isKilled = false;
+  readonly #ended: Promise<void>;
+
+  /** Joins the group at once. */
+  constructor(options: GroupConsumerOptions) {
+    this.#options = options;
+    this.name = options.name;
+    this.group = options.group;
+    this.#cluster = new Cluster({ bootstrapServers: options.addresses, clientId: options.name });
+    this.#consumer = new Consumer(this.#cluster, {
+      groupId: options.group,
+      sessionTimeoutMs: SESSION_TIMEOUT_MS,
+      heartbeatIntervalMs: 500,
+      autoCommitIntervalMs: 1000,
+      offsetReset: 'none',
+    });
+    this.#consumer.subscribe(TOPIC);
+    this.#ended = this.#run().catch((error: unknown) => {
+      if (!this.#isKilled) options.onFailure(error);
+    });
+  }
+
+  /** The number of assigned partitions. */
+  get partitions(): number {
+    return this.#consumer.assignment.length;
+  }
+
+  async #run(): Promise<void> {
+    const { recordsPerSecond, onRecord } = this.#options;
+    const intervalMs = (RECORDS_PER_PAUSE / recordsPerSecond) * 1000;
+    let count = 0;
+    let nextMs = 0;
+    for await (const record of this.#consumer) {
+      onRecord(record);
+      if (++count % RECORDS_PER_PAUSE !== 0 || intervalMs === 0) continue;
+      const nowMs = systemClock.monotonicMs();
+      nextMs = Math.max(nextMs, nowMs - MAX_CATCH_UP_MS) + intervalMs;
+      if (nextMs <= nowMs) continue;
+      await sleep(systemClock, nextMs - nowMs);
+    }
+  }
+
+  /** Commits the offsets and leaves the group. */
+  async leave(): Promise<void> {
+    await this.#consumer.close();
+    await this.#ended;
+    await this.#cluster.close();
+  }
+
+  /** Closes the connections without a commit and without leaving the group, as `kill -9` would. */
+  async kill(): Promise<void> {
+    this.#isKilled = true;
+    await this.#cluster.close();
+    void this.#consumer.close({ leave: false }).catch(() => undefined);
+  }
+}
+
+/** Counts the lines that a group received, to find missing and repeated ones. */
+export class ReceivedLines {
+  readonly #positions = new Set<string>();
+  total = 0;
+
+  add({ topic, partition, offset }: ConsumedRecord): void {
+    this.total++;
+    this.#positions.add(`${partitionName(topic, partition)}@${offset}`);
+  }
+
+  get distinct(): number {
+    return this.#positions.size;
+  }
+
+  /** Throws DEMO_FAILED. */
+  assertCount(expected: number, group: string): void {
+    if (this.distinct === expected) return;
+    throw new SluiceError('DEMO_FAILED', `group ${group} received ${this.distinct} of ${expected} lines`);
+  }
+}

@@ -1,0 +1,79 @@
+import { Admin } from '../../../../client/admin/admin.ts';
+import { Cluster } from '../../../../client/cluster.ts';
+import { systemClock, type Timer } from '../../../../common/base/clock.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { PARTITIONS, TOPIC } from './file-round-trip.ts';
+
+export interface PartitionStatus {
+  /** The name of the consumer that has the partition. */
+  readonly owner: string | undefined;
+  /** Undefined if the group has no committed offset. */
+  readonly lag: number | undefined;
+}
+
+export interface GroupStatus {
+  readonly group: string;
+  readonly state: string;
+  readonly partitions: readonly PartitionStatus[];
+  readonly lag: number;
+}
+
+const POLL_INTERVAL_MS = 400;
+const UNASSIGNED: PartitionStatus = { owner: undefined, lag: undefined };
+
+/** Polls the status of groups through the admin API, as `sluice groups describe` does. */
+export class GroupMonitor {
+  readonly #cluster: Cluster;
+  readonly #admin: Admin;
+  readonly #groups: readonly string[];
+  readonly #onStatus: (groups: readonly GroupStatus[]) => void;
+  #timer: Timer | undefined;
+  #polling: Promise<void> = Promise.resolve();
+
+  constructor(addresses: string, groups: readonly string[], onStatus: (groups: readonly GroupStatus[]) => void) {
+    this.#cluster = new Cluster({ bootstrapServers: addresses, clientId: 'operator' });
+    this.#admin = new Admin(this.#cluster);
+    this.#groups = groups;
+    this.#onStatus = onStatus;
+  }
+
+  get admin(): Admin {
+    return this.#admin;
+  }
+
+  start(): void {
+    let isPolling = false;
+    this.#timer = systemClock.every(POLL_INTERVAL_MS, () => {
+      if (isPolling) return;
+      isPolling = true;
+      this.#polling = Promise.all(this.#groups.map((group) => this.#readStatus(group)))
+        .then(this.#onStatus, () => undefined)
+        .finally(() => {
+          isPolling = false;
+        });
+    });
+  }
+
+  async #readStatus(group: string): Promise<GroupStatus> {
+    const partitions: PartitionStatus[] = Array.from({ length: PARTITIONS }, () => UNASSIGNED);
+    try {
+      const described = await this.#admin.describeGroup(group);
+      for (const { topic, partition, lag, member } of await this.#admin.groupLag(described)) {
+        if (topic === TOPIC && partition < PARTITIONS) partitions[partition] = { owner: member?.clientId, lag };
+      }
+      const lag = partitions.reduce((sum, each) => sum + (each.lag ?? 0), 0);
+      return { group, state: described.state, partitions, lag };
+    } catch (error) {
+      if (error instanceof SluiceError && error.code === 'GROUP_ID_NOT_FOUND') {
+        return { group, state: 'Dead', partitions, lag: 0 };
+      }
+      throw error;
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#timer?.cancel();
+    await this.#polling;
+    await this.#cluster.close();
+  }
+}

@@ -1,0 +1,232 @@
+/**
+ * The second part of the demo. A producer sends lines, the group `workers` shares them, and two other groups each get all of
+ * them. Workers are added and killed, and the offsets of a group are reset.
+ */
+import type { Admin } from '../../../../client/admin/admin.ts';
+import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import { systemClock } from '../../../../common/base/clock.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { sleep } from '../../../../common/base/scheduling/waiting.ts';
+import { colours } from '../../output/colours.ts';
+import { formatCount } from '../../output/progress.ts';
+import { GroupConsumer, LineProducer, ReceivedLines, readSampleLines } from './clients.ts';
+import { DemoDisplay } from './display.ts';
+import { PARTITIONS, TOPIC } from './file-round-trip.ts';
+import { GroupMonitor, type GroupStatus } from './group-monitor.ts';
+
+const WORKERS = 'workers';
+const SUBSCRIBERS = ['audit', 'search'] as const;
+const LINES_PER_SECOND = 1000;
+/** Two workers are too slow for the producer, three are not. */
+const LINES_PER_SECOND_AND_WORKER = 450;
+/** A step that reads lines may take longer, as long as more lines arrive. */
+const STEP_TIMEOUT_MS = 30_000;
+
+export interface GroupsDemoOptions {
+  readonly addresses: string;
+  readonly file: string;
+  /** Divides the pauses between the steps. */
+  readonly speed: number;
+  readonly signal: AbortSignal;
+}
+
+export async function runGroupsDemo(options: GroupsDemoOptions): Promise<void> {
+  const demo = new GroupsDemo(options, await readSampleLines(options.file));
+  try {
+    await demo.run();
+  } finally {
+    await demo.end();
+  }
+}
+
+class GroupsDemo {
+  readonly #options: GroupsDemoOptions;
+  readonly #display = new DemoDisplay(process.stdout, systemClock);
+  readonly #monitor: GroupMonitor;
+  readonly #producer: LineProducer;
+  readonly #received = new Map([WORKERS, ...SUBSCRIBERS].map((group) => [group, new ReceivedLines()] as const));
+  readonly #consumers = new Set<GroupConsumer>();
+  #failure: unknown;
+  #groups: readonly GroupStatus[] = [];
+
+  constructor(options: GroupsDemoOptions, lines: readonly Buffer[]) {
+    this.#options = options;
+    this.#producer = new LineProducer(options.addresses, lines);
+    this.#monitor = new GroupMonitor(options.addresses, [WORKERS, ...SUBSCRIBERS], (groups) => {
+      this.#groups = groups;
+      const { sent, isRunning } = this.#producer;
+      this.#display.update({ sent, perSecond: isRunning ? LINES_PER_SECOND : 0, groups });
+    });
+  }
+
+  async run(): Promise<void> {
+    await deleteOldGroups(this.#monitor.admin);
+    await this.#commitStartOffsets();
+    this.#monitor.start();
+    const worker = this.#join(WORKERS, 'worker-1');
+    this.#join(WORKERS, 'worker-2');
+    for (const group of SUBSCRIBERS) this.#join(group, `${group}-1`);
+    this.#log(`group ${colours.bold(WORKERS)}: two workers share the partitions, so each line goes to one of them`);
+    this.#log(`groups ${colours.bold(SUBSCRIBERS.join(' and '))}: each group gets every line`);
+    await this.#until('all partitions are assigned', () => this.#isBalanced());
+    this.#producer.start(LINES_PER_SECOND);
+    this.#log(`producing ${formatCount(LINES_PER_SECOND)} lines per second from ${this.#options.file}`);
+    await this.#pause(4);
+
+    this.#log(`the lag of ${WORKERS} grows: adding worker-3`);
+    this.#join(WORKERS, 'worker-3');
+    await this.#until('worker-3 has partitions', () => this.#isBalanced());
+    this.#log('the group has rebalanced, and its lag shrinks');
+    await this.#pause(5);
+
+    this.#log(`${colours.red('worker-1 is killed')}: its partitions have no owner until its session times out`);
+    await this.#kill(worker);
+    await this.#until('the partitions of worker-1 are reassigned', () => this.#isBalanced());
+    this.#log('the other workers continue at the committed offsets of worker-1');
+    await this.#pause(3);
+    await this.#drain();
+    await this.#resetOffsets();
+  }
+
+  /**
+   * The groups skip the lines of the demo's first part. With `offsetReset: 'latest'` instead, they would also skip new lines, if
+   * these arrive before a consumer has its position, or if it is killed before its first commit.
+   */
+  async #commitStartOffsets(): Promise<void> {
+    const ends = await this.#listOffsets('latest');
+    for (const group of this.#received.keys()) allOrThrow(await this.#monitor.admin.commitGroupOffsets(group, ends));
+  }
+
+  /** Stops the producer, waits until all groups have read everything, and checks that no line is missing. */
+  async #drain(): Promise<void> {
+    await this.#producer.stop();
+    const { sent } = this.#producer;
+    this.#log(`the producer stops after ${formatCount(sent)} lines, and the workers catch up`);
+    const groups = [...this.#received.values()];
+    await this.#until(
+      'all groups have read all lines',
+      () => groups.every(({ distinct }) => distinct >= sent),
+      () => groups.reduce((sum, { distinct }) => sum + distinct, 0),
+    );
+    for (const [group, received] of this.#received) received.assertCount(sent, group);
+    const { total, distinct } = this.#received.get(WORKERS)!;
+    const again = total - distinct;
+    const repeated = again === 0 ? '' : `, ${formatCount(again)} of them twice because worker-1 had not committed them`;
+    this.#log(`${colours.green('✓')} the workers received every line${repeated}`);
+    this.#log(`${colours.green('✓')} ${SUBSCRIBERS.join(' and ')} each received every line`);
+  }
+
+  /** Does what an operator does to let a group read a topic again: stop its consumers, reset the offsets, start them. */
+  async #resetOffsets(): Promise<void> {
+    const [group] = SUBSCRIBERS;
+    for (const consumer of [...this.#consumers].filter((each) => each.group === group)) await this.#leave(consumer);
+    const starts = await this.#listOffsets('earliest');
+    allOrThrow(await this.#monitor.admin.commitGroupOffsets(group, starts));
+    this.#log(`the offsets of ${colours.bold(group)} are reset to the start of the topic`);
+    await this.#pause(2);
+    const ends = await this.#listOffsets('latest');
+    const total = ends.reduce((sum, { offset }, index) => sum + Number(offset - starts[index]!.offset), 0);
+    const received = new ReceivedLines();
+    this.#received.set(group, received);
+    const startedMs = systemClock.monotonicMs();
+    this.#join(group, `${group}-1`);
+    await this.#until(
+      `${group} has read the whole topic`,
+      () => received.distinct >= total,
+      () => received.distinct,
+    );
+    received.assertCount(total, group);
+    const seconds = ((systemClock.monotonicMs() - startedMs) / 1000).toFixed(1);
+    this.#log(`${colours.green('✓')} ${group} read the whole topic again: ${formatCount(total)} lines in ${seconds} s`);
+    await this.#pause(1);
+  }
+
+  #listOffsets(at: 'earliest' | 'latest') {
+    const partitions = Array.from({ length: PARTITIONS }, (_, partition) => ({ topic: TOPIC, partition, at }));
+    return this.#monitor.admin.listOffsets(partitions);
+  }
+
+  #join(group: string, name: string): GroupConsumer {
+    const consumer = new GroupConsumer({
+      addresses: this.#options.addresses,
+      group,
+      name,
+      recordsPerSecond: group === WORKERS ? LINES_PER_SECOND_AND_WORKER : Number.POSITIVE_INFINITY,
+      onRecord: (record) => this.#received.get(group)!.add(record),
+      onFailure: (error) => {
+        this.#failure ??= error;
+      },
+    });
+    this.#consumers.add(consumer);
+    return consumer;
+  }
+
+  async #leave(consumer: GroupConsumer): Promise<void> {
+    this.#consumers.delete(consumer);
+    await consumer.leave();
+  }
+
+  async #kill(consumer: GroupConsumer): Promise<void> {
+    this.#consumers.delete(consumer);
+    await consumer.kill();
+  }
+
+  /** Whether the consumers of each group have equal shares, and the broker reports them as owners. */
+  #isBalanced(): boolean {
+    const countsByGroup = new Map<string, number[]>();
+    for (const { group, partitions } of this.#consumers) {
+      countsByGroup.set(group, [...(countsByGroup.get(group) ?? []), partitions]);
+    }
+    const isEven = [...countsByGroup.values()].every((counts) =>
+      counts.every((count) => count === PARTITIONS / counts.length),
+    );
+    const names = new Set([...this.#consumers].map(({ name }) => name));
+    const isReported = this.#groups.every(({ partitions }) =>
+      partitions.every(({ owner }) => owner !== undefined && names.has(owner)),
+    );
+    return isEven && isReported && this.#groups.length > 0;
+  }
+
+  #log(event: string): void {
+    this.#display.log(event);
+  }
+
+  async #pause(seconds: number): Promise<void> {
+    const endMs = systemClock.monotonicMs() + (seconds * 1000) / this.#options.speed;
+    await this.#until('the pause is over', () => systemClock.monotonicMs() >= endMs);
+  }
+
+  /** Rejects if a consumer fails, on Ctrl-C, and on a timeout. The timeout restarts whenever `progress` increases. */
+  async #until(condition: string, isMet: () => boolean, progress: () => number = () => 0): Promise<void> {
+    let deadlineMs = systemClock.monotonicMs() + STEP_TIMEOUT_MS;
+    let reached = progress();
+    for (;;) {
+      this.#options.signal.throwIfAborted();
+      if (this.#failure !== undefined) throw this.#failure;
+      if (isMet()) return;
+      if (progress() > reached) {
+        reached = progress();
+        deadlineMs = systemClock.monotonicMs() + STEP_TIMEOUT_MS;
+      }
+      if (systemClock.monotonicMs() > deadlineMs) {
+        throw new SluiceError('DEMO_FAILED', `timeout after ${STEP_TIMEOUT_MS / 1000} s, waiting until ${condition}`);
+      }
+      await sleep(systemClock, 50);
+    }
+  }
+
+  async end(): Promise<void> {
+    // The display ends before the consumers leave, so that its last state shows the groups at work.
+    await this.#monitor.stop();
+    this.#display.end();
+    await this.#producer.stop().catch(() => undefined);
+    await Promise.all([...this.#consumers].map((consumer) => consumer.leave().catch(() => undefined)));
+  }
+}
+
+/** Deletes the groups of an earlier demo, whose offsets belong to the old topic. */
+async function deleteOldGroups(admin: Admin): Promise<void> {
+  const existing = new Set((await admin.listGroups()).map(({ id }) => id));
+  const old = [WORKERS, ...SUBSCRIBERS].filter((group) => existing.has(group));
+  if (old.length > 0) allOrThrow(await admin.deleteGroups(old));
+}

@@ -1,0 +1,36 @@
+/** A part of the demo: a queue with jobs in several states, and a schedule. */
+import { Client } from '../../../../client/public/client.ts';
+import { colours } from '../../output/colours.ts';
+import { printLine } from '../../output/output.ts';
+
+export const QUEUE = 'demo-emails';
+const HOUR_MS = 3_600_000;
+
+export async function runQueueDemo(brokers: string, signal: AbortSignal): Promise<void> {
+  await using client = new Client({ brokers, clientId: 'sluice-demo' });
+  const admin = client.admin();
+  for (const { name } of await admin.listTopics({ signal })) {
+    if (name === QUEUE || name === `dlq.${QUEUE}`) await admin.deleteTopic(name, { signal });
+  }
+  const queue = client.queue<{ to: string }>(QUEUE);
+  const welcome = (user: string) => ({ id: `welcome-${user}`, name: 'welcome', value: { to: `${user}@example.com` } });
+  await queue.addAll(['nobody', 'busy', 'grace', 'ada'].map(welcome));
+  const stop = new AbortController();
+  const working = queue.process(
+    (job) => {
+      if (job.id === 'welcome-nobody') return job.reject('no such address');
+      if (job.id === 'welcome-busy') return job.retry({ delayMs: HOUR_MS, reason: 'the mailbox is full' });
+      return { sentTo: job.value.to };
+    },
+    { signal: stop.signal },
+  );
+  await Promise.race([working, queue.result('welcome-ada', { signal })]).finally(() => stop.abort());
+  await working;
+  await queue.addAll([
+    welcome('alan'),
+    { name: 'password-reset', priority: 1, value: { to: 'grace@example.com' } },
+    { name: 'reminder', delayMs: 24 * HOUR_MS, value: { to: 'ada@example.com' } },
+  ]);
+  await queue.schedule('digest', { cron: '0 8 * * MON', timeZone: 'Europe/London' }, { to: 'all@example.com' });
+  printLine(`  ${colours.green('✓')} the queue ${QUEUE} has done, failed, waiting and delayed jobs, and a schedule`);
+}

@@ -1,0 +1,149 @@
+/** Starts a broker, sends a file through it, and shows consumer groups. The broker then runs until it is stopped. */
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { disk } from '../../../../server/system/files/disk.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { colours } from '../../output/colours.ts';
+import { printLine } from '../../output/output.ts';
+import { formatBytes } from '../../output/progress.ts';
+import { ownCommand } from '../../own-command.ts';
+import { packageFile } from '../../package-file.ts';
+import { type ForegroundBroker, type RunBrokerOptions, runBroker } from '../start/run-broker.ts';
+import { PARTITIONS, recreateTopic, roundTripFile, TOPIC } from './file-round-trip.ts';
+import { type GroupsDemoOptions, runGroupsDemo } from './groups-demo.ts';
+import { QUEUE, runQueueDemo } from './queue-demo.ts';
+import { ORDERS_TOPIC, runSchemaDemo } from './schema-demo.ts';
+
+interface DemoOptions {
+  readonly host?: string;
+  readonly port?: string;
+  readonly dataDir?: string;
+  readonly exit: boolean;
+  readonly speed: string;
+}
+
+/** Log files that most machines have. If this user can read none, the demo uses the license of this package. */
+const LOG_FILES = ['/var/log/syslog', '/var/log/dpkg.log', '/var/log/system.log', '/var/log/install.log'];
+const LICENSE = packageFile('LICENSE');
+
+const REGISTRY_PORT = 8081;
+
+/** Allows short sessions, so that the group notices the killed worker soon. */
+const BROKER_OPTIONS = [
+  'group.min.session.timeout.ms=1000',
+  'group.initial.rebalance.delay.ms=500',
+  'sluice.audit.log=none',
+  'sluice.schema.registry.enable=true',
+];
+
+export async function runDemo(givenFile: string | undefined, options: DemoOptions): Promise<void> {
+  const speed = Number(options.speed);
+  if (!(speed > 0)) throw new SluiceError('INVALID_ARGUMENT', `--speed ${options.speed}: give a number above 0`);
+  if (givenFile !== undefined && disk.sizeOf(givenFile) === undefined) {
+    throw new SluiceError('FILE_UNREADABLE', `there is no file ${givenFile}`);
+  }
+  const file = givenFile ?? LOG_FILES.find(hasReadableContent) ?? LICENSE;
+  const interruption = new AbortController();
+  let finished: Promise<void> = Promise.resolve();
+  const { broker, addresses, readyLine, consoleUrl, watchCharts, stop } = await startBroker(options, async () => {
+    interruption.abort();
+    await finished.catch(() => undefined);
+  });
+  const url = await consoleUrl();
+  await watchCharts();
+  const consoleLine = url === undefined ? '' : `The web console is at ${colours.bold(url)}\n`;
+  printLine(`${colours.green('●')} ${readyLine}\n${consoleLine && `  ${consoleLine}`}`);
+  const { signal } = interruption;
+  finished = runSteps({ file, addresses, dataDirectory: broker.dataDirectories[0]!, speed, signal });
+  await finished.catch(async (error: unknown) => {
+    // Otherwise the broker would keep the process alive.
+    await stop();
+    throw error;
+  });
+  if (signal.aborted) return;
+  if (options.exit) await stop();
+  else printNextSteps(addresses, consoleLine);
+}
+
+/** Uses free ports if other programs use the default ones. */
+async function startBroker(options: DemoOptions, beforeStop: () => Promise<void>): Promise<ForegroundBroker> {
+  const { host, port, dataDir } = options;
+  const registryPort = port === '0' || (await isPortInUse(REGISTRY_PORT)) ? 0 : REGISTRY_PORT;
+  const set = [...BROKER_OPTIONS, `sluice.schema.registry.listener=localhost:${registryPort}`];
+  const brokerOptions: RunBrokerOptions = { host, port, dataDir, set, logLevel: 'warn' };
+  try {
+    return await runBroker(brokerOptions, beforeStop);
+  } catch (error) {
+    const isInUse = error instanceof SluiceError && error.code === 'LISTENER_PORT_IN_USE';
+    if (!isInUse) throw error;
+    const free = [...BROKER_OPTIONS, 'sluice.schema.registry.listener=localhost:0'];
+    return await runBroker({ ...brokerOptions, port: port ?? '0', set: free }, beforeStop);
+  }
+}
+
+function isPortInUse(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer().once('error', () => resolve(true));
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(false)));
+  });
+}
+
+interface DemoContext extends GroupsDemoOptions {
+  readonly dataDirectory: string;
+}
+
+async function runSteps({ file, addresses, dataDirectory, speed, signal }: DemoContext): Promise<void> {
+  try {
+    await using cluster = await openCluster({ brokers: addresses }, 'sluice-demo');
+    await recreateTopic(cluster, signal);
+    await roundTripFile(cluster, file, signal);
+    await runSchemaDemo(addresses, signal);
+    await runQueueDemo(addresses, signal);
+    printDiskUsage(dataDirectory);
+    await runGroupsDemo({ addresses, file, speed, signal });
+  } catch (error) {
+    // After Ctrl-C, errors only say that the demo did not finish.
+    if (!signal.aborted) throw error;
+  }
+}
+
+function printDiskUsage(dataDirectory: string): void {
+  let bytes = 0;
+  for (let partition = 0; partition < PARTITIONS; partition++) {
+    const directory = join(dataDirectory, `${TOPIC}-${partition}`);
+    for (const { name } of disk.list(directory).filter((each) => each.name.endsWith('.log'))) {
+      bytes += disk.sizeOf(join(directory, name)) ?? 0;
+    }
+  }
+  const directories = join(dataDirectory, `${TOPIC}-0 ... ${PARTITIONS - 1}`);
+  printLine(`  ${formatBytes(bytes)} on disk, in Kafka's own format, in ${directories}\n`);
+}
+
+function printNextSteps(addresses: string, consoleLine: string): void {
+  printLine(
+    `\nThe broker keeps running. Any Kafka client can connect to ${colours.bold(addresses)}. In another terminal:`,
+  );
+  const sluice = ownCommand(process.argv[1]!, process.cwd());
+  const brokers = addresses === 'localhost:9092' ? '' : ` -b ${addresses}`;
+  for (const command of [
+    `${sluice} consume ${TOPIC} --offset -1 --exit --format '%p:%o %v\\n'${brokers}`,
+    `${sluice} consume ${ORDERS_TOPIC} --from-beginning --exit --filter 'value.orderId == 4711'${brokers}`,
+    `${sluice} groups describe --all${brokers}`,
+    `${sluice} queues jobs ${QUEUE}${brokers}`,
+    `${sluice} doctor${brokers}`,
+    `kcat -b ${addresses} -t ${TOPIC} -C -o beginning -e`,
+  ]) {
+    printLine(`  ${colours.cyan(command)}`);
+  }
+  printLine(`${consoleLine}${colours.dim('Press Ctrl-C to stop the broker.')}`);
+}
+
+function hasReadableContent(path: string): boolean {
+  try {
+    disk.openReadOnly(path).close();
+    return (disk.sizeOf(path) ?? 0) > 0;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Checks whether `sluice start --config` would start on this machine. It calls the functions of the start, in the same order. The
+ * node may run meanwhile, with Sluice or Kafka, so nothing is locked or written, and listeners use free ports for a moment.
+ */
+import { systemClock } from '../../../../common/base/clock.ts';
+import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { silentLogger } from '../../../../common/base/logging/logger.ts';
+import { systemRandom } from '../../../../common/base/random.ts';
+import { nodeTransport } from '../../../../common/network/transport.ts';
+import { parseMappingRules, rulesWithChangedMeaning } from '../../../../common/security/tls/principal-mapping.ts';
+import { outgoingSecurity } from '../../../../server/broker/authentication/outgoing-security.ts';
+import { zooKeeperTls } from '../../../../server/broker/authentication/tls-settings.ts';
+import { logDirectories } from '../../../../server/broker/log-options.ts';
+import { openListeners } from '../../../../server/broker/open-listeners.ts';
+import { endpointsOf } from '../../../../server/broker/served-endpoints.ts';
+import type { BrokerConfig } from '../../../../server/config/broker-config.ts';
+import { usesZooKeeper } from '../../../../server/config/controller-quorum.ts';
+import { interBrokerListener, parseListeners } from '../../../../server/config/listeners.ts';
+import { checkHttpStores } from '../../../../server/http/settings.ts';
+import type { Findings } from '../../../../server/inspect/checks/findings.ts';
+import type { MetadataImage } from '../../../../server/metadata/image.ts';
+import { brokerConfigsOf } from '../../../../server/metadata/image.ts';
+import { metadataLogDirectory } from '../../../../server/metadata/quorums/metadata-log.ts';
+import { checkStart } from '../../../../server/node/check-start.ts';
+import { BrokerStatus } from '../../../../server/node/http/broker-status.ts';
+import { httpAddress } from '../../../../server/node/http/http-address.ts';
+import { openHttpListener } from '../../../../server/node/http/routes.ts';
+import { metadataDirectory } from '../../../../server/node/identity/node-directories.ts';
+import { nodeIdOf } from '../../../../server/node/identity/node-settings.ts';
+import { refuseOlderMetadata } from '../../../../server/node/identity/older-metadata.ts';
+import { LiveConfig } from '../../../../server/node/live-config.ts';
+import { readCleanShutdown } from '../../../../server/storage/recovery/clean-shutdown.ts';
+import { newestBrokerEpoch } from '../../../../server/storage/recovery/incarnations.ts';
+import { disk } from '../../../../server/system/files/disk.ts';
+import { readMetadataLog } from '../../../repair/read-metadata-log.ts';
+import { roleOf } from '../../../repair/replace-metadata-log.ts';
+import { findLogs } from '../../../repair/stored-logs.ts';
+import { stateDirectory } from '../../state-directory.ts';
+import { loadConfiguration } from '../start/configuration.ts';
+import { noteIgnored, START_REMEDY } from './migration-checks.ts';
+
+const CHECK = 'migration-options';
+const dependencies = {
+  clock: systemClock,
+  logger: silentLogger,
+  transport: nodeTransport,
+  fileSystem: disk,
+  random: systemRandom,
+};
+
+/** Returns the configuration, unless its options are invalid. Throws SluiceError CONFIG_UNREADABLE. */
+export async function checkConfigFile(path: string, findings: Findings): Promise<BrokerConfig | undefined> {
+  let config: BrokerConfig | undefined;
+  try {
+    config = loadConfiguration({ config: path, set: [] });
+    noteIgnored(config.withoutEffect(), findings);
+    checkMappingRules(config, findings);
+    await checkHttpListener(config);
+    await checkStart(config, { ...dependencies, stateDirectory: stateDirectory() });
+    const image = storedImage(config);
+    if (image !== undefined && roleOf(config) === 'only') checkAgeOfMetadata(config, image);
+    const live = new LiveConfig(config, nodeIdOf(config), dependencies);
+    if (image !== undefined) live.apply(brokerConfigsOf(image, nodeIdOf(config)));
+    await live.start();
+    const { current } = live;
+    await checkListeners(current);
+    checkOutgoingConnections(current);
+    findings.ok(CHECK, `Sluice can use ${path}`);
+  } catch (error) {
+    if (!(error instanceof SluiceError) || error.code === 'CONFIG_UNREADABLE') throw error;
+    if (config === undefined)
+      for (const problem of messageOf(error).split('\n')) findings.error(CHECK, problem, START_REMEDY);
+    else findings.error(CHECK, `Sluice does not start with ${path}: ${error.message}`, error.remedy ?? START_REMEDY);
+  }
+  return config;
+}
+
+/** If a rule gives a certificate another name than before, the ACLs of the former name no longer apply to it. */
+function checkMappingRules({ given }: BrokerConfig, findings: Findings): void {
+  for (const [name, { text }] of given) {
+    const rules = name.endsWith('ssl.principal.mapping.rules') ? parseMappingRules(text) : [];
+    for (const rule of typeof rules === 'string' ? [] : rulesWithChangedMeaning(rules)) {
+      findings.warning(
+        CHECK,
+        `${name}: ${rule} works as in Kafka, and can give other user names than with earlier versions of Sluice`,
+        'After an upgrade of Sluice, check the ACLs, quotas and super.users of these users, above all ACLs that deny.',
+      );
+    }
+  }
+}
+
+async function checkHttpListener(config: BrokerConfig): Promise<void> {
+  const address = httpAddress(config);
+  if (address !== undefined) await checkHttpStores(config, disk);
+  if (address?.isConfigured !== true) return;
+  const listener = await openHttpListener({ ...address, port: 0 }, { ...dependencies, status: new BrokerStatus() });
+  await listener.close();
+}
+
+/** Also finds metadata that is damaged or too new. */
+function storedImage(config: BrokerConfig): MetadataImage | undefined {
+  if (usesZooKeeper(config)) return undefined;
+  return readMetadataLog(metadataLogDirectory(metadataDirectory(config)), disk)?.image;
+}
+
+/** Other nodes get newer metadata from the controllers. */
+function checkAgeOfMetadata(config: BrokerConfig, image: MetadataImage): void {
+  const paths = logDirectories(config).filter((path) => disk.exists(path));
+  const logs = findLogs(paths, { onlyStrays: false }, disk).filter(({ isStray }) => !isStray);
+  const stateOf = (path: string) => ({ path, online: true, previousBrokerEpoch: readCleanShutdown(path, disk) ?? -1 });
+  const newestEpoch = (): number => newestBrokerEpoch(paths.map(stateOf), disk);
+  refuseOlderMetadata(config, image, { brokerId: nodeIdOf(config), logs, newestEpoch });
+}
+
+/** Covers hosts, key stores, rules for principals and limits of connections. */
+async function checkListeners(config: BrokerConfig): Promise<void> {
+  const endpoints = endpointsOf(parseListeners(config)).map((endpoint) => ({ ...endpoint, port: 0 }));
+  const listeners = await openListeners({ config, endpoints, handler: () => 'close' }, dependencies);
+  await listeners.close({ graceMs: 0 });
+}
+
+/** A single node connects to no other one, so it starts without these settings. */
+function checkOutgoingConnections(config: BrokerConfig): void {
+  if (usesZooKeeper(config)) zooKeeperTls(config, disk);
+  const role = roleOf(config);
+  if (role === 'only') return;
+  const listeners = [
+    ...(role === 'zookeeper' ? [] : config.get('controller.listener.names').slice(0, 1)),
+    ...(config.get('process.roles').includes('broker') ? [interBrokerListener(config)] : []),
+  ];
+  for (const listener of listeners) {
+    outgoingSecurity(config, listener.toUpperCase(), { ...dependencies, tokenSources: new Map() });
+  }
+}

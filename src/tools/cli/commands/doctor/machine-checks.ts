@@ -1,0 +1,78 @@
+/** Checks whether this machine is suitable for a broker. */
+import { loadIsal } from '../../../../common/records/crc32c.ts';
+import type { Findings } from '../../../../server/inspect/checks/findings.ts';
+import { disk } from '../../../../server/system/files/disk.ts';
+import { libc } from '../../../../server/system/process/libc.ts';
+import { processMemoryBytes } from '../../../../server/system/process/process-memory.ts';
+import { formatBytes } from '../../output/progress.ts';
+
+/** A broker uses half of its descriptors for log files and the others for connections. */
+const MIN_DESCRIPTORS = 8192;
+const MIN_FREE_MEMORY_BYTES = 256 * 2 ** 20;
+const MIN_NODE_VERSION = [20, 19] as const;
+
+export interface Machine {
+  readonly nodeVersion: string;
+  readonly platform: string;
+  /** Whether koffi is installed, which gives access to system calls. */
+  readonly hasLibc: boolean;
+  readonly hasIsal: boolean;
+  /** The soft limit of open files; undefined if the platform does not report it. */
+  readonly descriptors: number | undefined;
+  readonly memory: { readonly free: number; readonly total: number };
+}
+
+export function thisMachine(): Machine {
+  return {
+    nodeVersion: process.versions.node,
+    platform: process.platform,
+    hasLibc: libc !== undefined,
+    hasIsal: loadIsal(),
+    descriptors: descriptorLimit(),
+    memory: { free: process.availableMemory(), total: processMemoryBytes() },
+  };
+}
+
+function descriptorLimit(): number | undefined {
+  const path = '/proc/self/limits';
+  if (process.platform !== 'linux' || !disk.exists(path)) return undefined;
+  const limit = /^Max open files\s+(\d+|unlimited)/m.exec(disk.readFile(path).toString())?.[1];
+  if (limit === undefined) return undefined;
+  return limit === 'unlimited' ? Number.POSITIVE_INFINITY : Number(limit);
+}
+
+export function checkMachine(machine: Machine, findings: Findings): void {
+  const { nodeVersion, platform, hasLibc, descriptors, memory } = machine;
+  const [major = 0, minor = 0] = nodeVersion.split('.').map(Number);
+  if (major < MIN_NODE_VERSION[0] || (major === MIN_NODE_VERSION[0] && minor < MIN_NODE_VERSION[1])) {
+    const remedy = `Install Node ${MIN_NODE_VERSION.join('.')} or later.`;
+    findings.error('node', `Node ${nodeVersion} is too old`, remedy);
+  } else findings.ok('node', `Node ${nodeVersion}`);
+  if (hasLibc) findings.ok('native', 'koffi is installed: brokers on this machine can use sendfile and file locks');
+  else if (platform === 'linux') {
+    findings.warning(
+      'native',
+      'koffi is not available: a broker on this machine sends records more slowly, because it cannot use sendfile',
+      'Install with optional dependencies (npm install --include=optional), and unset SLUICE_NO_FFI.',
+    );
+  } else findings.note('native', `on ${platform}, brokers are slower than on Linux: they cannot use sendfile`, null);
+  if (machine.hasIsal) findings.ok('checksums', 'ISA-L is installed: brokers on this machine use its fast checksums');
+  else if (hasLibc) {
+    findings.note(
+      'checksums',
+      'ISA-L is not installed: a broker on this machine needs more CPU for the checksums of large batches',
+      'Install the package libisal2 (Debian, Ubuntu) or isa-l, and restart the broker.',
+    );
+  }
+  if (descriptors !== undefined && descriptors < MIN_DESCRIPTORS) {
+    findings.warning(
+      'descriptors',
+      `a process can open only ${descriptors} files, too few for a broker with many partitions or clients`,
+      'Raise the limit: ulimit -n 65536 in a shell, LimitNOFILE=65536 in a systemd unit.',
+    );
+  } else if (descriptors !== undefined) findings.ok('descriptors', `a process can open ${descriptors} files`);
+  if (memory.free < MIN_FREE_MEMORY_BYTES) {
+    const message = `only ${formatBytes(memory.free)} of ${formatBytes(memory.total)} memory is free`;
+    findings.note('memory', message, 'A broker on this machine needs free memory for the page cache.');
+  }
+}

@@ -1,0 +1,80 @@
+/** Finds logs that a broker has set aside. No Kafka API reports them, so this looks only at directories of this machine. */
+import type { Admin } from '../../../../client/admin/admin.ts';
+import { messageOf, systemErrorCode } from '../../../../common/base/errors.ts';
+import type { FileSystem } from '../../../../common/base/files/file-system.ts';
+import type { BrokerId } from '../../../../common/base/units.ts';
+import type { Findings } from '../../../../server/inspect/checks/findings.ts';
+import { readMetaProperties } from '../../../../server/storage/directories/meta-properties.ts';
+import { findLogs, type StoredLog, totalBytes } from '../../../repair/stored-logs.ts';
+import { formatBytes, formatCounted } from '../../output/progress.ts';
+
+const MAX_LISTED = 3;
+const REMEDY =
+  'They may be the only copy of these records. Stop the broker, and see what can return: sluice log restore-strays (docs/recovery.md, "Stray logs").';
+
+export class StrayChecks {
+  readonly #findings: Findings;
+  readonly #fileSystem: FileSystem;
+  readonly #checked = new Set<string>();
+
+  constructor(findings: Findings, fileSystem: FileSystem) {
+    this.#findings = findings;
+    this.#fileSystem = fileSystem;
+  }
+
+  /** For a directory that the user names, so that a typing error does not pass. */
+  checkGiven(directory: string): void {
+    if (this.#clusterIdIn(directory) !== undefined) this.checkDirectory(directory);
+    else
+      this.#findings.error(
+        'stray-logs',
+        `${directory} is not the data directory of a node`,
+        'Check the path, that its disk is mounted, and that this user may read it.',
+      );
+  }
+
+  checkDirectory(directory: string, broker: BrokerId | null = null): void {
+    if (this.#checked.has(directory) || !this.#fileSystem.exists(directory)) return;
+    this.#checked.add(directory);
+    try {
+      const strays = findLogs([directory], { onlyStrays: true }, this.#fileSystem).filter(({ bytes }) => bytes > 0);
+      this.#report(directory, strays, broker);
+    } catch (error) {
+      if (systemErrorCode(error) === undefined) throw error;
+      const remedy = 'Run the command as the user of the broker.';
+      this.#findings.note('stray-logs', `cannot look for stray logs: ${messageOf(error)}`, remedy, broker);
+    }
+  }
+
+  #report(directory: string, strays: readonly StoredLog[], broker: BrokerId | null): void {
+    if (strays.length === 0) {
+      this.#findings.ok('stray-logs', `${directory} has no stray logs with records`, broker);
+      return;
+    }
+    const topics = [...new Set(strays.map(({ topic }) => topic))];
+    const listed = [...topics.slice(0, MAX_LISTED), ...(topics.length > MAX_LISTED ? ['...'] : [])].join(', ');
+    const amount = `${formatCounted(strays.length, 'stray log')} with ${formatBytes(totalBytes(strays))}`;
+    this.#findings.warning(
+      'stray-logs',
+      `${directory} has ${amount} that clients cannot read (${listed})`,
+      REMEDY,
+      broker,
+    );
+  }
+
+  /** Undefined if the directory is none of a node, or cannot be read. */
+  #clusterIdIn(directory: string): string | undefined {
+    try {
+      return readMetaProperties(directory, this.#fileSystem)?.clusterId;
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** A broker runs on this machine if a directory with its path belongs to its cluster. */
+  async checkBrokers(admin: Admin, brokers: readonly BrokerId[], clusterId: string): Promise<void> {
+    for (const { path, broker } of await admin.describeLogDirectories({ brokers, topics: [] })) {
+      if (this.#clusterIdIn(path) === clusterId) this.checkDirectory(path, broker);
+    }
+  }
+}

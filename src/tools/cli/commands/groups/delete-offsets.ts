@@ -1,0 +1,60 @@
+/** `sluice groups delete-offsets` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import { shareGroupOffsets } from '../../../../client/admin/groups.ts';
+import type { Outcome } from '../../../../client/admin/outcome.ts';
+import { findGroup } from '../../../../client/admin/reset-offsets.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { partitionName, type TopicPartition } from '../../../../common/base/units.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { isSelected, parseTopicSelection } from '../../input/topic-selection.ts';
+import { reportFailures } from '../../output/outcomes.ts';
+import { PLAN_MESSAGE, printMessage, printRows, type Row } from '../../output/output.ts';
+
+interface DeleteOffsetsOptions extends ClientOptions {
+  readonly topic: readonly string[];
+  readonly execute: boolean;
+}
+
+const COLUMNS = ['group', 'topic', 'partition', 'currentOffset'];
+
+export async function deleteOffsets(group: string, options: DeleteOffsetsOptions): Promise<void> {
+  if (options.topic.length === 0) throw new SluiceError('INVALID_ARGUMENT', 'no topic given: name one with --topic');
+  const selections = options.topic.map(parseTopicSelection);
+  await using cluster = await openCluster(options, 'sluice-groups');
+  const admin = new Admin(cluster);
+  const isShare = (await findGroup(cluster, group))?.type === 'share';
+  if (isShare && selections.some(({ partitions }) => partitions !== undefined)) {
+    throw new SluiceError('INVALID_ARGUMENT', `${group} is a share group, which can forget only whole topics`, {
+      remedy: 'Leave out the partitions after the name of the topic.',
+    });
+  }
+  const all = isShare ? await shareGroupOffsets(cluster, group) : await admin.groupOffsets(group);
+  const offsets = all.filter((each) => isSelected(selections, each));
+  if (offsets.length === 0) {
+    throw new SluiceError('NO_OFFSETS', `group ${group} has no committed offsets for ${options.topic.join(', ')}`, {
+      remedy: `sluice groups describe ${group} shows its committed offsets.`,
+    });
+  }
+  const remove = () => (isShare ? deleteTopicsOf(admin, group, offsets) : admin.deleteGroupOffsets(group, offsets));
+  const outcomes = options.execute ? await remove() : [];
+  const failed = new Set(outcomes.filter(({ ok }) => !ok).map((each) => partitionName(each.topic, each.partition)));
+  const rows = offsets
+    .filter(({ topic, partition }) => !failed.has(partitionName(topic, partition)))
+    .map(({ topic, partition, offset }): Row => ({ group, topic, partition, currentOffset: offset }));
+  if (rows.length > 0 || options.json) printRows(rows, { json: options.json, columns: COLUMNS });
+  if (!options.execute) printMessage(PLAN_MESSAGE);
+  reportFailures(outcomes);
+}
+
+/** Each partition gets the outcome of its topic. */
+async function deleteTopicsOf(
+  admin: Admin,
+  group: string,
+  partitions: readonly TopicPartition[],
+): Promise<Outcome<TopicPartition>[]> {
+  const outcomes = await admin.deleteShareGroupOffsets(group, [...new Set(partitions.map(({ topic }) => topic))]);
+  return outcomes.flatMap((outcome) =>
+    partitions.filter(({ topic }) => topic === outcome.name).map((each) => ({ ...each, ...outcome })),
+  );
+}

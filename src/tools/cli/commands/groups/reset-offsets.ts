@@ -1,0 +1,121 @@
+/** `sluice groups reset-offsets`: prints the new offsets of a group and, with --execute, commits them. */
+import { availablePartitions, incompleteResult } from '../../../../client/admin/availability.ts';
+import { fromCoordinator } from '../../../../client/admin/coordinators.ts';
+import { compareTopicPartitions } from '../../../../client/admin/groups.ts';
+import {
+  type OffsetTarget,
+  type PlannedOffset,
+  planOffsetReset,
+  type ResettableOffsets,
+  resettableOffsets,
+} from '../../../../client/admin/reset-offsets.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { systemClock } from '../../../../common/base/clock.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { partitionName, type TopicPartition } from '../../../../common/base/units.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { isSelected, parseTopicSelection, selectedPartitions } from '../../input/topic-selection.ts';
+import { reportFailures } from '../../output/outcomes.ts';
+import { PLAN_MESSAGE, printLine, printMessage, printRows, reportError } from '../../output/output.ts';
+import { parseResetTarget, type ResetTargetOptions } from './reset-target.ts';
+
+export interface ResetOffsetsOptions extends ClientOptions, ResetTargetOptions {
+  readonly topic: readonly string[];
+  readonly allTopics: boolean;
+  readonly execute: boolean;
+  readonly export: boolean;
+}
+
+const SHARE_MESSAGE =
+  'A reset makes a share group forget its attempts and its unwritten dead letters. It gets every job from the new offset on, also finished ones.';
+
+export async function resetOffsets(group: string, options: ResetOffsetsOptions): Promise<void> {
+  const { json } = options;
+  if (options.export && options.execute) {
+    throw new SluiceError('INVALID_ARGUMENT', 'give one of --export and --execute');
+  }
+  const target = await parseResetTarget(group, options, systemClock.wallMs());
+  if (target.to !== 'listed' && options.topic.length === 0 && !options.allTopics) {
+    throw new SluiceError('INVALID_ARGUMENT', 'no topic given: name one with --topic, or use --all-topics');
+  }
+  if (target.to === 'listed' && !options.allTopics) checkListedTopics(target.offsets, options.topic);
+  await using cluster = await openCluster(options, 'sluice-groups');
+  const read = () => resettableOffsets(cluster, group);
+  const offsets = await (options.execute ? read() : fromCoordinator(cluster, { kind: 'group', key: group }, read));
+  const { committed } = offsets;
+  if (offsets.isShare && !options.export && !json) printMessage(SHARE_MESSAGE);
+  const selected = await partitionsToReset(cluster, committed, target, options);
+  const partitions = await partitionsToPlan(cluster, selected, options);
+  const changes = await planOffsetReset(cluster, partitions, { target, committed });
+  for (const { topic, partition, wanted, next, start, end } of changes) {
+    if (next === wanted) continue;
+    const name = partitionName(topic, partition);
+    printMessage(`${name}: offset ${wanted} is outside the log (${start} to ${end}), using ${next}`);
+  }
+  if (options.export) {
+    for (const { topic, partition, next } of changes) printLine(`${topic},${partition},${next}`);
+  } else if (options.execute) await commitOffsets(offsets, group, changes, json);
+  else {
+    printRows(changeRows(group, changes), { json, columns: COLUMNS });
+    printMessage(PLAN_MESSAGE);
+  }
+}
+
+/** Kafka's tool ignores --topic next to --from-file. This refuses to change a partition that the user has left out. */
+function checkListedTopics(listed: readonly TopicPartition[], topics: readonly string[]): void {
+  const selections = topics.map(parseTopicSelection);
+  const other = listed.find((each) => !isSelected(selections, each));
+  if (topics.length === 0 || other === undefined) return;
+  const message = `--from-file lists ${partitionName(other.topic, other.partition)}, which --topic does not select`;
+  throw new SluiceError('INVALID_ARGUMENT', message, { remedy: 'Leave out --topic, or remove the row from the file.' });
+}
+
+async function partitionsToReset(
+  cluster: Cluster,
+  committed: readonly TopicPartition[],
+  target: OffsetTarget,
+  options: ResetOffsetsOptions,
+): Promise<TopicPartition[]> {
+  if (target.to === 'listed') return target.offsets.map(({ topic, partition }) => ({ topic, partition }));
+  const selected = await selectedPartitions(cluster, options.topic.map(parseTopicSelection));
+  const all = [...(options.allTopics ? committed : []), ...selected];
+  const byName = new Map(all.map(({ topic, partition }) => [partitionName(topic, partition), { topic, partition }]));
+  return [...byName.values()].sort(compareTopicPartitions);
+}
+
+/** Only a preview may lack partitions. A group that is reset in some of them would be at two different times. */
+async function partitionsToPlan(
+  cluster: Cluster,
+  selected: readonly TopicPartition[],
+  options: ResetOffsetsOptions,
+): Promise<readonly TopicPartition[]> {
+  const { results, unavailable } = await availablePartitions(cluster, selected);
+  if (unavailable.length === 0) return selected;
+  const error = incompleteResult(unavailable);
+  if (options.export) throw error;
+  if (options.execute) printMessage(`${error.message}. Waiting; nothing changes until all partitions are available.`);
+  else reportError(error);
+  return options.execute ? selected : results;
+}
+
+const COLUMNS = ['group', 'topic', 'partition', 'currentOffset', 'newOffset'];
+
+function changeRows(group: string, changes: readonly PlannedOffset[]) {
+  return changes.map(({ topic, partition, current, next }) => {
+    return { group, topic, partition, currentOffset: current ?? null, newOffset: next };
+  });
+}
+
+async function commitOffsets(
+  offsets: ResettableOffsets,
+  group: string,
+  changes: readonly PlannedOffset[],
+  json: boolean,
+): Promise<void> {
+  const outcomes = await offsets.commit(changes);
+  const failed = new Set(outcomes.filter(({ ok }) => !ok).map((each) => partitionName(each.topic, each.partition)));
+  const committed = changes.filter(({ topic, partition }) => !failed.has(partitionName(topic, partition)));
+  if (committed.length > 0 || json) printRows(changeRows(group, committed), { json, columns: COLUMNS });
+  reportFailures(outcomes);
+}

@@ -1,0 +1,68 @@
+/** `sluice mirrors alter`, `pause`, `resume` and `delete` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import type { MirrorChange } from '../../../../client/admin/mirror-types.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { byteCount } from '../../input/arguments.ts';
+import { confirm } from '../../input/confirm.ts';
+import { printJson, printMessage } from '../../output/output.ts';
+import { readSource, type SourceFlags } from './source-login.ts';
+
+interface AlterOptions extends ClientOptions, SourceFlags {
+  readonly exclude: readonly string[];
+  readonly throttle?: string;
+}
+
+export async function alterMirror(name: string, options: AlterOptions): Promise<void> {
+  const { exclude, throttle, from, fromConfig, fromRegistry } = options;
+  const limits = {
+    ...(exclude.length > 0 && { exclude: exclude.filter((pattern) => pattern !== '') }),
+    ...(throttle !== undefined && {
+      maxBytesPerSecond: throttle === 'none' ? null : byteCount('--throttle', throttle),
+    }),
+  };
+  const changesSource = (from ?? fromConfig ?? fromRegistry) !== undefined;
+  if (!changesSource && Object.keys(limits).length === 0)
+    throw new SluiceError(
+      'INVALID_ARGUMENT',
+      'name a change: --from, --from-config, --from-registry, --exclude or --throttle',
+    );
+  await change(name, options, 'changed', async (admin) => {
+    await admin.alterMirror(name, { ...limits, ...(changesSource && (await sourceChange(admin, name, options))) });
+  });
+  if (limits.exclude?.length)
+    printMessage('Excluded topics that are mirrored already continue until you delete them here.');
+}
+
+async function sourceChange(admin: Admin, name: string, flags: SourceFlags): Promise<MirrorChange> {
+  const { from: present, schemas } = await admin.describeMirror(name);
+  const source = await readSource(flags, { present, usesRegistry: schemas === 'registry' });
+  // An empty login would turn TLS off.
+  return (flags.fromConfig ?? flags.fromRegistry) === undefined ? { from: source.from } : source;
+}
+
+export function pauseMirror(name: string, options: ClientOptions): Promise<void> {
+  return change(name, options, 'paused', (admin) => admin.pauseMirror(name));
+}
+
+export function resumeMirror(name: string, options: ClientOptions): Promise<void> {
+  return change(name, options, 'resumed', (admin) => admin.resumeMirror(name));
+}
+
+export async function deleteMirror(name: string, options: ClientOptions & { readonly yes: boolean }): Promise<void> {
+  await confirm(`Delete the mirror ${name}?`, options);
+  await change(name, options, 'deleted', (admin) => admin.deleteMirror(name));
+}
+
+async function change(
+  name: string,
+  options: ClientOptions,
+  done: string,
+  run: (admin: Admin) => Promise<void>,
+): Promise<void> {
+  await using cluster = await openCluster(options, 'sluice-mirrors');
+  await run(new Admin(cluster));
+  if (options.json) printJson({ name });
+  else printMessage(`${done} mirror ${name}`);
+}

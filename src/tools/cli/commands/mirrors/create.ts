@@ -1,0 +1,103 @@
+/** `sluice mirrors create` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import type { MirrorPlan, NewMirror } from '../../../../client/admin/mirror-types.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { formatBytes, formatCounted } from '../../../../common/base/text/quantities.ts';
+import { visibleText } from '../../../../common/base/text/visible-text.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { byteCount, keyAndValue, wholeNumber } from '../../input/arguments.ts';
+import { confirmExplicitly } from '../../input/confirm.ts';
+import { DRY_RUN_MESSAGE, formatTable, printJson, printLine, printMessage } from '../../output/output.ts';
+import { printProblems, printRanges } from './display.ts';
+import { readSource, type SourceFlags } from './source-login.ts';
+
+interface CreateOptions extends ClientOptions, SourceFlags {
+  readonly topic: readonly string[];
+  readonly exclude: readonly string[];
+  readonly config: readonly string[];
+  readonly replicationFactor?: string;
+  readonly throttle?: string;
+  readonly acls: boolean;
+  readonly schemas: boolean;
+  readonly reverse: boolean;
+  readonly replaceSchemas: boolean;
+  readonly dryRun: boolean;
+  readonly yes: boolean;
+}
+
+const SCHEMAS = { topic: 'the topic of schemas', registry: 'the schemas of the registry', none: 'no schemas' };
+
+export async function createMirror(name: string, options: CreateOptions): Promise<void> {
+  const mirror = await mirrorOf(name, options);
+  await using cluster = await openCluster(options, 'sluice-mirrors');
+  const admin = new Admin(cluster);
+  const plan = await admin.planMirror(mirror);
+  if (!options.json) printPlan(plan);
+  for (const pattern of [...options.topic, ...options.exclude].filter((each) => each.includes('.*')))
+    printMessage(`note: "${pattern}" is not a regular expression: it matches only names with that dot`);
+  const problems = plan.missingRights.length + plan.conflicts.length;
+  if (options.dryRun || problems > 0) {
+    if (options.json) printJson({ ...plan, executed: false });
+    if (problems === 0) return printMessage(DRY_RUN_MESSAGE);
+    throw new SluiceError(
+      'POLICY_VIOLATION',
+      `mirror ${name} cannot be created: its plan has ${formatCounted(problems, 'problem')}`,
+    );
+  }
+  if (options.reverse)
+    await confirmExplicitly(
+      'Make these topics read-only, and move the records that the source lacks to other topics?',
+      options,
+    );
+  const created = await admin.createMirror(mirror);
+  if (options.json) printJson({ ...created, executed: true });
+  else printMessage(`created mirror ${name}; "sluice mirrors describe ${name}" shows its progress`);
+}
+
+async function mirrorOf(name: string, options: CreateOptions): Promise<NewMirror> {
+  const { topic: topics, exclude, acls, schemas, reverse, replicationFactor, throttle } = options;
+  if (!schemas && options.fromRegistry !== undefined)
+    throw new SluiceError('INVALID_ARGUMENT', 'use either --from-registry or --no-schemas');
+  return {
+    name,
+    ...(await readSource(options, { usesRegistry: schemas && !reverse })),
+    topics,
+    exclude,
+    acls,
+    schemas,
+    reverse,
+    ...(options.replaceSchemas && { replaceSchemas: true }),
+    configs: Object.fromEntries(options.config.map((each) => keyAndValue('--config', each))),
+    ...(replicationFactor !== undefined && {
+      replicationFactor: wholeNumber('--replication-factor', replicationFactor, 1),
+    }),
+    ...(throttle !== undefined && { maxBytesPerSecond: byteCount('--throttle', throttle) }),
+  };
+}
+
+function printPlan({
+  sourceClusterId,
+  topics,
+  groups,
+  schemas,
+  tails,
+  missingRights,
+  conflicts,
+  notes,
+}: MirrorPlan): void {
+  const rows = topics.map((each) => ({
+    ...each,
+    topic: each.name,
+    size: each.estimatedBytes === null ? null : formatBytes(each.estimatedBytes),
+  }));
+  if (rows.length > 0) printLine(formatTable(rows, ['topic', 'partitions', 'records', 'size']));
+  const bytes = formatBytes(topics.reduce((sum, each) => sum + (each.estimatedBytes ?? 0), 0));
+  const size = `${rows.some(({ size }) => size === null) ? 'at least' : 'about'} ${bytes}`;
+  const counts = `${formatCounted(topics.length, 'topic')} with ${size}, ${formatCounted(groups, 'group')}`;
+  printLine(`From cluster ${visibleText(sourceClusterId)}: ${counts}, ${SCHEMAS[schemas]}`);
+  printRanges('Saved in other topics, and then cut:', tails);
+  for (const note of notes) printLine(`note: ${visibleText(note)}`);
+  printProblems('missing right', missingRights);
+  printProblems('conflict', conflicts);
+}

@@ -1,0 +1,47 @@
+/** What several commands of mirrors print. Texts may come from the source. */
+import type { MirrorProblem, MirrorRange, MirrorSwitch } from '../../../../client/admin/mirror-types.ts';
+import { formatCounted } from '../../../../common/base/text/quantities.ts';
+import { visibleText } from '../../../../common/base/text/visible-text.ts';
+import { formatTable, printLine } from '../../output/output.ts';
+
+export function printProblems(label: string, problems: readonly MirrorProblem[]): void {
+  for (const { subject, message, remedy } of problems) {
+    printLine(visibleText(`${label}: ${subject}: ${message}`));
+    if (remedy !== null) printLine(`  ${visibleText(remedy)}`);
+  }
+}
+
+export function printRanges(title: string, ranges: readonly MirrorRange[]): void {
+  if (ranges.length === 0) return;
+  const rows = ranges.map((each) => ({ ...each, firstOffset: each.from, lastOffset: each.to - 1 }));
+  printLine(`${title}\n${formatTable(rows, ['topic', 'partition', 'firstOffset', 'lastOffset'])}`);
+}
+
+export function printSwitch({ kind, topics, refusal, notes = [] }: MirrorSwitch): void {
+  if (refusal !== null) printLine(`refused: ${visibleText(refusal)}`);
+  if (topics.length === 0) return;
+  const rows = topics.map(({ name, ends, missingRecords, completeAt }) => ({
+    topic: name,
+    partitions: ends.length,
+    missingAtLeast: missingRecords ?? 'unknown',
+    completeAt: completeAt === null ? 'unknown' : new Date(completeAt).toISOString(),
+  }));
+  printLine(
+    formatTable(rows, ['topic', 'partitions', ...(kind === 'failover' ? ['missingAtLeast', 'completeAt'] : [])]),
+  );
+  if (kind === 'failover') {
+    printLine('Records that the source got after COMPLETE-AT may be missing.');
+    printLine(
+      'Groups that were new then may be missing too, and would start by their reset policy. Check "sluice groups list".',
+    );
+    printLine('Records that it has deleted may still be here. If it responds, "sluice mirrors verify" lists them.');
+  }
+  printProblems('note', notes);
+  const count = topics.reduce((sum, each) => sum + each.abortedCount, 0);
+  if (count === 0) return;
+  const aborted = topics.flatMap(({ name, aborted }) => aborted.map((each) => ({ topic: name, ...each })));
+  printLine(
+    `The switch aborts ${formatCounted(count, 'open transaction')}, which may be committed in other partitions:`,
+  );
+  printLine(formatTable(aborted, ['topic', 'partition', 'producerId', 'firstOffset']));
+}

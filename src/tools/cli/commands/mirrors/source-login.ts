@@ -1,0 +1,131 @@
+/** Turns `--from-config` into a login that brokers can store: contents instead of paths. What it cannot carry is refused. */
+import type { MirrorLogin } from '../../../../client/admin/mirror-types.ts';
+import { parseBootstrapServers } from '../../../../client/bootstrap.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { prefixed } from '../../../../common/security/oauth/unsecured-tokens.ts';
+import { mskRegionOf } from '../../../../server/object-store/credentials/msk-tokens.ts';
+import { brokersIn, readClientProperties } from '../../connection/client-file.ts';
+import { clientSecurity, jaasEntry, tokenOptionsOf } from '../../connection/client-properties.ts';
+import { type ClientProperties, checkedSettings, invalidSetting } from '../../connection/client-settings.ts';
+import { tlsOptionsOf } from '../../connection/client-tls.ts';
+import { REGISTRY_SETTINGS, registryOf } from './source-registry.ts';
+
+export interface SourceFlags {
+  readonly from?: string;
+  readonly fromConfig?: string;
+  readonly fromRegistry?: string;
+}
+
+type Sasl = NonNullable<MirrorLogin['sasl']>;
+
+const UNSUPPORTED = 'is not supported for mirrors; remove it';
+const NOT_CARRIED = [
+  /^(?:ssl\.(?:crl\.location|cipher\.suites|curves\.list|sigalgs\.list)|https\.ca\.\w+)=./,
+  /^sasl\.oauthbearer\.(?:assertion\.[\w.]+=.|header\.urlencode=true)/,
+  /^enable\.ssl\.certificate\.verification=false$/i,
+];
+/** A stored login has at most 32 KiB, and needs room for a certificate and its key. */
+const MAX_AUTHORITY_BYTES = 24 * 1024;
+const TRUST_SETTINGS = ['ssl.truststore.location', 'ssl.ca.location', 'ssl.ca.pem', 'ssl.truststore.certificates'];
+const IAM_CLASSES = 'software.amazon.msk.auth.iam.';
+const IAM_HANDLERS = ['sasl.client.callback.handler.class', 'sasl.login.callback.handler.class'];
+/** The other options of AWS's library choose another identity. */
+const IAM_OPTIONS = ['awsRegion', 'awsDebugCreds', 'awsMaxRetries', 'awsMaxBackOffTimeMs'];
+
+/** `present` is the address if neither a flag nor the file has one. The file's registry counts only with `usesRegistry`. */
+export async function readSource(
+  flags: SourceFlags,
+  { present, usesRegistry = true }: { readonly present?: string; readonly usesRegistry?: boolean } = {},
+): Promise<{ from: string; login: MirrorLogin }> {
+  const { fromConfig, fromRegistry } = flags;
+  const path = fromConfig ?? '';
+  const hasRegistry = usesRegistry || fromRegistry !== undefined;
+  const properties: ClientProperties =
+    fromConfig === undefined
+      ? new Map()
+      : readClientProperties(path, process.env, hasRegistry ? REGISTRY_SETTINGS : []);
+  const from = flags.from ?? brokersIn(properties, path, '--from') ?? present;
+  if (from === undefined) throw new SluiceError('INVALID_ARGUMENT', 'name the source with --from HOST:PORT');
+  if (from.includes('@'))
+    throw new SluiceError('INVALID_ARGUMENT', 'the source must be HOST:PORT; give its login with --from-config FILE');
+  const login = loginOf(properties, path, from);
+  const registry = hasRegistry && (await registryOf(fromRegistry, properties, path, login.sasl));
+  return { from, login: { ...login, ...(registry && { registry }) } };
+}
+
+/** The JAAS file of KAFKA_OPTS is not read, because it has the login for the other cluster. */
+export function loginOf(written: ClientProperties, origin: string, from: string): MirrorLogin {
+  const { host } = parseBootstrapServers(from)[0]!;
+  for (const [name, value] of written)
+    if (NOT_CARRIED.some((pattern) => pattern.test(`${name}=${value}`)))
+      throw invalidSetting(origin, name, UNSUPPORTED);
+  const handlers = IAM_HANDLERS.filter((name) => written.get(name)?.startsWith(IAM_CLASSES));
+  const properties = checkedSettings(new Map([...written].filter(([name]) => !handlers.includes(name))), origin);
+  const mechanism = properties.get('sasl.mechanism')?.toUpperCase() ?? '';
+  const jaas = jaasEntry(origin, properties, mechanism, {})?.options ?? new Map<string, string>();
+  if (mechanism === 'AWS_MSK_IAM' || handlers.length > 0)
+    return { tls: tlsOf(properties, origin), sasl: iamOf(properties, jaas, origin, host) };
+  const { tls, sasl } = clientSecurity(properties, origin, {});
+  const login = tls === undefined ? {} : { tls: tlsOf(properties, origin) };
+  if (sasl === undefined) return login;
+  if (!('username' in sasl))
+    return { ...login, sasl: endpointOf(properties, tokenOptionsOf(origin, properties, jaas), origin) };
+  if (sasl.delegationToken) throw invalidSetting(origin, 'tokenauth', 'mirrors cannot use delegation tokens');
+  return { ...login, sasl: { mechanism, username: sasl.username, password: sasl.password } as Sasl };
+}
+
+function tlsOf(properties: ClientProperties, origin: string): NonNullable<MirrorLogin['tls']> {
+  const { ca, cert, key, passphrase, checkServerIdentity, minVersion } = tlsOptionsOf(properties, origin);
+  if (minVersion === 'TLSv1.3') throw invalidSetting(origin, 'ssl.enabled.protocols', UNSUPPORTED);
+  const authorities = [ca ?? []].flat().join('\n');
+  if (authorities.length > MAX_AUTHORITY_BYTES) {
+    throw invalidSetting(
+      origin,
+      TRUST_SETTINGS.find((name) => properties.get(name))!,
+      'has too many certificates for a mirror. Remove it if the source has a public certificate, as Confluent Cloud and MSK do. Otherwise give only the authority of the source',
+    );
+  }
+  return {
+    ...(authorities && { ca: authorities }),
+    ...(cert && { cert: String(cert), key: String(key) }),
+    ...(passphrase && { passphrase }),
+    ...(checkServerIdentity && { checksHostName: false }),
+  };
+}
+
+function endpointOf(properties: ClientProperties, jaas: ClientProperties, origin: string): Sasl {
+  const option = (name: string): string | undefined => properties.get(`sasl.oauthbearer.${name}`) || undefined;
+  const tokenEndpoint = option('token.endpoint.url') ?? '';
+  if (!/^https?:/i.test(tokenEndpoint))
+    throw invalidSetting(origin, 'sasl.oauthbearer.token.endpoint.url', 'needs a URL with https or http');
+  for (const name of jaas.keys())
+    if (name.startsWith('ssl.')) throw invalidSetting(origin, `${name} in sasl.jaas.config`, UNSUPPORTED);
+  const scope = option('scope') ?? jaas.get('scope');
+  return {
+    mechanism: 'OAUTHBEARER',
+    tokenEndpoint,
+    // clientSecurity has refused a file without these two.
+    clientId: option('client.credentials.client.id') ?? jaas.get('clientId')!,
+    clientSecret: option('client.credentials.client.secret') ?? jaas.get('clientSecret')!,
+    ...(scope && { scope }),
+    extensions: prefixed(jaas, 'extension_', (value) => value),
+  };
+}
+
+function iamOf(properties: ClientProperties, jaas: ClientProperties, origin: string, host: string): Sasl {
+  if (properties.get('security.protocol')?.toUpperCase() !== 'SASL_SSL')
+    throw invalidSetting(origin, 'security.protocol', 'must be SASL_SSL for IAM');
+  for (const name of jaas.keys())
+    if (!IAM_OPTIONS.includes(name))
+      throw invalidSetting(origin, name, `${UNSUPPORTED}, and give the brokers that role or AWS_PROFILE`);
+  const region = jaas.get('awsRegion') ?? mskRegionOf(host);
+  if (region === undefined)
+    throw invalidSetting(origin, 'sasl.jaas.config', `needs awsRegion="...", because ${host} names no region`);
+  const [accessKeyId, secretAccessKey] = [properties.get('sasl.username'), properties.get('sasl.password')];
+  return {
+    mechanism: 'AWS_MSK_IAM',
+    region,
+    ...(accessKeyId && { accessKeyId }),
+    ...(secretAccessKey && { secretAccessKey }),
+  };
+}

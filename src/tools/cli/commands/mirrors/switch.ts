@@ -1,0 +1,40 @@
+/** `sluice mirrors promote` and `failover` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import type { MirrorSwitch } from '../../../../client/admin/mirror-types.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { ExitCode } from '../../exit-codes.ts';
+import { confirmExplicitly } from '../../input/confirm.ts';
+import { duration } from '../../input/times.ts';
+import { DRY_RUN_MESSAGE, printJson, printMessage } from '../../output/output.ts';
+import { printSwitch } from './display.ts';
+
+interface SwitchOptions extends ClientOptions {
+  readonly topic: readonly string[];
+  readonly wait: string;
+  readonly dryRun: boolean;
+  readonly yes: boolean;
+}
+
+const DONE =
+  'The topics take writes now. Start the clients with the address of this cluster. The source does not refuse them.';
+
+export async function switchTopics(kind: MirrorSwitch['kind'], name: string, options: SwitchOptions): Promise<void> {
+  const { topic: topics, dryRun } = options;
+  const settings = { topics, dryRun, timeoutMs: Math.max(1, Math.round(duration('--wait', options.wait))) };
+  const loss = kind === 'failover' ? ', without the records that only the source has' : '';
+  if (!dryRun)
+    await confirmExplicitly(
+      `End the mirroring of ${topics.join(', ') || `all topics of ${name}`} for good${loss}?`,
+      options,
+    );
+  await using cluster = await openCluster(options, 'sluice-mirrors');
+  const admin = new Admin(cluster);
+  const result = await (kind === 'promote'
+    ? admin.promoteMirror(name, settings)
+    : admin.failOverMirror(name, settings));
+  if (result.refusal !== null) process.exitCode = ExitCode.FAILED;
+  if (options.json) return printJson(result);
+  printSwitch(result);
+  if (result.refusal === null) printMessage(dryRun ? DRY_RUN_MESSAGE : DONE);
+}

@@ -1,0 +1,123 @@
+/** `sluice perf consume` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { Consumer } from '../../../../client/consumer/consumer.ts';
+import type { FetchedBatch } from '../../../../client/consumer/fetched-batch.ts';
+import { PartitionReader } from '../../../../client/consumer/reader.ts';
+import { systemClock, type Timer } from '../../../../common/base/clock.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { wholeNumber } from '../../input/arguments.ts';
+import { parseOffsetRange, resolveOffsetRange } from '../../input/offset-range.ts';
+import { duration } from '../../input/times.ts';
+import { printJson, printLine } from '../../output/output.ts';
+import { formatCount, startProgress } from '../../output/progress.ts';
+import { onStopSignal } from '../../stop-signals.ts';
+import { CONSUMER_HEADING, type ConsumerTimes, consumerLine, MIB, ratesOf } from './kafka-report.ts';
+
+interface PerfConsumeOptions extends ClientOptions {
+  readonly records?: string;
+  readonly offset: string;
+  readonly idle: string;
+  readonly group?: string;
+}
+
+/** A reader of partitions or a member of a group. */
+interface BatchSource {
+  readonly batches: AsyncIterable<FetchedBatch>;
+  /** The number of records, if it is known. */
+  readonly total: number | undefined;
+  /** Ends `batches`. */
+  close(): Promise<void>;
+}
+
+export async function perfConsume(topic: string, options: PerfConsumeOptions): Promise<void> {
+  const maxRecords = options.records === undefined ? undefined : wholeNumber('--records', options.records, 1);
+  const idleMs = duration('--idle', options.idle);
+  const clock = systemClock;
+  await using cluster = await openCluster(options, 'sluice-perf');
+  const startedAtMs = clock.wallMs();
+  const startedMs = clock.monotonicMs();
+  const source =
+    options.group === undefined
+      ? await readPartitions(cluster, topic, options, maxRecords)
+      : joinGroup(cluster, topic, options);
+  let firstBatchMs: number | undefined;
+  let lastBatchMs = startedMs;
+  const count = { records: 0, bytes: 0 };
+  const progress = startProgress(source.total ?? maxRecords, clock);
+  const end = (): void => void source.close();
+  using _ = { [Symbol.dispose]: onStopSignal(end) };
+  let idleTimer: Timer = clock.after(idleMs, end);
+  using __ = { [Symbol.dispose]: () => idleTimer.cancel() };
+  for await (const batch of source.batches) {
+    lastBatchMs = clock.monotonicMs();
+    firstBatchMs ??= lastBatchMs;
+    idleTimer.cancel();
+    idleTimer = clock.after(idleMs, end);
+    countRecords(batch, count, maxRecords);
+    const { recordsPerSecond, mibPerSecond } = ratesOf({ ...count, seconds: (lastBatchMs - startedMs) / 1000 });
+    progress.update(count.records, `${formatCount(recordsPerSecond)} records/s, ${mibPerSecond.toFixed(1)} MiB/s`);
+    if (maxRecords !== undefined && count.records >= maxRecords) break;
+  }
+  idleTimer.cancel();
+  progress.end();
+  await source.close();
+  // The time from the last batch until the idle timeout does not count.
+  const seconds = (lastBatchMs - startedMs) / 1000;
+  const joinMs = (firstBatchMs ?? startedMs) - startedMs;
+  const times = { ...count, seconds, startedMs: startedAtMs, endedMs: startedAtMs + seconds * 1000, joinMs };
+  printReport(topic, times, options);
+}
+
+async function readPartitions(
+  cluster: Cluster,
+  topic: string,
+  options: PerfConsumeOptions,
+  maxRecords: number | undefined,
+): Promise<BatchSource> {
+  const partitions = (await cluster.topic(topic)).partitions.map(({ partition }) => ({ topic, partition }));
+  const range = parseOffsetRange(options.offset, systemClock.wallMs());
+  const ranges = await resolveOffsetRange(new Admin(cluster), partitions, range, {
+    isolation: 'read_uncommitted',
+    stopAtEnd: maxRecords === undefined,
+  });
+  const reader = await PartitionReader.open(cluster, {
+    partitions,
+    from: ({ partition }) => ({ offset: ranges[partition]!.from }),
+    until: ({ partition }) => ranges[partition]!.until,
+  });
+  const total = ranges.reduce((sum, { from, until }) => sum + Math.max(0, until - from), 0);
+  return { batches: reader.batches(), total: Number.isFinite(total) ? total : undefined, close: () => reader.close() };
+}
+
+function joinGroup(cluster: Cluster, topic: string, { group, offset }: PerfConsumeOptions): BatchSource {
+  const offsetReset = offset === 'end' ? 'latest' : 'earliest';
+  const consumer = new Consumer(cluster, { groupId: group, offsetReset });
+  consumer.subscribe(topic);
+  return { batches: consumer.batches(), total: undefined, close: () => consumer.close() };
+}
+
+/** Counts the bytes of keys and values, as Kafka's tool does. */
+function countRecords(
+  batch: FetchedBatch,
+  count: { records: number; bytes: number },
+  maxRecords = Number.POSITIVE_INFINITY,
+): void {
+  const cursor = batch.cursor();
+  while (count.records < maxRecords && cursor.next()) {
+    if (!batch.includes(cursor.offset)) continue;
+    count.records++;
+    count.bytes += Math.max(0, cursor.keyLength) + Math.max(0, cursor.valueLength);
+  }
+}
+
+function printReport(topic: string, times: ConsumerTimes, { json }: PerfConsumeOptions): void {
+  const { records, bytes, seconds, joinMs } = times;
+  if (json) {
+    printJson({ topic, records, bytes, seconds, ...ratesOf(times), mib: bytes / MIB, joinMs: Math.round(joinMs) });
+  } else {
+    printLine(CONSUMER_HEADING);
+    printLine(consumerLine(times));
+  }
+}

@@ -1,0 +1,100 @@
+/** Encodes the JSON that `produce` reads with schemas. */
+import { isUtf8 } from 'node:buffer';
+import type { Cluster } from '../../../../client/cluster.ts';
+import type { ProducerRecord } from '../../../../client/producer/producer-record.ts';
+import { PartEncoder } from '../../../../client/schemas/record-encoder.ts';
+import { isNotFound } from '../../../../client/schemas/registry-errors.ts';
+import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import type { RegistryFlags } from '../../connection/connection-options.ts';
+import { requireRegistry } from '../../connection/open-registry.ts';
+import { wholeNumber } from '../../input/arguments.ts';
+import { readSchemaFiles } from '../../input/schema-files.ts';
+import { parseVersion } from '../schemas/versions.ts';
+
+export interface EncodingOptions extends RegistryFlags {
+  readonly schema?: string;
+  readonly keySchema?: string;
+  readonly schemaFile: readonly string[];
+  readonly keySchemaFile: readonly string[];
+  readonly message?: string;
+  readonly keyMessage?: string;
+  readonly framing?: 'prefix' | 'header';
+}
+
+type Part = 'key' | 'value';
+
+/** Returns a function that encodes a record, and throws SERIALIZATION_FAILED. */
+export async function openEncoding(
+  cluster: Cluster,
+  topic: string,
+  options: EncodingOptions,
+): Promise<(record: ProducerRecord) => ProducerRecord> {
+  const encoders = {
+    key: await openPart('key', cluster, topic, options),
+    value: await openPart('value', cluster, topic, options),
+  };
+  return (record) => {
+    const encoded = { ...record };
+    for (const part of ['key', 'value'] as const) {
+      const [encoder, content] = [encoders[part], record[part]];
+      if (encoder === undefined || content === null || content === undefined) continue;
+      encoded[part] = encodePart(encoder, part, content);
+      encoded.headers = encoder.headers(encoded.headers);
+    }
+    return encoded;
+  };
+}
+
+/** Undefined if the options name no schema for this part. */
+export async function openPart(
+  part: Part,
+  cluster: Cluster,
+  topic: string,
+  options: EncodingOptions,
+): Promise<PartEncoder | undefined> {
+  const [flag, choice, paths, message] =
+    part === 'key'
+      ? (['--key-schema', options.keySchema, options.keySchemaFile, options.keyMessage] as const)
+      : (['--schema', options.schema, options.schemaFile, options.message] as const);
+  if (paths.length > 0) return PartEncoder.open(part, { files: await readSchemaFiles(`${flag}-file`, paths), message });
+  if (choice === undefined) return undefined;
+  const [, subject, version] = /^(?:(.+):)?(\d+|latest)$/s.exec(choice) ?? [choice, choice];
+  const isId = subject === 'id' && version !== undefined;
+  return PartEncoder.open(part, {
+    ...(isId ? { id: wholeNumber(flag, version, 1) } : { version: parseVersion(version, flag) }),
+    subject: subject === undefined || isId ? `${topic}-${part}` : subject,
+    lookup: await requireRegistry(cluster, options),
+    framing: options.framing,
+    message,
+  }).catch((cause: unknown) => {
+    if (!isNotFound(cause)) throw cause;
+    const remedy = `${flag} takes a schema of the registry. See sluice schemas list, or add one with sluice schemas register.`;
+    throw new SluiceError('SCHEMA_NOT_FOUND', messageOf(cause), { cause, remedy });
+  });
+}
+
+function encodePart(encoder: PartEncoder, part: Part, content: Uint8Array | string): Buffer {
+  if (typeof content !== 'string' && !isUtf8(content)) {
+    const remedy = 'Give the encoding, as in --encoding windows-1252. Records that are encoded already need no schema.';
+    throw new SluiceError('SERIALIZATION_FAILED', `the ${part} is not JSON in UTF-8`, { remedy });
+  }
+  const text = typeof content === 'string' ? content : Buffer.from(content).toString();
+  try {
+    return encoder.encodeText(text.replace(/^\ufeff/, ''));
+  } catch (cause) {
+    if (!(cause instanceof SluiceError)) throw cause;
+    const asString = /^\s*[[{"]/.test(text) ? undefined : encodedAsString(encoder, text);
+    if (asString !== undefined) return asString;
+    const remedy = /[[{,]\s*$/.test(text) ? 'Write each record on one line, as jq -c does.' : cause.remedy;
+    throw new SluiceError(cause.code, `the ${part}: ${cause.message}`, { cause, remedy });
+  }
+}
+
+/** Keys are often strings, and users type those without quotes. */
+function encodedAsString(encoder: PartEncoder, text: string): Buffer | undefined {
+  try {
+    return encoder.encodeText(JSON.stringify(text));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,426 @@
+/** Sends the lines of files as records, and reports how many were sent if it fails. */
+
+import { Producer, type ProducerTotals, type Receipt } from '../../../../client/producer/producer.ts';
+import type { ProducerRecord } from '../../../../client/producer/producer-record.ts';
+import { systemClock } from '../../../../common/base/clock.ts';
+import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { stringifyWithBigints } from '../../../../common/base/text/json-number.ts';
+import type { Timestamp } from '../../../../common/base/units.ts';
+import type { InputRecord } from '../../../../server/inspect/record-text/input-record.ts';
+import { knownLength, readWhole, STANDARD_STREAM } from '../../../../server/system/files/byte-source.ts';
+import { type LineOptions, readTextLines } from '../../../../server/system/files/text-source.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { reportRetries } from '../../connection/retry-messages.ts';
+import { waitForTopic } from '../../connection/wait-for-topic.ts';
+import { byteCount, keyAndValue, wholeNumber } from '../../input/arguments.ts';
+import { unreadableFile } from '../../input/input-file.ts';
+import { type BatchOptions, parseAcks } from '../../input/producer-options.ts';
+import { createRecordParser, type InputOptions, type RecordParser } from '../../input/record-parser.ts';
+import { duration } from '../../input/times.ts';
+import { printJson, printMessage } from '../../output/output.ts';
+import { formatBytes, formatCount, formatCounted, type Progress, startProgress } from '../../output/progress.ts';
+import { RecordWriter } from '../../output/record-writer.ts';
+import { onStopSignal } from '../../stop-signals.ts';
+import type { EncodingOptions } from './encoding.ts';
+
+export interface ProduceOptions extends EncodingOptions, InputOptions, BatchOptions {
+  readonly partition?: string;
+  readonly keepPartitions: boolean;
+  readonly partitioner: 'default' | 'round-robin';
+  readonly key?: string;
+  readonly header: readonly string[];
+  readonly tombstones: boolean;
+  readonly whole: boolean;
+  readonly report: boolean;
+  readonly transactionalId?: string;
+  readonly transactionTimeout: string;
+}
+
+/** So high that max.message.bytes of the topic limits the size of a record, and the broker's error names that limit. */
+const MAX_REQUEST_BYTES = 64 * 1024 * 1024;
+/** Timestamps in this range are probably in seconds (2001 to 2286): in milliseconds they would be in early 1970. */
+const MIN_SECONDS = 1e9;
+const MAX_SECONDS = 1e10;
+/** Limits the records that wait for their acknowledgement to be reported. */
+const MAX_PENDING_REPORTS = 10_000;
+
+export async function produceFiles(topic: string, files: readonly string[], options: ProduceOptions): Promise<void> {
+  const paths = files.length === 0 ? [STANDARD_STREAM] : files;
+  const startedMs = systemClock.monotonicMs();
+  if (options.whole && options.encoding !== undefined) {
+    throw new SluiceError(
+      'INVALID_ARGUMENT',
+      '--encoding cannot be combined with --whole, which sends files byte for byte',
+    );
+  }
+  const parser = createRecordParser(options);
+  const isEncoded = usesSchemas(options);
+  const readPlain = recordReader(topic, parser, options);
+  const length = totalLength(paths);
+  const hasFields = options.keySeparator !== undefined || (options.format ?? 'value') !== 'value';
+  const isCheckable = length !== undefined && !options.whole;
+  if (isCheckable && hasFields && !isEncoded) await checkPieces(readPieces(paths, parser, options), readPlain);
+  const progress = startProgress(length, systemClock);
+  const timeoutMs = options.timeout === undefined ? undefined : duration('--timeout', options.timeout);
+  await using cluster = await openCluster(options, 'sluice-produce');
+  let readRecord = readPlain;
+  if (isEncoded) {
+    const { openEncoding } = await import('./encoding.ts');
+    const encode = await openEncoding(cluster, topic, options);
+    readRecord = (piece) => {
+      const record = isBlank(piece) && !options.tombstones && !options.whole ? undefined : readPlain(piece);
+      return record && encode(record);
+    };
+    if (isCheckable) await checkPieces(readPieces(paths, parser, options), readRecord);
+  }
+  // If the lines name their topics, this one need not exist.
+  if (!parser.namesTopics) await waitForTopic(cluster, topic, options);
+  const { transactionalId } = options;
+  const isTransactional = transactionalId !== undefined;
+  await using producer = new Producer(cluster, {
+    transactionalId,
+    transactionTimeoutMs: duration('--transaction-timeout', options.transactionTimeout),
+    acks: parseAcks(options.acks),
+    compression: options.compression,
+    partitioner: options.partitioner,
+    lingerMs: duration('--linger', options.linger),
+    batchBytes: byteCount('--batch-size', options.batchSize),
+    maxRequestBytes: MAX_REQUEST_BYTES,
+    deliveryTimeoutMs: timeoutMs,
+  });
+  const stopReportingRetries = reportRetries(systemClock);
+  const interruption = new AbortController();
+  const removeSignalHandlers = onStopSignal(() => {
+    interruption.abort(new SluiceError('INTERRUPTED', 'interrupted: the rest of the input is not sent'));
+  });
+  let sent = { records: 0, bytes: 0 };
+  try {
+    const reporter = options.report ? new Reporter(producer, options.json) : undefined;
+    const input = untilAborted(readPieces(paths, parser, options, warnAboutCarriageReturn), interruption.signal);
+    const context = { producer, isTransactional, reporter, readRecord, progress };
+    const send = (): ReturnType<typeof sendPieces> => sendPieces(input, context);
+    sent = isTransactional ? await producer.transactions.run(send) : await send();
+  } catch (error) {
+    throw isTransactional ? withAbortNotice(error) : withSentCount(error, producer.totals);
+  } finally {
+    progress.end();
+    stopReportingRetries();
+    removeSignalHandlers();
+  }
+  const { records, bytes } = sent;
+  const seconds = (systemClock.monotonicMs() - startedMs) / 1000;
+  const recordsPerSecond = Math.round(records / seconds);
+  if (options.json && !options.report) printJson({ topic, records, bytes, seconds, recordsPerSecond });
+  const size = `${formatCounted(records, 'record')} (${formatBytes(bytes)})`;
+  printMessage(`${size} sent to ${topic} in ${seconds.toFixed(2)} s, ${formatCount(recordsPerSecond)} records/s`);
+}
+
+/** Throws INVALID_ARGUMENT for an option that has no effect without a schema, because plain JSON would be sent. */
+function usesSchemas(options: ProduceOptions): boolean {
+  const isRegistered = options.schema !== undefined || options.keySchema !== undefined;
+  const hasValue = options.schema !== undefined || options.schemaFile.length > 0;
+  const hasKey = options.keySchema !== undefined || options.keySchemaFile.length > 0;
+  const needs = [
+    [options.registry, isRegistered, '--registry needs --schema or --key-schema'],
+    [options.framing, isRegistered, '--framing needs --schema or --key-schema'],
+    [options.message, hasValue, '--message needs --schema or --schema-file'],
+    [options.keyMessage, hasKey, '--key-message needs --key-schema or --key-schema-file'],
+  ] as const;
+  for (const [given, isMet, message] of needs) {
+    if (given !== undefined && !isMet) throw new SluiceError('INVALID_ARGUMENT', message);
+  }
+  return hasValue || hasKey;
+}
+
+/** Rejects at the first line that is no record, so that a wrong file is not sent by half. */
+async function checkPieces(input: AsyncIterable<Pieces>, readRecord: SendContext['readRecord']): Promise<void> {
+  for await (const { pieces, placeOf } of input) {
+    for (const [index, piece] of pieces.entries()) {
+      try {
+        readRecord(piece);
+      } catch (error) {
+        throw withMessage(error, `${locationOf(placeOf!(index + 1))}: ${messageOf(error)} (nothing was sent)`);
+      }
+    }
+  }
+}
+
+/** Rejects with the signal's reason when it is aborted, even while a read waits for input. */
+async function* untilAborted<Item>(items: AsyncGenerator<Item>, signal: AbortSignal): AsyncGenerator<Item> {
+  let abort = (): void => undefined;
+  signal.addEventListener('abort', () => abort());
+  try {
+    for (;;) {
+      const next = await new Promise<IteratorResult<Item>>((resolve, reject) => {
+        abort = () => reject(signal.reason);
+        if (signal.aborted) abort();
+        else items.next().then(resolve, reject);
+      });
+      if (next.done === true) return;
+      yield next.value;
+    }
+  } finally {
+    items.return(undefined).catch(() => undefined);
+  }
+}
+
+interface SendContext {
+  readonly producer: Producer;
+  readonly isTransactional: boolean;
+  readonly reporter: Reporter | undefined;
+  readonly readRecord: (piece: Buffer) => ProducerRecord | undefined;
+  readonly progress: Progress;
+}
+
+/** Resolves when all records are acknowledged. If one fails, waits for those before it and rejects with the first error. */
+async function sendPieces(
+  input: AsyncIterable<Pieces>,
+  { producer, isTransactional, reporter, readRecord, progress }: SendContext,
+): Promise<{ readonly records: number; readonly bytes: number }> {
+  let records = 0;
+  let bytes = 0;
+  let failure: unknown;
+  try {
+    for await (const { pieces, length, placeOf } of input) {
+      let at = 0;
+      for (const piece of pieces) {
+        at++;
+        let hasRoom = true;
+        try {
+          const record = readRecord(piece);
+          if (record === undefined) continue;
+          records++;
+          if (reporter !== undefined) await reporter.send(record);
+          else hasRoom = producer.write(record);
+        } catch (error) {
+          throw placeOf === undefined ? error : withLineNumber(placeOf(at), error, isTransactional);
+        }
+        if (!hasRoom) await producer.drained();
+      }
+      bytes += length;
+      progress.update(bytes, `${formatCounted(records, 'record')}, ${formatBytes(bytes)}`);
+    }
+  } catch (error) {
+    failure = error;
+  }
+  const outcomes = [await settled(producer.flush()), await settled(reporter?.end())];
+  failure ??= outcomes.find((outcome) => outcome !== undefined);
+  if (failure !== undefined) throw failure;
+  return { records, bytes };
+}
+
+/** What a promise rejects with; undefined if it resolves. */
+async function settled(promise: Promise<void> | undefined): Promise<unknown> {
+  try {
+    await promise;
+    return undefined;
+  } catch (error) {
+    return error;
+  }
+}
+
+/** Adds the line to an error, so that the user can correct it and send the rest. */
+function withLineNumber(position: InputPosition, error: unknown, isTransactional: boolean): SluiceError {
+  const { line } = position;
+  const next = line === 1 || isTransactional ? '' : ` Then start with line ${line}: the lines before it are sent.`;
+  const remedy = error instanceof SluiceError ? `${error.remedy ?? ''}${next}`.trim() || undefined : undefined;
+  return withMessage(error, `${locationOf(position)}: ${messageOf(error)}`, remedy);
+}
+
+function locationOf({ line, path }: InputPosition): string {
+  return path === STANDARD_STREAM ? `line ${line}` : `${path}:${line}`;
+}
+
+/** Adds the number of sent records to an error: sending the whole input again would duplicate them. */
+function withSentCount(error: unknown, { acknowledgedRecords, failedRecords }: ProducerTotals): SluiceError {
+  const failed = failedRecords === 0 ? '' : ` and ${formatCount(failedRecords)} failed`;
+  const sent = acknowledgedRecords === 0 ? 'nothing was sent' : `${formatCounted(acknowledgedRecords, 'record')} sent`;
+  return withMessage(error, `${messageOf(error)} (${sent}${failed})`);
+}
+
+/** After a failure in a transaction, the whole input has to be sent again. */
+function withAbortNotice(error: unknown): SluiceError {
+  if (error instanceof SluiceError && error.code === 'TRANSACTION_OUTCOME_UNKNOWN') return error;
+  return withMessage(error, `${messageOf(error)} (the transaction is aborted, so no record is committed)`);
+}
+
+function withMessage(error: unknown, message: string, remedy?: string): SluiceError {
+  if (error instanceof SluiceError) {
+    const { code, retriable } = error;
+    return new SluiceError(code, message, { remedy: remedy ?? error.remedy, retriable, cause: error });
+  }
+  return new SluiceError('UNEXPECTED', message, { cause: error });
+}
+
+interface InputPosition {
+  readonly path: string;
+  /** The first line is 1. */
+  readonly line: number;
+}
+
+interface Pieces {
+  /** Each piece is one record. */
+  readonly pieces: readonly Buffer[];
+  /** The bytes of input that they took, including delimiters. */
+  readonly length: number;
+  /** Returns the line of a piece; the first piece has the number 1. Undefined if a whole file is one record. */
+  readonly placeOf: ((piece: number) => InputPosition) | undefined;
+}
+
+async function* readPieces(
+  paths: readonly string[],
+  parser: RecordParser,
+  options: ProduceOptions,
+  onCarriageReturn?: (position: InputPosition) => void,
+): AsyncGenerator<Pieces> {
+  for (const path of paths) {
+    try {
+      if (options.whole) {
+        const content = await readWhole(path, MAX_REQUEST_BYTES);
+        yield { pieces: [content], length: content.length, placeOf: undefined };
+      } else
+        yield* readLinePieces(path, parser, {
+          encoding: options.encoding,
+          onCarriageReturn: onCarriageReturn && ((line) => onCarriageReturn({ path, line })),
+        });
+    } catch (error) {
+      throw error instanceof SluiceError ? error : unreadableFile(path, error);
+    }
+  }
+}
+
+async function* readLinePieces(
+  path: string,
+  { delimiter, isDelimiterExact }: RecordParser,
+  options: LineOptions,
+): AsyncGenerator<Pieces> {
+  let linesBefore = 0;
+  const lineOptions = { delimiter: isDelimiterExact ? delimiter : undefined, ...options };
+  for await (const pieces of readTextLines(path, lineOptions)) {
+    const length = pieces.reduce((sum, piece) => sum + piece.length + delimiter.length, 0);
+    const firstLine = linesBefore;
+    yield { pieces, length, placeOf: (piece) => ({ path, line: firstLine + piece }) };
+    linesBefore += pieces.length;
+  }
+}
+
+/** It can be content, as in the log of a progress bar, or the line end of another program. */
+function warnAboutCarriageReturn(position: InputPosition): void {
+  printMessage(`${locationOf(position)}: a CR is sent as part of the record, because other lines end with LF`);
+}
+
+/** Undefined if a path is a pipe or a device. */
+function totalLength(paths: readonly string[]): number | undefined {
+  let total: number | undefined = 0;
+  for (const path of paths) {
+    try {
+      const length = knownLength(path);
+      total = total === undefined || length === undefined ? undefined : total + length;
+    } catch (error) {
+      throw unreadableFile(path, error);
+    }
+  }
+  return total;
+}
+
+/**
+ * Returns a function that makes a record of a piece of input. It returns undefined for a blank line that does not have the
+ * expected format, because many programs end a file with one.
+ */
+function recordReader(
+  topic: string,
+  parser: RecordParser,
+  options: ProduceOptions,
+): (piece: Buffer) => ProducerRecord | undefined {
+  const fixedPartition = options.partition === undefined ? undefined : wholeNumber('--partition', options.partition);
+  const headers = options.header.map((text) => {
+    const [key, value] = keyAndValue('--header', text);
+    return { key, value };
+  });
+  const keepsPartitions = options.keepPartitions || options.format !== 'json';
+  let hasWarned = false;
+  const warnAboutSeconds = (timestamp: Timestamp): void => {
+    if (hasWarned || timestamp < MIN_SECONDS || timestamp > MAX_SECONDS) return;
+    hasWarned = true;
+    const [asMs, asSeconds] = [timestamp, timestamp * 1000].map((ms) => new Date(ms).toISOString());
+    printMessage(
+      `timestamp ${timestamp} is sent as ${asMs}, because timestamps are in milliseconds. For ${asSeconds}, append 000`,
+    );
+  };
+  const finish = ({ key, value, ...rest }: InputRecord): ProducerRecord => ({
+    // The topic in a line of `consume --json` is the one that the record was read from.
+    topic: options.format === 'json' ? topic : (rest.topic ?? topic),
+    partition: fixedPartition ?? (keepsPartitions ? rest.partition : undefined),
+    key: key ?? options.key ?? null,
+    value: options.tombstones && value?.length === 0 ? null : value,
+    headers: rest.headers === undefined ? headers : [...rest.headers, ...headers],
+    timestamp: rest.timestamp,
+  });
+  if (options.whole) return (value) => finish({ value });
+  return (piece) => {
+    let record: InputRecord;
+    try {
+      record = parser.parse(piece);
+    } catch (error) {
+      if (isBlank(piece)) return undefined;
+      throw error;
+    }
+    if (typeof record.timestamp === 'number') warnAboutSeconds(record.timestamp);
+    return finish(record);
+  };
+}
+
+function isBlank(piece: Buffer): boolean {
+  return piece.every((byte) => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d));
+}
+
+/** Sends records and prints the partition and offset of each, in the order of the input. */
+class Reporter {
+  readonly #producer: Producer;
+  readonly #json: boolean;
+  readonly #writer = new RecordWriter(STANDARD_STREAM);
+  #reported: Promise<void> = Promise.resolve();
+  #pending = 0;
+  #firstFailure: unknown;
+
+  constructor(producer: Producer, json: boolean) {
+    this.#producer = producer;
+    this.#json = json;
+  }
+
+  async send(record: ProducerRecord): Promise<void> {
+    const sent = this.#producer.send(record);
+    // The record can fail before it is its turn to be reported.
+    sent.catch(() => undefined);
+    this.#pending++;
+    this.#reported = this.#reported.then(() => this.#report(sent, record.timestamp));
+    if (this.#pending >= MAX_PENDING_REPORTS) await this.#reported;
+  }
+
+  /** Also reports the records after one that failed. */
+  async #report(sent: Promise<Receipt>, given: ProducerRecord['timestamp']): Promise<void> {
+    try {
+      const { topic, partition, offset, timestamp: rounded } = await sent;
+      const timestamp = Number(given) === rounded ? given : rounded;
+      const line = this.#json
+        ? (typeof timestamp === 'bigint' ? stringifyWithBigints : JSON.stringify)({
+            topic,
+            partition,
+            offset,
+            timestamp,
+          })
+        : `${topic}\t${partition}\t${offset}\t${timestamp}`;
+      await this.#writer.write(Buffer.from(`${line}\n`));
+    } catch (error) {
+      this.#firstFailure ??= error;
+    }
+    this.#pending--;
+  }
+
+  /** Rejects with the first failure. */
+  async end(): Promise<void> {
+    await this.#reported;
+    await this.#writer.close();
+    if (this.#firstFailure !== undefined) throw this.#firstFailure;
+  }
+}

@@ -1,0 +1,108 @@
+/** `sluice queues dead-letters` and `sluice queues redrive` */
+
+import { listDeadLetters, MAX_LISTED_DEAD_LETTERS, otherQueuesIn } from '../../../../client/admin/dead-letters.ts';
+import { type DeadLetterPosition, deadLetterTopicOf, redriveDeadLetters } from '../../../../client/admin/redrive.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { systemClock } from '../../../../common/base/clock.ts';
+import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
+import { formatCounted } from '../../../../common/base/text/quantities.ts';
+import { visibleText } from '../../../../common/base/text/visible-text.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
+import { reportUnavailable } from '../../output/outcomes.ts';
+import { printJson, printLine, printMessage, printRows } from '../../output/output.ts';
+import { formatSpan, shorten } from './cells.ts';
+
+interface DeadLettersOptions extends ClientOptions {
+  readonly limit: string;
+  readonly all: boolean;
+  readonly topic?: string;
+}
+
+interface RedriveOptions extends ClientOptions {
+  readonly id: readonly string[];
+  readonly from?: string;
+  readonly topic?: string;
+}
+
+export async function printDeadLetters(group: string, options: DeadLettersOptions): Promise<void> {
+  const limit = wholeNumber('--limit', options.limit, 1);
+  if (limit > MAX_LISTED_DEAD_LETTERS) {
+    throw invalidArgument('--limit', options.limit, `give at most ${MAX_LISTED_DEAD_LETTERS}, or use sluice consume`);
+  }
+  await using cluster = await openCluster(options, 'sluice-queues');
+  const { all } = options;
+  const list = await listDeadLetters(cluster, group, { limit, all, topic: options.topic });
+  const letters = list.letters.map((letter) => ({ id: idOf(letter), ...letter }));
+  if (options.json) printJson(letters);
+  else if (letters.length > 0) {
+    const rows = letters.map(({ id, timestamp, deliveryCount, reason, key, value, content, isHandled }) => ({
+      id,
+      failed: `${formatSpan(systemClock.wallMs() - timestamp)} ago`,
+      attempts: deliveryCount,
+      handled: isHandled,
+      reason: shorten(reason),
+      key: shorten(key),
+      value: content === null || content === 'copied' ? shorten(value) : `(${content})`,
+    }));
+    const columns = ['id', 'failed', 'attempts', ...(all ? ['handled'] : []), 'reason', 'key', 'value'];
+    printRows(rows, { json: false, columns });
+  } else if (!list.hasMore && list.unavailable.length === 0) {
+    printMessage(visibleText(`${list.topic} has no dead letters of ${group}${all ? '' : ' to send again'}.`));
+  }
+  if (list.hasMore && !options.json)
+    printMessage(visibleText(`${list.topic} has older records. Raise --limit, or use sluice consume.`));
+  if (list.unavailable.length === 0) await printOtherQueues(cluster, group, { topic: list.topic, options });
+  reportUnavailable(list.unavailable);
+}
+
+export async function redrive(group: string, options: RedriveOptions): Promise<void> {
+  const records = options.id.length === 0 ? undefined : options.id.map(parseId);
+  await using cluster = await openCluster(options, 'sluice-queues');
+  const topic = options.topic ?? (await deadLetterTopicOf(cluster, group, undefined));
+  const result = await redriveDeadLetters(cluster, { group, topic, from: options.from, records });
+  const { sent, skippedCount } = result;
+  const skipped = result.skipped.map((each) => ({ id: idOf(each), ...each }));
+  if (options.json) printJson({ queue: group, sent, skippedCount, skipped });
+  else {
+    printLine(`Sent ${formatCounted(sent, 'dead letter')} again.`);
+    if (skipped.length > 0) printRows(skipped, { json: false, columns: ['id', 'reason'] });
+  }
+  await printOtherQueues(cluster, group, { topic, options, known: result.otherQueues });
+  if (skippedCount === 0) return;
+  throw new SluiceError('INVALID_RECORD', `${formatCounted(skippedCount, 'dead letter')} could not be sent`, {
+    remedy: 'Remove the cause, and name each with --id. sluice queues dead-letters --all shows them.',
+  });
+}
+
+/** A queue that was restored under a new name would otherwise seem to have lost its dead letters. */
+async function printOtherQueues(
+  cluster: Cluster,
+  group: string,
+  { topic, options, known }: { topic: string; options: { readonly topic?: string }; known?: readonly string[] },
+): Promise<void> {
+  const topicFlag = options.topic === undefined ? '' : ` --topic ${topic}`;
+  // The command has done its work, and does not fail for this hint.
+  for (const other of await otherQueuesIn(cluster, { group, topic }, known).catch(recoverWith(known ?? []))) {
+    // Anybody who may write dead letters chooses the name, and the user may paste this command into a shell.
+    if (!/^\w[\w.-]*$/.test(other)) continue;
+    printMessage(
+      visibleText(
+        `${topic} has dead letters of another queue, ${other}. If ${group} is that queue under a new name, send them with:`,
+      ),
+    );
+    printMessage(visibleText(`  sluice queues redrive ${group} --from ${other}${topicFlag}`));
+  }
+}
+
+function idOf({ partition, offset }: DeadLetterPosition): string {
+  return `${partition}:${offset}`;
+}
+
+function parseId(text: string): DeadLetterPosition {
+  const [, partition, offset] = /^(\d{1,9}):(\d{1,15})$/.exec(text) ?? [];
+  if (offset === undefined)
+    throw invalidArgument('--id', text, 'give an ID from sluice queues dead-letters, such as 0:17');
+  return { partition: Number(partition), offset: Number(offset) };
+}

@@ -1,0 +1,104 @@
+/** `sluice queues list` and `sluice queues describe` */
+import { listAvailableGroups } from '../../../../client/admin/groups.ts';
+import {
+  describeQueue,
+  describeQueues,
+  type JobCounts,
+  type QueueDescription,
+} from '../../../../client/admin/queues.ts';
+import { systemClock } from '../../../../common/base/clock.ts';
+import { visibleText } from '../../../../common/base/text/visible-text.ts';
+import { partitionName } from '../../../../common/base/units.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { reportMissing, reportUnavailable } from '../../output/outcomes.ts';
+import { formatTable, printJson, printLine, printMessage, type Row, reportError } from '../../output/output.ts';
+import { formatRateLimit, formatSpan } from './cells.ts';
+
+const COUNT_COLUMNS = ['waiting', 'inProgress', 'retrying', 'delayed'];
+
+export async function listQueues(options: ClientOptions): Promise<void> {
+  await using cluster = await openCluster(options, 'sluice-queues');
+  const ids = reportMissing(await listAvailableGroups(cluster, { types: ['share'] })).map(({ id }) => id);
+  const { results, errors } = await describeQueues(cluster, ids, { wantsFailures: false });
+  if (options.json) printJson(results.map(summaryOf));
+  else if (results.length > 0) printLine(formatSummaries(results).trimEnd());
+  else if (errors.length === 0)
+    printMessage('There are no queues. A queue appears when its first worker starts, or by sluice queues create.');
+  for (const error of errors) reportError(error);
+  reportGaps(results, options);
+}
+
+export async function printQueue(id: string, options: ClientOptions): Promise<void> {
+  await using cluster = await openCluster(options, 'sluice-queues');
+  const queue = await describeQueue(cluster, id);
+  const partitions = queue.partitions.map(({ error, ...rest }) => ({ ...rest, unavailable: error?.message ?? null }));
+  const workers = queue.workers.map(({ id: memberId, clientId, host, assignment }) => {
+    return { memberId, clientId, host, partitions: assignment.length };
+  });
+  if (options.json) printJson({ ...summaryOf(queue), partitions, workerList: workers, failures: queue.failures });
+  else {
+    const columns = ['topic', 'partition', 'startOffset', ...countColumns(partitions), 'oldest'];
+    if (partitions.some(({ unavailable }) => unavailable !== null)) columns.push('unavailable');
+    const tables = [
+      formatSummaries([queue]),
+      partitions.length > 0 && formatTable(partitions.map(withAge), columns),
+      workers.length > 0 && formatTable(workers, ['memberId', 'clientId', 'host', 'partitions']),
+      queue.failures.length > 0 && formatFailures(queue),
+    ];
+    printLine(tables.filter(Boolean).join('\n').trimEnd());
+  }
+  reportGaps([queue], options);
+}
+
+function summaryOf({ id, workers, partitions, failures: _, isPaused, rateLimit, ...rest }: QueueDescription) {
+  const unavailablePartitions = partitions.filter(({ error }) => error !== null).length;
+  const limits = { isPaused: isPaused ?? undefined, rateLimit: rateLimit ?? undefined };
+  return { queue: id, ...rest, ...limits, workers: workers.length, unavailablePartitions };
+}
+
+function formatSummaries(queues: readonly QueueDescription[]): string {
+  const rows = queues
+    .map(summaryOf)
+    .map(({ problems: _, notes: __, isPaused, rateLimit, ...row }) =>
+      withAge({ ...row, paused: isPaused ?? null, limit: rateLimit ? formatRateLimit(rateLimit) : null }),
+    );
+  const rare = ['paused', 'limit'].filter((column) => rows.some((row) => row[column]));
+  return formatTable(rows, ['queue', ...countColumns(queues), 'dead', 'oldest', 'workers', ...rare]);
+}
+
+/** The rare counts get a column only if they say something. */
+function countColumns(rows: readonly JobCounts[]): string[] {
+  const isKafka = rows.some(({ waiting, unfinished }) => waiting === null && unfinished !== null);
+  const rare = (['blocked', 'unwritten'] as const).filter((field) => rows.some((row) => (row[field] ?? 0) > 0));
+  return [...(isKafka ? ['unfinished'] : []), ...COUNT_COLUMNS, ...rare, 'failedAttempts'];
+}
+
+function withAge(row: Row & Pick<JobCounts, 'oldestTimestamp'>): Row {
+  const { oldestTimestamp } = row;
+  return { ...row, oldest: oldestTimestamp === null ? null : formatSpan(systemClock.wallMs() - oldestTimestamp) };
+}
+
+function formatFailures({ failures }: QueueDescription): string {
+  const rows = failures.map(({ topic, partition, offset, attempt, timestamp, reason }) => ({
+    failed: `${formatSpan(systemClock.wallMs() - timestamp)} ago`,
+    partition: partitionName(topic, partition),
+    offset,
+    attempt,
+    reason: reason === null ? '(needs the right to read the topic)' : reason || null,
+  }));
+  return formatTable(rows, ['failed', 'partition', 'offset', 'attempt', 'reason']);
+}
+
+function reportGaps(queues: readonly QueueDescription[], { json }: ClientOptions): void {
+  const idsByText = new Map<string, string[]>();
+  for (const { id, problems, notes } of json ? [] : queues) {
+    for (const text of [...problems, ...notes]) idsByText.set(text, [...(idsByText.get(text) ?? []), id]);
+  }
+  for (const [text, ids] of idsByText) printMessage(visibleText(`${ids.join(', ')}: ${text}`));
+  const unavailable = queues.flatMap(({ partitions }) =>
+    partitions.flatMap(({ topic, partition, error }) => (error === null ? [] : [{ topic, partition, error }])),
+  );
+  const distinct = new Map(unavailable.map((each) => [partitionName(each.topic, each.partition), each]));
+  reportUnavailable([...distinct.values()]);
+}

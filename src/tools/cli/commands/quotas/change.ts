@@ -1,0 +1,59 @@
+/** `sluice quotas set` and `sluice quotas remove` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import type { QuotaEntity } from '../../../../client/admin/quotas.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { QuotaName } from '../../../../common/security/quotas/quota-names.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { byteCount, invalidArgument, keyAndValue } from '../../input/arguments.ts';
+import { printRows } from '../../output/output.ts';
+import { type EntityOptions, requiredEntity } from './entity.ts';
+import { ENTITY_COLUMNS, entityColumns } from './list.ts';
+
+const BYTE_RATES: ReadonlySet<string> = new Set([QuotaName.produce, QuotaName.fetch]);
+
+export async function setQuotas(assignments: readonly string[], options: EntityOptions): Promise<void> {
+  const entity = requiredEntity(options);
+  const quotas = new Map(assignments.map(parseQuota));
+  await using cluster = await openCluster(options, 'sluice-quotas');
+  const admin = new Admin(cluster);
+  allOrThrow(await admin.alterQuotas([{ entity, set: Object.fromEntries(quotas) }]));
+  const rows = [...quotas].map(([quota, value]) => ({ ...entityColumns(entity), quota, value }));
+  printRows(rows, { json: options.json, columns: [...ENTITY_COLUMNS, 'quota', 'value'] });
+}
+
+function parseQuota(text: string): readonly [name: string, value: number] {
+  const [name, value] = keyAndValue('QUOTA', text);
+  if (BYTE_RATES.has(name)) return [name, byteCount(name, value)];
+  const number = Number(value);
+  if (value !== '' && Number.isFinite(number) && number > 0) return [name, number];
+  throw invalidArgument(name, value, 'give a number above 0');
+}
+
+export async function removeQuotas(names: readonly string[], options: EntityOptions): Promise<void> {
+  const entity = requiredEntity(options);
+  await using cluster = await openCluster(options, 'sluice-quotas');
+  const admin = new Admin(cluster);
+  const existing = await quotaNamesOf(admin, entity);
+  const removed = names.length === 0 ? existing : [...new Set(names)];
+  const missing = removed.find((name) => !existing.includes(name));
+  if (missing !== undefined || removed.length === 0) {
+    throw new SluiceError(
+      'RESOURCE_NOT_FOUND',
+      `there is no such quota${missing === undefined ? '' : `: ${missing}`}`,
+      {
+        remedy: 'sluice quotas list shows them.',
+      },
+    );
+  }
+  allOrThrow(await admin.alterQuotas([{ entity, remove: removed }]));
+  const rows = removed.map((quota) => ({ ...entityColumns(entity), quota, removed: true }));
+  printRows(rows, { json: options.json, columns: [...ENTITY_COLUMNS, 'quota', 'removed'] });
+}
+
+/** Matches the entity exactly, because a filter for a user also finds the quotas of (user, client id) pairs. */
+async function quotaNamesOf(admin: Admin, entity: QuotaEntity): Promise<readonly string[]> {
+  const size = Object.keys(entity).length;
+  const found = await admin.describeQuotas(entity);
+  return found.filter((each) => Object.keys(each.entity).length === size).flatMap(({ quotas }) => Object.keys(quotas));
+}

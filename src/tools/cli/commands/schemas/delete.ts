@@ -1,0 +1,39 @@
+/** `sluice schemas delete` */
+import { unlessNotFound } from '../../../../client/schemas/registry-errors.ts';
+import type { RegistryFlags } from '../../connection/connection-options.ts';
+import { withRegistry } from '../../connection/open-registry.ts';
+import { confirm } from '../../input/confirm.ts';
+import { printRows } from '../../output/output.ts';
+import { parseVersion } from './versions.ts';
+
+interface DeleteOptions extends RegistryFlags {
+  readonly permanent: boolean;
+  readonly yes: boolean;
+}
+
+export async function deleteSchemas(
+  subject: string,
+  version: string | undefined,
+  options: DeleteOptions,
+): Promise<void> {
+  const { permanent, json } = options;
+  const given = version === undefined ? undefined : parseVersion(version);
+  const versions = await withRegistry(options, async (registry) => {
+    // After the soft deletion, another version would be the latest.
+    const number = given === 'latest' ? (await registry.version(subject, given)).version : given;
+    const what = number === undefined ? `all versions of ${subject}` : `version ${number} of ${subject}`;
+    await confirm(
+      `Delete ${what}${permanent ? ' for good? Records that use it cannot be decoded any more.' : '?'}`,
+      options,
+    );
+    const remove = async (settings?: { readonly permanent: boolean }): Promise<number[]> =>
+      number === undefined
+        ? registry.deleteSubject(subject, settings)
+        : [await registry.deleteVersion(subject, number, settings)];
+    // Registries delete for good only what is deleted softly.
+    if (permanent) await remove().catch(unlessNotFound);
+    return remove({ permanent });
+  });
+  const rows = versions.map((number) => ({ subject, version: number, permanent }));
+  printRows(rows, { json, columns: ['subject', 'version', 'permanent'] });
+}

@@ -1,0 +1,101 @@
+/** `sluice schemas register` and `check` */
+import { inContextOf, schemaTypeOf } from '../../../../client/schemas/load-schema.ts';
+import type { SchemaReference, SchemaTypeName } from '../../../../client/schemas/registry-types.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { visibleLines } from '../../../../common/base/text/visible-text.ts';
+import { disk } from '../../../../server/system/files/disk.ts';
+import type { RegistryFlags } from '../../connection/connection-options.ts';
+import { withRegistry } from '../../connection/open-registry.ts';
+import { ExitCode } from '../../exit-codes.ts';
+import { invalidArgument } from '../../input/arguments.ts';
+import { readSchemaFile } from '../../input/schema-files.ts';
+import { printJson, printLine, printMessage, printRows } from '../../output/output.ts';
+import { Proposal } from './proposal.ts';
+import { parseVersion, VERSION_COLUMNS, versionRow } from './versions.ts';
+
+export interface ProposalOptions extends RegistryFlags {
+  readonly type?: SchemaTypeName;
+  readonly reference: readonly string[];
+  readonly importPath: readonly string[];
+  readonly normalize: boolean;
+}
+
+interface CheckOptions extends ProposalOptions {
+  readonly against?: string;
+}
+
+export function registerSchema(subject: string, path: string, options: ProposalOptions): Promise<void> {
+  return withProposal(subject, path, options, async (proposal) => {
+    const { main, newImports } = proposal;
+    // A schema that is refused must not leave its imports behind.
+    for (const file of newImports.length === 0 ? [] : [...newImports, main]) {
+      const { isCompatible, messages } = await proposal.check(file);
+      if (isCompatible) continue;
+      const lines = [`${file.path} is not compatible with ${file.subject}, so nothing was registered`, ...messages];
+      throw new SluiceError('SCHEMA_INCOMPATIBLE', lines.join('\n  '));
+    }
+    for (const file of [...newImports, main]) {
+      const registered = await proposal.register(file);
+      printWarnings(registered.warnings);
+      if (file === main) printRows([versionRow(registered)], { json: options.json, columns: VERSION_COLUMNS });
+      else printMessage(visibleLines(`registered ${file.path} as version ${registered.version} of ${file.subject}`));
+    }
+  });
+}
+
+export async function checkSchema(subject: string, path: string, options: CheckOptions): Promise<void> {
+  const version = options.against === undefined ? undefined : parseVersion(options.against, '--against');
+  const result = await withProposal(subject, path, options, async (proposal) => {
+    const refused: string[] = [];
+    for (const file of proposal.newImports) {
+      const { isCompatible, messages, warnings } = await proposal.check(file);
+      printWarnings(warnings);
+      if (!isCompatible) refused.push(`${file.path} is not compatible with ${file.subject}`, ...messages);
+    }
+    const { isCompatible, isFirstVersion, messages, warnings } = await proposal.check(proposal.main, version);
+    printWarnings(warnings);
+    const compatible = isCompatible && refused.length === 0;
+    return { compatible, firstVersion: isFirstVersion, messages: [...messages, ...refused] };
+  });
+  if (!result.compatible) process.exitCode = ExitCode.FAILED;
+  if (options.json) return printJson({ subject, ...result });
+  const verdict = result.firstVersion
+    ? `${result.compatible ? 'would' : 'cannot'} be the first version of`
+    : `is ${result.compatible ? '' : 'not '}compatible with`;
+  printLine(visibleLines([`${path} ${verdict} ${subject}`, ...result.messages].join('\n  ')));
+}
+
+function printWarnings(warnings: readonly string[] = []): void {
+  for (const line of warnings) printMessage(visibleLines(`warning: ${line}`));
+}
+
+/** Reads the file before it connects. */
+async function withProposal<T>(
+  subject: string,
+  path: string,
+  options: ProposalOptions,
+  run: (proposal: Proposal) => Promise<T>,
+): Promise<T> {
+  const file = await readSchemaFile('file', path);
+  const { type = schemaTypeOf(file), importPath: folders, normalize } = options;
+  const wrong = folders.find((folder) => !disk.exists(folder));
+  if (wrong !== undefined) throw invalidArgument('--import-path', wrong, 'there is no such folder');
+  const given = options.reference.map(parseReference);
+  return withRegistry(options, async (registry) => {
+    const references: SchemaReference[] = [];
+    for (const each of given) {
+      const version = each.version || (await registry.version(inContextOf(subject, each).subject, 'latest')).version;
+      references.push({ ...each, version });
+    }
+    return run(await Proposal.read(registry, file, { subject, type, references, folders, normalize }));
+  });
+}
+
+/** The version 0 stands for the latest. */
+function parseReference(text: string): SchemaReference {
+  const [, name, subject, version] = /^([^=]+)=(.+?)(?::(\d+|latest))?$/s.exec(text) ?? [];
+  if (name === undefined || subject === undefined)
+    throw invalidArgument('--reference', text, 'give it as NAME=SUBJECT[:VERSION]');
+  const number = parseVersion(version, '--reference');
+  return { name, subject, version: number === 'latest' ? 0 : number };
+}

@@ -1,0 +1,103 @@
+/** The web console of a broker. Its code loads on first use, because on most brokers nobody opens the console. */
+import { systemDependencies } from '../../../../client/dependencies.ts';
+import { systemClock, type Timer } from '../../../../common/base/clock.ts';
+import { messageOf } from '../../../../common/base/errors.ts';
+import type { Logger } from '../../../../common/base/logging/logger.ts';
+import type { BrokerConfig } from '../../../../server/config/broker-config.ts';
+import type { Exchange } from '../../../../server/http/listener.ts';
+import type { FailedLogin } from '../../../../server/http/login/sessions.ts';
+import type { HttpRoute } from '../../../../server/http/routes.ts';
+import { consoleSettings } from '../../../../server/http/settings.ts';
+import type { BrokerStatus } from '../../../../server/node/http/broker-status.ts';
+import type { NodeConsole } from '../../../../server/node/http/node-http.ts';
+import { disk } from '../../../../server/system/files/disk.ts';
+import type { History } from '../../../console/history/history.ts';
+import type { WebConsole } from '../../../console/web-console.ts';
+
+/** The history loads this long after the broker is ready, so that waiting clients are served first. */
+const HISTORY_DELAY_MS = 5000;
+
+export class BrokerConsole implements NodeConsole {
+  /** The console admits senders itself, because with a login it may have any host name. */
+  readonly routes: readonly HttpRoute[] = [
+    { method: '*', path: '/*', admit: () => undefined, handle: (exchange) => this.#handle(exchange) },
+  ];
+  readonly #status: BrokerStatus;
+  readonly #config: BrokerConfig;
+  readonly #logger: Logger;
+  #console: Promise<WebConsole> | undefined;
+  #timer: Timer | undefined;
+  #history: Promise<History | undefined> | undefined;
+  #encodeSample: (() => Buffer) | undefined;
+
+  constructor(status: BrokerStatus, config: BrokerConfig, logger: Logger) {
+    this.#status = status;
+    this.#config = config;
+    this.#logger = logger;
+  }
+
+  onReady(): void {
+    this.#timer = systemClock.after(HISTORY_DELAY_MS, () => void this.#openHistory(), { keepsProcessAlive: false });
+  }
+
+  async watchCharts(): Promise<void> {
+    (await this.#openHistory())?.watch();
+  }
+
+  sample(): Buffer | undefined {
+    return this.#encodeSample?.();
+  }
+
+  async close(): Promise<void> {
+    this.#timer?.cancel();
+    // The request that opened the console has got its error.
+    await (await this.#console?.catch(() => undefined))?.close();
+    await (await this.#history)?.close();
+  }
+
+  async #handle(exchange: Exchange): Promise<void> {
+    this.#console ??= this.#load().catch((error: unknown) => {
+      // The next request tries again.
+      this.#console = undefined;
+      throw error;
+    });
+    await (await this.#console).handle(exchange);
+  }
+
+  async #load(): Promise<WebConsole> {
+    const status = this.#status;
+    const [history, { brokerAccess }, { clientRoutes }, { createConsole }] = await Promise.all([
+      this.#openHistory(),
+      import('../../../console/broker-access.ts'),
+      import('../../../console/api/views/clients.ts'),
+      import('../console/create-console.ts'),
+    ]);
+    const routes = clientRoutes(() => status.services?.clientMetrics.clients() ?? []);
+    const onFailedLogin = ({ method, user, sender, reason }: FailedLogin): void => {
+      const actor = { user: user ?? null, host: sender.address ?? sender.peer, listener: 'console' };
+      status.services?.auditLog.recordFailedLogin(actor, { method, reason });
+    };
+    return createConsole(
+      (dependencies) => brokerAccess(status, dependencies),
+      { logger: this.#logger, onFailedLogin },
+      { ...consoleSettings(this.#config, disk), history, routes },
+    );
+  }
+
+  /** Undefined while the broker starts. */
+  async #openHistory(): Promise<History | undefined> {
+    if (this.#status.broker === undefined) return undefined;
+    const publish = (encode: (() => Buffer) | undefined): void => {
+      this.#encodeSample = encode;
+    };
+    const fileSystem = this.#status.services?.logs.fileSystem ?? disk;
+    const dependencies = { ...systemDependencies, fileSystem, logger: this.#logger };
+    this.#history ??= import('../../../console/history/cluster-history.ts')
+      .then(({ brokerHistory }) => brokerHistory(this.#status, publish, dependencies))
+      .catch((error: unknown) => {
+        this.#logger.warn('The console keeps no history', { reason: messageOf(error) });
+        return undefined;
+      });
+    return this.#history;
+  }
+}

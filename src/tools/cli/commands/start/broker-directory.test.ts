@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { loadBrokerConfig } from '../../../../server/config/load-broker-config.ts';
+import { makeTemporaryDirectory } from '../../../../server/system/files/temporary-directory.ts';
+import { brokerDirectory } from './broker-directory.ts';
+import { brokersOfHost } from './brokers-of-host.ts';
+import { checkVolumes } from './run-cluster.ts';
+
+test('each spelling of a directory gives the same one beside it, unless a release has stored data inside', (context) => {
+  const data = join(makeTemporaryDirectory('broker-directory'), 'data');
+  context.after(() => rmSync(join(data, '..'), { recursive: true }));
+  const results = () => [...new Set(['', '/', '//', '/.'].map((end) => brokerDirectory(data + end, 1001)))];
+  const use = (path: string): void => {
+    mkdirSync(path, { recursive: true });
+    writeFileSync(join(path, 'meta.properties'), '');
+  };
+  assert.deepEqual(results(), [`${data}-1001`]);
+  use(join(data, '-1001'));
+  assert.deepEqual(results(), [join(data, '-1001')]);
+  use(`${data}-1001`);
+  assert.throws(results, /both have data of broker 1001/);
+});
+
+test('no directory is placed beside a mount point', { skip: process.platform === 'win32' }, () => {
+  for (const option of ['log.dirs', 'metadata.log.dir']) {
+    const config = loadBrokerConfig({ overrides: { [option]: '/dev/' } });
+    assert.throws(() => brokersOfHost(config, 2), /a volume is mounted at \/dev/);
+  }
+});
+
+test('a trial cluster starts beside the volume of the image, with a warning', {
+  skip: process.platform === 'win32',
+}, () => {
+  const warnings: string[] = [];
+  checkVolumes(['/dev'], 1, 2, { container: true }, (line) => warnings.push(line));
+  assert.match(warnings.join(), /mount a volume at \/dev-2/);
+  assert.throws(() => checkVolumes(['/dev'], 1, 2, {}), /a volume is mounted at/);
+});

@@ -1,0 +1,30 @@
+/** Where the other brokers of `sluice start --brokers` store their data: beside the directory of the first one. */
+import { basename, join, resolve } from 'node:path';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import type { BrokerId } from '../../../../common/base/units.ts';
+import { disk } from '../../../../server/system/files/disk.ts';
+import { isVolumeRoot } from '../../../../server/system/files/volume-root.ts';
+
+export function brokerDirectory(first: string, brokerId: BrokerId): string {
+  const named = ['.', '..'].includes(basename(first)) ? resolve(first) : first.replace(/(?<=.)[\\/]+$/, '');
+  const beside = `${named}-${brokerId}`;
+  // Released versions put the data of `data/` and of `.` at these places.
+  const inside = [`-${brokerId}`, `.-${brokerId}`].map((name) => join(first, name));
+  const found = [beside, ...inside].filter((path) => disk.exists(join(path, 'meta.properties')));
+  if (found.length < 2) return found[0] ?? beside;
+  throw new SluiceError('INVALID_CONFIG', `--brokers: ${found.join(' and ')} both have data of broker ${brokerId}`, {
+    remedy: 'Keep the one that the broker used last, and move the other one away.',
+  });
+}
+
+/** Refuses to create the directory of a broker outside the volume of the first one. */
+export function checkSameVolume(first: string, brokerId: BrokerId): void {
+  if (!wouldLeaveVolume(first, brokerId)) return;
+  throw new SluiceError('INVALID_CONFIG', `--brokers: a volume is mounted at ${first}`, {
+    remedy: `Use a directory in it, such as ${join(first, 'data')}, because the other brokers store their data beside it. Or provide ${brokerDirectory(first, brokerId)}.`,
+  });
+}
+
+export function wouldLeaveVolume(first: string, brokerId: BrokerId): boolean {
+  return isVolumeRoot(first) && !disk.exists(brokerDirectory(first, brokerId));
+}

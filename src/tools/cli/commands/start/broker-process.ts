@@ -1,0 +1,63 @@
+/** Runs a broker in a child process. The parent is responsible for stopping it. */
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import type { LogLevel } from '../../../../common/base/logging/logger.ts';
+import type { BrokerId } from '../../../../common/base/units.ts';
+import { ownProgram } from '../../keep-package.ts';
+
+/** A child process sends this to its parent when its broker is ready. */
+export interface ReadyMessage {
+  /** The advertised listeners. */
+  readonly ready: string;
+}
+
+/**
+ * A parent sends this to stop a broker. Unlike a second SIGTERM, it does not kill a broker that is already stopping,
+ * for example because systemd has sent SIGTERM to all processes. On Windows, every signal would be a hard kill.
+ */
+export const STOP_MESSAGE = 'stop';
+
+export interface BrokerProcess {
+  readonly brokerId: BrokerId;
+  readonly process: ChildProcess;
+  /** Resolves with the advertised listeners, rejects if the process ends before its broker is ready. */
+  readonly ready: Promise<string>;
+  /** Resolves with the reason: a signal or an exit code. */
+  readonly ended: Promise<string>;
+}
+
+/** `set` has the options of this broker, in the form of --set. */
+export function startBrokerProcess(
+  brokerId: BrokerId,
+  set: readonly string[],
+  options: { readonly config?: string; readonly container?: boolean; readonly logLevel: LogLevel },
+): BrokerProcess {
+  const { node, script } = ownProgram();
+  if (script === undefined) throw new SluiceError('START_FAILED', 'cannot find the script of this program');
+  const args = [
+    ...(options.config === undefined ? [] : ['--config', options.config]),
+    ...(options.container === true ? ['--container'] : []),
+    '--log-level',
+    options.logLevel,
+    ...set.flatMap((assignment) => ['--set', assignment]),
+  ];
+  // In a process group of its own, the child does not get the Ctrl-C of the terminal: the parent stops it cleanly. If the
+  // parent is gone, the channel to it closes and the child stops itself.
+  const child = spawn(node, [...process.execArgv, script, 'start', ...args], {
+    detached: true,
+    windowsHide: true,
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  });
+  const ended = new Promise<string>((resolve) => {
+    child.once('exit', (code, signal) => resolve(signal ?? `exit code ${code}`));
+    child.once('error', (error) => resolve(error.message));
+  });
+  const ready = new Promise<string>((resolve, reject) => {
+    child.once('message', (message) => resolve((message as ReadyMessage).ready));
+    void ended.then(() => reject(new SluiceError('START_FAILED', `broker ${brokerId} did not start`)));
+  });
+  // Callers may wait for several processes, and get only the first failure.
+  ready.catch(() => undefined);
+  return { brokerId, process: child, ready, ended };
+}

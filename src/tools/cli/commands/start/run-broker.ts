@@ -1,0 +1,218 @@
+/** Runs a broker in this process until a signal stops it. */
+
+import { setFlagsFromString } from 'node:v8';
+import { formatEndpoint } from '../../../../common/base/endpoint.ts';
+import { createLogger, type Logger, type LogLevel } from '../../../../common/base/logging/logger.ts';
+import { createTopicsThrough } from '../../../../server/broker/membership/controller-requests.ts';
+import type { BrokerConfig } from '../../../../server/config/broker-config.ts';
+import { parseInitialTopics } from '../../../../server/config/container/initial-topics.ts';
+import { controllerChoice, usesZooKeeper } from '../../../../server/config/controller-quorum.ts';
+import { NodeHttp } from '../../../../server/node/http/node-http.ts';
+import { metadataDirectory } from '../../../../server/node/identity/node-directories.ts';
+import { type RunningNode, startNode } from '../../../../server/node/node.ts';
+import { META_PROPERTIES_FILE } from '../../../../server/storage/directories/meta-properties.ts';
+import { openFileLimit } from '../../../../server/storage/directories/process-limits.ts';
+import { disk } from '../../../../server/system/files/disk.ts';
+import { openInstallation } from '../../../../server/system/process/installation.ts';
+import { libc } from '../../../../server/system/process/libc.ts';
+import { ExitCode } from '../../exit-codes.ts';
+import { keepPackage } from '../../keep-package.ts';
+import { colours } from '../../output/colours.ts';
+import { printMessage, reportError } from '../../output/output.ts';
+import { stateDirectory } from '../../state-directory.ts';
+import { onStopSignal } from '../../stop-signals.ts';
+import { BrokerConsole } from './broker-console.ts';
+import { STOP_MESSAGE } from './broker-process.ts';
+import { type ConfigurationOptions, loadConfiguration } from './configuration.ts';
+import { createInitialTopics } from './create-initial-topics.ts';
+import { processAgeMs, type ReadyBrokers, registryNote } from './ready-brokers.ts';
+
+export interface RunBrokerOptions extends ConfigurationOptions {
+  readonly logLevel: LogLevel;
+  /** The number of brokers in the cluster, if the command starts several. */
+  readonly brokers?: string;
+}
+
+export interface ForegroundBroker extends ReadyBrokers {
+  readonly broker: RunningNode;
+  /** Undefined if the broker has no HTTP listener. */
+  consoleUrl(): Promise<string | undefined>;
+  /** Gives the charts of the console a point for each second of the next minute, even if no page is open. */
+  watchCharts(): Promise<void>;
+  /** Resolves when the broker has stopped and everything is on disk. */
+  stop(): Promise<void>;
+}
+
+/**
+ * Resolves when the broker is ready. A signal ends the process, even during the start. `beforeStop` runs before the
+ * broker stops.
+ */
+export async function runBroker(
+  options: RunBrokerOptions,
+  beforeStop: () => Promise<void> = () => Promise.resolve(),
+): Promise<ForegroundBroker> {
+  const config = loadConfiguration(options);
+  const onFailure = (): void => {
+    process.exitCode = ExitCode.FAILED;
+    // A supervisor restarts the broker only if the process ends. The caller reports a failed start.
+    void starting.then(
+      () => exitAfter(stop),
+      () => undefined,
+    );
+  };
+  const logger = loggerOf(config, options);
+  exitOnUncaughtException();
+  keepPackage(logger);
+  // A node with data must outlast an upgrade at any moment. A new one, as in a test, starts faster without the opening.
+  if (disk.exists(`${metadataDirectory(config)}/${META_PROPERTIES_FILE}`)) openInstallation();
+  const start = new AbortController();
+  let webConsole: BrokerConsole | undefined;
+  const http = new NodeHttp(config, logger, (status) => {
+    webConsole = new BrokerConsole(status, config, logger);
+    return webConsole;
+  });
+  const starting = startNode(
+    { config, signal: start.signal },
+    {
+      logger,
+      auditLogger: auditLoggerOf(options),
+      onFailure,
+      http,
+      stateDirectory: stateDirectory(),
+      ownsProcess: true,
+    },
+  );
+  let stopping: Promise<void> | undefined;
+  const stop = (): Promise<void> => {
+    start.abort();
+    // Health checks must fail during `beforeStop` already.
+    http.status.isStopping = true;
+    stopping ??= starting.then(
+      (broker) => beforeStop().then(() => broker.close()),
+      // A broker that failed to start has closed everything. The caller of runBroker reports the failure.
+      () => undefined,
+    );
+    return stopping;
+  };
+  const ignoreSignals = stopOnSignals(stop, () => {
+    if (!followsOneController(config)) return;
+    // The controller ends, too, so this broker cannot hand over the leadership of its partitions.
+    void starting.then(
+      (broker) => broker.skipHandOver(),
+      () => undefined,
+    );
+  });
+  const broker = await starting.catch(async (error: unknown) => {
+    // After a signal, stopOnSignals ends the process.
+    if (start.signal.aborted) await new Promise(() => undefined);
+    ignoreSignals();
+    throw error;
+  });
+  letHeapGrow();
+  void libc?.growDescriptorTable(openFileLimit(disk));
+  const topics = options.container === true ? parseInitialTopics(process.env) : [];
+  if (typeof topics !== 'string' && topics.length > 0) {
+    const createTopics = createTopicsThrough(http.status.services!.controllerGateway);
+    await createInitialTopics(topics, { createTopics, logger, signal: start.signal });
+  }
+  return {
+    ...describeReady(broker, config),
+    broker,
+    stop,
+    consoleUrl: () => http.opened(),
+    watchCharts: async () => webConsole?.watchCharts(),
+  };
+}
+
+function describeReady(broker: RunningNode, config: BrokerConfig): ReadyBrokers {
+  const addresses = broker.advertised.map(formatEndpoint).join(',');
+  const { dataDirectories, schemaRegistryUrl } = broker;
+  const readyMs = processAgeMs();
+  const data = `data in ${dataDirectories.join(', ')}`;
+  const isOnlyController = config.get('process.roles').join() === 'controller';
+  const ports = [...new Set(broker.advertised.map(({ port }) => port))].join(', ');
+  const role = isOnlyController ? `this controller serves brokers on port ${ports}` : `clients connect to ${addresses}`;
+  const readyLine = `Sluice is ready after ${readyMs} ms: ${role}${registryNote(broker)} (${data})`;
+  return { addresses, readyLine, readyMs, dataDirectories, schemaRegistryUrl };
+}
+
+/** A higher level must not end the audit log. */
+function auditLoggerOf({ logLevel }: RunBrokerOptions): Logger {
+  return createLogger(logLevel === 'silent' ? 'silent' : 'info');
+}
+
+/** Several brokers write to the same terminal, so their log messages need the node id. */
+function loggerOf(config: BrokerConfig, { brokers, logLevel }: RunBrokerOptions): Logger {
+  const logger = createLogger(logLevel);
+  const isInCluster = brokers !== undefined || process.send !== undefined;
+  return isInCluster ? logger.with({ node: config.get('node.id') }) : logger;
+}
+
+/**
+ * An uncaught exception is a bug, so the state of the process cannot be trusted any more. Acknowledged records are in the
+ * log, and the next start recovers them.
+ */
+function exitOnUncaughtException(): void {
+  process.on('uncaughtException', (error) => {
+    printMessage(`${colours.red('fatal:')} ${error.stack ?? error.message}`);
+    process.exit(ExitCode.DEFECT);
+  });
+}
+
+/** The command that started several brokers also started the controller, unless there is a quorum of them. */
+function followsOneController(config: BrokerConfig): boolean {
+  if (usesZooKeeper(config)) return false;
+  const result = controllerChoice(config);
+  return result.ok && result.choice.kind === 'other';
+}
+
+/**
+ * Stops the broker and ends the process on a signal. If another process started this one, does the same when that process is
+ * gone. Returns a function that removes the handlers.
+ */
+function stopOnSignals(stop: () => Promise<void>, onParentGone: () => void): () => void {
+  const stopAndExit = (): void => exitAfter(stop);
+  const onDisconnect = (): void => {
+    printMessage('the process that started this broker has ended: stopping the broker');
+    onParentGone();
+    stopAndExit();
+  };
+  const ignoreSignals = onStopSignal(stopAndExit);
+  // The parent may have ended while this program was still loading.
+  if (process.send !== undefined && !process.connected) onDisconnect();
+  else process.once('disconnect', onDisconnect);
+  const onMessage = (message: unknown): void => {
+    if (message === STOP_MESSAGE) stopAndExit();
+  };
+  process.on('message', onMessage);
+  return () => {
+    ignoreSignals();
+    process.off('message', onMessage);
+    process.off('disconnect', onDisconnect);
+  };
+}
+
+function exitAfter(stop: () => Promise<void>): void {
+  stop().then(
+    () => process.exit(process.exitCode ?? ExitCode.OK),
+    (error: unknown) => {
+      reportError(error);
+      process.exit(ExitCode.FAILED);
+    },
+  );
+}
+
+/** Lets the heap grow to four times the size of its live objects before a full collection, which is V8's upper bound. */
+const GROWTH_PERCENT = 300;
+
+/**
+ * Makes full garbage collections rarer. V8 counts the buffers of received requests against the heap limit, which is low
+ * for a broker with few live objects. By default it then runs a full collection every ten megabytes received, which takes a
+ * third of a busy broker's CPU time, although collections of the young generation free these buffers too.
+ *
+ * Affects the whole process, so only the command line calls it, not a broker embedded in another program. Call it after the
+ * start: with a changed flag, V8 rejects the code cache of Node's own modules.
+ */
+function letHeapGrow(): void {
+  setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
+}

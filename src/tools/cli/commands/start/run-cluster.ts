@@ -1,0 +1,109 @@
+/**
+ * Runs a cluster on this machine for `sluice start --brokers N`, one process per broker. This process runs the first broker,
+ * which is also the controller. The cluster survives the loss of any other broker.
+ */
+import { systemClock } from '../../../../common/base/clock.ts';
+import type { BrokerConfig } from '../../../../server/config/broker-config.ts';
+import { printMessage } from '../../output/output.ts';
+import { brokerDirectory, checkSameVolume, wouldLeaveVolume } from './broker-directory.ts';
+import { type BrokerProcess, STOP_MESSAGE, startBrokerProcess } from './broker-process.ts';
+import {
+  controllerAddress,
+  httpListenerOptions,
+  httpPorts,
+  listenerOptions,
+  portDistance,
+  registryListenerOptions,
+} from './cluster-listeners.ts';
+import { loadConfiguration } from './configuration.ts';
+import { processAgeMs, registryNote } from './ready-brokers.ts';
+import { type ForegroundBroker, type RunBrokerOptions, runBroker } from './run-broker.ts';
+
+/** With three replicas and min.insync.replicas=2, producers can write while one broker is down. */
+const REPLICATION_FACTOR = 3;
+const STOP_TIMEOUT_MS = 20_000;
+const CLEAN_EXIT = 'exit code 0';
+
+/** Resolves when all brokers are ready. */
+export async function runCluster(count: number, options: RunBrokerOptions): Promise<ForegroundBroker> {
+  const set = [...replicationDefaults(count, loadConfiguration(options)), ...options.set];
+  const children: BrokerProcess[] = [];
+  const stopChildren = async (): Promise<void> => {
+    await Promise.all(children.map(stopChild));
+  };
+  const config = loadConfiguration({ ...options, set });
+  const [dataDirectory = ''] = config.get('log.dirs') ?? config.get('log.dir');
+  const metadataDirectory = config.get('metadata.log.dir');
+  checkVolumes([dataDirectory, metadataDirectory ?? dataDirectory], config.get('node.id'), count, options);
+  const first = await runBroker({ ...options, set }, stopChildren);
+  const controller = controllerAddress(config, first.broker.advertised);
+  const distance = portDistance(config, count);
+  for (let index = 1; index < count; index++) {
+    const brokerId = first.broker.brokerId + index;
+    const overrides = [
+      `node.id=${brokerId}`,
+      ...listenerOptions(config, index * distance),
+      `log.dirs=${brokerDirectory(dataDirectory, brokerId)}`,
+      ...(metadataDirectory === null ? [] : [`metadata.log.dir=${brokerDirectory(metadataDirectory, brokerId)}`]),
+      'process.roles=broker',
+      `controller.quorum.voters=${first.broker.brokerId}@${controller}`,
+      ...httpListenerOptions(config, index),
+      ...registryListenerOptions(config, index, httpPorts(config, count, distance)),
+    ];
+    const child = startBrokerProcess(brokerId, [...set, ...overrides], options);
+    void child.ended.then((reason) => {
+      if (reason !== CLEAN_EXIT) printMessage(`broker ${brokerId} (process ${child.process.pid}) ended with ${reason}`);
+    });
+    children.push(child);
+  }
+  const others = await Promise.all(children.map(({ ready }) => ready)).catch(async (error: unknown) => {
+    await first.stop();
+    throw error;
+  });
+  const addresses = [first.addresses, ...others].join(',');
+  const readyMs = processAgeMs();
+  const dataDirectories = [dataDirectory, ...children.map(({ brokerId }) => brokerDirectory(dataDirectory, brokerId))];
+  const data = `data in ${dataDirectory} and ${dataDirectory}-N`;
+  const warning = `Broker ${first.broker.brokerId} is the only controller: if it stops, the cluster stops.`;
+  const readyLine = `${count} brokers are ready after ${readyMs} ms: clients connect to ${addresses}${registryNote(first)} (${data}). ${warning}`;
+  return { ...first, addresses, readyLine, readyMs, dataDirectories };
+}
+
+/** The image always has a volume at its data directory, even if nobody has mounted one. So a container gets only a warning. */
+export function checkVolumes(
+  directories: readonly string[],
+  firstId: number,
+  count: number,
+  { container }: Pick<RunBrokerOptions, 'container'>,
+  warn: (message: string) => void = printMessage,
+): void {
+  for (const directory of new Set(directories)) {
+    for (let brokerId = firstId + 1; brokerId < firstId + count; brokerId++) {
+      if (container !== true) checkSameVolume(directory, brokerId);
+      else if (wouldLeaveVolume(directory, brokerId)) {
+        warn(
+          `warning: broker ${brokerId} stores its data outside the volume, and loses it with the container. To keep it, mount a volume at ${brokerDirectory(directory, brokerId)}.`,
+        );
+      }
+    }
+  }
+}
+
+/** Only for options that the user has not set, because these override the configuration file and the environment. */
+export function replicationDefaults(count: number, config: BrokerConfig): string[] {
+  const replicas = Math.min(count, REPLICATION_FACTOR);
+  const defaults = {
+    'default.replication.factor': replicas,
+    'offsets.topic.replication.factor': replicas,
+    'min.insync.replicas': replicas === REPLICATION_FACTOR ? 2 : 1,
+  };
+  return Object.entries(defaults).flatMap(([name, value]) => (config.hasOwnValue(name) ? [] : [`${name}=${value}`]));
+}
+
+async function stopChild({ process: child, ended }: BrokerProcess): Promise<void> {
+  // If sending fails, the process has ended.
+  child.send(STOP_MESSAGE, () => undefined);
+  const timer = systemClock.after(STOP_TIMEOUT_MS, () => void child.kill('SIGKILL'));
+  await ended;
+  timer.cancel();
+}

@@ -1,0 +1,59 @@
+/**
+ * Runs one broker per core for `sluice start --brokers auto`, each in a process of its own. This process runs no broker: it
+ * starts a broker again if its process ends.
+ */
+import { createLogger } from '../../../../common/base/logging/logger.ts';
+import { availableCores } from '../../../../server/system/process/cores.ts';
+import { openInstallation } from '../../../../server/system/process/installation.ts';
+import { ExitCode } from '../../exit-codes.ts';
+import { keepPackage } from '../../keep-package.ts';
+import { reportError } from '../../output/output.ts';
+import { onStopSignal } from '../../stop-signals.ts';
+import { startBrokerProcess } from './broker-process.ts';
+import { brokersOfHost } from './brokers-of-host.ts';
+import { loadConfiguration } from './configuration.ts';
+import { printReady, processAgeMs, type StartOptions } from './ready-brokers.ts';
+import { SupervisedBroker } from './supervisor.ts';
+
+/** Starts the brokers and reports that they are ready. Rejects if the first one does not start. */
+export async function startBrokers(options: StartOptions): Promise<void> {
+  const config = loadConfiguration(options);
+  const brokers = brokersOfHost(config, availableCores());
+  const logger = createLogger(options.logLevel);
+  keepPackage(logger);
+  openInstallation();
+  // `set` has config overrides in the form of `--set`: first those of the user, then those for this broker.
+  const [first, ...others] = brokers.map(
+    ({ brokerId, set }) =>
+      new SupervisedBroker(() => startBrokerProcess(brokerId, [...options.set, ...set], options), logger),
+  );
+  const stop = async (): Promise<void> => {
+    // systemd can send the signal to all processes at once.
+    first!.isStopping = true;
+    // The first broker may be the controller, to which the others hand over their partitions.
+    await Promise.all(others.map((each) => each.stop()));
+    await first!.stop();
+  };
+  onStopSignal(() => {
+    stop().then(
+      () => process.exit(ExitCode.OK),
+      (error: unknown) => {
+        reportError(error);
+        process.exit(ExitCode.FAILED);
+      },
+    );
+  });
+  // Wait for the first broker. If it failed to start, the others could join another cluster at its address.
+  const addressOfFirst = await first!.start().catch(async (error: unknown) => {
+    await stop();
+    throw error;
+  });
+  // A supervisor logs a failed start and repeats it.
+  for (const each of others) each.start().catch(() => undefined);
+  const addresses = [addressOfFirst, ...(await Promise.all(others.map(({ ready }) => ready)))].join(',');
+  const dataDirectories = brokers.flatMap((each) => each.dataDirectories);
+  const readyMs = processAgeMs();
+  const what = brokers.length === 1 ? '1 broker is' : `${brokers.length} brokers are`;
+  const readyLine = `${what} ready after ${readyMs} ms: clients connect to ${addresses} (data in ${dataDirectories.join(', ')})`;
+  printReady({ addresses, readyLine, readyMs, dataDirectories }, options.json);
+}

@@ -1,0 +1,116 @@
+/** `sluice tier purge` and `take-ownership`. They only leave a note in the store: its owner checks and removes. */
+
+import { describeTieredStorage } from '../../../../client/admin/tiered-storage.ts';
+import { listTopics } from '../../../../client/admin/topics.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import type { ClusterJob } from '../../../../server/backup/job.ts';
+import { describeAll } from '../../../../server/backup/save-settings.ts';
+import { needsOfBackups } from '../../../../server/backup/series.ts';
+import { listTopicNames, type TopicName } from '../../../../server/backup/tier/stored-topics.ts';
+import { ATTACHMENT_CONFIG } from '../../../../server/config/attachment.ts';
+import { SOLE_CLUSTER_MARKER } from '../../../../server/config/remote-log-topic.ts';
+import { listObjects, type ObjectStore } from '../../../../server/object-store/object-store.ts';
+import { openObjectStore } from '../../../../server/object-store/open-object-store.ts';
+import { isSameStore, parseStoreUrl } from '../../../../server/object-store/store-url.ts';
+import { parseObjectName, topicPrefix } from '../../../../server/storage/remote/object-names.ts';
+import { loadDescription } from '../../../../server/storage/remote/partition-description.ts';
+import { purgeKey } from '../../../../server/storage/remote/store-notes.ts';
+import { findDependents } from '../../../../server/tier/removal/dependents.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { confirm } from '../../input/confirm.ts';
+import { printJson, printMessage } from '../../output/output.ts';
+import { runJob } from '../backup/transfer.ts';
+import type { ListOptions } from './bucket.ts';
+
+interface OwnershipOptions extends ListOptions {
+  readonly yes: boolean;
+}
+
+interface PurgeOptions extends ClientOptions, OwnershipOptions {
+  readonly topic: string;
+  readonly force: boolean;
+}
+
+export async function purge(url: string, options: PurgeOptions): Promise<void> {
+  await confirm(`Remove the objects of the deleted topic ${options.topic} for good?`, options);
+  const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
+  const { result } = await runJob(options, async (job) => {
+    const existing = await listTopics(job.cluster, { signal: job.signal });
+    const topic = await findDeletedTopic(job, store, options.topic, new Set(existing.map(({ id }) => id)));
+    await checkOwner(job, store, topic);
+    if (!options.force) await checkUnneeded(job, store, topic, existing);
+    await store.put(purgeKey(topic.topicId, { isForced: options.force }), Buffer.alloc(0), { signal: job.signal });
+    return topic;
+  }).finally(() => store.close());
+  if (options.json) printJson({ topic: result.topic, id: result.topicId });
+  else printMessage(`The brokers will remove ${topicPrefix(result)}. sluice tier list shows when it is gone.`);
+}
+
+export async function takeOwnership(url: string, options: OwnershipOptions): Promise<void> {
+  // The question must not quote a URL with a password.
+  parseStoreUrl(url);
+  await confirm(`Is only one cluster left that uses ${url}? It will remove objects that only a clone needs.`, options);
+  const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
+  try {
+    if ((await listObjects(store, '').next()).done)
+      throw refusal(`${url} has no objects`, 'Give the value of sluice.remote.storage.url, with its prefix.');
+    await store.put(SOLE_CLUSTER_MARKER, Buffer.alloc(0));
+  } finally {
+    store.close();
+  }
+  if (options.json) printJson({ url: store.location });
+  else
+    printMessage(`The cluster that is running with ${url} now owns it. If none is, start it and repeat this command.`);
+}
+
+async function findDeletedTopic(
+  { signal }: ClusterJob,
+  store: ObjectStore,
+  wanted: string,
+  existingIds: ReadonlySet<unknown>,
+): Promise<TopicName> {
+  const named = (await listTopicNames(store, signal)).filter((each) => [each.topic, each.topicId].includes(wanted));
+  if (named.length === 0)
+    throw refusal(`${store.location} has no topic ${wanted}`, 'Check the URL and the name with sluice tier list.');
+  const deleted = named.filter(({ topicId }) => !existingIds.has(topicId));
+  if (deleted.length === 0) throw refusal(`the topic ${wanted} exists`, 'Name a topic that was deleted.');
+  if (deleted.length === 1) return deleted[0]!;
+  const ids = deleted.map(({ topicId }) => topicId).join(', ');
+  throw refusal(`several deleted topics had the name ${wanted}`, `Give --topic with one of their ids: ${ids}.`);
+}
+
+async function checkOwner({ cluster, signal }: ClusterJob, store: ObjectStore, topic: TopicName): Promise<void> {
+  const { brokers } = await describeTieredStorage(cluster, { topics: [], signal });
+  const remedy = 'Connect to the cluster that had the topic. If it is gone, use the tools of the store.';
+  if (!brokers.some(({ url }) => isSameStore(url, store.location)))
+    throw refusal(`${store.location} is not the store of this cluster`, remedy);
+  if (brokers.some(({ foreignObject }) => foreignObject !== null))
+    throw refusal(`another cluster uses ${store.location} too`, 'Run "sluice tier status".');
+  const first = await listObjects(store, topicPrefix(topic), signal).next();
+  const partition = first.done ? undefined : parseObjectName(first.value.key);
+  const owner = partition && (await loadDescription(store, partition, signal))?.clusterId;
+  if (owner !== undefined && owner !== cluster.clusterId)
+    throw refusal(`${topic.topic} belongs to the cluster ${owner}`, remedy);
+}
+
+async function checkUnneeded(
+  job: ClusterJob,
+  store: ObjectStore,
+  { topic, topicId }: TopicName,
+  existing: readonly { readonly name: string }[],
+): Promise<void> {
+  const attachments = (await describeAll(job, 'topic', existing)).flatMap(({ entries }, at) => {
+    const value = entries.find(({ name }) => name === ATTACHMENT_CONFIG)?.value;
+    return value ? [[existing[at]!.name, value] as const] : [];
+  });
+  const backups = await needsOfBackups(store);
+  const neededBy = (await findDependents(store, { backups, attachments }, job.signal))
+    .get(topicId)
+    ?.find(({ hasSegments }) => hasSegments)?.name;
+  if (neededBy === undefined) return;
+  throw refusal(`${neededBy} needs the objects of ${topic}`, 'If it may lose these records, add --force.');
+}
+
+function refusal(message: string, remedy: string): SluiceError {
+  return new SluiceError('INVALID_REQUEST', message, { remedy });
+}

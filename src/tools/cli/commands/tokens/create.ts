@@ -1,0 +1,26 @@
+/** `sluice tokens create` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { duration } from '../../input/times.ts';
+import { printRows } from '../../output/output.ts';
+import { TOKEN_COLUMNS, tokenRow, userNamed } from './list.ts';
+
+interface CreateTokenOptions extends ClientOptions {
+  readonly owner?: string;
+  readonly renewer: readonly string[];
+  readonly lifetime?: string;
+}
+
+export async function createToken(options: CreateTokenOptions): Promise<void> {
+  const { owner, renewer, lifetime } = options;
+  const token = {
+    ...(owner === undefined ? {} : { owner: userNamed(owner) }),
+    ...(lifetime === undefined ? {} : { maxLifetimeMs: duration('--lifetime', lifetime) }),
+    renewers: renewer.map(userNamed),
+  };
+  await using cluster = await openCluster(options, 'sluice-tokens');
+  const created = await new Admin(cluster).createDelegationToken(token);
+  const [id, ...columns] = TOKEN_COLUMNS;
+  printRows([{ ...tokenRow(created), hmac: created.hmac }], { json: options.json, columns: [id, 'hmac', ...columns] });
+}

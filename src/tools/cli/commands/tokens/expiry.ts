@@ -1,0 +1,44 @@
+/** `sluice tokens renew` and `sluice tokens expire` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { duration } from '../../input/times.ts';
+import { printRows } from '../../output/output.ts';
+
+interface RenewTokenOptions extends ClientOptions {
+  readonly for?: string;
+}
+
+interface ExpireTokenOptions extends ClientOptions {
+  readonly in?: string;
+}
+
+export async function renewToken(id: string, options: RenewTokenOptions): Promise<void> {
+  const periodMs = options.for === undefined ? undefined : duration('--for', options.for);
+  await using cluster = await openCluster(options, 'sluice-tokens');
+  const admin = new Admin(cluster);
+  const expires = await admin.renewDelegationToken(await hmacOf(admin, id), periodMs);
+  print(id, expires, options);
+}
+
+export async function expireToken(id: string, options: ExpireTokenOptions): Promise<void> {
+  const periodMs = options.in === undefined ? undefined : duration('--in', options.in);
+  await using cluster = await openCluster(options, 'sluice-tokens');
+  const admin = new Admin(cluster);
+  const expires = await admin.expireDelegationToken(await hmacOf(admin, id), periodMs);
+  print(id, expires, options);
+}
+
+/** Brokers find a token by its HMAC, but users know the id. */
+async function hmacOf(admin: Admin, id: string): Promise<string> {
+  const token = (await admin.listDelegationTokens()).find((each) => each.id === id);
+  if (token !== undefined) return token.hmac;
+  throw new SluiceError('DELEGATION_TOKEN_NOT_FOUND', `there is no delegation token ${id} that you may see`, {
+    remedy: 'sluice tokens list shows the tokens.',
+  });
+}
+
+function print(id: string, expires: number, { json }: ClientOptions): void {
+  printRows([{ id, expires: new Date(expires).toISOString() }], { json, columns: ['id', 'expires'] });
+}

@@ -1,0 +1,60 @@
+/** `sluice topics alter` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import type { Outcome } from '../../../../client/admin/outcome.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { keyAndValue, wholeNumber } from '../../input/arguments.ts';
+import { printOutcomes } from '../../output/outcomes.ts';
+import { rejectUnknownConfigs } from '../config/unknown-configs.ts';
+
+interface AlterTopicOptions extends ClientOptions {
+  readonly partitions?: string;
+  readonly config: readonly string[];
+  readonly reset: readonly string[];
+}
+
+interface Change {
+  readonly name: string;
+  readonly change: string;
+  readonly value: string | number | null;
+}
+
+export async function alterTopic(name: string, options: AlterTopicOptions): Promise<void> {
+  const { partitions, reset, json } = options;
+  const set = Object.fromEntries(options.config.map((text) => keyAndValue('--config', text)));
+  const changesConfigs = options.config.length > 0 || reset.length > 0;
+  if (!changesConfigs && partitions === undefined) {
+    throw new SluiceError('INVALID_ARGUMENT', 'nothing to change: give --partitions, --config or --reset');
+  }
+  const conflict = reset.find((key) => Object.hasOwn(set, key));
+  if (conflict !== undefined) {
+    throw new SluiceError('INVALID_ARGUMENT', `${conflict} is in both --config and --reset: give it once`);
+  }
+  await using cluster = await openCluster(options, 'sluice-topics');
+  const admin = new Admin(cluster);
+  const changes: Outcome<Change>[] = [];
+  if (partitions !== undefined) {
+    const count = wholeNumber('--partitions', partitions, 1);
+    const [outcome] = await admin.createPartitions([{ name, count }]);
+    changes.push(outcomeOfChange(outcome!, { name, change: 'partitions', value: count }));
+  }
+  if (changesConfigs) {
+    await rejectUnknownConfigs(admin, { type: 'topic', name }, reset);
+    const [outcome] = await admin.alterConfigs([{ type: 'topic', name, set, remove: reset }]);
+    const configChanges: Change[] = [
+      ...Object.entries(set).map(([key, value]) => ({ name, change: key, value })),
+      ...reset.map((key) => ({ name, change: key, value: null })),
+    ];
+    // The broker applies all config changes or none, so one error is enough.
+    const reported = outcome!.ok ? configChanges : configChanges.slice(0, 1);
+    changes.push(...reported.map((change) => outcomeOfChange(outcome!, change)));
+  }
+  printOutcomes(changes, { json, columns: ['name', 'change', 'value'] }, ({ name: topic, change, value }) => {
+    return { name: topic, change, value };
+  });
+}
+
+function outcomeOfChange(outcome: Outcome<object>, change: Change): Outcome<Change> {
+  return outcome.ok ? { ...change, ok: true } : { ...change, ok: false, error: outcome.error };
+}

@@ -1,0 +1,183 @@
+/** `sluice topics describe` */
+
+import { Admin } from '../../../../client/admin/admin.ts';
+import { fromLeaders, incompleteResult, isUnavailable } from '../../../../client/admin/availability.ts';
+import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import { describeTieredStorage, type TieredPartitionDescription } from '../../../../client/admin/tiered-storage.ts';
+import type { TopicDescription } from '../../../../client/admin/topics.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { listOffsetsAt } from '../../../../client/list-offsets.ts';
+import { silentBroker, silentBrokers } from '../../../../client/silent-brokers.ts';
+import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { readMinIsr } from '../../../../server/inspect/cluster/min-isr.ts';
+import { partitionHealth, readAddingReplicas } from '../../../../server/inspect/partition-health.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { formatTable, printJson, printLine, printMessage, printRows, type Row } from '../../output/output.ts';
+import { formatTieredPartitions } from '../tier/status.ts';
+
+interface DescribeTopicsOptions extends ClientOptions {
+  readonly allConfigs: boolean;
+  readonly underReplicated: boolean;
+  readonly unavailable: boolean;
+  readonly underMinIsr: boolean;
+  readonly atMinIsr: boolean;
+}
+
+export async function describeTopics(names: readonly string[], options: DescribeTopicsOptions): Promise<void> {
+  const { underReplicated, unavailable, underMinIsr, atMinIsr } = options;
+  const isFiltered = underReplicated || unavailable || underMinIsr || atMinIsr;
+  if (names.length === 0 && !isFiltered) {
+    throw new SluiceError('INVALID_ARGUMENT', 'no topic given: name one, or use a filter such as --under-replicated');
+  }
+  await using cluster = await openCluster(options, 'sluice-topics');
+  if (isFiltered) await printFilteredPartitions(cluster, names, options);
+  else await printTopics(cluster, names, options);
+}
+
+async function printFilteredPartitions(
+  cluster: Cluster,
+  names: readonly string[],
+  options: DescribeTopicsOptions,
+): Promise<void> {
+  const admin = new Admin(cluster);
+  const all = names.length > 0 ? names : (await admin.listTopics()).map(({ name }) => name);
+  const topics = allOrThrow(await admin.describeTopics(all));
+  const minIsr = options.underMinIsr || options.atMinIsr ? await readMinIsr(admin, all) : new Map<string, number>();
+  const listed = topics.flatMap(({ partitions }) => partitions);
+  const [silent, withAdding] = await Promise.all([
+    silentBrokers(
+      cluster,
+      listed.flatMap(({ leader, inSync }) => (leader < 0 ? [] : inSync)),
+    ),
+    readAddingReplicas(cluster, options.underReplicated ? listed : []),
+  ]);
+  const partitions = topics
+    .flatMap(({ name: topic, partitions: list }) =>
+      list.map(({ partition, leader, replicas, inSync }) => ({ topic, partition, leader, replicas, inSync })),
+    )
+    .filter((partition) => {
+      const { topic } = partition;
+      const health = partitionHealth(withAdding(topic, partition), { minIsr: minIsr.get(topic), silent });
+      return (
+        (options.unavailable && isUnavailable(partition, silent)) ||
+        (options.underReplicated && health.isUnderReplicated) ||
+        (options.underMinIsr && health.isUnderMinIsr) ||
+        (options.atMinIsr && health.isAtMinIsr)
+      );
+    })
+    .map((each) => (silent.has(each.leader) ? { ...each, unavailable: silentBroker(each.leader).message } : each));
+  if (options.json) printJson(partitions);
+  else if (partitions.length === 0) printMessage('no partition matches');
+  else {
+    const rows = partitions.map((each) => {
+      return { ...each, replicas: each.replicas.join(','), inSync: each.inSync.join(',') };
+    });
+    printRows(rows, {
+      json: false,
+      columns: ['topic', 'partition', 'leader', 'replicas', 'inSync', ...unavailableColumn(rows)],
+    });
+  }
+}
+
+async function printTopics(cluster: Cluster, names: readonly string[], options: DescribeTopicsOptions): Promise<void> {
+  const admin = new Admin(cluster);
+  const topics = allOrThrow(await admin.describeTopics(names));
+  const configs = allOrThrow(await admin.describeConfigs(names.map((name) => ({ type: 'topic' as const, name }))));
+  const tiered = await readTiered(
+    cluster,
+    names.filter((_, index) =>
+      configs[index]!.entries.some(({ name, value }) => name === 'remote.storage.enable' && value === 'true'),
+    ),
+  );
+  const described = await Promise.all(
+    topics.map(async (topic, index) => ({
+      name: topic.name,
+      id: topic.id,
+      partitions: await readPartitions(cluster, topic),
+      configs: configs[index]!.entries.filter((entry) => options.allConfigs || entry.source === 'topic').map(
+        ({ name, value, source }): Row => ({ name, value, source }),
+      ),
+      ...(tiered.has(topic.name) && { tier: tiered.get(topic.name)! }),
+    })),
+  );
+  if (options.json) printJson(described);
+  else for (const topic of described) printTopic(topic);
+}
+
+/** The description of a topic needs fewer rights than its sizes, so it does without them if it must. */
+async function readTiered(
+  cluster: Cluster,
+  topics: readonly string[],
+): Promise<Map<string, TieredPartitionDescription[]>> {
+  const byTopic = new Map<string, TieredPartitionDescription[]>();
+  if (topics.length === 0) return byTopic;
+  try {
+    for (const each of (await describeTieredStorage(cluster, { topics })).partitions) {
+      if (!byTopic.has(each.topic)) byTopic.set(each.topic, []);
+      byTopic.get(each.topic)!.push(each);
+    }
+  } catch (error) {
+    printMessage(`the sizes in object storage are missing: ${messageOf(error)}`);
+  }
+  return byTopic;
+}
+
+interface DescribedPartition {
+  readonly partition: number;
+  readonly leader: number;
+  readonly leaderEpoch: number;
+  readonly replicas: readonly number[];
+  readonly inSync: readonly number[];
+  /** Null if there is no leader or it does not respond. */
+  readonly startOffset: number | null;
+  readonly endOffset: number | null;
+  /** Why the offsets are missing. */
+  readonly unavailable?: string;
+}
+
+async function readPartitions(
+  cluster: Cluster,
+  { name: topic, partitions }: TopicDescription,
+): Promise<DescribedPartition[]> {
+  const wanted = partitions.map(({ partition }) => ({ topic, partition }));
+  const { results, unavailable } = await fromLeaders(cluster, wanted, async (own, signal) => {
+    const find = (at: 'earliest' | 'latest') => listOffsetsAt(cluster, own, at, { signal });
+    const [starts, ends] = await Promise.all([find('earliest'), find('latest')]);
+    return own.map((each, index) => ({ ...each, start: starts[index]!.offset, end: ends[index]!.offset }));
+  });
+  if (unavailable.length > 0) printMessage(incompleteResult(unavailable).message);
+  const offsets = new Map(results.map((each) => [each.partition, each]));
+  const reasons = new Map(unavailable.map(({ partition, error }) => [partition, { unavailable: error.message }]));
+  return partitions.map(({ partition, leader, leaderEpoch, replicas, inSync }) => ({
+    partition,
+    leader,
+    leaderEpoch,
+    replicas,
+    inSync,
+    startOffset: offsets.get(partition)?.start ?? null,
+    endOffset: offsets.get(partition)?.end ?? null,
+    ...reasons.get(partition),
+  }));
+}
+
+function unavailableColumn(rows: readonly object[]): string[] {
+  return rows.some((row) => 'unavailable' in row) ? ['unavailable'] : [];
+}
+
+function printTopic(topic: {
+  readonly name: string;
+  readonly id: string;
+  readonly partitions: readonly DescribedPartition[];
+  readonly configs: readonly Row[];
+  readonly tier?: readonly TieredPartitionDescription[];
+}): void {
+  printLine(`${topic.name}  (id ${topic.id})`);
+  const columns = ['partition', 'leader', 'leaderEpoch', 'replicas', 'inSync', 'startOffset', 'endOffset'];
+  const rows = topic.partitions.map((each) => {
+    return { ...each, replicas: each.replicas.join(','), inSync: each.inSync.join(',') };
+  });
+  printLine(formatTable(rows, [...columns, ...unavailableColumn(rows)]));
+  if (topic.tier !== undefined) printLine(formatTieredPartitions(topic.tier));
+  if (topic.configs.length > 0) printLine(formatTable(topic.configs, ['name', 'value', 'source']));
+}

@@ -1,0 +1,44 @@
+/** `sluice topics list` */
+
+import { Admin } from '../../../../client/admin/admin.ts';
+import { isUnavailable } from '../../../../client/admin/availability.ts';
+import { silentBrokers } from '../../../../client/silent-brokers.ts';
+import { partitionHealth, readAddingReplicas } from '../../../../server/inspect/partition-health.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { regularExpression } from '../../input/arguments.ts';
+import { printRows } from '../../output/output.ts';
+
+interface ListTopicsOptions extends ClientOptions {
+  readonly internal: boolean;
+  readonly match?: string;
+}
+
+export async function listTopics(options: ListTopicsOptions): Promise<void> {
+  const match = options.match === undefined ? undefined : regularExpression('--match', options.match);
+  await using cluster = await openCluster(options, 'sluice-topics');
+  const topics = await new Admin(cluster).listTopics();
+  const all = topics.flatMap(({ partitions }) => partitions);
+  const [silent, withAdding] = await Promise.all([
+    silentBrokers(
+      cluster,
+      all.map(({ leader }) => leader),
+    ),
+    readAddingReplicas(cluster, all),
+  ]);
+  const rows = topics
+    .filter(({ internal }) => options.internal || !internal)
+    .filter(({ name }) => match === undefined || match.test(name))
+    .map(({ name, id, partitions }) => ({
+      name,
+      id,
+      partitions: partitions.length,
+      replicas: partitions[0] === undefined ? 0 : partitionHealth(withAdding(name, partitions[0])).replicationFactor,
+      unavailable: partitions.filter((partition) => isUnavailable(partition, silent)).length,
+    }))
+    .sort((left, right) => (left.name < right.name ? -1 : 1));
+  const isComplete = rows.every(({ unavailable }) => unavailable === 0);
+  const shown = rows.map(({ unavailable, ...row }) => (isComplete ? row : { ...row, unavailable }));
+  const columns = ['name', 'partitions', 'replicas', 'id', ...(isComplete ? [] : ['unavailable'])];
+  printRows(shown, { json: options.json, columns });
+}

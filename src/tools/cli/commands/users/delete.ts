@@ -1,0 +1,28 @@
+/** `sluice users delete` */
+import { Admin } from '../../../../client/admin/admin.ts';
+import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import { SCRAM_MECHANISMS } from '../../../../common/security/sasl/scram-keys.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { printRows } from '../../output/output.ts';
+import { scramMechanism } from './mechanism.ts';
+
+interface DeleteUserOptions extends ClientOptions {
+  readonly mechanism?: string;
+}
+
+export async function deleteUser(name: string, options: DeleteUserOptions): Promise<void> {
+  const mechanisms = options.mechanism === undefined ? SCRAM_MECHANISMS : [scramMechanism(options.mechanism)];
+  await using cluster = await openCluster(options, 'sluice-users');
+  const admin = new Admin(cluster);
+  const outcomes = [];
+  // A request may name a user only once.
+  for (const mechanism of mechanisms) outcomes.push(...(await admin.deleteUsers([{ name, mechanism }])));
+  const found = outcomes.filter((outcome) => outcome.ok || outcome.error.code !== 'RESOURCE_NOT_FOUND');
+  const rows = allOrThrow(found.length > 0 ? found : outcomes.slice(0, 1)).map(({ mechanism }) => ({
+    name,
+    mechanism,
+    deleted: true,
+  }));
+  printRows(rows, { json: options.json, columns: ['name', 'mechanism', 'deleted'] });
+}

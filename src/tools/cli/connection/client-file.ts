@@ -1,0 +1,79 @@
+/** Reads a client's properties file, in the form of Java's clients or of librdkafka and kcat. */
+
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import { ConfigProviders, type Environment } from '../../../server/config/config-providers.ts';
+import { decodeProperties, type Property, parseProperties } from '../../../server/config/properties-file.ts';
+import { disk } from '../../../server/system/files/disk.ts';
+import { type ClientProperties, invalidSetting, isSecuritySetting } from './client-settings.ts';
+
+const ADDRESS_SETTINGS = ['bootstrap.servers', 'metadata.broker.list'];
+const ONLY_JAVA = /^(?:sasl\.jaas\.config|config\.providers|ssl\.truststore\..*)$/;
+const ONLY_LIBRDKAFKA =
+  /^(?:sasl\.mechanisms|sasl\.oauthbearer\.method|metadata\.broker\.list|ssl\.(?:ca|key|certificate)\.(?:location|pem))$/;
+/** A backslash that Java's syntax drops or turns into a control character. */
+const STRAY_BACKSLASH = /^(?:[^\\]|\\[\\=: #!u])*\\[^\\=: #!u]/;
+
+/** Resolves references of config providers, also in the settings `alsoUsed`. Throws SluiceError CONFIG_UNREADABLE or INVALID_CONFIG. */
+export function readClientProperties(
+  path: string,
+  environment: Environment = process.env,
+  alsoUsed: readonly string[] = [],
+): ClientProperties {
+  const written = parseClientFile(readFile(path), path);
+  const properties = new Map(written.map(({ name, value }) => [name, value.trim()]));
+  const providers = new ConfigProviders(new Map(properties), environment);
+  for (const { name, value, line, malformed } of new Map(written.map((each) => [each.name, each])).values()) {
+    if (!isSecuritySetting(name) && !ADDRESS_SETTINGS.includes(name) && !alsoUsed.includes(name)) continue;
+    if (malformed !== undefined) throw invalidSetting(`${path}:${line}`, name, `needs ${malformed}`);
+    // No reference may stay in any of these values.
+    const resolved = providers.resolve(value, { isSecret: true });
+    if (!resolved.ok) throw invalidSetting(`${path}:${line}`, name, resolved.problem);
+    properties.set(name, resolved.text.trim());
+  }
+  return properties;
+}
+
+function readFile(path: string): string {
+  try {
+    return decodeProperties(disk.readFile(path), path);
+  } catch (error) {
+    if (error instanceof SluiceError) throw error;
+    throw new SluiceError('CONFIG_UNREADABLE', `${path} cannot be read: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+/** A backslash is an escape for Java and a character for librdkafka. The names in the file decide, for all its lines. */
+function parseClientFile(text: string, path: string): Property[] {
+  const properties = parseProperties(text);
+  const has = (pattern: RegExp): boolean => properties.some(({ name }) => pattern.test(name));
+  const lines = text.split(/\r\n|\n|\r/);
+  if (has(ONLY_LIBRDKAFKA) && !has(ONLY_JAVA)) {
+    // PEM text needs escapes or continuation lines, and has no backslashes of its own.
+    const isPem = (line: string): boolean => !line.includes('=') || /^\s*[\w.]+\.pem\s*=|^[\s\w+/]+=+\s*\\/.test(line);
+    return parseProperties(lines.map((line) => (isPem(line) ? line : line.replaceAll('\\', '\\\\'))).join('\n'));
+  }
+  const password = properties.findLast(({ name }) => name === 'sasl.password');
+  if (password !== undefined && STRAY_BACKSLASH.test(lines[password.line - 1]!)) {
+    throw invalidSetting(`${path}:${password.line}`, password.name, 'has a single backslash; write it as \\\\');
+  }
+  return properties;
+}
+
+/** The brokers that the file names. Throws INVALID_CONFIG if it names them in a way that commands cannot use. */
+export function brokersIn(properties: ClientProperties, path: string, flag = '--brokers'): string | undefined {
+  const [brokers, alias] = ADDRESS_SETTINGS.map((name) => properties.get(name) || undefined);
+  if (brokers !== undefined && alias !== undefined && brokers !== alias) {
+    throw invalidSetting(path, 'metadata.broker.list', 'differs from bootstrap.servers; remove one of them');
+  }
+  if (brokers !== undefined || alias !== undefined) return brokers ?? alias;
+  // Such as spring.kafka.bootstrap-servers. The command must not go to another cluster instead.
+  const similar = [...properties.keys()].find((name) =>
+    /^(?!controller\.quorum\.).*bootstrap(?:$|[._-]?(?:se|co))/i.test(name),
+  );
+  if (similar === undefined) return undefined;
+  throw invalidSetting(
+    path,
+    similar,
+    `gives no brokers to commands; write bootstrap.servers=HOST:PORT, or use ${flag}`,
+  );
+}

@@ -1,0 +1,117 @@
+/** Turns the TLS and SASL settings of a `client.properties` into the options of a client. */
+
+import type { ClusterOptions } from '../../../client/options.ts';
+import { systemClock } from '../../../common/base/clock.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { TokenSource } from '../../../common/network/oauth/bearer-login.ts';
+import { sendHttpRequest } from '../../../common/network/oauth/http-request.ts';
+import { tokenSourceOf } from '../../../common/network/oauth/token-settings.ts';
+import { type JaasEntry, parseJaas } from '../../../common/security/sasl/jaas.ts';
+import { OAUTHBEARER } from '../../../common/security/sasl/oauthbearer.ts';
+import { SCRAM_MECHANISMS } from '../../../common/security/sasl/scram-keys.ts';
+import type { Environment } from '../../../server/config/config-providers.ts';
+import { jaasFileOf } from '../../../server/config/jaas-file.ts';
+import { entryInFile } from '../../../server/config/jaas-sections.ts';
+import { disk } from '../../../server/system/files/disk.ts';
+import { type ClientProperties, checkedSettings, conflict, invalidSetting } from './client-settings.ts';
+import { readPem, tlsOptionsOf } from './client-tls.ts';
+
+export type Security = Pick<ClusterOptions, 'tls' | 'sasl'>;
+
+const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'];
+const MECHANISMS: readonly string[] = ['PLAIN', ...SCRAM_MECHANISMS, OAUTHBEARER];
+/** `${env:PW}`, `${PW}` or `{{ PW }}`, which a provider, a shell or a template should have replaced. */
+const PLACEHOLDER = /^(?:\$\{.*\}|\{\{.*\}\})$/;
+
+/** `origin` names the settings in errors. Throws SluiceError INVALID_CONFIG or KEY_STORE_UNREADABLE, without any secret. */
+export function clientSecurity(
+  written: ClientProperties,
+  origin: string,
+  environment: Environment = process.env,
+): Security {
+  const properties = checkedSettings(written, origin);
+  const protocol = (properties.get('security.protocol') ?? 'PLAINTEXT').toUpperCase();
+  if (!PROTOCOLS.includes(protocol)) {
+    throw new SluiceError(
+      'INVALID_CONFIG',
+      `${origin}: security.protocol=${protocol}: allowed: ${PROTOCOLS.join(', ')}`,
+    );
+  }
+  return {
+    ...(protocol.endsWith('SSL') ? { tls: tlsOptionsOf(properties, origin) } : {}),
+    ...(protocol.startsWith('SASL') ? { sasl: saslOptions(origin, properties, environment) } : {}),
+  };
+}
+
+/** The user is in `sasl.username` and `sasl.password`, as in librdkafka, or in JAAS. */
+function saslOptions(
+  origin: string,
+  properties: ClientProperties,
+  environment: Environment,
+): NonNullable<ClusterOptions['sasl']> {
+  const mechanism = (properties.get('sasl.mechanism') ?? '').toUpperCase();
+  const hasOwnUser = mechanism !== OAUTHBEARER && (properties.has('sasl.username') || properties.has('sasl.password'));
+  const jaas =
+    jaasEntry(origin, properties, mechanism, hasOwnUser ? {} : environment)?.options ?? new Map<string, string>();
+  if (!MECHANISMS.includes(mechanism))
+    throw invalidSetting(origin, 'sasl.mechanism', `must be one of ${MECHANISMS.join(', ')}`);
+  for (const [name, value] of [...properties, ...jaas]) {
+    if (!/^(?:sasl\..*)?(?:password|secret)$|^clientSecret$/.test(name) || !PLACEHOLDER.test(value)) continue;
+    throw invalidSetting(origin, name, 'is a placeholder; give the secret, or use config.providers in a file');
+  }
+  if (mechanism === OAUTHBEARER) return { mechanism, token: tokenSource(origin, properties, jaas) };
+  const [username, password] = ['username', 'password'].map((part) => {
+    const [own, inJaas] = [properties.get(`sasl.${part}`), jaas.get(part)];
+    if (own !== undefined && inJaas !== undefined && own !== inJaas)
+      throw conflict(origin, `sasl.${part}`, 'sasl.jaas.config');
+    const value = own ?? inJaas;
+    if (value !== undefined) return value;
+    if (hasOwnUser) throw invalidSetting(origin, `sasl.${part}`, 'is missing');
+    throw invalidSetting(origin, 'sasl.jaas.config', 'needs the form: MODULE required username="..." password="...";');
+  }) as [string, string];
+  return { mechanism, username, password, ...(jaas.size > 0 && { delegationToken: jaas.get('tokenauth') === 'true' }) };
+}
+
+/** As in Kafka, the option comes before the section `KafkaClient` of the JAAS file. */
+export function jaasEntry(
+  origin: string,
+  properties: ClientProperties,
+  mechanism: string,
+  environment: Environment,
+): JaasEntry | undefined {
+  const text = properties.get('sasl.jaas.config');
+  if (!text) {
+    const file = jaasFileOf(environment);
+    return file === undefined ? undefined : entryInFile(file, ['KafkaClient'], mechanism);
+  }
+  const entry = parseJaas(text);
+  if (typeof entry === 'string') throw invalidSetting(origin, 'sasl.jaas.config', entry);
+  return entry;
+}
+
+/** librdkafka has settings of its own for what Java's clients have in JAAS. */
+export function tokenOptionsOf(
+  origin: string,
+  properties: ClientProperties,
+  written: ReadonlyMap<string, string>,
+): ReadonlyMap<string, string> {
+  const jaas = new Map(written);
+  for (const extension of (properties.get('sasl.oauthbearer.extensions') || undefined)?.split(',') ?? []) {
+    const [, name, value] = /^\s*(\w+)=(.*)$/.exec(extension) ?? [];
+    if (value === undefined)
+      throw invalidSetting(origin, 'sasl.oauthbearer.extensions', 'needs the form NAME=VALUE,...');
+    jaas.set(`extension_${name}`, value.trim());
+  }
+  const location = properties.get('https.ca.location');
+  const authorities = location && location !== 'probe' ? readPem(location) : properties.get('https.ca.pem');
+  if (authorities) jaas.set('ssl.truststore.certificates', authorities);
+  return jaas;
+}
+
+function tokenSource(origin: string, properties: ClientProperties, written: ReadonlyMap<string, string>): TokenSource {
+  const jaas = tokenOptionsOf(origin, properties, written);
+  return tokenSourceOf(
+    { option: (name) => properties.get(name) || undefined, jaas },
+    { clock: systemClock, send: sendHttpRequest, fileSystem: disk },
+  );
+}

@@ -1,0 +1,36 @@
+import type { Cluster } from '../../../client/cluster.ts';
+import { formatEndpoint } from '../../../common/base/endpoint.ts';
+import { endpointsOf } from '../../../server/broker/served-endpoints.ts';
+import { brokerListeners, interBrokerListener } from '../../../server/config/listeners.ts';
+import { loadConfiguration } from '../commands/start/configuration.ts';
+import { reachable } from '../commands/wait/check-own-node.ts';
+import { untilReady } from '../commands/wait/wait-until-ready.ts';
+import type { ConnectionOptions } from '../connection/connection-options.ts';
+import { openCluster } from '../connection/open-cluster.ts';
+import { type Flags, usageError } from './flags.ts';
+
+export const CONNECTION_FLAGS = 'bootstrap-server= command-config= zookeeper=';
+
+export function connectionOf(flags: Flags): ConnectionOptions {
+  const commandConfig = flags.get('command-config');
+  if (!flags.has('zookeeper')) return { brokers: flags.required('bootstrap-server'), commandConfig };
+  if (flags.has('bootstrap-server') || flags.get('zookeeper') !== process.env['KAFKA_ZOOKEEPER_CONNECT'])
+    throw usageError(
+      '--zookeeper works only in a broker with this KAFKA_ZOOKEEPER_CONNECT; give only --bootstrap-server',
+    );
+  return { brokers: ownBroker(), commandConfig };
+}
+
+/** Kafka's tools wait a minute for a broker, and compose files use that to wait for its start. */
+export async function connectWhenReady(options: ConnectionOptions): Promise<Cluster> {
+  await untilReady({ ...options, topic: [] });
+  return openCluster(options, 'sluice-tool');
+}
+
+/** The listener for brokers is the one whose advertised address works inside of the container. */
+export function ownBroker(): string {
+  const config = loadConfiguration({ container: true, set: [] });
+  const endpoints = endpointsOf(brokerListeners(config));
+  const name = interBrokerListener(config).toUpperCase();
+  return formatEndpoint(reachable(endpoints.find((each) => each.listener === name) ?? endpoints[0]!));
+}

@@ -1,0 +1,24 @@
+import { fileProblem } from '../../../server/system/files/file-problem.ts';
+import { readText } from '../../../server/system/files/text-source.ts';
+import { invalidArgument } from './arguments.ts';
+
+/** The only line of a file, which blank lines may follow. `-` is standard input. Rejects with INVALID_ARGUMENT. */
+export async function readPassword(path: string): Promise<string> {
+  let text: string;
+  try {
+    text = await readText(path);
+  } catch (error) {
+    throw invalidArgument('--password-file', path, fileProblem(error));
+  }
+  const [password = '', ...rest] = text.split(/\r\n|\n|\r/);
+  const surplus = rest.findIndex((line) => line.trim() !== '');
+  if (surplus !== -1) {
+    throw invalidArgument(
+      '--password-file',
+      path,
+      `line ${surplus + 2} has text; only the first line may, with the password`,
+    );
+  }
+  if (password === '') throw invalidArgument('--password-file', path, 'the file is empty');
+  return password;
+}

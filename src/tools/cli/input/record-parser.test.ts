@@ -1,0 +1,136 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import type { InputRecord } from '../../../server/inspect/record-text/input-record.ts';
+import { createRecordParser, type InputOptions } from './record-parser.ts';
+
+function read(options: InputOptions, piece: string | Buffer): Record<string, unknown> {
+  return textOf(createRecordParser(options).parse(Buffer.from(piece)));
+}
+
+function textOf({ key, value, ...rest }: InputRecord): Record<string, unknown> {
+  return { ...(key === undefined ? {} : { key: key?.toString() ?? null }), value: value?.toString() ?? null, ...rest };
+}
+
+describe('RecordParser', () => {
+  it('parses values, and keys with values', () => {
+    assert.deepEqual(read({}, 'a:b'), { value: 'a:b' });
+    assert.deepEqual(read({ keySeparator: ':' }, 'a:b:c'), { key: 'a', value: 'b:c' });
+    assert.deepEqual(read({ keySeparator: '\\t' }, 'a\tb'), { key: 'a', value: 'b' });
+    assert.throws(() => read({ keySeparator: ':' }, 'ab'), /a line has no key separator ":": ab/);
+  });
+
+  it('parses templates', () => {
+    const format = '%t/%p %T [%k]=%v;\\n';
+    assert.equal(createRecordParser({ format }).delimiter.toString(), ';\n');
+    assert.deepEqual(read({ format }, 'orders/2 1777636800000 [a]=b=c'), {
+      topic: 'orders',
+      partition: 2,
+      timestamp: 1_777_636_800_000,
+      key: 'a',
+      value: 'b=c',
+    });
+    assert.deepEqual(read({ format: '%v' }, 'x'), { key: null, value: 'x' });
+    assert.equal(createRecordParser({ format: '%v', delimiter: '\\0' }).delimiter.toString(), '\0');
+    assert.throws(() => read({ format: '%k=%v' }, 'ab'), /a record does not match --format %k=%v: ab/);
+    assert.throws(() => read({ format: '%p %v' }, 'x y'), /%p: "x" is not a partition/);
+  });
+
+  it('parses the output of consume --json', () => {
+    const line = {
+      topic: 'orders',
+      partition: 1,
+      offset: 9,
+      timestamp: 5,
+      key: { base64: '/wA=' },
+      value: null,
+      headers: [{ key: 'h', value: 'x' }],
+    };
+    const record = createRecordParser({ format: 'json' }).parse(Buffer.from(JSON.stringify(line)));
+    assert.deepEqual(record, {
+      topic: 'orders',
+      partition: 1,
+      timestamp: 5,
+      key: Buffer.from([0xff, 0]),
+      value: null,
+      headers: [{ key: 'h', value: Buffer.from('x') }],
+    });
+    assert.deepEqual(read({ format: 'json' }, '{"value":{"a":[1]}}'), { key: null, value: '{"a":[1]}' });
+  });
+
+  it('keeps JSON values exactly as they are written', () => {
+    for (const value of [
+      '1234567890123456789',
+      '1.10',
+      '{"id": 12345678901234567890, "2":1, "1":0}',
+      '[1e400 ]',
+      'true',
+    ]) {
+      assert.equal(read({ format: 'json' }, `{"value":${value},"key":${value}}`)['value'], value);
+      assert.equal(read({ format: 'json' }, `{"value":"x","key" : ${value} }`)['key'], value);
+    }
+  });
+
+  it('accepts headers as an object, and times and numbers as strings', () => {
+    const { headers, timestamp, partition } = createRecordParser({ format: 'json' }).parse(
+      Buffer.from(
+        '{"value":"x","headers":{"b":"1","a":null,"b":2.50},"timestamp":"2026-05-01T12:00:00+02:00","partition":"3"}',
+      ),
+    );
+    const texts = headers?.map(({ key, value }) => [key, value === null ? null : String(value)]);
+    assert.deepEqual(texts, [
+      ['b', '1'],
+      ['a', null],
+      ['b', '2.50'],
+    ]);
+    assert.deepEqual([timestamp, partition], [Date.UTC(2026, 4, 1, 10), 3]);
+    assert.equal(
+      'timestamp' in createRecordParser({ format: 'json' }).parse(Buffer.from('{"value":"x","timestamp":-1}')),
+      false,
+    );
+    const times = read({ format: '%T %v' }, '2026-05-01T12:00:00Z x');
+    assert.equal(times['timestamp'], Date.UTC(2026, 4, 1, 12));
+  });
+
+  it('rejects JSON that it could only convert with a loss', () => {
+    for (const [line, why] of [
+      ['{"value":1,"sensor":"a"}', /unknown field "sensor"/],
+      ['{"value":1,"timestamp":"yesterday"}', /timestamp: "yesterday" is not a time/],
+      ['{"value":1,"timestamp":"2026-02-30"}', /timestamp: "2026-02-30" is not a time/],
+      ['{"value":1,"timestamp":1.5}', /timestamp: 1.5 is not a time/],
+      ['{"value":1,"partition":-1}', /partition: -1 is not a partition/],
+      ['{"value":1,"topic":5}', /topic: 5 is not a name/],
+      ['{"value":1,"headers":"a=b"}', /headers: "a=b" is neither/],
+      ['{"value":1,"headers":[{"key":"a","vale":"b"}]}', /a header can have only a key and a value/],
+      ['{"value":{"base64":"Gr\u00fc"}}', /"Grü" is not base64/],
+      ['{"value":"\\ud800"}', /half of a surrogate pair/],
+    ] as const) {
+      assert.throws(() => read({ format: 'json' }, line), { code: 'BAD_INPUT', message: why }, line);
+    }
+    const latin = Buffer.from('{"value":"Grüße"}', 'latin1');
+    assert.throws(() => read({ format: 'json' }, latin), {
+      code: 'BAD_ENCODING',
+      message: /not UTF-8: {"value":"Grüße"}/,
+    });
+    assert.equal(read({ format: 'json' }, '{"value":"\ufffd"}')['value'], '\ufffd');
+  });
+
+  it('rejects lines that are not JSON records', () => {
+    for (const bad of ['', '[]', '{}', '"x"', '{"value":1', '{"value":"x","headers":[{}]}']) {
+      assert.throws(() => read({ format: 'json' }, bad), { code: 'BAD_INPUT' }, bad);
+    }
+  });
+
+  it('rejects invalid options', () => {
+    for (const [options, why] of [
+      [{ format: '%k%v' }, /text between/],
+      [{ format: '%k' }, /template with %v/],
+      [{ format: '%k=%v %q' }, /%q is not a field; allowed: %k %v/],
+      [{ format: '%v', keySeparator: ':' }, /one of --format and --key-separator/],
+      [{ keySeparator: '' }, /at least one character/],
+      [{ delimiter: '' }, /at least one character/],
+      [{ encoding: 'latin-17' }, /--encoding latin-17: give the name of an encoding/],
+    ] as const) {
+      assert.throws(() => createRecordParser(options), why);
+    }
+  });
+});

@@ -1,0 +1,122 @@
+/**
+ * Functions with which commands print. Data goes to standard output, as a table or as JSON. Everything else (progress,
+ * messages, errors) goes to standard error, so that a pipe gets only data.
+ */
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
+import { stringifyWithBigints } from '../../../common/base/text/json-number.ts';
+import { hideUrlCredentials } from '../../../common/base/text/url-credentials.ts';
+import { visibleLines, visibleText } from '../../../common/base/text/visible-text.ts';
+import { ExitCode, exitCodeOf } from '../exit-codes.ts';
+import { colours } from './colours.ts';
+
+/** The cells of a table row by column name. */
+export type Row = Readonly<Record<string, string | number | bigint | boolean | null>>;
+
+export interface TableOptions {
+  readonly json: boolean;
+  /** The order of the columns in a table. JSON has all fields of the rows. */
+  readonly columns: readonly string[];
+}
+
+/** Prints rows as an aligned table, or as a JSON array of objects. */
+export function printRows(rows: readonly Row[], options: TableOptions): void {
+  if (options.json) printJson(rows);
+  else write(process.stdout, formatTable(rows, options.columns));
+}
+
+export function printJson(value: unknown): void {
+  write(process.stdout, `${stringifyWithBigints(value, 2)}\n`);
+}
+
+/** Prints one object of a stream on a line of its own. */
+export function printJsonLine(value: unknown): void {
+  write(process.stdout, `${stringifyWithBigints(value)}\n`);
+}
+
+export function printLine(text: string): void {
+  write(process.stdout, `${text}\n`);
+}
+
+/** Prints a line for the user to standard error. */
+export function printMessage(text: string): void {
+  write(process.stderr, `${text}\n`);
+}
+
+/** For commands that print a plan, unless --execute is given. */
+export const PLAN_MESSAGE = 'Nothing was changed. Add --execute to apply the plan.';
+export const DRY_RUN_MESSAGE = 'Nothing was changed. Run the command without --dry-run to apply the change.';
+
+/** Pads columns to their widest cell and aligns numbers to the right. */
+export function formatTable(rows: readonly Row[], columns: readonly string[]): string {
+  const cells = rows.map((row) => columns.map((column) => visibleText(String(row[column] ?? '-'))));
+  const headings = columns.map(headingOf);
+  const widths = headings.map((heading, at) => Math.max(heading.length, ...cells.map((line) => line[at]!.length)));
+  const isNumber = (cell: unknown): boolean => typeof cell === 'number' || typeof cell === 'bigint';
+  const numeric = columns.map((column) => rows.length > 0 && rows.every((row) => isNumber(row[column])));
+  const line = (texts: readonly string[]): string =>
+    texts
+      .map((text, at) => (numeric[at] ? text.padStart(widths[at]!) : text.padEnd(widths[at]!)))
+      .join('  ')
+      .trimEnd();
+  return `${[line(headings), ...cells.map(line)].join('\n')}\n`;
+}
+
+/** `logEndOffset` becomes `LOG-END-OFFSET`. */
+function headingOf(column: string): string {
+  return column.replace(/([a-z0-9])([A-Z])/g, '$1-$2').toUpperCase();
+}
+
+let onClosed: (() => void) | undefined;
+
+/** Sets what happens when the reader of standard output closes it, as `| head` does. Undefined ends the process at once. */
+export function onOutputClosed(end: (() => void) | undefined): void {
+  onClosed = end;
+}
+
+/** Handles errors of standard output. Called once, when the program starts. */
+export function watchOutput(): void {
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code === 'EPIPE' && onClosed !== undefined) {
+      const end = onClosed;
+      onClosed = undefined;
+      // While `end` stops the command, it may still write.
+      process.stdout.write = () => true;
+      end();
+      return;
+    }
+    // EPIPE is not an error, because the reader has just closed the pipe. A full disk is one, if the output is a file.
+    if (error.code !== 'EPIPE')
+      reportError(new SluiceError('OUTPUT_FAILED', `cannot write the output: ${error.message}`));
+    process.exit();
+  });
+}
+
+let errorsAsJson = false;
+
+/** Sets whether `reportError` prints JSON, as commands with --json do. */
+export function reportErrorsAsJson(asJson: boolean): void {
+  errorsAsJson = asJson;
+}
+
+/** Prints an error with its remedy, and sets the exit code of the process. */
+export function reportError(thrown: unknown): void {
+  // A SuppressedError: closing a resource failed after the actual error.
+  const error = thrown instanceof Error && 'suppressed' in thrown ? thrown.suppressed : thrown;
+  // A URL in the wrong place is quoted like any other wrong argument.
+  const message = hideUrlCredentials(messageOf(error));
+  const remedy = error instanceof SluiceError && error.remedy ? hideUrlCredentials(error.remedy) : undefined;
+  if (errorsAsJson) {
+    const [code, retriable] = error instanceof SluiceError ? [error.code, error.retriable] : ['UNEXPECTED', false];
+    printMessage(JSON.stringify({ error: { code, message, retriable, remedy: remedy ?? null } }));
+  } else {
+    printMessage(`${colours.red('error:')} ${visibleLines(message)}`);
+    if (remedy !== undefined) printMessage(`${colours.dim('try:')} ${visibleLines(remedy)}`);
+  }
+  // If errors have different exit codes, the process ends with the general one.
+  const code = exitCodeOf(error);
+  process.exitCode = process.exitCode === undefined || process.exitCode === code ? code : ExitCode.FAILED;
+}
+
+function write(stream: NodeJS.WriteStream, text: string): void {
+  stream.write(text);
+}

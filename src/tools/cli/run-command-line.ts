@@ -1,0 +1,32 @@
+import { CommanderError } from 'commander';
+import { disk } from '../../server/system/files/disk.ts';
+import { COMPLETE_COMMAND } from './commands/completion/completion-scripts.ts';
+import { ExitCode } from './exit-codes.ts';
+import { moveLeadingOptions } from './leading-options.ts';
+import { reportError, reportErrorsAsJson } from './output/output.ts';
+import { packageFile } from './package-file.ts';
+import { createProgram } from './program.ts';
+
+/** Runs a command and sets `process.exitCode`. `args` does not include the name of the program. */
+export async function runCommandLine(args: readonly string[]): Promise<void> {
+  const manifest: { readonly version: string } = JSON.parse(
+    disk.readFile(packageFile('package.json')).toString('utf8'),
+  );
+  reportErrorsAsJson(false);
+  if (args[0] === '__image') {
+    const { runImageTool } = await import('./image/image-tools.ts');
+    return runImageTool(args.slice(1)).catch(reportError);
+  }
+  const program = createProgram(manifest.version).hook('preAction', (_, command) => {
+    reportErrorsAsJson(command.opts()['json'] === true);
+  });
+  if (args[0] === COMPLETE_COMMAND) {
+    const { printCompletions } = await import('./commands/completion/print-completions.ts');
+    await printCompletions(program, args.slice(1));
+    return;
+  }
+  await program.parseAsync(moveLeadingOptions(args), { from: 'user' }).catch((error: unknown) => {
+    if (!(error instanceof CommanderError)) reportError(error);
+    else if (error.exitCode !== 0) process.exitCode = ExitCode.USAGE;
+  });
+}

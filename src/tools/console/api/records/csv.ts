@@ -1,0 +1,131 @@
+/**
+ * Records as CSV for spreadsheets, and back without a loss.
+ *
+ * Spreadsheets evaluate cells that begin with characters such as = and +. An apostrophe before them prevents that, and it says
+ * that the rest of the cell is text as it stands. So it also marks text that would have another meaning here: `base64:...` for bytes
+ * that are not text, and `null` for a record without a value.
+ */
+import { isUtf8 } from 'node:buffer';
+import type { ConsumedRecord } from '../../../../client/consumer/fetched-batch.ts';
+import { type Int64, parseInt64 } from '../../../../common/base/bytes/int64.ts';
+import { CsvRows } from '../../../../common/base/text/csv-rows.ts';
+import { wholeNumberFromJson } from '../../../../common/base/text/json-number.ts';
+import { parseDate } from '../../../../common/base/text/parse-date.ts';
+import { badInput, type InputRecord } from '../../../../server/inspect/record-text/input-record.ts';
+import { jsonHeaders } from '../../../../server/inspect/record-text/json-line.ts';
+import { bytesFromBase64, headersFromJson } from '../../../../server/inspect/record-text/json-record.ts';
+
+const COLUMNS = ['partition', 'offset', 'timestamp', 'key', 'value', 'headers'] as const;
+type Column = (typeof COLUMNS)[number];
+
+/** The first line. Excel recognizes UTF-8 by the byte-order mark. */
+export const CSV_HEADER = `\ufeff${COLUMNS.join(',')}\r\n`;
+
+/** Includes the full-width forms of = + - @, which begin a formula in some locales. */
+const NEEDS_APOSTROPHE = /^(?:['=+\-@\t\r\n\uff1d\uff0b\uff0d\uff20]|base64:|null$)/;
+const NEEDS_QUOTES = /[",;\r\n\t]|^\s|\s$/;
+const BASE64 = 'base64:';
+const NULL = 'null';
+/** `Date` cannot write later times with four digits for the year. */
+const MAX_DATE_MS = 253_402_300_799_999;
+
+export function csvLine({ partition, offset, timestamp, exactTimestamp, key, value, headers }: ConsumedRecord): string {
+  const cells = [
+    String(partition),
+    String(offset),
+    timeCell(exactTimestamp ?? timestamp),
+    key === null ? '' : key.length === 0 ? "'" : bytesCell(key),
+    value === null ? NULL : bytesCell(value),
+    headers.length === 0 ? '' : JSON.stringify(jsonHeaders(headers)),
+  ];
+  return `${cells.map(quoted).join(',')}\r\n`;
+}
+
+function timeCell(timestamp: Int64): string {
+  if (timestamp < 0) return '';
+  return timestamp > MAX_DATE_MS ? String(timestamp) : new Date(Number(timestamp)).toISOString();
+}
+
+function bytesCell(bytes: Buffer): string {
+  if (!isUtf8(bytes)) return `${BASE64}${bytes.toString('base64')}`;
+  const text = bytes.toString('utf8');
+  return NEEDS_APOSTROPHE.test(text) ? `'${text}` : text;
+}
+
+function quoted(cell: string): string {
+  return NEEDS_QUOTES.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
+}
+
+/** Parses the rows of a file, of which the first names the columns. */
+export class CsvParser {
+  readonly rows = new CsvRows();
+  #columns: readonly Column[] | undefined;
+
+  /** Takes a line without its LF. Undefined unless it ends a row with a record. Throws BAD_INPUT. */
+  parse(line: string): InputRecord | undefined {
+    const cells = this.rows.add(line);
+    if (cells === undefined) return undefined;
+    if (this.#columns === undefined) {
+      this.#readHeader(cells);
+      return undefined;
+    }
+    // Programs leave out empty cells at the end. A row without its value is rather the rest of a broken one.
+    if (cells.length <= this.#columns.indexOf('value')) {
+      throw badInput(
+        'the row ends before the column "value"',
+        'Use the same separator in all rows, and put cells with line ends in double quotes.',
+      );
+    }
+    if (cells.length > this.#columns.length && cells.slice(this.#columns.length).some((cell) => cell !== '')) {
+      throw badInput(`the row has ${cells.length} cells, but there are ${this.#columns.length} columns`, QUOTES_REMEDY);
+    }
+    const cell = (column: Column): string => cells[this.#columns!.indexOf(column)] ?? '';
+    const [key, value, partition, timestamp, headers] = [
+      cell('key'),
+      cell('value'),
+      cell('partition').trim(),
+      cell('timestamp').trim(),
+      cell('headers'),
+    ] as [string, string, string, string, string];
+    return {
+      key: key === '' ? null : cellBytes(key),
+      value: value === NULL ? null : cellBytes(value),
+      partition: partition === '' ? undefined : partitionOf(partition),
+      timestamp: timestamp === '' ? undefined : timestampOf(timestamp),
+      headers: headers === '' ? undefined : headersFromJson(headers),
+    };
+  }
+
+  #readHeader(cells: readonly string[]): void {
+    const names = cells.map((name) => name.trim().toLowerCase());
+    // Spreadsheets often end rows with separators.
+    while (names.at(-1) === '') names.pop();
+    const unknown = names.find((name) => !(COLUMNS as readonly string[]).includes(name));
+    if (unknown !== undefined || !names.includes('value')) {
+      const what = unknown === undefined ? 'the first row has no column "value"' : `the column "${unknown}" is unknown`;
+      throw badInput(what, `Name the columns in the first row. Possible are ${COLUMNS.join(', ')}.`);
+    }
+    const repeated = names.find((name, index) => names.indexOf(name) !== index);
+    if (repeated !== undefined) throw badInput(`the column "${repeated}" occurs twice`);
+    this.#columns = names as Column[];
+  }
+}
+
+const QUOTES_REMEDY = 'Put cells with separators in double quotes.';
+
+function cellBytes(cell: string): Buffer {
+  if (cell.startsWith("'")) return Buffer.from(cell.slice(1));
+  return cell.startsWith(BASE64) ? bytesFromBase64(cell.slice(BASE64.length)) : Buffer.from(cell);
+}
+
+function partitionOf(cell: string): number {
+  const partition = wholeNumberFromJson(cell);
+  if (partition !== undefined) return partition;
+  throw badInput(`"${cell}" is not a partition number`);
+}
+
+function timestampOf(cell: string): Int64 {
+  const time = /^\d+$/.test(cell) ? parseInt64(cell) : parseDate(cell);
+  if (time !== undefined) return time;
+  throw badInput(`"${cell}" is not a time`, 'Give milliseconds since 1970, or a time such as 2026-05-01T12:00:00Z.');
+}

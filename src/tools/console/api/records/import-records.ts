@@ -1,0 +1,111 @@
+/** Sends the records of a file: a value per line, JSON lines as `sluice consume --json` writes them, or CSV. */
+import { isUtf8 } from 'node:buffer';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { Producer } from '../../../../client/producer/producer.ts';
+import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { badInput, type InputRecord } from '../../../../server/inspect/record-text/input-record.ts';
+import { parseJsonRecord } from '../../../../server/inspect/record-text/json-record.ts';
+import { badEncoding, textLines } from '../../../../server/system/files/text-source.ts';
+import type { ImportResult } from '../api-types.ts';
+import { CsvParser } from './csv.ts';
+import { MAX_REQUEST_BYTES } from './produce-records.ts';
+
+export const IMPORT_FORMATS = ['lines', 'jsonl', 'csv'] as const;
+export type ImportFormat = (typeof IMPORT_FORMATS)[number];
+
+export interface ImportOptions {
+  readonly topic: string;
+  readonly format: ImportFormat;
+  /** Whether records keep the partition that the file names. Otherwise their keys determine it. */
+  readonly keepsPartitions: boolean;
+}
+
+const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
+const BATCH_BYTES = 128 * 1024;
+const CARRIAGE_RETURN = 0x0d;
+const ENCODING_REMEDY = 'Save the file as UTF-8.';
+
+/** Rejects with the line of the first record that cannot be sent, and how many were sent before. */
+export async function importRecords(
+  cluster: Cluster,
+  file: AsyncIterable<Buffer>,
+  options: ImportOptions,
+): Promise<ImportResult> {
+  const { topic, format, keepsPartitions } = options;
+  await using producer = new Producer(cluster, {
+    createTopics: false,
+    bufferBytes: MAX_BUFFERED_BYTES,
+    batchBytes: BATCH_BYTES,
+    maxRequestBytes: MAX_REQUEST_BYTES,
+  });
+  const result = { records: 0, bytes: 0 };
+  const position = { line: 0 };
+  const count = async function* (): AsyncGenerator<Buffer, void, void> {
+    for await (const chunk of file) {
+      result.bytes += chunk.length;
+      yield chunk;
+    }
+  };
+  try {
+    for await (const record of readRecords(count(), format, position)) {
+      const partition = keepsPartitions ? record.partition : undefined;
+      const hasRoom = producer.write({ ...record, topic, partition });
+      result.records++;
+      if (!hasRoom) await producer.drained();
+    }
+    position.line = 0;
+    await producer.flush();
+    return result;
+  } catch (error) {
+    await producer.flush().catch(() => undefined);
+    throw withPosition(error, position.line, producer.totals.acknowledgedRecords);
+  }
+}
+
+/** Sets `position.line` to the first line of the record that is being parsed or sent. */
+async function* readRecords(
+  file: AsyncIterable<Buffer>,
+  format: ImportFormat,
+  position: { line: number },
+): AsyncGenerator<InputRecord, void, void> {
+  const csv = format === 'csv' ? new CsvParser() : undefined;
+  // The cells of a CSV file may contain line ends of both kinds.
+  const delimiter = csv === undefined ? undefined : Buffer.from('\n');
+  let count = 0;
+  for await (const lines of textLines(file, { delimiter, detectsUtf16: true })) {
+    for (const line of lines) {
+      count++;
+      if (csv?.rows.isOpen !== true) position.line = count;
+      const record = csv === undefined ? parseLine(line, format) : csv.parse(checkedText(line).toString('utf8'));
+      if (record !== undefined) yield record;
+    }
+  }
+  csv?.rows.end();
+}
+
+function parseLine(line: Buffer, format: ImportFormat): InputRecord | undefined {
+  // Many programs end a file with a blank line.
+  if (isBlank(line)) return undefined;
+  if (format === 'jsonl') return parseJsonRecord(line, ENCODING_REMEDY);
+  if (!line.includes(CARRIAGE_RETURN)) return { value: checkedText(line) };
+  throw badInput('some lines of the file end with CR, and others with LF', 'Save it with the line ends LF or CRLF.');
+}
+
+function checkedText(line: Buffer): Buffer {
+  if (isUtf8(line)) return line;
+  throw badEncoding('the line is not UTF-8', line, ENCODING_REMEDY);
+}
+
+function isBlank(line: Buffer): boolean {
+  return line.every((byte) => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d));
+}
+
+/** `line` is 0 if the failure does not belong to a line. */
+function withPosition(error: unknown, line: number, sent: number): SluiceError {
+  const where = line === 0 ? '' : `line ${line}: `;
+  const records = sent === 1 ? '1 record is sent' : `${sent === 0 ? 'no' : sent} records are sent`;
+  const message = `${where}${messageOf(error)} (${records})`;
+  if (!(error instanceof SluiceError)) return new SluiceError('UNEXPECTED', message, { cause: error });
+  const rest = sent === 0 || line === 0 ? '' : ` Then import the rest, from line ${line} on.`;
+  return new SluiceError(error.code, message, { remedy: `${error.remedy ?? ''}${rest}`.trim(), cause: error });
+}

@@ -1,0 +1,85 @@
+/** Sends the records of a request. */
+
+import {
+  checked,
+  either,
+  fields,
+  listOf,
+  must,
+  oneOf,
+  optional,
+  text,
+  wholeNumber,
+} from '../../../../client/arguments.ts';
+import { Producer } from '../../../../client/producer/producer.ts';
+import type { ProducerRecord } from '../../../../client/producer/producer-record.ts';
+import { SCHEMA_ID_HEADERS } from '../../../../common/schemas/framing.ts';
+import { invalidRequest } from '../../../../server/http/request-error.ts';
+import { bytesFromBase64 } from '../../../../server/inspect/record-text/json-record.ts';
+import type { DataInput, NewRecord, ProducedRecord, ProduceRequest, SchemaChoice } from '../api-types.ts';
+import type { ApiRequest } from '../route.ts';
+import type { UserSchemas } from '../schemas/user-schemas.ts';
+
+/** So high that max.message.bytes of the topic limits the size of a record, and the broker's error names that limit. */
+export const MAX_REQUEST_BYTES = 64 * 1024 * 1024;
+
+const DATA = either(
+  'a string, null or {"base64": ...}',
+  text,
+  oneOf(null),
+  fields<{ base64: string }>({ base64: text }, {}),
+);
+const HEADER = fields<{ key: string; value: DataInput }>({ key: text, value: optional(DATA) }, {});
+const SCHEMA = fields<SchemaChoice>({}, { subject: text, version: wholeNumber(1), message: text });
+const RECORD = fields<NewRecord>(
+  { key: optional(DATA), value: DATA },
+  { partition: wholeNumber(0), headers: listOf(HEADER), keySchema: SCHEMA, valueSchema: SCHEMA },
+);
+const REQUEST = fields<ProduceRequest>({ records: listOf(RECORD) }, {});
+
+/** `body` is a `ProduceRequest`. Resolves when all records are acknowledged. Rejects with the first error. */
+export async function produceRecords({ cluster, schemas, params, body }: ApiRequest): Promise<ProducedRecord[]> {
+  const records: ProducerRecord[] = [];
+  // No record is sent unless all can be encoded.
+  for (const record of recordsIn(body)) records.push(await encoded(params['name']!, record, schemas));
+  await using producer = new Producer(cluster, {
+    createTopics: false,
+    lingerMs: 0,
+    maxRequestBytes: MAX_REQUEST_BYTES,
+  });
+  const outcomes = await Promise.allSettled(records.map((record) => producer.send(record)));
+  return outcomes.map((outcome) => {
+    if (outcome.status === 'rejected') throw outcome.reason;
+    return { partition: outcome.value.partition, offset: String(outcome.value.offset) };
+  });
+}
+
+function recordsIn(body: unknown): readonly NewRecord[] {
+  const { records } = checked('body', body, REQUEST) as ProduceRequest;
+  checked(
+    'body.records',
+    records,
+    must('a list with records', () => records.length > 0),
+  );
+  return records;
+}
+
+async function encoded(topic: string, record: NewRecord, schemas: UserSchemas): Promise<ProducerRecord> {
+  let headers = (record.headers ?? []).map((header) => ({ key: header.key, value: dataOf(header.value) }));
+  const encode = async (part: 'key' | 'value'): Promise<Uint8Array | string | null> => {
+    const [data = null, choice] = [record[part], record[`${part}Schema`]];
+    if (!choice || data === null) return dataOf(data);
+    if (typeof data !== 'string') throw invalidRequest(`with a schema, the ${part} must be a string with JSON`);
+    // Readers would take the schema from this header, and not from the prefix.
+    headers = headers.filter(({ key }) => key !== SCHEMA_ID_HEADERS[part]);
+    const { subject, version, message } = choice;
+    const given = { subject: subject ?? undefined, version: version ?? undefined, message: message ?? undefined };
+    return schemas.encode(topic, part, given, data);
+  };
+  const [key, value] = [await encode('key'), await encode('value')];
+  return { topic, partition: record.partition ?? undefined, key, value, headers };
+}
+
+function dataOf(data: DataInput = null): Buffer | string | null {
+  return data === null || typeof data === 'string' ? data : bytesFromBase64(data.base64);
+}

@@ -1,0 +1,144 @@
+/**
+ * Reads ranges of offsets of one topic in large requests. The console often runs in the process of a broker, so reading pauses
+ * for other clients after every MiB, and little is buffered.
+ */
+import type { Cluster } from '../../../../client/cluster.ts';
+import { AbortedBatch, type FetchedBatch } from '../../../../client/consumer/fetched-batch.ts';
+import { Fetcher } from '../../../../client/consumer/fetcher.ts';
+import { resolveFetchOptions } from '../../../../client/consumer/options.ts';
+import { readPosition } from '../../../../client/consumer/read-position.ts';
+import { aborted, PartitionError } from '../../../../client/errors.ts';
+import { type Isolation, listOffsets } from '../../../../client/list-offsets.ts';
+import type { Clock } from '../../../../common/base/clock.ts';
+import { onAbort } from '../../../../common/base/scheduling/waiting.ts';
+import type { Offset } from '../../../../common/base/units.ts';
+import { TurnBudget } from '../../../../server/system/scheduling/turn-budget.ts';
+import type { TransactionOutcome } from '../api-types.ts';
+
+export interface OffsetRange {
+  readonly partition: number;
+  readonly from: Offset;
+  /** The offset after the range. */
+  readonly before: Offset;
+}
+
+export interface RangeReaderOptions {
+  readonly cluster: Cluster;
+  readonly topic: string;
+  /** Leaves out the records of aborted transactions. */
+  readonly hidesAborted: boolean;
+  /** How long to wait for a broker that cannot read its object store. */
+  readonly tierTimeoutMs: number;
+  readonly signal: AbortSignal;
+  readonly clock: Clock;
+}
+
+const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
+/** Limit for one partition in one Fetch response. */
+const MAX_PARTITION_BYTES = 4 * 1024 * 1024;
+/** Brokers skip partitions whose next batch is larger, until they are the first of a request. */
+const MIN_PARTITION_BYTES = 128 * 1024;
+
+let readers = 0;
+
+export class RangeReader implements AsyncDisposable {
+  readonly #options: RangeReaderOptions;
+  readonly #connectionName = `console-${++readers}`;
+  /** The last stable offset of each partition, as far as it is known. */
+  readonly #stableOffsets = new Map<number, Offset>();
+
+  constructor(options: RangeReaderOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Yields the batches that have records in the ranges, those of one partition in order. For a damaged batch it yields an error and
+   * continues after it. Rejects with other errors, and with ABORTED when the signal fires.
+   */
+  async *read(ranges: readonly OffsetRange[]): AsyncGenerator<FetchedBatch | PartitionError, void, void> {
+    await this.#updateStableOffsets(ranges);
+    // Brokers name the aborted transactions only for read_committed, which ends at the last stable offset.
+    const stableOf = ({ partition }: OffsetRange): Offset => this.#stableOffsets.get(partition)!;
+    const stable = ranges.map((range) => ({ ...range, before: Math.min(range.before, stableOf(range)) }));
+    const unstable = ranges.map((range) => ({ ...range, from: Math.max(range.from, stableOf(range)) }));
+    yield* this.#fetch(stable.filter(hasOffsets), 'read_committed');
+    yield* this.#fetch(unstable.filter(hasOffsets), 'read_uncommitted');
+  }
+
+  /** What became of the transaction of the batch that `read` has just yielded; null if it has none. */
+  outcomeOf(batch: FetchedBatch): TransactionOutcome | null {
+    if (!batch.isTransactional) return null;
+    if (batch instanceof AbortedBatch) return 'aborted';
+    return batch.baseOffset < this.#stableOffsets.get(batch.partition)! ? 'committed' : 'pending';
+  }
+
+  async #updateStableOffsets(ranges: readonly OffsetRange[]): Promise<void> {
+    const { cluster, topic, signal } = this.#options;
+    const requests = ranges
+      .filter(({ partition, before }) => before > (this.#stableOffsets.get(partition) ?? -1))
+      .map(({ partition }) => ({ topic, partition, at: 'latest' as const }));
+    const found = await listOffsets(cluster, requests, { isolation: 'read_committed', signal });
+    for (const { partition, offset } of found) this.#stableOffsets.set(partition, offset);
+  }
+
+  async *#fetch(
+    ranges: readonly OffsetRange[],
+    isolation: Isolation,
+  ): AsyncGenerator<FetchedBatch | PartitionError, void, void> {
+    if (ranges.length === 0) return;
+    const { cluster, topic, signal } = this.#options;
+    const positions = new Map(
+      ranges.map(({ partition, from, before }) => [partition, readPosition({ topic, partition }, from, before)]),
+    );
+    const fetcher = new Fetcher(cluster, this.#fetchOptions(ranges.length, isolation), [...positions.values()]);
+    const detach = onAbort(signal, () => fetcher.stop(aborted(signal)));
+    try {
+      for (;;) {
+        const next = await fetcher.next().catch(asDamagedBatch);
+        if (next === undefined) return;
+        if (next instanceof PartitionError) {
+          const position = positions.get(next.partition)!;
+          const rest = readPosition(position, next.nextOffset, position.before);
+          positions.set(next.partition, rest);
+          fetcher.drop([position]);
+          fetcher.add([rest]);
+        }
+        yield next;
+        const budget = TurnBudget.of(this.#options.clock);
+        if (budget.isSpent()) await budget.next('reading records for the console');
+      }
+    } finally {
+      detach();
+      fetcher.stop();
+      await fetcher.closeSessions();
+    }
+  }
+
+  #fetchOptions(partitions: number, isolation: Isolation) {
+    const share = Math.floor(MAX_BUFFERED_BYTES / partitions);
+    return resolveFetchOptions({
+      isolation,
+      keepsAborted: !this.#options.hidesAborted,
+      tierTimeoutMs: this.#options.tierTimeoutMs,
+      connectionName: this.#connectionName,
+      maxBytes: MAX_BUFFERED_BYTES,
+      prefetchBytes: MAX_BUFFERED_BYTES,
+      partitionMaxBytes: Math.min(MAX_PARTITION_BYTES, Math.max(MIN_PARTITION_BYTES, share)),
+      // Retention may delete the first records while they are read.
+      whenOutOfRange: 'earliest',
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#options.cluster.closeConnections(this.#connectionName);
+  }
+}
+
+function hasOffsets({ from, before }: OffsetRange): boolean {
+  return from < before;
+}
+
+function asDamagedBatch(error: unknown): PartitionError {
+  if (error instanceof PartitionError && error.nextOffset > error.offset) return error;
+  throw error;
+}

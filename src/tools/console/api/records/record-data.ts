@@ -1,0 +1,106 @@
+/** Recognizes keys and values as JSON, text or binary, for people who look at them. */
+import { isUtf8 } from 'node:buffer';
+import type { ConsumedRecord } from '../../../../client/consumer/fetched-batch.ts';
+import type { DecodedPart } from '../../../../client/schemas/record-decoder.ts';
+import { decodedJsonLine, jsonLine } from '../../../../server/inspect/record-text/json-line.ts';
+import type { BrowsedRecord, DecodedData, RecordData, TransactionOutcome } from '../api-types.ts';
+import type { Decoded } from '../schemas/topic-decoder.ts';
+
+/** Longer values are called JSON if they begin and end like it. Parsing them would take too long. */
+const MAX_PARSED_BYTES = 64 * 1024;
+/** Text has few control characters besides tabs and line ends. Numbers and Protocol Buffers have many. */
+const MAX_CONTROL_SHARE = 0.3;
+const EXAMINED_BYTES = 1000;
+const BEGINNING_OF_JSON = /^\s*[[{]/;
+const END_OF_JSON = /[\]}]\s*$/;
+/** Four characters of base64 stand for three bytes. */
+const BASE64_GROUP_BYTES = 3;
+
+/** `maxBytes` limits each key, value and header. */
+export function browsedRecord(
+  record: ConsumedRecord,
+  transaction: TransactionOutcome | null,
+  maxBytes: number,
+  decoded: Decoded = {},
+): BrowsedRecord {
+  const { partition, offset, timestamp, exactTimestamp, key, value, headers } = record;
+  let bytes = (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += Buffer.byteLength(header.key) + (header.value?.length ?? 0);
+  return {
+    partition,
+    offset: String(offset),
+    timestamp,
+    ...(exactTimestamp !== undefined && { exactTimestamp: String(exactTimestamp) }),
+    key: withDecoded(recordData(key, maxBytes), decoded.key),
+    value: withDecoded(recordData(value, maxBytes), decoded.value),
+    headers: headers.map((header) => ({ key: header.key, value: recordData(header.value, maxBytes) })),
+    bytes,
+    transaction,
+  };
+}
+
+function withDecoded(data: RecordData | null, decoded: DecodedData | undefined): RecordData | null {
+  return data === null || decoded === undefined ? data : { ...data, decoded };
+}
+
+/** The record with JSON in the place of each key and value that is decoded. */
+export function decodedRecord(record: ConsumedRecord, { key, value }: Decoded = {}): ConsumedRecord {
+  const bytesOf = (data: DecodedData | undefined) =>
+    typeof data?.json === 'string' ? Buffer.from(data.json) : undefined;
+  return { ...record, key: bytesOf(key) ?? record.key, value: bytesOf(value) ?? record.value };
+}
+
+/** A line of `sluice consume --json`, with `--decode` if something is decoded. */
+export function recordLine(record: ConsumedRecord, { key, value }: Decoded = {}): Uint8Array {
+  if (key === undefined && value === undefined) return jsonLine(record);
+  return decodedJsonLine(record, { key: partOf(key, record.key), value: partOf(value, record.value) });
+}
+
+function partOf(data: DecodedData | undefined, bytes: Buffer | null): DecodedPart | undefined {
+  if (data === undefined || bytes === null) return undefined;
+  const { json, type, reason, message } = data;
+  const id = data.id ?? undefined;
+  if (json === null) return { kind: 'failed', reason: reason ?? '', bytes, id };
+  return { kind: 'decoded', json, type: type!, name: message ?? undefined, id };
+}
+
+export function recordData(data: Buffer | null, maxBytes: number): RecordData | null {
+  if (data === null) return null;
+  const isTruncated = data.length > maxBytes;
+  const about = { bytes: data.length, isTruncated };
+  if (!isText(data)) {
+    const length = isTruncated ? maxBytes - (maxBytes % BASE64_GROUP_BYTES) : data.length;
+    return { kind: 'binary', text: data.toString('base64', 0, length), ...about };
+  }
+  const text = data.toString('utf8', 0, isTruncated ? endOfCharacter(data, maxBytes) : data.length);
+  return { kind: isJson(data, text) ? 'json' : 'text', text, ...about };
+}
+
+function isText(data: Buffer): boolean {
+  if (!isUtf8(data) || data.includes(0)) return false;
+  const beginning = data.subarray(0, EXAMINED_BYTES);
+  let controls = 0;
+  for (const byte of beginning) if (byte < 0x20 && !(byte >= 0x09 && byte <= 0x0d)) controls++;
+  return controls <= beginning.length * MAX_CONTROL_SHARE;
+}
+
+/** The highest position up to `at` that does not split a character. */
+function endOfCharacter(data: Buffer, at: number): number {
+  let end = at;
+  while (end > 0 && (data[end]! & 0xc0) === 0x80) end--;
+  return end;
+}
+
+/** Whether it is an object or an array. Numbers and quoted texts are easier to read as text. */
+function isJson(data: Buffer, text: string): boolean {
+  if (!BEGINNING_OF_JSON.test(text)) return false;
+  if (data.length > MAX_PARSED_BYTES || data.length > text.length * 4) {
+    return END_OF_JSON.test(data.toString('latin1', Math.max(0, data.length - 100)));
+  }
+  try {
+    JSON.parse(data.toString('utf8'));
+    return true;
+  } catch {
+    return false;
+  }
+}

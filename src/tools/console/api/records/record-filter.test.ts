@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { splitFetch } from '../../../../client/consumer/fetched-batch.ts';
+import { fc } from '../../../../common/base/random-tests.test-support.ts';
+import { buildBatch, type NewRecord } from '../../../../common/records/builder.ts';
+import { CODECS } from '../../../../common/records/compression/codecs.ts';
+import { RecordFilter } from './record-filter.ts';
+
+/** Few letters, so that texts also occur in other fields and across the ends of records and batches. */
+const text = fc.string({ unit: fc.constantFrom('a', 'b', 'é'), maxLength: 4 });
+const bytes = fc.option(text.map((each) => Buffer.from(each)));
+const record = fc.record({
+  key: bytes,
+  value: bytes,
+  timestamp: fc.constant(1),
+  headers: fc.array(fc.record({ key: text, value: bytes }), { maxLength: 2 }),
+});
+const batches = fc.array(
+  fc.record({ records: fc.array(record, { minLength: 1, maxLength: 5 }), codec: fc.constantFrom(0, CODECS.gzip) }),
+  { minLength: 1, maxLength: 5 },
+);
+
+test('a filter finds the records whose fields contain the texts, in the requested offsets', () => {
+  fc.assert(
+    fc.property(batches, text, text, text, fc.option(text), fc.nat(4), (logs, key, value, name, header, from) => {
+      let baseOffset = 0;
+      const expected: number[] = [];
+      const buffers = logs.map(({ records, codec }) => {
+        for (const [index, each] of records.entries()) {
+          if (baseOffset + index >= from && matches(each, { key, value, name, header }))
+            expected.push(baseOffset + index);
+        }
+        const built = buildBatch({ baseOffset, records, codec });
+        baseOffset += records.length;
+        return built;
+      });
+      const source = { topic: 't', partition: 0, bytes: Buffer.concat(buffers), highWatermark: baseOffset };
+      const window = { from, before: Infinity };
+      const fetched = splitFetch({ ...source, aborted: [], checkCrcs: true, maxUncompressedBytes: undefined }, window);
+      const filter = new RecordFilter({ key, value, header: header === null ? name : `${name}=${header}` });
+      const found = fetched.batches.flatMap((batch) => Array.from(filter.matches(batch), ({ offset }) => offset));
+      assert.deepEqual(found, expected);
+    }),
+  );
+});
+
+interface Texts {
+  readonly key: string;
+  readonly value: string;
+  readonly name: string;
+  readonly header: string | null;
+}
+
+function matches(record: NewRecord, { key, value, name, header }: Texts): boolean {
+  const contains = (field: Uint8Array | null, wanted: string): boolean =>
+    field !== null && String(field).includes(wanted);
+  return (
+    (key === '' || contains(record.key, key)) &&
+    (value === '' || contains(record.value, value)) &&
+    ((name === '' && header === null) ||
+      record.headers!.some((each) => each.key.includes(name) && (header === null || contains(each.value, header))))
+  );
+}
+
+test('a filter can ignore case, also outside of ASCII, and match the whole key', () => {
+  const records = ['user-1', 'user-12', 'USER-1', 'Ärger', 'ΟΔΟΣ Α', null].map((key) => {
+    const field = key === null ? null : Buffer.from(key);
+    return { key: field, value: field, timestamp: 1, headers: [{ key: 'Trace', value: field }] };
+  });
+  const source = { topic: 't', partition: 0, bytes: buildBatch({ baseOffset: 0, records }), highWatermark: 6 };
+  const [batch] = splitFetch(
+    { ...source, aborted: [], checkCrcs: true, maxUncompressedBytes: undefined },
+    { from: 0, before: 6 },
+  ).batches;
+  const find = (...settings: ConstructorParameters<typeof RecordFilter>): number[] =>
+    Array.from(new RecordFilter(...settings).matches(batch!), ({ offset }) => offset);
+  assert.deepEqual(find({ key: 'user-1' }), [0, 1]);
+  assert.deepEqual(find({ key: 'user-1' }, { isKeyExact: true }), [0]);
+  assert.deepEqual(find({ key: 'user-1' }, { ignoresCase: true }), [0, 1, 2]);
+  assert.deepEqual(find({ key: 'User-1' }, { isKeyExact: true, ignoresCase: true }), [0, 2]);
+  assert.deepEqual(find({ value: 'äRG' }, { ignoresCase: true }), [3]);
+  assert.deepEqual(find({ header: 'trace=οδος' }, { ignoresCase: true }), [4]);
+});

@@ -1,0 +1,328 @@
+/**
+ * Searches the records of a topic and returns them as they are found, with the progress. There are three ways to read:
+ *
+ * - Pages read windows of offsets in all partitions and return the records in the order of their timestamps, from the oldest or
+ *   back from the newest.
+ * - A search with a filter, or without a limit, reads all partitions forward and returns the records of each batch at once.
+ * - A live view looks for new records twice a second. Without a filter it begins with the newest page, and reads only the last
+ *   records, however many were written. With a filter it returns only new records.
+ */
+import { availablePartitions, incompleteResult } from '../../../../client/admin/availability.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { type ConsumedRecord, consumedRecord, type FetchedBatch } from '../../../../client/consumer/fetched-batch.ts';
+import { corruptBatchError } from '../../../../client/consumer/fetcher.ts';
+import { PartitionError } from '../../../../client/errors.ts';
+import { listOffsets } from '../../../../client/list-offsets.ts';
+import type { OffsetRequest } from '../../../../client/offset-request.ts';
+import type { Clock } from '../../../../common/base/clock.ts';
+import type { SluiceError } from '../../../../common/base/errors.ts';
+import { sleep } from '../../../../common/base/scheduling/waiting.ts';
+import type { Offset } from '../../../../common/base/units.ts';
+import { CorruptRecords } from '../../../../common/records/corrupt-records.ts';
+import type { TransactionOutcome } from '../api-types.ts';
+import type { Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
+import { type Found, PartitionScan, takeInOrder } from './partition-scan.ts';
+import { type OffsetRange, RangeReader } from './range-reader.ts';
+import type { RecordFilter } from './record-filter.ts';
+import { formatStart, type SearchStart } from './search-start.ts';
+
+export interface RecordSearch<T> {
+  readonly cluster: Cluster;
+  readonly topic: string;
+  readonly partitions: readonly number[];
+  readonly start: SearchStart;
+  readonly filter: RecordFilter;
+  /** Decodes the records that pass `filter`, and may leave out more. */
+  readonly decoder?: TopicDecoder | undefined;
+  /** Leaves out the records of aborted transactions. */
+  readonly hidesAborted: boolean;
+  /** Infinity for all matching records. */
+  readonly limit: number;
+  /** Continues with new records until the signal fires. */
+  readonly isLive: boolean;
+  /** Called once for each matching record. Its buffers are valid only during the call. */
+  readonly render: (record: ConsumedRecord, transaction: TransactionOutcome | null, decoded: Decoded | undefined) => T;
+  /** How long to wait for a broker that cannot read its object store. */
+  readonly tierTimeoutMs: number;
+  readonly signal: AbortSignal;
+  readonly clock: Clock;
+}
+
+export type SearchEvent<T> =
+  | { readonly type: 'records'; readonly records: readonly T[] }
+  | {
+      readonly type: 'progress';
+      readonly scannedRecords: number;
+      readonly scannedBytes: number;
+      readonly totalRecords: number | null;
+    }
+  /** A damaged batch or unavailable partitions, which the search skips. */
+  | { readonly type: 'damage'; readonly error: SluiceError }
+  | { readonly type: 'end'; readonly next: string | null };
+
+/** Larger results are returned in the order of the partitions. */
+export const MAX_SORTED_RECORDS = 10_000;
+const MIN_WINDOW = 10;
+/** Records of one batch that wait to be decoded. */
+const MAX_CANDIDATES = 500;
+/** How many bytes of all partitions a search reads back at a time. */
+const WINDOW_BYTES = 64 * 1024 * 1024;
+const PROGRESS_INTERVAL_MS = 250;
+const LIVE_INTERVAL_MS = 500;
+/** New records of one partition that a live view without a filter returns at a time. */
+const MAX_LIVE_RECORDS = 100;
+/**
+ * The position of each partition is part of the next page's URL. Above this many partitions, the URL omits those that
+ * have not advanced.
+ */
+const MAX_PINNED_PARTITIONS = 500;
+
+/** Leaves out unavailable partitions. Rejects if there are no others, or if the topic cannot be read. */
+export async function* searchRecords<T>(wanted: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {
+  const { cluster, topic, partitions } = wanted;
+  const { results, unavailable } = await availablePartitions(
+    cluster,
+    partitions.map((partition) => ({ topic, partition })),
+  );
+  if (unavailable.length > 0) {
+    if (results.length === 0) throw incompleteResult(unavailable);
+    yield { type: 'damage', error: incompleteResult(unavailable) };
+  }
+  const search = { ...wanted, partitions: results.map(({ partition }) => partition) };
+  await using reader = new RangeReader(search);
+  yield* new SearchRun(search, reader, await openScans(search)).events();
+}
+
+interface ScannedBatch<T> {
+  readonly type: 'batch';
+  readonly partition: number;
+  readonly found: readonly Found<T>[];
+  /** The offset after the batch, or after its last found record if the limit is reached. */
+  readonly next: Offset;
+}
+
+class SearchRun<T> {
+  readonly #search: RecordSearch<T>;
+  readonly #reader: RangeReader;
+  readonly #scans: readonly PartitionScan<T>[];
+  readonly #totalRecords: number;
+  /** Whether every record matches. */
+  readonly #takesAll: boolean;
+  #scannedRecords = 0;
+  #scannedBytes = 0;
+  #nextProgressMs: number;
+  #recordsLeft: number;
+
+  constructor(search: RecordSearch<T>, reader: RangeReader, scans: readonly PartitionScan<T>[]) {
+    this.#search = search;
+    this.#reader = reader;
+    this.#scans = scans;
+    this.#totalRecords = scans.reduce((sum, { remaining }) => sum + remaining, 0);
+    this.#takesAll = search.filter.isEmpty && !search.decoder?.hasFilter;
+    this.#recordsLeft = search.limit;
+    this.#nextProgressMs = search.clock.monotonicMs() + PROGRESS_INTERVAL_MS;
+  }
+
+  async *events(): AsyncGenerator<SearchEvent<T>, void, void> {
+    const { start, limit, isLive } = this.#search;
+    const isSorted = start.base.at === 'newest' || (this.#takesAll && limit <= MAX_SORTED_RECORDS);
+    if (!isLive || this.#takesAll) yield* isSorted ? this.#readPages() : this.#readForward();
+    yield this.#progress();
+    if (isLive) yield* this.#follow();
+    else yield { type: 'end', next: this.#nextPage() };
+  }
+
+  async *#readPages(): AsyncGenerator<SearchEvent<T>, void, void> {
+    const { limit } = this.#search;
+    let size = Math.max(MIN_WINDOW, Math.ceil((2 * limit) / this.#scans.length));
+    while (this.#recordsLeft > 0) {
+      const open = this.#scans.filter(({ found, remaining }) => found.length === 0 && remaining > 0);
+      if (open.length > 0) yield* this.#fill(open, size);
+      // With a filter, a partition may have no other match for a long time.
+      const records = takeInOrder(this.#scans, this.#recordsLeft, this.#takesAll);
+      this.#recordsLeft -= records.length;
+      if (records.length > 0) yield { type: 'records', records };
+      else if (open.length === 0) return;
+      if (!this.#takesAll || records.length === 0) size = this.#largerWindow(size);
+    }
+  }
+
+  /** Reads the next window of each partition. */
+  async *#fill(scans: readonly PartitionScan<T>[], size: number): AsyncGenerator<SearchEvent<T>, void, void> {
+    const windows = scans.map((scan) => scan.window(size));
+    const found = new Map<number, Found<T>[]>(scans.map(({ partition }) => [partition, []]));
+    const max = this.#search.limit;
+    for await (const each of this.#scan(windows)) {
+      if (each.type !== 'batch') {
+        yield each;
+        continue;
+      }
+      const list = found.get(each.partition)!;
+      list.push(...each.found);
+      // A window back from the newest record may contain any number of matches, and the last ones come first. One more than
+      // the limit shows that some were left out.
+      if (scans[0]!.direction === 'backward' && list.length > 2 * max) list.splice(0, list.length - max - 1);
+    }
+    for (const [index, scan] of scans.entries()) scan.fill(windows[index]!, found.get(scan.partition)!, max);
+  }
+
+  #largerWindow(size: number): number {
+    const bytesPerRecord = this.#scannedBytes / Math.max(1, this.#scannedRecords);
+    const most = WINDOW_BYTES / this.#scans.length / Math.max(1, bytesPerRecord);
+    return Math.max(size, Math.min(size * 8, Math.ceil(most)));
+  }
+
+  async *#readForward(): AsyncGenerator<SearchEvent<T>, void, void> {
+    const byPartition = new Map(this.#scans.map((scan) => [scan.partition, scan]));
+    const ranges = this.#scans.filter(({ remaining }) => remaining > 0).map((scan) => scan.window(Infinity));
+    if (ranges.length === 0 || this.#recordsLeft === 0) return;
+    for await (const each of this.#scan(ranges, () => this.#recordsLeft)) {
+      if (each.type !== 'batch') {
+        yield each;
+        continue;
+      }
+      byPartition.get(each.partition)!.position = each.next;
+      this.#recordsLeft -= each.found.length;
+      if (each.found.length > 0) yield { type: 'records', records: each.found.map(({ item }) => item) };
+      if (this.#recordsLeft === 0) return;
+    }
+    // The last offsets may have no records.
+    for (const scan of this.#scans) scan.position = scan.end;
+  }
+
+  async *#follow(): AsyncGenerator<SearchEvent<T>, void, void> {
+    const { cluster, topic, clock, signal } = this.#search;
+    const positions = new Map(this.#scans.map(({ partition, end }) => [partition, end]));
+    for (;;) {
+      await sleep(clock, LIVE_INTERVAL_MS, { signals: [signal] });
+      const requests = [...positions.keys()].map((partition) => ({ topic, partition, at: 'latest' as const }));
+      const ranges: OffsetRange[] = [];
+      for (const { partition, offset: end } of await listOffsets(cluster, requests, { signal })) {
+        const next = positions.get(partition)!;
+        const from = this.#takesAll ? Math.max(next, end - MAX_LIVE_RECORDS) : next;
+        if (end > from) ranges.push({ partition, from, before: end });
+        this.#scannedRecords += Math.max(0, from - next);
+        positions.set(partition, end);
+      }
+      if (ranges.length === 0) continue;
+      for await (const each of this.#scan(ranges)) {
+        if (each.type !== 'batch') yield each;
+        else if (each.found.length > 0) yield { type: 'records', records: each.found.map(({ item }) => item) };
+      }
+      yield this.#progress();
+    }
+  }
+
+  /** Reads ranges and returns the matches of each batch, at most `room`, with the progress between them. */
+  async *#scan(
+    ranges: readonly OffsetRange[],
+    room: () => number = () => Infinity,
+  ): AsyncGenerator<ScannedBatch<T> | SearchEvent<T>, void, void> {
+    const positions = new Map(ranges.map(({ partition, from }) => [partition, from]));
+    const advance = (partition: number, to: Offset): void => {
+      this.#scannedRecords += Math.max(0, to - positions.get(partition)!);
+      positions.set(partition, to);
+    };
+    const ends = new Map(ranges.map(({ partition, before }) => [partition, before]));
+    for await (const batch of this.#reader.read(ranges)) {
+      if (batch instanceof PartitionError) {
+        yield { type: 'damage', error: batch };
+        continue;
+      }
+      const { partition, byteLength } = batch;
+      const { found, damage } = await this.#matches(batch, room());
+      if (damage !== undefined) yield { type: 'damage', error: damage };
+      const next =
+        found.length === room() ? found.at(-1)!.offset + 1 : Math.min(batch.lastOffset + 1, ends.get(partition)!);
+      advance(partition, next);
+      this.#scannedBytes += byteLength;
+      yield { type: 'batch', partition, found, next };
+      if (this.#search.clock.monotonicMs() >= this.#nextProgressMs) yield this.#progress();
+    }
+    for (const [partition, end] of ends) advance(partition, end);
+  }
+
+  async #matches(batch: FetchedBatch, max: number): Promise<{ found: Found<T>[]; damage?: PartitionError }> {
+    const { filter, decoder, render } = this.#search;
+    const transaction = this.#reader.outcomeOf(batch);
+    const found: Found<T>[] = [];
+    const add = (record: ConsumedRecord, decoded?: Decoded): void => {
+      found.push({ offset: record.offset, timestamp: record.timestamp, item: render(record, transaction, decoded) });
+    };
+    let candidates: ConsumedRecord[] = [];
+    const decodeCandidates = async (): Promise<void> => {
+      const results = (await decoder?.decode(candidates, max - found.length)) ?? [];
+      for (const [index, decoded] of results.entries())
+        if (decoded && found.length < max) add(candidates[index]!, decoded);
+      candidates = [];
+    };
+    let damage: PartitionError | undefined;
+    try {
+      for (const cursor of filter.matches(batch, decoder && ((record) => decoder.mayHaveSchema(record)))) {
+        if (decoder === undefined) add(consumedRecord(batch, cursor));
+        else if (candidates.push(consumedRecord(batch, cursor)) >= MAX_CANDIDATES) await decodeCandidates();
+        if (found.length >= max) break;
+      }
+    } catch (error) {
+      if (!(error instanceof CorruptRecords)) throw error;
+      damage = corruptBatchError(batch, error);
+    }
+    if (candidates.length > 0) await decodeCandidates();
+    return { found, damage };
+  }
+
+  #progress(): SearchEvent<T> {
+    const { isLive } = this.#search;
+    this.#nextProgressMs = this.#search.clock.monotonicMs() + PROGRESS_INTERVAL_MS;
+    return {
+      type: 'progress',
+      // Matches that did not fit a page back from the newest record are read twice.
+      scannedRecords: isLive ? this.#scannedRecords : Math.min(this.#scannedRecords, this.#totalRecords),
+      scannedBytes: this.#scannedBytes,
+      totalRecords: isLive ? null : this.#totalRecords,
+    };
+  }
+
+  #nextPage(): string | null {
+    if (this.#scans.every(({ remaining, found }) => remaining === 0 && found.length === 0)) return null;
+    const { base, continued } = this.#search.start;
+    const isPinned = this.#scans.length <= MAX_PINNED_PARTITIONS;
+    const next = new Map(continued);
+    for (const { partition, nextPosition, start, end } of this.#scans) {
+      if (isPinned || nextPosition !== (base.at === 'newest' ? end : start)) next.set(partition, nextPosition);
+    }
+    return formatStart({ base, continued: next });
+  }
+}
+
+/** Finds where each partition starts and ends at the moment, and where the search begins. */
+async function openScans<T>({
+  cluster,
+  topic,
+  partitions,
+  start,
+  tierTimeoutMs,
+  signal,
+}: RecordSearch<T>): Promise<PartitionScan<T>[]> {
+  const { base, continued } = start;
+  const find = (at: OffsetRequest['at']) =>
+    listOffsets(
+      cluster,
+      partitions.map((partition) => ({ topic, partition, at })),
+      { signal, timeoutMs: typeof at === 'number' ? tierTimeoutMs : undefined },
+    );
+  const [starts, ends, times] = await Promise.all([
+    find('earliest'),
+    find('latest'),
+    base.at === 'time' ? find(base.time) : undefined,
+  ]);
+  return partitions.map((partition, index) => {
+    const range = { partition, start: starts[index]!.offset, end: ends[index]!.offset };
+    const known = continued.get(partition);
+    if (base.at === 'newest') return new PartitionScan(range, 'backward', known ?? range.end);
+    if (known !== undefined) return new PartitionScan(range, 'forward', known);
+    if (base.at === 'offset') return new PartitionScan(range, 'forward', base.offset);
+    const found = times === undefined ? range.start : times[index]!.offset;
+    return new PartitionScan(range, 'forward', found < 0 ? range.end : found);
+  });
+}

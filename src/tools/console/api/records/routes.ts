@@ -1,0 +1,225 @@
+/** The routes of records: browse and search, send, import and export. */
+
+import { Readable } from 'node:stream';
+import type { ConsumedRecord } from '../../../../client/consumer/fetched-batch.ts';
+import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
+import { Download } from '../../../../server/http/responses.ts';
+import { choiceParameter, numberParameter } from '../../../../server/http/validation.ts';
+import type { BrowsedRecord, ErrorResponse, RecordsEvent } from '../api-types.ts';
+import type { ApiRequest, Route } from '../route.ts';
+import { type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
+import { CSV_HEADER, csvLine } from './csv.ts';
+import { IMPORT_FORMATS, importRecords } from './import-records.ts';
+import { produceRecords } from './produce-records.ts';
+import { browsedRecord, decodedRecord, recordLine } from './record-data.ts';
+import { RecordFilter } from './record-filter.ts';
+import { MAX_SORTED_RECORDS, type RecordSearch, type SearchEvent, searchRecords } from './record-search.ts';
+import { parseStart } from './search-start.ts';
+
+export const recordRoutes: readonly Route[] = [
+  { method: 'GET', path: '/api/topics/:name/records', handle: browseRecords },
+  { method: 'GET', path: '/api/topics/:name/record', handle: downloadRecord },
+  {
+    method: 'POST',
+    path: '/api/topics/:name/records',
+    handle: produceRecords,
+  },
+  { method: 'POST', path: '/api/topics/:name/import', body: 'stream', handle: importFile },
+  { method: 'GET', path: '/api/topics/:name/export', handle: exportRecords },
+];
+
+const DEFAULT_LIMIT = 100;
+const MAX_LIMIT = 1000;
+/** How much of a key, value or header a list shows. */
+const MAX_SHOWN_BYTES = 16 * 1024;
+/** The limit is higher for a single record, so that it can be edited and sent again. */
+const MAX_SINGLE_BYTES = 1024 * 1024;
+/** Each search buffers up to 8 MiB, and takes time that the clients of the broker need. */
+const MAX_SEARCHES = 12;
+/** A person waits for a page, but a long export should outlast a short outage of the object store. */
+const PAGE_TIER_TIMEOUT_MS = 7000;
+const EXPORT_TIER_TIMEOUT_MS = 60_000;
+
+let searches = 0;
+
+async function browseRecords(request: ApiRequest): Promise<Download> {
+  const { query } = request;
+  const isLive = query.get('live') === '1';
+  const limit = numberParameter(query, 'limit', MAX_LIMIT) ?? DEFAULT_LIMIT;
+  const maxBytes = limit === 1 ? MAX_SINGLE_BYTES : MAX_SHOWN_BYTES;
+  const from = query.get('from') ?? 'newest';
+  const search = await searchOf(request, { limit, isLive, from, maxChars: maxBytes }, (record, transaction, decoded) =>
+    browsedRecord(record, transaction, maxBytes, decoded),
+  );
+  return new Download('application/x-ndjson; charset=utf-8', eventLines(search));
+}
+
+/** One line per event. An error after the first line cannot change the status of the response, so it is an event too. */
+async function* eventLines(search: RecordSearch<BrowsedRecord>): AsyncGenerator<string, void, void> {
+  try {
+    for await (const event of runCountedSearch(search)) yield toLines(event);
+  } catch (error) {
+    if (!search.signal.aborted) yield toLines({ type: 'damage', error });
+  }
+}
+
+function toLines(event: SearchEvent<BrowsedRecord> | { readonly type: 'damage'; readonly error: unknown }): string {
+  const line = (shown: RecordsEvent): string => `${JSON.stringify(shown)}\n`;
+  if (event.type === 'records') return event.records.map((record) => line({ type: 'record', record })).join('');
+  return line(event.type === 'damage' ? { type: 'error', error: describeError(event.error) } : event);
+}
+
+function describeError(error: unknown): ErrorResponse['error'] {
+  if (!(error instanceof SluiceError)) return { code: 'UNEXPECTED', message: messageOf(error), remedy: null };
+  return { code: error.code, message: error.message, remedy: error.remedy ?? null };
+}
+
+async function exportRecords(request: ApiRequest): Promise<Download> {
+  const { query, params } = request;
+  const format = choiceParameter(query, 'format', ['jsonl', 'csv'], 'jsonl');
+  const limit = numberParameter(query, 'limit') ?? Infinity;
+  const asked = query.get('from') ?? 'oldest';
+  // Without a limit both directions export every record, so read forward.
+  const from = asked === 'newest' && limit === Infinity ? 'oldest' : asked;
+  if (from.startsWith('newest') && limit > MAX_SORTED_RECORDS) {
+    throw new SluiceError('INVALID_ARGUMENT', `limit=${limit} is too high for the newest records`, {
+      remedy: `Export at most ${MAX_SORTED_RECORDS}, or all records from a time on.`,
+    });
+  }
+  const render = (record: ConsumedRecord, decoded: Decoded | undefined): string =>
+    format === 'csv' ? csvLine(decodedRecord(record, decoded)) : recordLine(record, decoded).toString();
+  const isDecoded = query.get('decode') === '1';
+  const search = await searchOf(
+    request,
+    { limit, isLive: false, from, maxChars: isDecoded ? Infinity : 0 },
+    (record, _, decoded) => render(record, isDecoded ? decoded : undefined),
+  );
+  const contentType = format === 'csv' ? 'text/csv; charset=utf-8' : 'application/x-ndjson; charset=utf-8';
+  return new Download(
+    contentType,
+    exportedLines(search, format === 'csv' ? CSV_HEADER : ''),
+    `${params['name']}.${format}`,
+  );
+}
+
+/** Rejects if a batch is damaged, so that an incomplete file is not taken for a complete one. */
+async function* exportedLines(search: RecordSearch<string>, header: string): AsyncGenerator<string, void, void> {
+  if (header !== '') yield header;
+  for await (const event of runCountedSearch(search)) {
+    if (event.type === 'records') yield event.records.join('');
+    else if (event.type === 'damage') throw event.error;
+  }
+}
+
+/** One whole record as a line of an export, or the bytes of its key or value. */
+async function downloadRecord(request: ApiRequest): Promise<Download> {
+  const { query, params } = request;
+  const part = choiceParameter(query, 'part', ['record', 'key', 'value'], 'record');
+  const [partition, offset] = [query.get('partition') ?? '', query.get('offset') ?? ''];
+  if (!/^\d+$/.test(partition) || !/^\d+$/.test(offset)) throw invalidRequest('give a partition and an offset');
+  const isDecoded = query.get('decode') === '1';
+  const settings = { limit: 1, isLive: false, from: `offset:${offset}`, maxChars: isDecoded ? Infinity : 0 };
+  const search = await searchOf(request, settings, (record, _, found) => {
+    const decoded = isDecoded ? found : undefined;
+    // If the offset has no record, the search finds the next one.
+    if (record.offset !== Number(offset)) return null;
+    const bytes = part === 'record' ? recordLine(record, decoded) : decodedRecord(record, decoded)[part];
+    return bytes === null ? null : Buffer.from(bytes);
+  });
+  let content: Buffer | null = null;
+  let damage: SluiceError | undefined;
+  for await (const event of runCountedSearch(search)) {
+    if (event.type === 'records') content = event.records[0] ?? null;
+    else if (event.type === 'damage') damage ??= event.error;
+  }
+  if (content === null) {
+    throw damage ?? new RequestError(404, 'NOT_FOUND', `Partition ${partition} has no ${part} at offset ${offset}.`);
+  }
+  const name = `${params['name']}-${partition}-${offset}.${part === 'record' ? 'jsonl' : isDecoded ? `${part}.json` : part}`;
+  return new Download('application/octet-stream', Readable.from([content]), name);
+}
+
+async function importFile({ cluster, params, query, stream }: ApiRequest) {
+  const topic = params['name']!;
+  const format = choiceParameter(query, 'format', IMPORT_FORMATS, IMPORT_FORMATS[0]);
+  await cluster.topic(topic);
+  return importRecords(cluster, stream, { topic, format, keepsPartitions: query.get('partitions') === 'keep' });
+}
+
+interface SearchSettings {
+  readonly limit: number;
+  readonly isLive: boolean;
+  readonly from: string;
+  /** How much decoded JSON `render` needs: 0 for none, Infinity for a file. */
+  readonly maxChars: number;
+}
+
+/** Rejects if the topic does not exist, before the response begins. */
+async function searchOf<T>(
+  { cluster, schemas, params, query, signal, clock }: ApiRequest,
+  { limit, isLive, from, maxChars }: SearchSettings,
+  render: RecordSearch<T>['render'],
+): Promise<RecordSearch<T>> {
+  if (searches >= MAX_SEARCHES) {
+    throw new SluiceError('THROTTLING_QUOTA_EXCEEDED', `${searches} searches are running already`, {
+      remedy: 'Stop one of them, or close its page.',
+    });
+  }
+  const topic = params['name']!;
+  const start = parseStart(from);
+  const { partitions: all } = await cluster.topic(topic, { signal });
+  const partitions = partitionsOf(query, all.length);
+  const texts = {
+    key: query.get('key'),
+    value: query.get('value'),
+    isKeyExact: choiceParameter(query, 'keyMatch', ['contains', 'exact'], 'contains') === 'exact',
+    ignoresCase: choiceParameter(query, 'case', ['match', 'ignore'], 'match') === 'ignore',
+  };
+  const filter = new RecordFilter({ ...texts, header: query.get('header') }, texts);
+  const decoding = {
+    filter: query.get('filter')?.trim() || undefined,
+    texts: texts.key || texts.value ? texts : undefined,
+    needsRegistry: maxChars === Infinity,
+  };
+  const needsDecoder = maxChars > 0 || decoding.filter !== undefined || decoding.texts !== undefined;
+  const opened = needsDecoder ? await TopicDecoder.open(schemas, { ...decoding, topic, maxChars, signal }) : undefined;
+  const decoder = opened?.hasWork ? opened : undefined;
+  const hidesAborted = choiceParameter(query, 'aborted', ['show', 'hide'], 'show') === 'hide';
+  const tierTimeoutMs = limit <= MAX_LIMIT ? PAGE_TIER_TIMEOUT_MS : EXPORT_TIER_TIMEOUT_MS;
+  return {
+    cluster,
+    topic,
+    partitions,
+    start,
+    filter,
+    decoder,
+    hidesAborted,
+    limit,
+    isLive,
+    tierTimeoutMs,
+    render,
+    signal,
+    clock,
+  };
+}
+
+async function* runCountedSearch<T>(search: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {
+  searches++;
+  try {
+    yield* searchRecords(search);
+  } finally {
+    searches--;
+  }
+}
+
+function partitionsOf(query: URLSearchParams, count: number): number[] {
+  const text = query.get('partition');
+  if (text === null || text === '') return Array.from({ length: count }, (_, partition) => partition);
+  const partitions = [...new Set(text.split(',').map(Number))];
+  const missing = partitions.find((partition) => !Number.isInteger(partition) || partition < 0 || partition >= count);
+  if (missing === undefined) return partitions;
+  throw new SluiceError('INVALID_ARGUMENT', `partition=${text.slice(0, 100)}: there is no such partition`, {
+    remedy: `The partitions are 0 to ${count - 1}.`,
+  });
+}

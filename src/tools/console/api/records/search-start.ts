@@ -1,0 +1,44 @@
+/** Where a search begins: `from` of a query, and `next` of the page before. */
+import { SluiceError } from '../../../../common/base/errors.ts';
+import type { Offset, Timestamp } from '../../../../common/base/units.ts';
+
+export type SearchBase =
+  | { readonly at: 'oldest' | 'newest' }
+  | { readonly at: 'offset'; readonly offset: Offset }
+  | { readonly at: 'time'; readonly time: Timestamp };
+
+export interface SearchStart {
+  readonly base: SearchBase;
+  /** Partitions that an earlier page has read, with the offset where this page continues. */
+  readonly continued: ReadonlyMap<number, Offset>;
+}
+
+const FORMAT = /^(?:(oldest|newest)|(offset|time):(\d{1,15}))((?:~\d{1,9}\.\d{1,16})*)$/;
+
+/** Parses `oldest`, `newest`, `offset:N`, `time:MS`, and the result of `formatStart`. Throws INVALID_ARGUMENT. */
+export function parseStart(text: string): SearchStart {
+  const match = FORMAT.exec(text);
+  if (match === null) {
+    throw new SluiceError('INVALID_ARGUMENT', `from=${text.slice(0, 100)} is not a position`, {
+      remedy: 'Use oldest, newest, offset:N or time:MS.',
+    });
+  }
+  const [, end, kind, number, pages = ''] = match;
+  const continued = pages.split('~').slice(1);
+  return {
+    base: baseOf(end, kind, Number(number)),
+    continued: new Map(continued.map((each) => each.split('.').map(Number) as [number, number])),
+  };
+}
+
+function baseOf(end: string | undefined, kind: string | undefined, number: number): SearchBase {
+  if (end !== undefined) return { at: end === 'oldest' ? 'oldest' : 'newest' };
+  return kind === 'time' ? { at: 'time', time: number } : { at: 'offset', offset: number };
+}
+
+/** The text needs no encoding in a URL, except for its colon. */
+export function formatStart({ base, continued }: SearchStart): string {
+  const pages = [...continued].map(([partition, offset]) => `~${partition}.${offset}`).join('');
+  if (base.at === 'offset') return `offset:${base.offset}${pages}`;
+  return base.at === 'time' ? `time:${base.time}${pages}` : `${base.at}${pages}`;
+}

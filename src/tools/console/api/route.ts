@@ -1,0 +1,40 @@
+/**
+ * A route of the console's API. Handlers do not see HTTP: they get the decoded request and return a value that the router sends as
+ * JSON, or a `Download` that it sends in chunks. They throw a SluiceError if the request fails.
+ *
+ * The table is `ROUTES` in ../web-console.ts.
+ */
+import type { Readable } from 'node:stream';
+import type { Admin } from '../../../client/admin/admin.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import type { Clock } from '../../../common/base/clock.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Params, RoutePattern } from '../../../server/http/router.ts';
+import type { UserSchemas } from './schemas/user-schemas.ts';
+import type { Snapshots } from './snapshot/snapshots.ts';
+
+export interface ApiRequest {
+  readonly params: Params;
+  readonly query: URLSearchParams;
+  /** The parsed JSON; undefined for GET and for a route with `body: 'stream'`. `checkedBody` checks its shape. */
+  readonly body: unknown;
+  /** The body of a route with `body: 'stream'`. */
+  readonly stream: Readable;
+  /** The connection of the user who sent the request, so the cluster checks the ACLs. It is shared and stays open. */
+  readonly cluster: Cluster;
+  readonly admin: Admin;
+  /** What the console knows about the cluster, for lists. It is a few seconds old. */
+  readonly snapshots: Snapshots;
+  /** The registry, asked as the same user, and the schema files. */
+  readonly schemas: UserSchemas;
+  /** Fires when the browser closes the request. */
+  readonly signal: AbortSignal;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export interface Route extends RoutePattern {
+  /** Default: JSON of at most 1 MiB, which the router reads. */
+  readonly body?: 'stream';
+  readonly handle: (request: ApiRequest) => Promise<unknown>;
+}

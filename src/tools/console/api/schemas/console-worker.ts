@@ -1,0 +1,153 @@
+/** The process that decodes, filters, encodes and compares for the console. See schema-processes.ts. */
+
+import { loadSchema, loadSchemaFiles } from '../../../../client/schemas/load-schema.ts';
+import { type DecodedPart, RecordDecoder } from '../../../../client/schemas/record-decoder.ts';
+import { PartEncoder } from '../../../../client/schemas/record-encoder.ts';
+import { diffSchemas } from '../../../../client/schemas/schema-diff.ts';
+import { BoundedMap } from '../../../../common/base/collections/bounded-map.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { stringifyExactJson } from '../../../../common/schemas/exact-json.ts';
+import { compileFieldFilter, type FieldFilter } from '../../../../server/inspect/field-filter/field-filter.ts';
+import { serveJobs } from '../../../../server/system/workers/serve-jobs.ts';
+import type { SchemaExample } from '../api-types.ts';
+import { matchesTexts } from '../records/record-filter.ts';
+import { AnySchemas, type MessageLookup } from './any-schemas.ts';
+import { exampleValue } from './example-value.ts';
+import type { DecodedParts, DecodeJob, Job, Lookup, Part, SchemaJob, SentRecord } from './worker-messages.ts';
+
+const MAX_DECODERS = 16;
+const MAX_FILTERS = 16;
+/** A few bytes can decode to much JSON, which the console's own process would have to hold. */
+const MAX_RESULT_CHARS = 64 * 1024 * 1024;
+
+const decoders = new BoundedMap<string, { decoder: RecordDecoder; anySchemas: AnySchemas }>(MAX_DECODERS);
+const filters = new BoundedMap<string, FieldFilter>(MAX_FILTERS);
+/** That of the current job, because a decoder outlasts the job that has made it. */
+let ask: <Result>(lookup: Lookup) => Promise<Result>;
+
+serveJobs((job: Job, running) => {
+  ask = running.ask;
+  return run(job);
+});
+
+const lookup: MessageLookup = {
+  schemasWithMessage: (...parameters) => ask({ method: 'schemasWithMessage', parameters }),
+  schemaById: (...parameters) => ask({ method: 'schemaById', parameters }),
+  schemaByGuid: (...parameters) => ask({ method: 'schemaByGuid', parameters }),
+  version: (...parameters) => ask({ method: 'version', parameters }),
+};
+
+async function run({ name, input }: Job): Promise<unknown> {
+  switch (name) {
+    case 'decode':
+      return decode(input);
+    case 'encode':
+      return encode(input);
+    case 'example':
+      return example(input);
+    case 'compare':
+      return diffSchemas(input.from, input.to);
+  }
+}
+
+function cached<Value>(cache: BoundedMap<string, Value>, key: string, create: () => Value): Value {
+  const value = cache.get(key) ?? create();
+  cache.set(key, value);
+  return value;
+}
+
+async function decode(job: DecodeJob): Promise<(DecodedParts | null)[]> {
+  const { scope, topic, hasRegistry, files, filter: expression, texts, maxChars, needsRegistry } = job;
+  const filter =
+    expression === undefined ? undefined : cached(filters, expression, () => compileFieldFilter(expression));
+  const { decoder, anySchemas } = cached(decoders, `${scope} ${hasRegistry} ${topic}`, () => {
+    const registry = hasRegistry ? lookup : undefined;
+    const anySchemas = new AnySchemas(registry, [...(files.key?.files ?? []), ...(files.value?.files ?? [])]);
+    const codecOf = anySchemas.codec.bind(anySchemas);
+    return { anySchemas, decoder: new RecordDecoder({ lookup: registry, codecOf, ...files }) };
+  });
+  const isNeeded = (part: Part): boolean => Boolean(needsRegistry || filter?.uses(part) || texts?.[part]);
+  const unlessNeeded = (error: unknown): false => {
+    if (isNeeded('key') || isNeeded('value')) throw error;
+    return false;
+  };
+  const results: (DecodedParts | null)[] = [];
+  let chars = 0;
+  for (const sent of job.records) {
+    const record = withBuffers(sent);
+    let decoded = await decoder.decode({ ...record, topic });
+    while (await anySchemas.loadMissing().catch(unlessNeeded)) decoded = await decoder.decode({ ...record, topic });
+    const jsonOf = (part: Part): { readonly json: string } | undefined => {
+      const content = decoded[part];
+      // Without the schema, a search would miss records and not say so.
+      if (content?.kind === 'failed' && content.registryError && isNeeded(part)) throw content.registryError;
+      return content?.kind === 'decoded' ? content : undefined;
+    };
+    const [key, value] = [jsonOf('key'), jsonOf('value')];
+    const isMatch =
+      (texts === undefined || matchesTexts(texts, record, { key: key?.json, value: value?.json })) &&
+      (filter?.matches({ ...record, key: key ?? record.key, value: value ?? record.value }) ?? true);
+    results.push(isMatch ? { key: shown(decoded.key, maxChars), value: shown(decoded.value, maxChars) } : null);
+    if (isMatch) chars += Math.min(maxChars, key?.json.length ?? 0) + Math.min(maxChars, value?.json.length ?? 0);
+    // The console sends the other records again.
+    if (chars > MAX_RESULT_CHARS) break;
+  }
+  return results;
+}
+
+function withBuffers(record: SentRecord) {
+  const buffer = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const headers = record.headers.map(({ key, value }) => ({ key, value: buffer(value) }));
+  return { ...record, key: buffer(record.key), value: buffer(record.value), headers };
+}
+
+function shown(part: DecodedPart | undefined, maxChars: number): DecodedParts[Part] {
+  if (part === undefined) return undefined;
+  const origin = { id: part.id ?? null, guid: part.guid, subject: null, version: null };
+  if (part.kind === 'failed') {
+    const isRegistryAway = part.registryError !== undefined;
+    return {
+      ...origin,
+      isRegistryAway,
+      json: null,
+      isTruncated: false,
+      reason: part.reason,
+      type: null,
+      message: null,
+    };
+  }
+  const { json, type, name = null } = part;
+  const message = type === 'PROTOBUF' ? name : null;
+  return { ...origin, json: json.slice(0, maxChars), isTruncated: json.length > maxChars, reason: null, type, message };
+}
+
+async function openEncoder({ part, choice: { subject, version, message }, file }: SchemaJob) {
+  if (subject !== undefined) {
+    const found = await lookup.version(subject, version ?? 'latest', { deleted: version !== undefined });
+    const encoder = new PartEncoder(part, await loadSchema(lookup, found), { message, id: found.id });
+    return { encoder, version: found.version };
+  }
+  if (file === undefined) throw new SluiceError('INVALID_ARGUMENT', 'name the subject of the schema');
+  const encoder = new PartEncoder(part, loadSchemaFiles(file.files), { message: message ?? file.message });
+  return { encoder, version: null };
+}
+
+async function encode(job: SchemaJob & { readonly json: string }): Promise<Buffer> {
+  const { encoder } = await openEncoder(job);
+  const anySchemas = new AnySchemas(lookup, job.file?.files ?? []);
+  const codec = anySchemas.codec(encoder.schema, encoder.codec.messageIndexes);
+  for (;;) {
+    try {
+      return encoder.encodeText(job.json, codec);
+    } catch (error) {
+      if (!(await anySchemas.loadMissing())) throw error;
+    }
+  }
+}
+
+async function example(job: SchemaJob): Promise<SchemaExample> {
+  const { encoder, version } = await openEncoder(job);
+  const { schema, codec } = encoder;
+  const { messageNames = [] } = schema.parsed;
+  return { version, messages: messageNames, json: stringifyExactJson(exampleValue(schema.parsed, codec)) };
+}

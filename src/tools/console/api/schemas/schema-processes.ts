@@ -1,0 +1,62 @@
+/**
+ * Runs the work on schemas and filters in child processes with a deadline and a memory limit. Both come from users, and the
+ * console often runs in the process of a broker.
+ */
+import { aborted } from '../../../../client/errors.ts';
+import type { Clock } from '../../../../common/base/clock.ts';
+import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { fileBeside } from '../../../../server/system/process/installation.ts';
+import { LimitedProcess } from '../../../../server/system/workers/limited-process.ts';
+import { type Failure, WorkerPool } from '../../../../server/system/workers/worker-pool.ts';
+import type { Job, Lookup } from './worker-messages.ts';
+
+export const MAX_WORK_MS = 10_000;
+const MAX_HEAP_MIB = 256;
+const LIMITS = { maxWorkers: 2, jobsPerWorker: 1, maxWaitingJobs: 100, deadlineMs: MAX_WORK_MS, idleMs: 60_000 };
+
+export class SchemaProcesses {
+  readonly #pool: WorkerPool<Job>;
+
+  constructor(clock: Clock) {
+    this.#pool = new WorkerPool({
+      ...LIMITS,
+      clock,
+      errorOf,
+      start: (events) =>
+        new LimitedProcess({
+          file: fileBeside(import.meta.url, 'console-worker'),
+          maxHeapMiB: MAX_HEAP_MIB,
+          ...events,
+        }),
+    });
+  }
+
+  /** Rejects with the job's error, or with REQUEST_TIMED_OUT if its worker was ended. */
+  run(job: Job, lookUp: (lookup: Lookup) => Promise<unknown>, signal?: AbortSignal): Promise<unknown> {
+    return this.#pool.run(job, { respond: lookUp, signal }).catch((error: unknown) => {
+      if (signal?.aborted) throw aborted(signal);
+      throw error instanceof SluiceError ? error : new SluiceError('UNEXPECTED', messageOf(error));
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#pool.close();
+  }
+}
+
+function errorOf({ kind, reason }: Failure): SluiceError {
+  if (kind === 'closed') return new SluiceError('CLIENT_CLOSED', 'the console is closed');
+  if (kind === 'busy')
+    return new SluiceError('THROTTLING_QUOTA_EXCEEDED', 'too many requests wait for schemas', { remedy: 'Try again.' });
+  const cause = {
+    'timed-out': `it took ${reason}`,
+    'out-of-memory': `it needs more than ${MAX_HEAP_MIB} MiB of memory`,
+    crashed: `its process has failed (${reason})`,
+    'not-started': `its process cannot be started (${reason})`,
+  }[kind];
+  const remedy =
+    kind === 'not-started'
+      ? 'Let the console start child processes of Node, or use the command line.'
+      : 'Use a simpler filter or schema, or the command line.';
+  return new SluiceError('REQUEST_TIMED_OUT', `the work on a schema or filter was stopped: ${cause}`, { remedy });
+}

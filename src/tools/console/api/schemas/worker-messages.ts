@@ -1,0 +1,68 @@
+/** What the console and its worker processes send to each other. Everything is plain data. */
+import type { FileSchema } from '../../../../client/schemas/record-decoder.ts';
+import type { SchemaText } from '../../../../client/schemas/registry-types.ts';
+import type { ChangedLine, DecodedData, SchemaChoice, SchemaExample } from '../api-types.ts';
+import type { FieldTexts } from '../records/record-filter.ts';
+import type { MessageLookup } from './any-schemas.ts';
+
+export type Part = 'key' | 'value';
+
+/** The schema files of one topic. */
+export type TopicFiles = Readonly<Partial<Record<Part, FileSchema>>>;
+
+export interface Jobs {
+  /** The result is null for a record that does not match. */
+  readonly decode: { readonly input: DecodeJob; readonly output: (DecodedParts | null)[] };
+  readonly encode: { readonly input: SchemaJob & { readonly json: string }; readonly output: Uint8Array };
+  readonly example: { readonly input: SchemaJob; readonly output: SchemaExample };
+  readonly compare: {
+    readonly input: { readonly from: SchemaText; readonly to: SchemaText };
+    readonly output: ChangedLine[];
+  };
+}
+
+export type Job = { [Name in keyof Jobs]: { readonly name: Name; readonly input: Jobs[Name]['input'] } }[keyof Jobs];
+
+export interface DecodeSettings {
+  /** An expression on fields. */
+  readonly filter?: string | undefined;
+  /** Searched in the bytes and in the decoded JSON. */
+  readonly texts?: FieldTexts | undefined;
+  /** Longer JSON is cut. */
+  readonly maxChars: number;
+  /** Fails if the registry does not answer. Otherwise the records have that as their reason. */
+  readonly needsRegistry?: boolean;
+}
+
+export interface DecodeJob extends DecodeSettings {
+  /** Jobs with the same scope and topic share the schemas that were fetched. No two users have the same. */
+  readonly scope: string;
+  readonly topic: string;
+  readonly hasRegistry: boolean;
+  readonly files: TopicFiles;
+  readonly records: readonly SentRecord[];
+}
+
+export interface SentRecord {
+  readonly partition: number;
+  readonly offset: number;
+  readonly timestamp: number;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+}
+
+/** A worker leaves subject and version null. */
+export type DecodedParts = Readonly<Partial<Record<Part, WorkerData>>>;
+type WorkerData = DecodedData & { readonly guid?: string | undefined; readonly isRegistryAway?: boolean };
+
+export interface SchemaJob {
+  readonly part: Part;
+  readonly choice: SchemaChoice;
+  readonly file: FileSchema | undefined;
+}
+
+/** A call of the registry, which the console makes for a worker as the user of its job. */
+export type Lookup = {
+  [Method in keyof MessageLookup]: { readonly method: Method; readonly parameters: Parameters<MessageLookup[Method]> };
+}[keyof MessageLookup];

@@ -1,0 +1,91 @@
+/** What the console knows about a cluster at one time. Lists and the overview are computed from it. */
+
+import type { ClusterDescription, LogDirectory } from '../../../../client/admin/brokers.ts';
+import type { Outcome } from '../../../../client/admin/outcome.ts';
+import type { TopicInfo } from '../../../../client/metadata-cache.ts';
+import { getOrCreate } from '../../../../common/base/collections/maps.ts';
+import type { BrokerId, Offset, Timestamp } from '../../../../common/base/units.ts';
+import { JsonText } from '../../../../server/http/responses.ts';
+import type { GroupOverview } from '../../../../server/inspect/cluster/all-groups.ts';
+import type { Lag, LagTimes } from '../../../../server/inspect/lag/lag-times.ts';
+
+export interface TopicState {
+  readonly info: TopicInfo;
+  /** By partition. Undefined if the leader did not respond. */
+  readonly starts: readonly (Offset | undefined)[];
+  readonly ends: readonly (Offset | undefined)[];
+  /** Size of the leader's log by partition. */
+  readonly bytes: readonly (number | undefined)[];
+  /** Undefined before the second snapshot. */
+  readonly recordsPerSecond: number | undefined;
+  readonly bytesPerSecond: number | undefined;
+  readonly lastRecordAt: Timestamp | undefined;
+}
+
+export interface PartitionProgress extends Lag {
+  readonly lagSeconds: number | undefined;
+}
+
+export interface GroupState extends GroupOverview {
+  readonly partitions: readonly PartitionProgress[];
+}
+
+export interface ClusterSnapshot {
+  readonly cluster: ClusterDescription;
+  /** The brokers that are not fenced, but do not respond. */
+  readonly silent: ReadonlySet<BrokerId>;
+  /** `host:port,...` */
+  readonly bootstrap: string;
+  readonly topics: ReadonlyMap<string, TopicState>;
+  /** By id. Undefined if they are not known yet, or if the user may not list them. */
+  readonly groups: ReadonlyMap<string, GroupState> | undefined;
+  /** The ids of the groups that are stuck in a partition. */
+  readonly stuckGroups: ReadonlySet<string>;
+  /** Undefined if the broker did not respond, or if the user may not describe the cluster. */
+  readonly disks: ReadonlyMap<BrokerId, readonly Outcome<LogDirectory>[]>;
+  /** On a clock that does not jump. */
+  readonly readAtMs: number;
+}
+
+/** How far the groups are behind, by id. The lag is unknown if a partition is gone, or if its leader did not respond. */
+export async function groupStates(
+  groups: readonly GroupOverview[],
+  topics: ReadonlyMap<string, Pick<TopicState, 'ends'>>,
+  lagTimes: LagTimes,
+): Promise<Map<string, GroupState>> {
+  const lags = groups.map(({ offsets }) =>
+    offsets.map(({ topic, partition, offset: committed, lag }): Lag => {
+      const end = topics.get(topic)?.ends[partition];
+      return {
+        topic,
+        partition,
+        committed,
+        lag: end === undefined ? undefined : (lag ?? Math.max(0, end - committed)),
+      };
+    }),
+  );
+  const secondsOf = await lagTimes.read(lags.flat());
+  const progressOf = (each: Lag): PartitionProgress => {
+    const { topic, partition, committed, lag } = each;
+    return { topic, partition, committed, lag, lagSeconds: secondsOf(each) };
+  };
+  return new Map(groups.map((group, index) => [group.id, { ...group, partitions: lags[index]!.map(progressOf) }]));
+}
+
+/** The sum of the known values; undefined if there is none. */
+export function sumOf(values: Iterable<number | undefined>): number | undefined {
+  let sum: number | undefined;
+  for (const value of values) if (value !== undefined) sum = (sum ?? 0) + value;
+  return sum;
+}
+
+/**
+ * Computes a response once for each snapshot. The pages ask for the same lists again and again, and writing 10,000 topics as text
+ * takes longer than everything else.
+ */
+export function perSnapshot(compute: (snapshot: ClusterSnapshot) => unknown): (snapshot: ClusterSnapshot) => JsonText {
+  const responses = new WeakMap<ClusterSnapshot, JsonText>();
+  return (snapshot) => {
+    return getOrCreate(responses, snapshot, () => new JsonText(JSON.stringify(compute(snapshot))));
+  };
+}

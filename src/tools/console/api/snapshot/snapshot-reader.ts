@@ -1,0 +1,176 @@
+/** Reads snapshots of a cluster with few requests. */
+
+import type { Admin } from '../../../../client/admin/admin.ts';
+import type { ClusterDescription } from '../../../../client/admin/brokers.ts';
+import { availableBrokers } from '../../../../client/admin/cluster-state.ts';
+import { formatEndpoint } from '../../../../client/bootstrap.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import type { TopicInfo } from '../../../../client/metadata-cache.ts';
+import { silentBrokers, unlessSilent } from '../../../../client/silent-brokers.ts';
+import { recoverWith } from '../../../../common/base/errors.ts';
+import type { Offset } from '../../../../common/base/units.ts';
+import { allGroups } from '../../../../server/inspect/cluster/all-groups.ts';
+import { allOffsets, type OffsetsByTopic } from '../../../../server/inspect/cluster/all-offsets.ts';
+import { LagTimes } from '../../../../server/inspect/lag/lag-times.ts';
+import { stuckPartitions } from '../../../../server/inspect/lag/stuck-groups.ts';
+import { readAddingReplicas } from '../../../../server/inspect/partition-health.ts';
+import { type ClusterSnapshot, groupStates, type TopicState } from './cluster-snapshot.ts';
+import { NewestRecords } from './newest-records.ts';
+
+/** Only retention and DeleteRecords move the start of a log. */
+const MAX_START_AGE_MS = 60_000;
+
+/** Reads snapshots of one cluster, and remembers what the next one can reuse. */
+export class SnapshotReader {
+  readonly #cluster: Cluster;
+  readonly #admin: Admin;
+  readonly #newest: NewestRecords;
+  readonly #lagTimes: LagTimes;
+  #starts: OffsetsByTopic = new Map();
+  #startsReadAtMs = 0;
+
+  constructor(cluster: Cluster, admin: Admin) {
+    this.#cluster = cluster;
+    this.#admin = admin;
+    this.#newest = new NewestRecords(cluster);
+    this.#lagTimes = new LagTimes(cluster);
+  }
+
+  /** Reads only the brokers and topics, which is quick, and takes everything else from the previous snapshot. */
+  async readTopics(previous: ClusterSnapshot | undefined): Promise<ClusterSnapshot> {
+    const [cluster, topics] = await Promise.all([this.#admin.describeCluster(), this.#admin.listTopics()]);
+    const [silent, withAdding] = await Promise.all([
+      silentBrokers(this.#cluster, availableBrokers(cluster)),
+      readAddingReplicas(this.#cluster, cluster.controllerId < 0 ? [] : topics.flatMap(({ partitions }) => partitions)),
+    ]);
+    const states = topics.map((listed): [string, TopicState] => {
+      const info = { ...listed, partitions: listed.partitions.map((each) => withAdding(listed.name, each)) };
+      const before = previous?.topics.get(info.name);
+      const isSame = before !== undefined && before.info.id === info.id;
+      return [info.name, isSame ? { ...before, info } : unknownTopic(info)];
+    });
+    return {
+      cluster,
+      silent,
+      bootstrap: this.#cluster.options.bootstrap.map(formatEndpoint).join(','),
+      topics: new Map(states),
+      groups: previous?.groups,
+      stuckGroups: previous?.stuckGroups ?? new Set(),
+      disks: previous?.disks ?? new Map(),
+      readAtMs: this.#cluster.dependencies.clock.monotonicMs(),
+    };
+  }
+
+  /** Adds offsets, sizes and groups. Leaves out what brokers do not answer. `isChanged`: the console has changed the cluster. */
+  async readDetails(
+    listed: ClusterSnapshot,
+    { previous, isChanged }: { readonly previous: ClusterSnapshot | undefined; readonly isChanged: boolean },
+  ): Promise<ClusterSnapshot> {
+    const infos = Array.from(listed.topics.values(), ({ info }) => info);
+    const [starts, ends, disks, groups] = await Promise.all([
+      this.#readStarts(infos, isChanged),
+      allOffsets(this.#cluster, infos, 'latest'),
+      this.#readDisks(listed.cluster),
+      allGroups(this.#cluster).catch(recoverWith(undefined)),
+    ]);
+    await this.#newest.update(infos, ends);
+    const readAtMs = this.#cluster.dependencies.clock.monotonicMs();
+    const seconds = previous === undefined ? 0 : (readAtMs - previous.readAtMs) / 1000;
+    const bytes = leaderBytes(infos, disks);
+    const topics = new Map<string, TopicState>();
+    for (const info of infos) {
+      const now = { starts: offsetsOf(starts, info), ends: offsetsOf(ends, info), bytes: bytes.get(info.name)! };
+      const before = previous?.topics.get(info.name);
+      const isSame = before !== undefined && before.info.id === info.id;
+      topics.set(info.name, {
+        info,
+        ...now,
+        lastRecordAt: this.#newest.timestampOf(info.name),
+        recordsPerSecond: isSame ? ratePerSecond(before.ends, now.ends, seconds) : undefined,
+        bytesPerSecond: isSame ? ratePerSecond(before.bytes, now.bytes, seconds) : undefined,
+      });
+    }
+    const states = groups === undefined ? undefined : await groupStates(groups, topics, this.#lagTimes);
+    const stuck = await stuckPartitions(this.#cluster, groups ?? [], {
+      endOf: ({ topic, partition }) => topics.get(topic)?.ends[partition],
+    });
+    const stuckGroups = new Set(stuck.map(({ group }) => group));
+    return { ...listed, topics, groups: states, stuckGroups, disks, readAtMs };
+  }
+
+  async #readStarts(topics: readonly TopicInfo[], isChanged: boolean): Promise<OffsetsByTopic> {
+    const nowMs = this.#cluster.dependencies.clock.monotonicMs();
+    const isOld = nowMs - this.#startsReadAtMs > MAX_START_AGE_MS;
+    const isKnown = ({ name, partitions }: TopicInfo): boolean => {
+      const starts = this.#starts.get(name);
+      return (
+        starts?.length === partitions.length &&
+        partitions.every(({ leader }, index) => leader < 0 || starts[index] !== undefined)
+      );
+    };
+    if (isChanged || isOld || !topics.every(isKnown)) {
+      this.#starts = await allOffsets(this.#cluster, topics, 'earliest');
+      this.#startsReadAtMs = nowMs;
+    }
+    return this.#starts;
+  }
+
+  async #readDisks({ brokers }: ClusterDescription): Promise<ClusterSnapshot['disks']> {
+    const available = brokers.filter(({ fenced }) => !fenced).map(({ id }) => id);
+    return readDisks(this.#cluster, this.#admin, available);
+  }
+}
+
+function unknownTopic(info: TopicInfo): TopicState {
+  const unknown = info.partitions.map(() => undefined);
+  const rates = { recordsPerSecond: undefined, bytesPerSecond: undefined, lastRecordAt: undefined };
+  return { info, starts: unknown, ends: unknown, bytes: unknown, ...rates };
+}
+
+function offsetsOf(offsets: OffsetsByTopic, { name }: TopicInfo): (Offset | undefined)[] {
+  return offsets.get(name)!.map((found) => found?.offset);
+}
+
+/** Leaves out the brokers that do not respond. */
+export async function readDisks(cluster: Cluster, admin: Admin, brokers: number[]): Promise<ClusterSnapshot['disks']> {
+  const described = brokers.map(async (id) => {
+    const directories = await unlessSilent(cluster, id, (signal) =>
+      admin.describeLogDirectories({ brokers: [id], signal }),
+    ).catch(recoverWith(undefined));
+    return directories === undefined ? [] : [[id, directories] as const];
+  });
+  return new Map((await Promise.all(described)).flat());
+}
+
+/** The sizes of the leaders' logs. */
+export function leaderBytes(
+  topics: readonly TopicInfo[],
+  disks: ClusterSnapshot['disks'],
+): Map<string, (number | undefined)[]> {
+  const bytes = new Map(
+    topics.map(({ name, partitions }) => [name, partitions.map((): number | undefined => undefined)]),
+  );
+  const leaders = new Map(topics.map(({ name, partitions }) => [name, partitions]));
+  for (const [broker, directories] of disks) {
+    for (const { replicas } of directories) {
+      for (const { topic, partition, bytes: size, future } of replicas) {
+        if (!future && leaders.get(topic)?.[partition]?.leader === broker) bytes.get(topic)![partition] = size;
+      }
+    }
+  }
+  return bytes;
+}
+
+/** Undefined if no value is known in both snapshots. Values become lower if the broker deletes old records. */
+function ratePerSecond(
+  before: readonly (number | undefined)[],
+  now: readonly (number | undefined)[],
+  seconds: number,
+): number | undefined {
+  let growth: number | undefined;
+  for (const [partition, value] of now.entries()) {
+    const earlier = before[partition];
+    if (value !== undefined && earlier !== undefined) growth = (growth ?? 0) + Math.max(0, value - earlier);
+  }
+  return growth === undefined || seconds <= 0 ? undefined : growth / seconds;
+}

@@ -1,0 +1,175 @@
+/**
+ * Keeps a snapshot of the cluster and refreshes it in the background while the console is in use. So lists of thousands of
+ * topics respond at once, and an unused console costs nothing.
+ */
+import type { Clock, Timer } from '../../../../common/base/clock.ts';
+import { Sleeper } from '../../../../common/base/scheduling/waiting.ts';
+import type { ClusterSnapshot } from './cluster-snapshot.ts';
+import type { SnapshotReader } from './snapshot-reader.ts';
+
+const MIN_PAUSE_MS = 4000;
+/** The second snapshot comes sooner, because rates need two. */
+const FIRST_PAUSE_MS = 1000;
+/** The pause grows with the time that a snapshot takes, so that reading them never takes more than about 1 % of a core. */
+const PAUSE_PER_MS = 100;
+/** If a snapshot takes longer for each partition and group, it has waited for the network or a busy machine. */
+const MAX_WORK_MS_PER_ITEM = 0.25;
+const MAX_PAUSE_MS = 60_000;
+/** The page asks again every few seconds. */
+const IDLE_AFTER_MS = 30_000;
+/** A response then has only new brokers and topics. */
+const MAX_WAIT_MS = 150;
+/** Reading the details of so many topics would delay the first response, so they follow when the browser has it. */
+const MANY_TOPICS = 1000;
+const DETAILS_DELAY_MS = 1000;
+
+interface Listed {
+  readonly snapshot: ClusterSnapshot;
+  /** The number of changes that it includes. */
+  readonly changes: number;
+}
+
+export class Snapshots {
+  readonly #reader: Pick<SnapshotReader, 'readTopics' | 'readDetails'>;
+  readonly #clock: Clock;
+  /** The last one with all details. */
+  #complete: ClusterSnapshot | undefined;
+  /** The brokers and topics of the last refresh, with details of an earlier one. Undefined if the cluster did not respond. */
+  #listed: Promise<Listed | undefined> = Promise.resolve(undefined);
+  #refreshing: Promise<void> | undefined;
+  #timer: Timer | undefined;
+  #usedAtMs = 0;
+  /** Ends the pause before the details. */
+  readonly #sleeper = new Sleeper();
+  #waiting = 0;
+  /** Counts the changes that this console has made. */
+  #changes = 0;
+  /** The number of changes that `#complete` includes. */
+  #included = -1;
+  #isClosed = false;
+
+  constructor(reader: Pick<SnapshotReader, 'readTopics' | 'readDetails'>, clock: Clock) {
+    this.#reader = reader;
+    this.#clock = clock;
+  }
+
+  /**
+   * Resolves at once while the console is in use. The first snapshot, and the first one after a change, may have only new brokers and
+   * topics, if everything else takes longer.
+   */
+  read(): Promise<ClusterSnapshot> {
+    return this.#read({ waits: false });
+  }
+
+  /** Also waits for offsets, sizes and groups. */
+  async readComplete(): Promise<ClusterSnapshot> {
+    this.#waiting++;
+    this.#sleeper.wake();
+    try {
+      return await this.#read({ waits: true });
+    } finally {
+      this.#waiting--;
+    }
+  }
+
+  /** Whether `readComplete` resolves at once. */
+  get isCurrent(): boolean {
+    const isRefreshed = this.#timer !== undefined || this.#refreshing !== undefined;
+    return this.#complete !== undefined && isRefreshed && this.#included === this.#changes;
+  }
+
+  /** Prepares a snapshot for the next request, when the browser has the current response. That request reports a failure. */
+  prepare(): void {
+    this.#clock.after(DETAILS_DELAY_MS, () => void this.readComplete().catch(() => undefined), {
+      keepsProcessAlive: false,
+    });
+  }
+
+  async #read({ waits }: { readonly waits: boolean }): Promise<ClusterSnapshot> {
+    this.#usedAtMs = this.#clock.monotonicMs();
+    if (this.isCurrent) return this.#complete!;
+    const changes = this.#changes;
+    while (!this.#isClosed && (this.#included < changes || this.#timer === undefined)) {
+      const refreshing = this.#refresh();
+      if (!waits && !(await this.#withinLimit(refreshing))) {
+        const listed = await this.#listed;
+        if (listed !== undefined && listed.changes >= changes) return listed.snapshot;
+      }
+      await refreshing;
+    }
+    return this.#complete!;
+  }
+
+  /** Call this after a change of the cluster, so that the next snapshot includes it. */
+  changed(): void {
+    this.#changes++;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #withinLimit(refreshing: Promise<void>): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#clock.after(MAX_WAIT_MS, () => resolve(false), { keepsProcessAlive: false });
+      refreshing.then(() => resolve(true), reject).finally(() => timer.cancel());
+      void this.#listed.then((listed) => {
+        if (listed !== undefined && hasManyTopics(listed.snapshot)) resolve(false);
+      });
+    });
+  }
+
+  /** Joins a refresh that is in progress. Rejects if the cluster does not respond. */
+  #refresh(): Promise<void> {
+    this.#refreshing ??= this.#readSnapshot().finally(() => {
+      this.#refreshing = undefined;
+    });
+    return this.#refreshing;
+  }
+
+  async #readSnapshot(): Promise<void> {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    const startedMs = this.#clock.monotonicMs();
+    const changes = this.#changes;
+    const previous = this.#complete;
+    const listing = this.#reader.readTopics(previous);
+    this.#listed = listing.then(
+      (snapshot) => ({ snapshot, changes }),
+      () => undefined,
+    );
+    const listed = await listing;
+    if (previous === undefined && hasManyTopics(listed) && this.#waiting === 0)
+      await this.#sleeper.sleep(this.#clock, DETAILS_DELAY_MS, { keepsProcessAlive: false });
+    this.#complete = await this.#reader.readDetails(listed, { previous, isChanged: changes > this.#included });
+    this.#included = changes;
+    // Waiting for a broker costs no CPU, and during an outage the pages must stay current.
+    const tookMs = listed.silent.size > 0 ? 0 : this.#clock.monotonicMs() - startedMs;
+    const workMs = Math.min(tookMs, countItems(this.#complete) * MAX_WORK_MS_PER_ITEM);
+    const pauseMs = previous === undefined ? FIRST_PAUSE_MS : Math.max(MIN_PAUSE_MS, workMs * PAUSE_PER_MS);
+    this.#schedule(Math.min(MAX_PAUSE_MS, pauseMs));
+  }
+
+  #schedule(pauseMs: number): void {
+    if (this.#isClosed) return;
+    const next = (): void => {
+      this.#timer = undefined;
+      if (this.#clock.monotonicMs() - this.#usedAtMs > IDLE_AFTER_MS) return;
+      // The next request reports the failure.
+      this.#refresh().catch(() => undefined);
+    };
+    this.#timer = this.#clock.after(pauseMs, next, { keepsProcessAlive: false });
+  }
+}
+
+function countItems({ topics, groups }: ClusterSnapshot): number {
+  let count = 0;
+  for (const { ends } of topics.values()) count += ends.length;
+  for (const { partitions } of groups?.values() ?? []) count += 1 + partitions.length;
+  return count;
+}
+
+function hasManyTopics({ topics }: ClusterSnapshot): boolean {
+  return topics.size >= MANY_TOPICS;
+}

@@ -1,0 +1,86 @@
+/** Configs of topics, brokers and groups, with the source of each value. */
+
+import type { ConfigResource } from '../../../../client/admin/configs.ts';
+import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import { listOf, mapOf, text } from '../../../../client/arguments.ts';
+import { unlessSilent } from '../../../../client/silent-brokers.ts';
+import { sluiceQuery } from '../../../../common/protocol/apis/sluice-query.ts';
+import { whyWithoutEffect } from '../../../../server/config/without-effect.ts';
+import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
+import { checkedBody } from '../../../../server/http/validation.ts';
+import type { ChangeConfigsRequest, ConfigEntry, ConfigResourceType, Done } from '../api-types.ts';
+import type { ApiRequest, Route } from '../route.ts';
+
+const TYPES: readonly string[] = ['topic', 'broker', 'group'] satisfies ConfigResourceType[];
+
+const MAX_CONNECT_WAIT_MS = 1000;
+
+export const configRoutes: readonly Route[] = [
+  { method: 'GET', path: '/api/configs/:type/:name', handle: describeConfigs },
+  { method: 'PATCH', path: '/api/configs/:type/:name', handle: changeConfigs },
+];
+
+function resourceOf({ params }: ApiRequest): { readonly type: ConfigResourceType; readonly name: string } {
+  const { type, name } = params;
+  if (!TYPES.includes(type!))
+    throw new RequestError(404, 'NOT_FOUND', `There are only configs of ${TYPES.join(', ')}.`);
+  // Requests for a broker go to the broker with this number.
+  if (type === 'broker' && !/^\d{0,10}$/.test(name!)) {
+    throw new RequestError(404, 'BROKER_NOT_AVAILABLE', `There is no broker ${name}.`);
+  }
+  return { type: type as ConfigResourceType, name: name! };
+}
+
+async function describeConfigs(request: ApiRequest): Promise<ConfigEntry[]> {
+  const resource = resourceOf(request);
+  const describe = (signal?: AbortSignal) =>
+    request.admin.describeConfigs([resource], { synonyms: true, documentation: true, signal });
+  const isOfOneBroker = resource.type === 'broker' && resource.name !== '';
+  const [described] = allOrThrow(
+    await (isOfOneBroker ? unlessSilent(request.cluster, Number(resource.name), describe) : describe()),
+  );
+  const isSluice = await isServedBySluice(request, resource);
+  return described!.entries
+    .map((entry) => ({
+      name: entry.name,
+      value: entry.value,
+      source: entry.source,
+      isDefault: entry.source === 'default',
+      isReadOnly: entry.readOnly,
+      isSensitive: entry.sensitive,
+      type: entry.type,
+      documentation: entry.documentation,
+      withoutEffect: (isSluice ? whyWithoutEffect(resource.type, entry.name) : undefined) ?? null,
+      synonyms: entry.synonyms,
+    }))
+    .sort((left, right) => (left.name < right.name ? -1 : 1));
+}
+
+/** In a cluster that also has brokers of Apache Kafka, the configs of topics and groups take effect on those. */
+async function isServedBySluice({ cluster }: ApiRequest, { type, name }: ConfigResource): Promise<boolean> {
+  await cluster.retrying(undefined, () => cluster.fetchMetadata([]));
+  const ids = type === 'broker' && name !== '' ? [Number(name)] : cluster.brokers.map(({ id }) => id);
+  // Brokers that do not answer soon must not hold up the page.
+  const answers: boolean[] = [];
+  const asked = Promise.allSettled(
+    ids.map(async (id) => answers.push((await cluster.connection(id)).versions.serves(sluiceQuery))),
+  );
+  await new Promise<void>((resolve) => {
+    const timer = cluster.dependencies.clock.after(MAX_CONNECT_WAIT_MS, resolve);
+    void asked.then(() => {
+      timer.cancel();
+      resolve();
+    });
+  });
+  return answers.length > 0 && !answers.includes(false);
+}
+
+async function changeConfigs(request: ApiRequest): Promise<Done> {
+  const checks = { set: mapOf(text), reset: listOf(text) };
+  const { set = {}, reset: remove = [] } = checkedBody<ChangeConfigsRequest>(request.body, {}, checks);
+  if (Object.keys(set).length + remove.length === 0) throw invalidRequest('give set or reset');
+  const both = remove.find((name) => Object.hasOwn(set, name));
+  if (both !== undefined) throw invalidRequest(`${both} is in both set and reset`);
+  allOrThrow(await request.admin.alterConfigs([{ ...resourceOf(request), set, remove }]));
+  return {};
+}

@@ -1,0 +1,210 @@
+/** Groups: list, details, reset of offsets, delete. */
+
+import { availablePartitions, incompleteResult } from '../../../../client/admin/availability.ts';
+import { fromCoordinator } from '../../../../client/admin/coordinators.ts';
+import { hasPartitions } from '../../../../client/admin/describe-groups.ts';
+import { deletedLags } from '../../../../client/admin/group-lag.ts';
+import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import {
+  checkResettable,
+  type OffsetTarget,
+  planOffsetReset,
+  resettableOffsets,
+} from '../../../../client/admin/reset-offsets.ts';
+import { fields, flag, listOf as list, text, wholeNumber } from '../../../../client/arguments.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { partitionName, type TopicPartition } from '../../../../common/base/units.ts';
+import { invalidRequest } from '../../../../server/http/request-error.ts';
+import type { JsonText } from '../../../../server/http/responses.ts';
+import { checkedBody } from '../../../../server/http/validation.ts';
+import { explainStuck } from '../../../../server/inspect/checks/group-checks.ts';
+import { allGroups, listedGroups } from '../../../../server/inspect/cluster/all-groups.ts';
+import { commitSkip, planSkip } from '../../../../server/inspect/cluster/next-record.ts';
+import { LagTimes } from '../../../../server/inspect/lag/lag-times.ts';
+import { type StuckPartition, stuckPartitionsOf } from '../../../../server/inspect/lag/stuck-groups.ts';
+import type {
+  Done,
+  GroupDetails,
+  GroupPartition,
+  GroupSummary,
+  OffsetReset,
+  ResetOffsetsRequest,
+  SkipRecordRequest,
+  StuckGroupPartition,
+} from '../api-types.ts';
+import type { ApiRequest, Route } from '../route.ts';
+import { type GroupState, perSnapshot, sumOf } from '../snapshot/cluster-snapshot.ts';
+import { topicsOf } from './topics.ts';
+
+export const groupRoutes: readonly Route[] = [
+  { method: 'GET', path: '/api/groups', handle: listGroups },
+  { method: 'GET', path: '/api/groups/:id', handle: describeGroup },
+  { method: 'POST', path: '/api/groups/:id/offsets', handle: resetOffsets },
+  { method: 'POST', path: '/api/groups/:id/skip', handle: skipRecord },
+  { method: 'DELETE', path: '/api/groups/:id', handle: deleteGroup },
+];
+
+const listOf = perSnapshot(({ groups, stuckGroups }): readonly GroupSummary[] =>
+  Array.from(groups?.values() ?? [], (group) =>
+    stuckGroups.has(group.id) ? { ...summaryOf(group), isStuck: true } : summaryOf(group),
+  ),
+);
+
+/** The members and offsets of so many groups would delay the first list, so they follow with its next refresh. */
+const MANY_GROUPS = 1000;
+
+async function listGroups({ snapshots, cluster }: ApiRequest): Promise<JsonText | GroupSummary[]> {
+  const listed = snapshots.isCurrent ? [] : await listedGroups(cluster);
+  if (listed.length >= MANY_GROUPS) {
+    snapshots.prepare();
+    return listed.map(({ id, type, state, coordinator }) => {
+      return { id, type, state, coordinator, members: null, topics: [], lag: null, lagSeconds: null };
+    });
+  }
+  const snapshot = await snapshots.readComplete();
+  // Reports why the groups are missing.
+  if (snapshot.groups === undefined) await allGroups(cluster);
+  return listOf(snapshot);
+}
+
+function summaryOf(group: GroupState): GroupSummary {
+  const { id, type, state, coordinator, members, partitions } = group;
+  // No spread: V8 is slow to add fields after one, and this runs for each group.
+  return {
+    id,
+    type,
+    state,
+    coordinator,
+    members: members?.length ?? null,
+    topics: topicsOf(group),
+    lag: sumOf(partitions.map(({ lag }) => lag)) ?? null,
+    lagSeconds: longest(partitions.map(({ lagSeconds }) => lagSeconds)),
+  };
+}
+
+function longest(seconds: readonly (number | null | undefined)[]): number | null {
+  const known = seconds.filter((each) => each !== undefined && each !== null);
+  return known.length === 0 ? null : Math.max(...known);
+}
+
+/** Each time costs the transfer of a batch. */
+const MAX_READ_TIMES = 100;
+
+async function describeGroup({ params, admin, cluster }: ApiRequest): Promise<GroupDetails> {
+  const key = params['id']!;
+  const group = await fromCoordinator(cluster, { kind: 'group', key }, (signal) =>
+    admin.describeGroup(key, { signal }),
+  );
+  const { id, type, state, coordinator, assignor, members, lastRebalance } = group;
+  const lags = (await admin.groupLag(group, { partial: true })).map((each) => ({
+    ...each,
+    committed: Number(each.current ?? -1),
+  }));
+  const seconds = lags.map(await new LagTimes(cluster, MAX_READ_TIMES).read(lags));
+  const [stuck, deleted] = await Promise.all([stuckPartitionsOf(cluster, group, lags), deletedLags(cluster, lags)]);
+  const partitionList = lags.map((each, index): GroupPartition => {
+    const { topic, partition, current, end, lag, member, error } = each;
+    return {
+      topic,
+      partition,
+      committed: current?.toString() ?? null,
+      endOffset: end?.toString() ?? null,
+      lag: lag ?? null,
+      lagSeconds: seconds[index] ?? null,
+      member: member?.id ?? null,
+      ...(error && { unavailable: error.message }),
+      ...(deleted[index]! > 0 && { deleted: deleted[index] }),
+    };
+  });
+  return {
+    id,
+    type,
+    state,
+    coordinator,
+    otherProtocol: hasPartitions(group.protocolType) ? null : group.protocolType,
+    assignor: assignor === '' ? null : assignor,
+    members: members.length,
+    topics: [...new Set(lags.map(({ topic }) => topic))],
+    lag: sumOf(lags.map(({ lag }) => lag)) ?? null,
+    lagSeconds: longest(seconds),
+    memberList: members.map(({ assignment: partitions, ...member }) => ({ ...member, partitions })),
+    partitionList,
+    lastRebalance,
+    ...(stuck.length > 0 && { isStuck: true, stuckList: stuck.map(stuckOf) }),
+  };
+}
+
+function stuckOf(stuck: StuckPartition): StuckGroupPartition {
+  const { topic, partition, seconds, at, aborted } = stuck;
+  const transactionalId = (at.cause === 'transaction' ? at.transactionalId : undefined) ?? null;
+  return {
+    topic,
+    partition,
+    seconds,
+    offset: String(at.offset),
+    cause: at.cause,
+    transactionalId,
+    ...(aborted && { abortedOffset: String(aborted.offset) }),
+    message: explainStuck(stuck).message,
+  };
+}
+
+async function skipRecord({ params, body, cluster }: ApiRequest): Promise<Done> {
+  const checks = { topic: text, partition: wholeNumber(0), offset: text };
+  const { topic, partition, offset } = checkedBody<SkipRecordRequest>(body, checks, {});
+  if (!/^\d{1,15}$/.test(offset)) throw invalidRequest('offset must be an offset');
+  const group = params['id']!;
+  // Before the plan, so that no member can move the offset after it was read.
+  await checkResettable(cluster, group);
+  await commitSkip(cluster, await planSkip(cluster, { group, topic, partition, offset: Number(offset) }));
+  return {};
+}
+
+const SELECTION = fields<ResetOffsetsRequest['topics'][number]>({ topic: text }, { partitions: list(wholeNumber(0)) });
+
+async function resetOffsets({ params, body, cluster }: ApiRequest): Promise<OffsetReset[]> {
+  const checks = { to: text, topics: list(SELECTION), dryRun: flag };
+  const { to, topics, dryRun: isDryRun } = checkedBody<ResetOffsetsRequest>(body, checks, {});
+  const target = parseTarget(to);
+  const group = params['id']!;
+  const { committed, commit } = await fromCoordinator(cluster, { kind: 'group', key: group }, () =>
+    resettableOffsets(cluster, group),
+  );
+  const partitions = await selectedPartitions(cluster, topics);
+  const { unavailable } = await availablePartitions(cluster, partitions);
+  if (unavailable.length > 0) throw incompleteResult(unavailable);
+  const planned = await planOffsetReset(cluster, partitions, { target, committed });
+  if (!isDryRun) allOrThrow(await commit(planned));
+  return planned.map(({ topic, partition, current, next }) => {
+    return { topic, partition, from: current?.toString() ?? null, to: next.toString() };
+  });
+}
+
+function parseTarget(text: string): OffsetTarget {
+  if (text === 'earliest' || text === 'latest') return { to: text };
+  const [, kind, digits] = /^(time|offset|shift):(-?\d+)$/.exec(text) ?? [];
+  const number = Number(digits);
+  if (kind !== undefined && Number.isSafeInteger(number)) {
+    if (kind === 'shift') return { to: 'shift', count: number };
+    if (number >= 0) return kind === 'time' ? { to: 'timestamp', timestamp: number } : { to: 'offset', offset: number };
+  }
+  throw invalidRequest('to must be earliest, latest, time:MS, offset:N or shift:N');
+}
+
+async function selectedPartitions(cluster: Cluster, topics: ResetOffsetsRequest['topics']): Promise<TopicPartition[]> {
+  const selected = new Map<string, TopicPartition>();
+  for (const { topic, partitions } of topics) {
+    const known = (await cluster.topic(topic)).partitions.map(({ partition }) => partition);
+    const numbers = partitions ?? known;
+    const unknown = numbers.find((number) => !known.includes(number));
+    if (unknown !== undefined) throw invalidRequest(`topic ${topic} has no partition ${unknown}`);
+    for (const partition of numbers) selected.set(partitionName(topic, partition), { topic, partition });
+  }
+  if (selected.size === 0) throw invalidRequest('topics must name at least one topic');
+  return [...selected.values()];
+}
+
+async function deleteGroup({ params, admin }: ApiRequest): Promise<Done> {
+  allOrThrow(await admin.deleteGroups([params['id']!]));
+  return {};
+}

@@ -1,0 +1,114 @@
+/** Queues: list, details, dead letters. */
+
+import { type ListedDeadLetter, listDeadLetters } from '../../../../client/admin/dead-letters.ts';
+import { listAvailableGroups } from '../../../../client/admin/groups.ts';
+import { describeQueue, describeQueues, type QueueDescription } from '../../../../client/admin/queues.ts';
+import { fields, listOf, text, wholeNumber } from '../../../../client/arguments.ts';
+import type { RecordView } from '../../../../common/records/reader.ts';
+import { invalidRequest } from '../../../../server/http/request-error.ts';
+import { checkedBody } from '../../../../server/http/validation.ts';
+import type {
+  DeadLetters,
+  QueueDetails,
+  QueueList,
+  QueueSummary,
+  RedriveRequest,
+  RedriveResponse,
+} from '../api-types.ts';
+import type { ApiRequest, Route } from '../route.ts';
+import { type BufferedRecord, type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
+
+export const queueRoutes: readonly Route[] = [
+  { method: 'GET', path: '/api/queues', handle: listQueues },
+  { method: 'GET', path: '/api/queues/:id', handle: readQueue },
+  { method: 'GET', path: '/api/queues/:id/dead-letters', handle: readDeadLetters },
+  { method: 'POST', path: '/api/queues/:id/redrive', handle: redrive },
+];
+
+async function listQueues({ cluster }: ApiRequest): Promise<QueueList> {
+  const listed = await listAvailableGroups(cluster, { types: ['share'] });
+  const ids = listed.results.map(({ id }) => id);
+  const { results, errors } = await describeQueues(cluster, ids, { wantsFailures: false });
+  const missing = [...listed.errors, ...errors].map(({ message }) => message);
+  if (listed.uncoordinated !== undefined) missing.push(listed.uncoordinated);
+  return { queues: results.map(summaryOf), missing };
+}
+
+function summaryOf({ workers, partitions, failures: _, ...rest }: QueueDescription): QueueSummary {
+  const unavailablePartitions = partitions.filter(({ error }) => error !== null).length;
+  return { ...rest, workers: workers.length, unavailablePartitions };
+}
+
+async function readQueue({ params, cluster, signal }: ApiRequest): Promise<QueueDetails> {
+  const queue = await describeQueue(cluster, params['id']!, { signal });
+  return {
+    ...summaryOf(queue),
+    partitionList: queue.partitions.map(({ error, startOffset, ...rest }) => {
+      return { ...rest, startOffset: startOffset?.toString() ?? null, unavailable: error?.message ?? null };
+    }),
+    workerList: queue.workers.map(({ id, clientId, host, assignment }) => {
+      return { id, clientId, host, partitions: assignment.length };
+    }),
+    failures: queue.failures.map((each) => ({ ...each, offset: String(each.offset) })),
+  };
+}
+
+/** As much as the list has of other keys and values. */
+const MAX_DECODED_CHARS = 1000;
+/** The records that one list keeps for decoding. Further ones are decoded on their own page. */
+const MAX_KEPT_BYTES = 16 * 1024 * 1024;
+
+async function readDeadLetters({ params, query, cluster, schemas, signal }: ApiRequest): Promise<DeadLetters> {
+  const records = new Map<ListedDeadLetter, BufferedRecord>();
+  let keptBytes = 0;
+  const keep = (letter: ListedDeadLetter, { offset, timestamp, key, value, headers }: RecordView): void => {
+    const bytes = (key?.length ?? 0) + (value?.length ?? 0);
+    if (keptBytes + bytes > MAX_KEPT_BYTES) return;
+    keptBytes += bytes;
+    // Copies, because a view would keep the whole response of the broker.
+    const copy = (data: Buffer | null) => data && Buffer.from(data);
+    const ids = headers
+      .filter((header) => header.key.endsWith('_schema_id'))
+      .map((header) => ({ key: header.key, value: copy(header.value) }));
+    records.set(letter, {
+      partition: letter.partition,
+      offset,
+      timestamp,
+      key: copy(key),
+      value: copy(value),
+      headers: ids,
+    });
+  };
+  const list = await listDeadLetters(cluster, params['id']!, { all: query.get('all') === '1', signal }, keep);
+  const decoded = new Map<ListedDeadLetter, Decoded | null>();
+  // A dead letter has the schema of the topic that it came from.
+  for (const topic of new Set(list.letters.map(({ source }) => source.topic))) {
+    const letters = list.letters.filter((letter) => letter.source.topic === topic && records.has(letter));
+    const decoder = await TopicDecoder.open(schemas, { topic, maxChars: MAX_DECODED_CHARS, signal });
+    const results = await decoder.decode(letters.map((letter) => records.get(letter)!));
+    for (const [index, result] of results.entries()) decoded.set(letters[index]!, result);
+  }
+  return {
+    topic: list.topic,
+    letters: list.letters.map((letter) => {
+      const { source: _, offset, ...rest } = letter;
+      const { key, value } = decoded.get(letter) ?? {};
+      return { ...rest, offset: String(offset), decodedKey: key, decodedValue: value };
+    }),
+    hasMore: list.hasMore,
+    unavailablePartitions: list.unavailable.length,
+  };
+}
+
+const POSITION = fields<NonNullable<RedriveRequest['records']>[number]>(
+  { partition: wholeNumber(0), offset: text },
+  {},
+);
+
+async function redrive({ params, body, admin, signal }: ApiRequest): Promise<RedriveResponse> {
+  const chosen = checkedBody<RedriveRequest>(body, {}, { records: listOf(POSITION) }).records;
+  if (chosen?.some(({ offset }) => !/^\d{1,15}$/.test(offset))) throw invalidRequest('offset must be an offset');
+  const records = chosen?.map(({ partition, offset }) => ({ partition, offset: Number(offset) }));
+  const result = await admin.redriveDeadLetters({ group: params['id']!, records, signal });
+  return { ...result, skipped: result.skipped.map((each) => ({ ...each, offset: String(each.offset) })) };
+}

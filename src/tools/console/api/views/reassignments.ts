@@ -1,0 +1,154 @@
+/** Reassignments: plan, progress, start and cancel. */
+
+import type { Admin } from '../../../../client/admin/admin.ts';
+import { balancerReport } from '../../../../client/admin/balancer.ts';
+import { availableLogDirectories, type LogDirectory } from '../../../../client/admin/brokers.ts';
+import { fromController } from '../../../../client/admin/coordinators.ts';
+import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import { planRebalance } from '../../../../client/admin/rebalance-plan.ts';
+import { newReplicas, removeThrottle } from '../../../../client/admin/replica-moves.ts';
+import { either, fields, listOf, oneOf, text, wholeNumber } from '../../../../client/arguments.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { partitionName } from '../../../../common/base/units.ts';
+import { invalidRequest } from '../../../../server/http/request-error.ts';
+import { checkedBody } from '../../../../server/http/validation.ts';
+import type { Balancer, Done, PlannedMove, Reassignment, ReassignRequest } from '../api-types.ts';
+import type { ApiRequest, Route } from '../route.ts';
+
+export const reassignmentRoutes: readonly Route[] = [
+  { method: 'GET', path: '/api/reassignments', handle: listReassignments },
+  { method: 'POST', path: '/api/reassignments', handle: reassign },
+  { method: 'GET', path: '/api/topics/:name/replica-plan', handle: planReplicas },
+  { method: 'GET', path: '/api/balancer', handle: describeBalancer },
+];
+
+async function describeBalancer({ cluster, query, signal }: ApiRequest): Promise<Balancer | null> {
+  return (await balancerReport(cluster, { wantsPreview: query.get('preview') === 'true', signal })) ?? null;
+}
+
+async function listReassignments({ admin, cluster }: ApiRequest): Promise<Reassignment[]> {
+  const ongoing = await fromController(cluster, (signal) => admin.ongoingReassignments(undefined, { signal }));
+  if (ongoing.length === 0) return [];
+  const topics = [...new Set(ongoing.map(({ topic }) => topic))];
+  const directories = await logDirectoriesOf(cluster, topics);
+  const sizes = replicaSizes(directories);
+  return ongoing.map(({ topic, partition, replicas, adding, removing }) => {
+    const size = Math.max(0, ...sizes(topic, partition, replicas));
+    const copiedBytes = sizes(topic, partition, adding).reduce((sum, each) => sum + each, 0);
+    const isKnown = directories.length > 0;
+    return {
+      topic,
+      partition,
+      replicas,
+      adding,
+      removing,
+      copiedBytes: isKnown ? copiedBytes : null,
+      totalBytes: isKnown ? size * adding.length : null,
+    };
+  });
+}
+
+const MOVE = fields<ReassignRequest['moves'][number]>(
+  { topic: text, partition: wholeNumber(0), replicas: either('a list or null', listOf(wholeNumber(0)), oneOf(null)) },
+  {},
+);
+
+async function reassign({ admin, body }: ApiRequest): Promise<Done> {
+  const { moves } = checkedBody<ReassignRequest>(body, { moves: listOf(MOVE) }, {});
+  if (moves.length === 0) throw invalidRequest('moves must not be empty');
+  const outcomes = await admin.reassignPartitions(moves);
+  // Also if some of the moves have ended by themselves in the meantime.
+  if (moves.some(({ replicas }) => replicas === null)) await removeUnusedThrottle(admin);
+  allOrThrow(outcomes);
+  return {};
+}
+
+/** A throttle that stays would slow down replicas that catch up after a restart. */
+async function removeUnusedThrottle(admin: Admin): Promise<void> {
+  if ((await admin.ongoingReassignments()).length > 0) return;
+  try {
+    await removeThrottle(admin);
+  } catch (error) {
+    if (!(error instanceof SluiceError)) throw error;
+    throw new SluiceError(
+      error.code,
+      `no replica is moving any more, but the throttle is still set: ${messageOf(error)}`,
+      {
+        remedy:
+          'Remove it with sluice cluster rebalance --cancel, as a user who may alter the configs of brokers and topics.',
+      },
+    );
+  }
+}
+
+async function planReplicas({ params, query, admin, cluster }: ApiRequest): Promise<PlannedMove[]> {
+  const topic = params['name']!;
+  const [described, { brokers }, directories] = await Promise.all([
+    admin.describeTopics([topic]),
+    admin.describeCluster(),
+    logDirectoriesOf(cluster, [topic]),
+  ]);
+  const sizes = replicaSizes(directories);
+  const all = allOrThrow(described)[0]!.partitions;
+  // A move to a fenced broker would not end before that broker returns.
+  const chosen = selected(query, 'brokers', brokers, ({ id }) => id).filter(({ fenced }) => !fenced);
+  const count = Number(query.get('replicas'));
+  if (!Number.isInteger(count) || count < 1 || count > chosen.length) {
+    throw invalidRequest(
+      `replicas must be from 1 to the number of chosen brokers that are not fenced, ${chosen.length}`,
+    );
+  }
+  const partitions = selected(query, 'partitions', all, ({ partition }) => partition).map(({ partition, replicas }) => {
+    return { topic, partition, replicas, bytes: Math.max(0, ...sizes(topic, partition, replicas)) };
+  });
+  return planRebalance(chosen, partitions, { minReplicas: count, maxReplicas: count }).moves.map((move) => {
+    const { partition, replicas, target, bytes } = move;
+    return {
+      partition,
+      replicas,
+      target,
+      bytesToCopy: directories.length === 0 ? null : bytes * newReplicas(move).length,
+    };
+  });
+}
+
+/** Those of `all` whose numbers a parameter such as `0-3,7` names. Without the parameter, all. */
+function selected<T>(
+  query: URLSearchParams,
+  name: string,
+  all: readonly T[],
+  numberOf: (each: T) => number,
+): readonly T[] {
+  const ranges = query
+    .get(name)
+    ?.split(',')
+    .map((part) => {
+      const [, first, last = first] = /^ *(\d+)(?:[-–](\d+))?$/.exec(part) ?? [];
+      if (first === undefined) throw invalidRequest(`${name} must be numbers such as 0-3,7`);
+      return { first: Number(first), last: Number(last) };
+    });
+  return all.filter(
+    (each) => ranges?.some(({ first, last }) => numberOf(each) >= first && numberOf(each) <= last) ?? true,
+  );
+}
+
+/** Returns a function that looks up the size of a partition on each of some brokers: 0 if it is unknown. */
+function replicaSizes(directories: readonly LogDirectory[]) {
+  const bytes = new Map<string, number>();
+  for (const { broker, replicas } of directories) {
+    for (const { topic, partition, bytes: size, future } of replicas) {
+      if (!future) bytes.set(`${broker} ${partitionName(topic, partition)}`, size);
+    }
+  }
+  return (topic: string, partition: number, ids: readonly number[]): number[] =>
+    ids.map((id) => bytes.get(`${id} ${partitionName(topic, partition)}`) ?? 0);
+}
+
+/** Sizes are optional: a broker may be down, or the user may not describe the cluster. */
+function logDirectoriesOf(cluster: Cluster, topics: readonly string[]) {
+  return availableLogDirectories(cluster, { topics }).then(
+    ({ results }) => results,
+    () => [],
+  );
+}

@@ -1,0 +1,111 @@
+/** Users, ACLs and quotas. */
+
+import type { Acl as ClientAcl } from '../../../../client/admin/acls.ts';
+import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import type { QuotaEntity as ClientEntity } from '../../../../client/admin/quotas.ts';
+import { must, oneOf, text } from '../../../../client/arguments.ts';
+import { PatternType, Permission, ResourceType } from '../../../../common/security/acl-types.ts';
+import { Operation } from '../../../../common/security/operations.ts';
+import { SCRAM_MECHANISMS } from '../../../../common/security/sasl/scram-keys.ts';
+import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
+import { checkedBody } from '../../../../server/http/validation.ts';
+import type { Acl, Done, Quota, QuotaEntity, User } from '../api-types.ts';
+import type { ApiRequest, Route } from '../route.ts';
+
+export const securityRoutes: readonly Route[] = [
+  { method: 'GET', path: '/api/users', handle: listUsers },
+  { method: 'POST', path: '/api/users', handle: saveUser },
+  { method: 'DELETE', path: '/api/users', handle: deleteUser },
+  { method: 'GET', path: '/api/acls', handle: listAcls },
+  { method: 'POST', path: '/api/acls', handle: createAcl },
+  { method: 'DELETE', path: '/api/acls', handle: deleteAcl },
+  { method: 'GET', path: '/api/quotas', handle: listQuotas },
+  { method: 'POST', path: '/api/quotas', handle: setQuota },
+  { method: 'DELETE', path: '/api/quotas', handle: removeQuota },
+];
+
+function listUsers({ admin }: ApiRequest): Promise<User[]> {
+  return admin.listUsers();
+}
+
+type Credential = { readonly name: string; readonly mechanism?: (typeof SCRAM_MECHANISMS)[number] };
+
+const FILLED = must('a string that is not empty', (value) => typeof value === 'string' && value !== '');
+
+function credentialIn(body: unknown): Credential {
+  return checkedBody<Credential>(body, { name: FILLED }, { mechanism: oneOf(...SCRAM_MECHANISMS) });
+}
+
+async function saveUser({ admin, body }: ApiRequest): Promise<Done> {
+  const { password } = checkedBody<{ readonly password: string }>(body, { password: FILLED }, {});
+  allOrThrow(await admin.createUsers([{ ...credentialIn(body), password }]));
+  return {};
+}
+
+async function deleteUser({ admin, body }: ApiRequest): Promise<Done> {
+  allOrThrow(await admin.deleteUsers([credentialIn(body)]));
+  return {};
+}
+
+async function listAcls({ admin }: ApiRequest): Promise<Acl[]> {
+  return (await admin.describeAcls()).map(({ principal, permission, operation, ...resource }) => {
+    return { principal, permission, operation, ...resource };
+  });
+}
+
+const ACL = {
+  principal: must(
+    'a string with a type, as in User:alice',
+    (value) => typeof value === 'string' && /^[A-Za-z]+:./.test(value),
+  ),
+  permission: oneOf(...Object.keys(Permission)),
+  operation: oneOf(...Object.keys(Operation)),
+  resourceType: oneOf(...Object.keys(ResourceType)),
+  patternType: oneOf(...Object.keys(PatternType)),
+  resourceName: text,
+  host: text,
+};
+
+async function createAcl({ admin, body }: ApiRequest): Promise<Done> {
+  allOrThrow(await admin.createAcls([checkedBody<ClientAcl>(body, ACL, {})]));
+  return {};
+}
+
+async function deleteAcl({ admin, body }: ApiRequest): Promise<Done> {
+  const deleted = allOrThrow(await admin.deleteAcls([checkedBody<ClientAcl>(body, ACL, {})])).flatMap(
+    (each) => each.deleted,
+  );
+  if (deleted.length === 0) throw new RequestError(404, 'RESOURCE_NOT_FOUND', 'There is no such ACL any more.');
+  return {};
+}
+
+/** As in Kafka's tools. */
+const DEFAULT = '<default>';
+
+async function listQuotas({ admin }: ApiRequest): Promise<Quota[]> {
+  const nameOf = (name: string | null | undefined): string | null => (name === undefined ? null : (name ?? DEFAULT));
+  return (await admin.describeQuotas()).flatMap(({ entity, quotas }) => {
+    const shown: QuotaEntity = { user: nameOf(entity.user), clientId: nameOf(entity.clientId), ip: nameOf(entity.ip) };
+    return Object.entries(quotas).map(([quota, value]) => ({ ...shown, quota, value }));
+  });
+}
+
+function entityIn(body: unknown): ClientEntity {
+  const names = checkedBody<Partial<QuotaEntity>>(body, {}, { user: text, clientId: text, ip: text });
+  const parts = Object.entries(names).map(([part, name]) => [part, name === DEFAULT ? null : name] as const);
+  if (parts.length === 0) throw invalidRequest('give a user, a clientId or an ip');
+  return Object.fromEntries(parts);
+}
+
+async function setQuota({ admin, body }: ApiRequest): Promise<Done> {
+  const checks = { quota: text, value: must('a number above 0', (value) => typeof value === 'number' && value > 0) };
+  const { quota, value } = checkedBody<Pick<Quota, 'quota' | 'value'>>(body, checks, {});
+  allOrThrow(await admin.alterQuotas([{ entity: entityIn(body), set: { [quota]: value } }]));
+  return {};
+}
+
+async function removeQuota({ admin, body }: ApiRequest): Promise<Done> {
+  const { quota } = checkedBody<Pick<Quota, 'quota'>>(body, { quota: text }, {});
+  allOrThrow(await admin.alterQuotas([{ entity: entityIn(body), remove: [quota] }]));
+  return {};
+}

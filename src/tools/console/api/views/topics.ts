@@ -1,0 +1,222 @@
+/** Topics: list, details, create, delete, add partitions, delete all records. */
+
+import type { Admin } from '../../../../client/admin/admin.ts';
+import { isUnavailable } from '../../../../client/admin/availability.ts';
+import { availableLogDirectories } from '../../../../client/admin/brokers.ts';
+import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import { sumByTopic } from '../../../../client/admin/tiered-storage.ts';
+import { mapOf, text, wholeNumber } from '../../../../client/arguments.ts';
+import { permanentBrokerError } from '../../../../client/errors.ts';
+import { type TopicInfo, topicInfo } from '../../../../client/metadata-cache.ts';
+import { silentBrokers } from '../../../../client/silent-brokers.ts';
+import { recoverWith } from '../../../../common/base/errors.ts';
+import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import { checkedBody } from '../../../../server/http/validation.ts';
+import { allOffsets } from '../../../../server/inspect/cluster/all-offsets.ts';
+import { partitionHealth, readAddingReplicas } from '../../../../server/inspect/partition-health.ts';
+import type {
+  AddPartitionsRequest,
+  CreateTopicRequest,
+  Done,
+  PartitionDetails,
+  Retention,
+  TopicConsumer,
+  TopicDetails,
+  TopicSummary,
+  TopicTier,
+} from '../api-types.ts';
+import type { ApiRequest, Route } from '../route.ts';
+import { type ClusterSnapshot, perSnapshot, sumOf, type TopicState } from '../snapshot/cluster-snapshot.ts';
+
+const listOf = perSnapshot((snapshot): readonly TopicSummary[] => {
+  const groups = groupsByTopic(snapshot);
+  return Array.from(snapshot.topics.values(), (topic) => {
+    return summaryOf(topic, groups && (groups.get(topic.info.name) ?? 0), snapshot.silent);
+  });
+});
+
+export const topicRoutes: readonly Route[] = [
+  { method: 'GET', path: '/api/topics', handle: async ({ snapshots }) => listOf(await snapshots.read()) },
+  { method: 'POST', path: '/api/topics', handle: createTopic },
+  { method: 'GET', path: '/api/topics/:name', handle: describeTopic },
+  { method: 'DELETE', path: '/api/topics/:name', handle: deleteTopic },
+  { method: 'POST', path: '/api/topics/:name/partitions', handle: addPartitions },
+  { method: 'POST', path: '/api/topics/:name/empty', handle: emptyTopic },
+];
+
+function groupsByTopic({ groups }: ClusterSnapshot): ReadonlyMap<string, number> | undefined {
+  if (groups === undefined) return undefined;
+  const counts = new Map<string, number>();
+  for (const group of groups.values()) {
+    for (const topic of topicsOf(group)) counts.set(topic, (counts.get(topic) ?? 0) + 1);
+  }
+  return counts;
+}
+
+/** The topics with committed offsets or members, sorted. */
+export function topicsOf({
+  partitions,
+  members = [],
+}: {
+  readonly partitions: readonly { readonly topic: string }[];
+  readonly members?: readonly { readonly assignment: readonly { readonly topic: string }[] }[] | undefined;
+}): string[] {
+  const topics = new Set(partitions.map(({ topic }) => topic));
+  for (const { assignment } of members) for (const { topic } of assignment) topics.add(topic);
+  return [...topics].sort();
+}
+
+function summaryOf(topic: TopicState, groups: number | undefined, silent: ReadonlySet<number>): TopicSummary {
+  const { info, starts, ends, bytes, recordsPerSecond, bytesPerSecond, lastRecordAt } = topic;
+  const unavailable = info.partitions.filter((partition) => isUnavailable(partition, silent)).length;
+  const healths = info.partitions.map((each) => partitionHealth(each, { silent }));
+  return {
+    name: info.name,
+    isInternal: info.internal,
+    partitions: info.partitions.length,
+    replicationFactor: healths[0]?.replicationFactor ?? 0,
+    underReplicated: healths.filter((each) => each.isUnderReplicated).length,
+    ...(unavailable > 0 && { unavailable }),
+    records: sumOf(ends.map((end, index) => difference(end, starts[index]))) ?? null,
+    bytes: sumOf(bytes) ?? null,
+    recordsPerSecond: recordsPerSecond ?? null,
+    bytesPerSecond: bytesPerSecond ?? null,
+    lastRecordAt: lastRecordAt ?? null,
+    groups: groups ?? null,
+  };
+}
+
+function difference(end: number | undefined, start: number | undefined): number | undefined {
+  return end === undefined || start === undefined ? undefined : Math.max(0, end - start);
+}
+
+/** Reads the topic itself now, and takes only rates and groups from the snapshot. */
+async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest): Promise<TopicDetails> {
+  const info = await readTopic({ params, cluster });
+  const [starts, ends, newest, directories, snapshot, retention, tier, silent] = await Promise.all([
+    allOffsets(cluster, [info], 'earliest'),
+    allOffsets(cluster, [info], 'latest'),
+    allOffsets(cluster, [info], 'newest'),
+    availableLogDirectories(cluster, { topics: [info.name] }).then(
+      ({ results }) => results,
+      () => [],
+    ),
+    snapshots.read(),
+    readRetention(admin, info.name),
+    readTier(admin, info),
+    silentBrokers(
+      cluster,
+      info.partitions.flatMap(({ leader, inSync }) => (leader < 0 ? [] : inSync)),
+    ),
+  ]);
+  const bytes = info.partitions.map(({ partition, leader }) => {
+    const replicas = directories.filter(({ broker }) => broker === leader).flatMap((each) => each.replicas);
+    return replicas.find((each) => each.topic === info.name && each.partition === partition && !each.future)?.bytes;
+  });
+  const known = snapshot.topics.get(info.name);
+  const timestamps = newest.get(info.name)!.map((each) => each?.timestamp ?? -1);
+  const lastRecordAt = Math.max(-1, ...timestamps);
+  const withAdding = await readAddingReplicas(cluster, info.partitions);
+  const state: TopicState = {
+    info: { ...info, partitions: info.partitions.map((each) => withAdding(info.name, each)) },
+    starts: starts.get(info.name)!.map((each) => each?.offset),
+    ends: ends.get(info.name)!.map((each) => each?.offset),
+    bytes,
+    recordsPerSecond: known?.recordsPerSecond,
+    bytesPerSecond: known?.bytesPerSecond,
+    lastRecordAt: lastRecordAt < 0 ? undefined : lastRecordAt,
+  };
+  const consumers = consumersOf(info.name, snapshot);
+  return {
+    ...summaryOf(state, consumers?.length, silent),
+    id: info.id,
+    partitionList: partitionsOf(state),
+    consumers: consumers ?? [],
+    retention,
+    ...(tier && { tier }),
+  };
+}
+
+async function readTier(admin: Admin, { name, partitions }: TopicInfo): Promise<TopicTier | undefined> {
+  const brokers = [...new Set(partitions.map(({ leader }) => leader))].filter((id) => id >= 0);
+  const described = await admin.describeTieredStorage({ topics: [name], brokers }).catch(recoverWith(undefined));
+  return sumByTopic(described?.partitions ?? [])[0];
+}
+
+async function readRetention(admin: Admin, name: string): Promise<Retention | null> {
+  const options = ['cleanup.policy', 'retention.ms', 'retention.bytes'];
+  const [described] = await admin.describeConfigs([{ type: 'topic', name, options }]).catch(recoverWith([]));
+  if (described?.ok !== true) return null;
+  const [policy, ms, bytes] = options.map((option) => described.entries.find((each) => each.name === option)?.value);
+  if (typeof policy !== 'string') return null;
+  return {
+    compacts: policy.includes('compact'),
+    deletes: policy.includes('delete'),
+    ms: Number(ms ?? -1),
+    bytes: Number(bytes ?? -1),
+  };
+}
+
+async function readTopic({ params, cluster }: Pick<ApiRequest, 'params' | 'cluster'>): Promise<TopicInfo> {
+  const name = params['name']!;
+  const response = await cluster.retrying(undefined, () => cluster.fetchMetadata([name]));
+  const found = response.topics.find((topic) => topic.name === name);
+  const code = found?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  if (found === undefined || code !== ErrorCode.NONE) throw permanentBrokerError(code, `topic ${name}`);
+  return topicInfo(found, name);
+}
+
+function partitionsOf({ info, starts, ends, bytes }: TopicState): PartitionDetails[] {
+  return info.partitions.map(({ partition, leader, replicas, inSync }) => ({
+    partition,
+    leader: leader < 0 ? null : leader,
+    replicas,
+    inSyncReplicas: inSync,
+    startOffset: starts[partition]?.toString() ?? null,
+    endOffset: ends[partition]?.toString() ?? null,
+    bytes: bytes[partition] ?? null,
+  }));
+}
+
+function consumersOf(name: string, { groups, stuckGroups }: ClusterSnapshot): TopicConsumer[] | undefined {
+  if (groups === undefined) return undefined;
+  return [...groups.values()].flatMap((group) => {
+    if (!topicsOf(group).includes(name)) return [];
+    const partitions = group.partitions.filter(({ topic }) => topic === name);
+    const seconds = partitions.flatMap(({ lagSeconds }) => lagSeconds ?? []);
+    return {
+      group: group.id,
+      state: group.state,
+      ...(stuckGroups.has(group.id) && { isStuck: true }),
+      lag: sumOf(partitions.map(({ lag }) => lag)) ?? null,
+      lagSeconds: seconds.length === 0 ? null : Math.max(...seconds),
+    };
+  });
+}
+
+async function createTopic({ body, admin, cluster }: ApiRequest): Promise<{ readonly name: string }> {
+  const optional = { partitions: wholeNumber(1), replicationFactor: wholeNumber(1), configs: mapOf(text) };
+  const topic = checkedBody<CreateTopicRequest>(body, { name: text }, optional);
+  await admin.createTopic(topic);
+  // The broker that the page asks next may not know the topic yet.
+  await cluster.topic(topic.name).catch(recoverWith(undefined));
+  return { name: topic.name };
+}
+
+async function deleteTopic({ params, admin }: ApiRequest): Promise<Done> {
+  await admin.deleteTopic(params['name']!);
+  return {};
+}
+
+async function addPartitions({ params, body, admin }: ApiRequest): Promise<Done> {
+  const { count } = checkedBody<AddPartitionsRequest>(body, { count: wholeNumber(1) }, {});
+  allOrThrow(await admin.createPartitions([{ name: params['name']!, count }]));
+  return {};
+}
+
+async function emptyTopic({ params, admin, cluster }: ApiRequest): Promise<Done> {
+  const { name: topic, partitions } = await readTopic({ params, cluster });
+  const all = partitions.map(({ partition }) => ({ topic, partition, before: 'latest' as const }));
+  allOrThrow(await admin.deleteRecords(all));
+  return {};
+}

@@ -1,0 +1,78 @@
+/** Transactions: list, details, abort. */
+import { isUnavailable } from '../../../../client/admin/availability.ts';
+import { fromCoordinator } from '../../../../client/admin/coordinators.ts';
+import * as transactions from '../../../../client/admin/transactions.ts';
+import { text, wholeNumber } from '../../../../client/arguments.ts';
+import { silentBrokers } from '../../../../client/silent-brokers.ts';
+import { invalidRequest } from '../../../../server/http/request-error.ts';
+import { checkedBody } from '../../../../server/http/validation.ts';
+import type {
+  AbortHangingRequest,
+  Done,
+  HangingTransaction,
+  TransactionDetails,
+  TransactionSummary,
+} from '../api-types.ts';
+import type { ApiRequest, Route } from '../route.ts';
+
+export const transactionRoutes: readonly Route[] = [
+  { method: 'GET', path: '/api/transactions', handle: listTransactions },
+  { method: 'GET', path: '/api/transactions/:id', handle: describeTransaction },
+  { method: 'POST', path: '/api/transactions/:id/abort', handle: abortTransaction },
+  { method: 'GET', path: '/api/hanging-transactions', handle: findHanging },
+  { method: 'POST', path: '/api/hanging-transactions/abort', handle: abortHanging },
+];
+
+async function listTransactions({ cluster }: ApiRequest): Promise<TransactionSummary[]> {
+  return (await transactions.listAvailableTransactions(cluster)).results;
+}
+
+async function describeTransaction({ cluster, params }: ApiRequest): Promise<TransactionDetails> {
+  const key = params['id']!;
+  const { startedAt, ...transaction } = await fromCoordinator(cluster, { kind: 'transactional id', key }, (signal) =>
+    transactions.describeTransaction(cluster, key, { signal }),
+  );
+  return { ...transaction, startedAt: startedAt < 0 ? null : startedAt };
+}
+
+async function abortTransaction({ cluster, params }: ApiRequest): Promise<Done> {
+  await transactions.terminateTransaction(cluster, params['id']!);
+  return {};
+}
+
+/** The default of `sluice transactions find-hanging`. A coordinator may need some time to end a transaction. */
+const MIN_AGE_MS = 15 * 60_000;
+/** A broker blocks other clients while it describes the producers of one request. */
+const MAX_PARTITIONS_PER_REQUEST = 1000;
+
+async function findHanging({ admin, cluster, clock, signal }: ApiRequest): Promise<HangingTransaction[]> {
+  const topics = await admin.listTopics({ signal });
+  const silent = await silentBrokers(
+    cluster,
+    cluster.brokers.map(({ id }) => id),
+  );
+  const partitions = topics.flatMap(({ name: topic, partitions: list }) =>
+    list.filter((each) => !isUnavailable(each, silent)).map(({ partition }) => ({ topic, partition })),
+  );
+  const since = clock.wallMs() - MIN_AGE_MS;
+  const found: HangingTransaction[] = [];
+  for (let from = 0; from < partitions.length; from += MAX_PARTITIONS_PER_REQUEST) {
+    const batch = partitions.slice(from, from + MAX_PARTITIONS_PER_REQUEST);
+    for (const { topic, partition, producer } of await transactions.findHangingTransactions(cluster, batch, since, {
+      signal,
+    })) {
+      const { transactionStart, producerId, producerEpoch, lastTimestamp: lastRecordAt } = producer;
+      found.push({ topic, partition, startOffset: String(transactionStart), producerId, producerEpoch, lastRecordAt });
+    }
+  }
+  return found;
+}
+
+async function abortHanging({ cluster, body }: ApiRequest): Promise<Done> {
+  const checks = { topic: text, partition: wholeNumber(0), startOffset: text };
+  const { topic, partition, ...given } = checkedBody<AbortHangingRequest>(body, checks, {});
+  const startOffset = Number(given.startOffset || Number.NaN);
+  if (!Number.isSafeInteger(startOffset) || startOffset < 0) throw invalidRequest('startOffset must be an offset');
+  await transactions.abortTransaction(cluster, { topic, partition }, startOffset);
+  return {};
+}

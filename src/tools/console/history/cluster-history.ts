@@ -1,0 +1,77 @@
+/** Opens the history of a cluster: for `sluice console`, and for the console of a broker. */
+
+import { Admin } from '../../../client/admin/admin.ts';
+import { Cluster } from '../../../client/cluster.ts';
+import type { ClientDependencies } from '../../../client/dependencies.ts';
+import type { ClusterOptions } from '../../../client/options.ts';
+import { formatEndpoint } from '../../../common/base/endpoint.ts';
+import { sluiceQuery } from '../../../common/protocol/apis/sluice-query.ts';
+import { outgoingSecurity } from '../../../server/broker/authentication/outgoing-security.ts';
+import { interBrokerListener } from '../../../server/config/listeners.ts';
+import type { BrokerStatus } from '../../../server/node/http/broker-status.ts';
+import { ClusterSampler } from './cluster-sampler.ts';
+import { History, type HistoryDependencies, type HistoryOptions } from './history.ts';
+import type { Sampler } from './live-samples.ts';
+import { SharedSampler, type SharedSamplerOptions } from './shared-sampler.ts';
+
+export interface ClusterHistoryDependencies extends ClientDependencies, Omit<HistoryDependencies, 'fileSystem'> {
+  readonly fileSystem: HistoryDependencies['fileSystem'] & Parameters<typeof outgoingSecurity>[2]['fileSystem'];
+}
+
+/** Only one process may use the directory at a time. */
+export function clusterHistory(
+  options: ClusterOptions,
+  directory: string,
+  dependencies: ClusterHistoryDependencies,
+): History {
+  const cluster = new Cluster({ clientId: 'sluice-history', ...options }, dependencies);
+  const sampler = new ClusterSampler(cluster, new Admin(cluster));
+  return new History({ directory, ...sampling(cluster, sampler) }, dependencies);
+}
+
+/**
+ * Samples the cluster with the rights of the broker, because it has to continue when no user is logged in. Undefined if the broker
+ * is not ready.
+ */
+export function brokerHistory(
+  { broker, services }: Pick<BrokerStatus, 'broker' | 'services'>,
+  publish: SharedSamplerOptions['publish'],
+  dependencies: ClusterHistoryDependencies,
+): History | undefined {
+  if (broker === undefined || services === undefined) return undefined;
+  const config = services.config();
+  const listener = interBrokerListener(config);
+  const endpoint = broker.advertised.find((each) => each.listener === listener);
+  const [directory] = broker.dataDirectories;
+  if (endpoint === undefined || directory === undefined) return undefined;
+  const security = outgoingSecurity(config, listener, { ...dependencies, tokenSources: new Map() });
+  const connect: ClientDependencies['connect'] = (options) => dependencies.connect({ ...options, ...security });
+  // The history files go directly into the log directory, because Kafka treats each subdirectory as a partition.
+  const options = { clientId: 'sluice-history', bootstrapServers: formatEndpoint(endpoint) };
+  const cluster = new Cluster(options, { ...dependencies, connect });
+  const sampler = sharedSampler(cluster, services.brokerId, publish);
+  return new History({ directory, ...sampling(cluster, sampler) }, dependencies);
+}
+
+function sampling(cluster: Cluster, sampler: Sampler): Omit<HistoryOptions, 'directory'> {
+  return {
+    readSample: () => sampler.read(),
+    createLiveSampler: () => new ClusterSampler(cluster, new Admin(cluster)),
+    onClose: () => cluster.close(0),
+  };
+}
+
+function sharedSampler(cluster: Cluster, brokerId: number, publish: SharedSamplerOptions['publish']): SharedSampler {
+  return new SharedSampler({
+    brokerId,
+    own: new ClusterSampler(cluster, new Admin(cluster)),
+    clock: cluster.dependencies.clock,
+    brokers: async () => (await cluster.fetchMetadata([])).brokers.map(({ nodeId }) => nodeId),
+    copyFrom: async (broker) => {
+      const connection = await cluster.connection(broker);
+      if (!connection.versions.serves(sluiceQuery)) return null;
+      return (await connection.request(sluiceQuery, { wantsConsoleSample: true })).consoleSample;
+    },
+    publish,
+  });
+}

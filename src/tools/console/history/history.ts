@@ -1,0 +1,112 @@
+/** Takes a sample of the cluster every minute and keeps those of the last 24 hours. */
+import type { Clock, Timer } from '../../../common/base/clock.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { Timestamp } from '../../../common/base/units.ts';
+import type { History as HistoryPoints } from '../api/api-types.ts';
+import { chartPoints } from './chart-points.ts';
+import type { Sample, Series } from './frames.ts';
+import { DAY_MS, HistoryStore, type HistoryStoreDependencies, SAMPLE_INTERVAL_MS } from './history-store.ts';
+import { LiveSamples, type Sampler } from './live-samples.ts';
+
+export interface HistoryOptions {
+  /** Only one process may use the directory at a time. */
+  readonly directory: string;
+  /** May reject while the cluster is not available. The history then has a gap. */
+  readonly readSample: () => Promise<Sample>;
+  /** Without it, new charts have only the stored samples. */
+  readonly createLiveSampler?: () => Sampler;
+  readonly onClose?: () => Promise<void>;
+}
+
+export interface HistoryDependencies extends HistoryStoreDependencies {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export interface HistoryRange {
+  readonly from?: Timestamp | undefined;
+  readonly to?: Timestamp | undefined;
+}
+
+/**
+ * The first sample is delayed so that the first page can load. The second one has the first rates, so it follows soon.
+ */
+const FIRST_INTERVALS_MS = [5000, 10_000];
+/** More than 5000 topics and groups are measured less often, so that it takes at most about 1 % of a core. */
+const MS_PER_SERIES = 12;
+const MAX_INTERVAL_MS = 150_000;
+/** Points are connected if at most two samples between them are missing. */
+const MAX_GAP_MS = 3 * SAMPLE_INTERVAL_MS;
+/** A chart is live until it has this many stored values of the recent time. */
+const MIN_RECENT_VALUES = 10;
+const RECENT_MS = 30 * SAMPLE_INTERVAL_MS;
+
+export class History {
+  readonly #options: HistoryOptions;
+  readonly #dependencies: HistoryDependencies;
+  readonly #opening: Promise<HistoryStore | undefined>;
+  readonly #live: LiveSamples | undefined;
+  #timer: Timer | undefined;
+  #samples = 0;
+  #isClosed = false;
+
+  constructor(options: HistoryOptions, dependencies: HistoryDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#opening = HistoryStore.open(options.directory, dependencies);
+    this.#live = options.createLiveSampler && new LiveSamples(options.createLiveSampler, dependencies.clock);
+    this.#schedule(FIRST_INTERVALS_MS[0]!);
+  }
+
+  #schedule(delayMs: number): void {
+    if (this.#isClosed) return;
+    const { clock } = this.#dependencies;
+    this.#timer = clock.after(delayMs, () => void this.#takeSample(), { keepsProcessAlive: false });
+  }
+
+  async #takeSample(): Promise<void> {
+    const store = await this.#opening;
+    if (store === undefined || this.#isClosed) return;
+    const { clock, logger } = this.#dependencies;
+    let intervalMs = SAMPLE_INTERVAL_MS;
+    try {
+      const sample = await this.#options.readSample();
+      if (!this.#isClosed) store.append(clock.wallMs(), sample);
+      this.#samples++;
+      intervalMs = Math.min(MAX_INTERVAL_MS, Math.max(SAMPLE_INTERVAL_MS, sample.size * MS_PER_SERIES));
+    } catch (error) {
+      // Debug level only, because users notice an unavailable cluster anyway.
+      logger.debug('The history of the console has a gap', { reason: String(error) });
+    }
+    this.#schedule(FIRST_INTERVALS_MS[this.#samples] ?? intervalMs);
+  }
+
+  /** Takes live samples for a minute, as if a page showed a new chart. */
+  watch(): void {
+    this.#live?.watch();
+  }
+
+  /** `name` is that of a series in the samples. */
+  async read(name: string, series: Series, range: HistoryRange = {}): Promise<HistoryPoints> {
+    const store = await this.#opening;
+    if (store === undefined || this.#isClosed) return { times: [], values: [] };
+    const to = range.to ?? this.#dependencies.clock.wallMs();
+    const from = range.from ?? to - DAY_MS;
+    const combine = series === 'records' || series === 'bytes' ? 'average' : 'highest';
+    const stored = await store.read(name, series);
+    const recent = stored.filter(({ time, value }) => time > to - RECENT_MS && !Number.isNaN(value));
+    const live = range.to === undefined && recent.length < MIN_RECENT_VALUES ? this.#live : undefined;
+    live?.watch();
+    const points = live?.mergeWith(stored, name, series) ?? stored;
+    return { ...chartPoints(points, { from, to, maxGapMs: MAX_GAP_MS, combine }), isLive: live !== undefined };
+  }
+
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#live?.close();
+    await this.#options.onClose?.();
+    (await this.#opening)?.close();
+  }
+}

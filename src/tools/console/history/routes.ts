@@ -1,0 +1,45 @@
+/** `GET /api/history` */
+
+import type { Cluster } from '../../../client/cluster.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { describeLogDirs } from '../../../common/protocol/apis/describe-log-dirs.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { RequestError } from '../../../server/http/request-error.ts';
+import { choiceParameter, numberParameter } from '../../../server/http/validation.ts';
+import type { ApiRequest, Route } from '../api/route.ts';
+import { CLUSTER, groupSeries, SERIES, topicSeries } from './frames.ts';
+import type { History } from './history.ts';
+
+export function historyRoutes(history: Pick<History, 'read'>): readonly Route[] {
+  const handle = async (request: ApiRequest): Promise<unknown> => {
+    const { query } = request;
+    const series = choiceParameter(query, 'series', SERIES);
+    const range = { from: numberParameter(query, 'from'), to: numberParameter(query, 'to') };
+    return history.read(await subjectOf(request), series, range);
+  };
+  return [{ method: 'GET', path: '/api/history', handle }];
+}
+
+/** The history contains all topics and groups, so the cluster has to say whether this user may see them. */
+async function subjectOf({ query, cluster, admin, signal }: ApiRequest): Promise<string> {
+  const [topic, group] = [query.get('topic'), query.get('group')];
+  if (topic && group) throw new SluiceError('INVALID_ARGUMENT', 'give a topic or a group');
+  if (topic) {
+    await cluster.topic(topic, { signal });
+    return topicSeries(topic);
+  }
+  if (!group) {
+    await checkMayDescribe(cluster, signal);
+    return CLUSTER;
+  }
+  await admin.groupOffsets(group, { signal });
+  return groupSeries(group);
+}
+
+/** The totals include topics that the user may not see, so they require the same permission as DescribeLogDirs. */
+async function checkMayDescribe(cluster: Cluster, signal: AbortSignal): Promise<void> {
+  const { errorCode, results } = await cluster.call('any', describeLogDirs, { topics: [] }, { signal });
+  // Older brokers return no directories instead of an error.
+  if (errorCode === ErrorCode.NONE && results.length > 0) return;
+  throw new RequestError(403, 'CLUSTER_AUTHORIZATION_FAILED', 'You may not describe the whole cluster.');
+}

@@ -1,0 +1,127 @@
+/**
+ * Gives a node a new metadata log that consists of one snapshot, in which the node is the only voter. The log is written under
+ * another name first, and then takes the place of the former one, which is set aside.
+ */
+import { hostname } from 'node:os';
+import { basename, join } from 'node:path';
+import type { FileSystem } from '../../common/base/files/file-system.ts';
+import type { LeaderEpoch, Offset } from '../../common/base/units.ts';
+import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
+import type { BrokerConfig } from '../../server/config/broker-config.ts';
+import { controllerChoice, usesZooKeeper } from '../../server/config/controller-quorum.ts';
+import { advertisedControllerListeners } from '../../server/config/listeners.ts';
+import { EPOCH_GAP, type MetadataImage } from '../../server/metadata/image.ts';
+import { METADATA_TOPIC, metadataLogDirectory, protectMetadata } from '../../server/metadata/quorums/metadata-log.ts';
+import { writeQuorumState } from '../../server/metadata/quorums/quorum-state.ts';
+import { OWN_KRAFT_VERSIONS } from '../../server/metadata/quorums/raft/leadership.ts';
+import { changeRecord } from '../../server/metadata/quorums/raft/log-batch.ts';
+import type { Voter } from '../../server/metadata/quorums/raft/voters.ts';
+import { encodeSnapshot, snapshotFileName } from '../../server/metadata/quorums/snapshot-file.ts';
+import { makeDurableDirectory } from '../../server/system/files/durable-directory.ts';
+import { readMetadataLog, type StoredMetadata } from './read-metadata-log.ts';
+import { claimMetadataDirectory, type RepairDependencies, type StoppedNode, setAside } from './stopped-node.ts';
+
+/**
+ * Other nodes may have seen later offsets and epochs than this one. The new log begins far beyond those, so that no offset, and
+ * no broker epoch, gets a second meaning, and every other node loads the snapshot.
+ */
+const OFFSET_GAP = 1_000_000;
+/** Sluice and Kafka ignore a directory with this name. */
+const UNFINISHED = `${METADATA_TOPIC}-0.unfinished-stray`;
+
+export interface NewMetadata {
+  readonly clusterId: string;
+  readonly image: MetadataImage;
+  readonly position: LogPosition;
+  /** Whether the log names the voter, so that other controllers can join. */
+  readonly hasVoterRecords: boolean;
+}
+
+export interface LogPosition {
+  readonly offset: Offset;
+  readonly epoch: LeaderEpoch;
+}
+
+/** The start of a log that succeeds all of these. */
+export function positionAfter(logs: readonly StoredMetadata[]): LogPosition {
+  return {
+    offset: Math.max(0, ...logs.map(({ endOffset }) => endOffset)) + OFFSET_GAP,
+    epoch: Math.max(0, ...logs.map(({ latestEpoch }) => latestEpoch)) + EPOCH_GAP,
+  };
+}
+
+/** The metadata of the node. After a crash between the two renames of `replaceMetadataLog`, it is in the new log. */
+export function readOwnMetadata(
+  { metadataDirectory }: StoppedNode,
+  fileSystem: FileSystem,
+): StoredMetadata | undefined {
+  return (
+    readMetadataLog(metadataLogDirectory(metadataDirectory), fileSystem) ??
+    readMetadataLog(join(metadataDirectory, UNFINISHED), fileSystem)
+  );
+}
+
+/** Returns the new path of the former log, if there was one. */
+export async function replaceMetadataLog(
+  node: StoppedNode,
+  { clusterId, image, position, hasVoterRecords }: NewMetadata,
+  dependencies: RepairDependencies,
+): Promise<string | undefined> {
+  const { fileSystem, clock } = dependencies;
+  const directory = node.metadataDirectory;
+  const directoryId = claimMetadataDirectory(node, clusterId, dependencies);
+  const unfinished = join(directory, UNFINISHED);
+  if (fileSystem.exists(unfinished)) {
+    // It may be the source of `image`, which must survive another crash.
+    if (readOwnMetadata(node, fileSystem)?.path === unfinished) install(directory, dependencies);
+    else setAside({ directory, name: UNFINISHED, topic: METADATA_TOPIC, partition: 0 }, dependencies);
+  }
+  makeDurableDirectory(unfinished, fileSystem);
+  protectMetadata(directory, fileSystem);
+  const state = { leaderId: -1, leaderEpoch: position.epoch, votedId: -1, votedDirectoryId: ZERO_UUID };
+  writeQuorumState(unfinished, state, { voters: hasVoterRecords ? undefined : [node.nodeId] }, fileSystem);
+  const changes = hasVoterRecords ? [{ kraftVersion: 1 }, { voters: [ownVoter(node, directoryId)] }] : [];
+  const quorumRecords = new Map(changes.map(changeRecord).map(({ type, value }) => [type, value]));
+  const nowMs = clock.wallMs();
+  const snapshot = await encodeSnapshot(
+    { image: { ...image, offset: position.offset - 1, epoch: position.epoch }, quorumRecords },
+    { nowMs, lastContainedMs: nowMs },
+    () => Promise.resolve(),
+  );
+  fileSystem.replaceFile(join(unfinished, snapshotFileName(position)), snapshot);
+  return install(directory, dependencies);
+}
+
+function install(directory: string, dependencies: RepairDependencies): string | undefined {
+  const former = setMetadataLogAside(directory, dependencies);
+  dependencies.fileSystem.rename(join(directory, UNFINISHED), metadataLogDirectory(directory));
+  dependencies.fileSystem.syncDirectory(directory);
+  return former;
+}
+
+/** Returns the new path of the metadata log in `directory`, or undefined if there is none. */
+export function setMetadataLogAside(directory: string, dependencies: RepairDependencies): string | undefined {
+  const path = metadataLogDirectory(directory);
+  if (!dependencies.fileSystem.exists(path)) return undefined;
+  return setAside({ directory, name: basename(path), topic: METADATA_TOPIC, partition: 0 }, dependencies);
+}
+
+/** What the configuration makes of the node. `only`: it is the only controller. */
+export function roleOf(config: BrokerConfig): 'only' | 'controller' | 'broker' | 'zookeeper' {
+  if (usesZooKeeper(config)) return 'zookeeper';
+  const result = controllerChoice(config);
+  if (!result.ok) return 'broker';
+  const { choice } = result;
+  if (choice.kind !== 'quorum') return choice.kind === 'self' ? 'only' : 'broker';
+  if (!choice.isController) return 'broker';
+  return choice.voters.length + choice.servers.length > 1 ? 'controller' : 'only';
+}
+
+/** A leader writes its addresses again if they differ from these. */
+function ownVoter({ nodeId, config }: StoppedNode, directoryId: Uuid): Voter {
+  const advertised = advertisedControllerListeners(config, hostname());
+  const endpoints = (advertised.ok ? advertised.endpoints : []).map(({ listener: name, host, port }) => {
+    return { name, host, port };
+  });
+  return { id: nodeId, directoryId, endpoints, kraftVersions: OWN_KRAFT_VERSIONS };
+}

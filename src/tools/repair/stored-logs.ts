@@ -1,0 +1,95 @@
+/** Finds the logs of partitions in log directories, both those in use and those that were set aside. It only reads. */
+
+import { addToList } from '../../common/base/collections/maps.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import type { FileSystem } from '../../common/base/files/file-system.ts';
+import type { Offset, TopicPartition } from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import { METADATA_TOPIC } from '../../server/metadata/quorums/metadata-log.ts';
+import { LOG_SUFFIX, offsetOfFileName, parsePartitionDirectory } from '../../server/storage/log/log-files.ts';
+import { readPartitionMetadata } from '../../server/storage/log/partition-metadata.ts';
+
+export interface StoredLog extends TopicPartition {
+  /** The log directory. */
+  readonly directory: string;
+  readonly name: string;
+  readonly isStray: boolean;
+  /** Undefined if `partition.metadata` is missing or corrupt. A copy of truncated records has none. */
+  readonly topicId: Uuid | undefined;
+  /** The size of its segments. */
+  readonly bytes: number;
+  /** Whether it never had a record. A log whose records have all expired still has its offsets. */
+  readonly isBlank: boolean;
+  /** The base offset of its first segment. */
+  readonly firstOffset: Offset;
+}
+
+/** Leaves out the metadata log. The order is that of topics and partitions. */
+export function findLogs(
+  directories: readonly string[],
+  { onlyStrays }: { readonly onlyStrays: boolean },
+  fileSystem: FileSystem,
+): StoredLog[] {
+  const logs: StoredLog[] = [];
+  for (const directory of directories) {
+    for (const { name, directory: isDirectory } of fileSystem.list(directory)) {
+      const parsed = isDirectory ? parsePartitionDirectory(name) : undefined;
+      if (parsed === undefined || parsed.partition.topic === METADATA_TOPIC) continue;
+      const isStray = parsed.kind === 'stray';
+      if (!isStray && (onlyStrays || parsed.kind !== 'live')) continue;
+      logs.push({ ...parsed.partition, directory, name, isStray, ...contentOf(`${directory}/${name}`, fileSystem) });
+    }
+  }
+  return logs.sort(
+    (left, right) =>
+      compare(left.topic, right.topic) || left.partition - right.partition || compare(left.name, right.name),
+  );
+}
+
+function compare(left: string, right: string): number {
+  return Number(left > right) - Number(left < right);
+}
+
+function contentOf(
+  path: string,
+  fileSystem: FileSystem,
+): Pick<StoredLog, 'topicId' | 'bytes' | 'isBlank' | 'firstOffset'> {
+  let bytes = 0;
+  let hasOffsets = false;
+  let firstOffset: Offset | undefined;
+  for (const { name } of fileSystem.list(path)) {
+    const baseOffset = offsetOfFileName(name, LOG_SUFFIX);
+    if (baseOffset === undefined) continue;
+    bytes += fileSystem.sizeOf(`${path}/${name}`) ?? 0;
+    hasOffsets ||= baseOffset > 0;
+    firstOffset = Math.min(firstOffset ?? baseOffset, baseOffset);
+  }
+  return {
+    topicId: topicIdIn(path, fileSystem),
+    bytes,
+    isBlank: bytes === 0 && !hasOffsets,
+    firstOffset: firstOffset ?? 0,
+  };
+}
+
+function topicIdIn(path: string, fileSystem: FileSystem): Uuid | undefined {
+  try {
+    return readPartitionMetadata(path, fileSystem);
+  } catch (error) {
+    if (error instanceof SluiceError && error.code === 'CORRUPT_PARTITION_METADATA') return undefined;
+    throw error;
+  }
+}
+
+export function totalBytes(logs: readonly StoredLog[]): number {
+  return logs.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+export function groupLogs<Key>(logs: readonly StoredLog[], keyOf: (log: StoredLog) => Key): Map<Key, StoredLog[]> {
+  const groups = new Map<Key, StoredLog[]>();
+  for (const log of logs) {
+    const key = keyOf(log);
+    addToList(groups, key, log);
+  }
+  return groups;
+}

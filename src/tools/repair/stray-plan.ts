@@ -1,0 +1,99 @@
+/** Decides which stray logs return to their partitions. Pure functions. */
+import { type BrokerId, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import type { MetadataImage } from '../../server/metadata/image.ts';
+import { isNameShortened } from '../../server/storage/log/log-files.ts';
+import { groupLogs, type StoredLog } from './stored-logs.ts';
+
+export interface StrayChoices {
+  /** Topics, or names of stray directories. Empty for all. */
+  readonly only: readonly string[];
+  /** Whether a stray takes the place of a log that has records. */
+  readonly replace: boolean;
+}
+
+export interface Restoration {
+  readonly action: 'rename' | 'copy';
+  readonly stray: StoredLog;
+  readonly target: TopicPartition;
+  /** The logs that the partition has now. They become strays. */
+  readonly displaced: readonly StoredLog[];
+}
+
+export interface Omission {
+  readonly action: 'leave';
+  readonly stray: StoredLog;
+  readonly reason: keyof typeof REASONS;
+}
+
+export type StrayStep = Restoration | Omission;
+
+export const REASONS = {
+  'no-topic-id': 'It has no topic id, like a copy of truncated records. Read it with sluice log dump --records.',
+  'unknown-topic':
+    'The metadata has no such topic. If it was not deleted, check that all disks are mounted. If the metadata of a single node is lost for good, add --rebuild-metadata.',
+  'recreated-topic':
+    'Its topic was created again. On a single node, --rebuild-metadata --replace returns to the former topic.',
+  'not-assigned': 'The partition has no replica on this node.',
+  'long-name': 'The name of its topic may be shortened. Rename the directory to TOPIC-PARTITION yourself.',
+  'has-records': 'The partition has records. With --replace, they are set aside instead.',
+  'larger-stray': 'The partition has a larger stray log. Choose this one with --only and the name of its directory.',
+} as const;
+
+export function isChosen({ only }: StrayChoices, { topic, name }: StoredLog): boolean {
+  return only.length === 0 || only.includes(topic) || only.includes(name);
+}
+
+/** `image` is undefined for a node without a copy of the metadata. Its next start sets aside again what it does not host. */
+export function planRestorations(
+  logs: readonly StoredLog[],
+  { image, nodeId }: { readonly image: MetadataImage | undefined; readonly nodeId: BrokerId },
+  choices: StrayChoices,
+): StrayStep[] {
+  const current = groupLogs(
+    logs.filter(({ isStray }) => !isStray),
+    ({ name }) => name,
+  );
+  const strays = logs.filter((log) => log.isStray && isChosen(choices, log));
+  const taken = new Set<string>();
+  const decide = (stray: StoredLog): StrayStep => {
+    const target = targetOf(stray, image, nodeId);
+    if (typeof target === 'string') return { action: 'leave', stray, reason: target };
+    const name = partitionName(target.topic, target.partition);
+    if (taken.has(name)) return { action: 'leave', stray, reason: 'larger-stray' };
+    taken.add(name);
+    const displaced = current.get(name) ?? [];
+    // A log of another topic with this name would be set aside by the next start anyway.
+    const rivals = displaced.filter(({ topicId = stray.topicId }) => image === undefined || topicId === stray.topicId);
+    const isOccupied = stray.isBlank ? rivals.length > 0 : !choices.replace && rivals.some(({ isBlank }) => !isBlank);
+    if (isOccupied) return { action: 'leave', stray, reason: 'has-records' };
+    // A follower truncates records that its leader lacks, so the stray log must stay if there may be other replicas.
+    const isOnlyReplica = image?.topics.byName.get(target.topic)?.partitions[target.partition]?.replicas.length === 1;
+    return { action: isOnlyReplica || stray.isBlank ? 'rename' : 'copy', stray, target, displaced };
+  };
+  const largestFirst = [...strays].sort(
+    (left, right) => right.bytes - left.bytes || Number(left.isBlank) - Number(right.isBlank),
+  );
+  const steps = new Map(largestFirst.map((stray) => [stray, decide(stray)]));
+  return strays.map((stray) => steps.get(stray)!).filter(({ action, stray }) => action !== 'leave' || !stray.isBlank);
+}
+
+function targetOf(
+  stray: StoredLog,
+  image: MetadataImage | undefined,
+  nodeId: BrokerId,
+): TopicPartition | Omission['reason'] {
+  const { topicId, partition } = stray;
+  if (topicId === undefined) return 'no-topic-id';
+  const topic = image?.topics.byId.get(topicId);
+  if (topic !== undefined) {
+    return topic.partitions[partition]?.replicas.includes(nodeId) ? { topic: topic.name, partition } : 'not-assigned';
+  }
+  if (mayBeShortened(stray)) return 'long-name';
+  if (image === undefined) return { topic: stray.topic, partition };
+  return image.topics.byName.has(stray.topic) ? 'recreated-topic' : 'unknown-topic';
+}
+
+/** Whether a longer topic would have given the same name to the directory. */
+export function mayBeShortened({ isStray, topic, partition }: StoredLog): boolean {
+  return isStray && isNameShortened({ topic: `${topic}__`, partition });
+}
