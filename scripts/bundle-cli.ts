@@ -1,7 +1,7 @@
 /**
  * Bundles the command line into dist/bundle/cli. Loading and compiling modules would be most of the start time of a broker,
- * so all that it needs is in one CommonJS file with a code cache. Other commands load further files. The bundle has the same
- * depth in the package as src/tools/cli, so that relative paths to other files stay valid. Dependencies are not bundled.
+ * so all that it needs is in one CommonJS file with a code cache. Other commands load further files. Dependencies are not
+ * bundled.
  */
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -38,23 +38,23 @@ function writeEntry(name: string, entry: string, plugins: Plugin[] = []): Promis
       checks: { ineffectiveDynamicImport: false },
       plugins,
     },
-    // Code from a cache cannot use `import()`, and base/process/installation.ts redirects only `require`.
+    // Code from a cache cannot use `import()`, and system/process/installation.ts redirects only `require`.
     { dir: directory, format: 'cjs', strict: true, comments: false, dynamicImportInCjs: false },
   );
 }
 
 rmSync(directory, { recursive: true, force: true });
-await writeEntry('main', join(source, 'cli', 'launcher.js'));
-await writeEntry('program', join(source, 'cli', 'main.js'), [withBroker]);
-// Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts and base/worker-write-thread.ts.
-await writeEntry('write-worker', join(source, 'base', 'file-threads', 'write-worker.js'));
-await writeEntry('file-worker', join(source, 'base', 'file-threads', 'file-worker.js'));
-await writeEntry('cleaning-worker', join(source, 'storage', 'cleaner', 'cleaning-worker.js'));
-await writeEntry('record-worker', join(source, 'storage', 'record-work', 'record-worker.js'));
-await writeEntry('transfer-worker', join(source, 'storage', 'remote', 'transfer-worker.js'));
-await writeEntry('backup-worker', join(source, 'node', 'backups', 'backup-worker.js'));
-await writeEntry('schema-worker', join(source, 'registry', 'checker', 'schema-worker.js'));
-await writeEntry('console-worker', join(source, 'console', 'api', 'schemas', 'console-worker.js'));
+await writeEntry('main', join(source, 'tools', 'cli', 'launcher.js'));
+await writeEntry('program', join(source, 'tools', 'cli', 'main.js'), [withBroker]);
+// Loaded by file name from the same folder; see `fileBeside`.
+await writeEntry('write-worker', join(source, 'server', 'system', 'file-threads', 'write-worker.js'));
+await writeEntry('file-worker', join(source, 'server', 'system', 'file-threads', 'file-worker.js'));
+await writeEntry('cleaning-worker', join(source, 'server', 'storage', 'cleaner', 'cleaning-worker.js'));
+await writeEntry('record-worker', join(source, 'server', 'storage', 'record-work', 'record-worker.js'));
+await writeEntry('transfer-worker', join(source, 'server', 'storage', 'remote', 'transfer-worker.js'));
+await writeEntry('backup-worker', join(source, 'server', 'node', 'backups', 'backup-worker.js'));
+await writeEntry('schema-worker', join(source, 'server', 'registry', 'checker', 'schema-worker.js'));
+await writeEntry('console-worker', join(source, 'tools', 'console', 'api', 'schemas', 'console-worker.js'));
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
 const program = join(directory, 'program.js');
 writeFileSync(program, toAscii(readFileSync(program, 'utf8')));

@@ -15,7 +15,7 @@ const root = join(import.meta.dirname, '..', '..');
 const source = join(import.meta.dirname, '..', 'src');
 const target = join(import.meta.dirname, '..', 'commonjs');
 const kafkajsTarget = join(import.meta.dirname, '..', 'kafkajs');
-const ENTRIES = { index: 'index', kafkajs: 'kafkajs/index' };
+const ENTRIES = { index: 'index', kafkajs: 'client/kafkajs/index' };
 
 const KAFKAJS_VERSION = '2.2.4';
 
@@ -56,21 +56,21 @@ function writeTypes(directory: string, name: string, path: string): void {
 
 await writeCode(new Bundle('commonjs'), target, {
   ...Object.fromEntries(Object.entries(ENTRIES).map(([name, path]) => [name, join(source, `${path}.js`)])),
-  // Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts and base/worker-write-thread.ts.
-  'file-worker': join(source, 'base', 'file-threads', 'file-worker.js'),
-  'write-worker': join(source, 'base', 'file-threads', 'write-worker.js'),
-  'cleaning-worker': join(source, 'storage', 'cleaner', 'cleaning-worker.js'),
-  'record-worker': join(source, 'storage', 'record-work', 'record-worker.js'),
-  'transfer-worker': join(source, 'storage', 'remote', 'transfer-worker.js'),
-  'backup-worker': join(source, 'node', 'backups', 'backup-worker.js'),
-  'schema-worker': join(source, 'registry', 'checker', 'schema-worker.js'),
+  // Loaded by file name from the same folder; see `fileBeside`.
+  'file-worker': join(source, 'server', 'system', 'file-threads', 'file-worker.js'),
+  'write-worker': join(source, 'server', 'system', 'file-threads', 'write-worker.js'),
+  'cleaning-worker': join(source, 'server', 'storage', 'cleaner', 'cleaning-worker.js'),
+  'record-worker': join(source, 'server', 'storage', 'record-work', 'record-worker.js'),
+  'transfer-worker': join(source, 'server', 'storage', 'remote', 'transfer-worker.js'),
+  'backup-worker': join(source, 'server', 'node', 'backups', 'backup-worker.js'),
+  'schema-worker': join(source, 'server', 'registry', 'checker', 'schema-worker.js'),
 });
 for (const [name, path] of Object.entries(ENTRIES)) writeTypes(target, name, path);
 writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
 
 const { version, license, engines, dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const kafkajsBundle = new Bundle('kafkajs');
-await writeCode(kafkajsBundle, kafkajsTarget, { index: join(source, 'kafkajs', 'package', 'entry.js') });
+await writeCode(kafkajsBundle, kafkajsTarget, { index: join(source, 'client', 'kafkajs', 'package', 'entry.js') });
 writeTypes(kafkajsTarget, 'index', ENTRIES.kafkajs);
 await writeInnerFiles(kafkajsBundle, kafkajsTarget);
 for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(kafkajsTarget, name));
@@ -92,10 +92,8 @@ const kafkajsPackage = {
 };
 writeFileSync(join(kafkajsTarget, 'package.json'), `${JSON.stringify(kafkajsPackage, undefined, 2)}\n`);
 
-// Aliases of bundlers and test runners may name the file that `sluice/kafkajs` was in earlier releases.
-const formerEntry = join(source, 'client', 'kafkajs', 'index.js');
-mkdirSync(dirname(formerEntry), { recursive: true });
-writeFileSync(
-  formerEntry,
-  ['*', '{ default }'].map((names) => `export ${names} from '../../kafkajs/index.js';\n`).join(''),
-);
+// Aliases of bundlers and test runners may name the file that package.json names for `sluice/kafkajs`, so it stays there.
+const entry = join(source, 'kafkajs');
+const reexports = ['*', '{ default }'].map((names) => `export ${names} from '../client/kafkajs/index.js';\n`).join('');
+mkdirSync(entry, { recursive: true });
+for (const name of ['index.js', 'index.d.ts']) writeFileSync(join(entry, name), reexports);

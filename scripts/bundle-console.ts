@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { Bundle } from './bundler.ts';
 
 const root = join(import.meta.dirname, '..', '..');
-const source = join(root, 'src', 'console', 'web');
+const source = join(root, 'src', 'tools', 'console', 'web');
 const target = join(root, 'dist', 'bundle', 'console');
 
 rmSync(target, { recursive: true, force: true });

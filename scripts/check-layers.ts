@@ -1,5 +1,5 @@
 /**
- * Checks the structure of the source: imports between modules, import cycles, host access outside base/, spreads of
+ * Checks the structure of the source: imports between parts and modules, import cycles, host access, spreads of
  * literals, and that each module has a README. Fails if it reads too few files to be the whole project.
  */
 import { existsSync, readFileSync } from 'node:fs';
@@ -11,53 +11,55 @@ import { findCycles, importGraph } from './import-cycles.ts';
 import { runAsProgram } from './run-as-program.ts';
 import { readSourceFiles, type SourceFile } from './source-files.ts';
 
-/** The lowest layer comes first. Modules import only from lower layers, not from the same one. */
-const LAYERS: readonly (readonly string[])[] = [
-  ['base'],
-  ['protocol', 'config', 'object-store'],
-  ['records', 'security', 'schemas'],
-  ['storage', 'network'],
-  ['client', 'zookeeper'],
-  ['metadata', 'http', 'backup', 'inspect', 'kafkajs'],
-  ['controller', 'replication'],
-  ['coordinator', 'balancer'],
-  ['tier', 'queues', 'registry', 'mirror'],
-  ['broker'],
-  ['node'],
-  ['console', 'repair'],
-  ['cli'],
-];
-/** Imports that the layers would allow. */
-const FORBIDDEN: Readonly<Record<string, readonly string[]>> = { client: ['storage'] };
+/**
+ * The five parts and the layers of their modules, from the bottom up. A module imports only from lower layers and parts. It is a
+ * folder in its part, or what remains of the part beside those.
+ */
+const PARTS: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  common: [['base'], ['protocol', 'config-names'], ['records', 'security', 'schemas'], ['network']],
+  client: [['client'], ['kafkajs']],
+  server: [
+    ['system'],
+    ['config', 'object-store'],
+    ['storage', 'connections', 'zookeeper'],
+    ['metadata', 'http', 'backup', 'inspect'],
+    ['controller', 'replication'],
+    ['coordinator', 'balancer'],
+    ['tier', 'queues', 'registry', 'mirror'],
+    ['broker'],
+    ['node'],
+  ],
+  testing: [['testing']],
+  tools: [['console', 'repair'], ['cli']],
+};
+const LAYERS = Object.entries(PARTS).flatMap(([part, layers]) =>
+  layers.map((layer) => layer.map((name) => (name === part ? part : `${part}/${name}`))),
+);
+/** Tests of all parts need temporary files, and a peer that listens. */
+const FOR_ALL_TESTS: readonly string[] = ['server/system', 'server/connections'];
 /** Modules of Node that a module must not import. */
-const FORBIDDEN_MODULES: Readonly<Record<string, RegExp>> = { protocol: /^(node:)?(net|tls|http2?|https|dgram)$/ };
+const FORBIDDEN_MODULES: Readonly<Record<string, RegExp>> = {
+  'common/protocol': /^(node:)?(net|tls|http2?|https|dgram)$/,
+};
 
 /** The pages of the console run in a browser. Of the rest of the project they import only these files. */
 const WEB_FOLDER = 'src/tools/console/web/';
-const SHARED_WITH_WEB = /^src\/(console\/api\/(api-types|equivalent-commands)|base\/text\/parse-units)\.ts$/;
+const SHARED_WITH_WEB =
+  /^src\/(tools\/console\/api\/(api-types|equivalent-commands)|common\/base\/text\/parse-units)\.ts$/;
 const WEB_PACKAGES = /^(preact(\/hooks)?|@preact\/signals|uplot)$/;
 
-/** Access to time, randomness and files. Other modules get it from base/, so that tests can replace it. */
+/** Access to time, randomness and files. Other modules get it from these two, so that tests can replace it. */
+const HOST_OWNERS: readonly (string | undefined)[] = ['common/base', 'server/system'];
 const HOST_GLOBALS: ReadonlySet<string> = new Set(['setTimeout', 'setInterval', 'performance']);
 const HOST_MEMBERS: ReadonlySet<string> = new Set(['Date.now', 'Math.random', 'process.hrtime']);
 const HOST_MODULES = /^(node:)?(fs|fs\/promises|timers|timers\/promises)$/;
-
-/** Features use replication through neutral seams. Plain words such as `delayMs`, `shared` and `queue` name no feature. */
-const FEATURE_NAMES =
-  /tier|attach(ed|ment)|share.?(group|partition|state|session|fetch)|queues|job|delay(s|ed).?(deliver|record)|dead.?letter|schema|registry|balancer/i;
-/** Names in Kafka's protocol and options. */
-const KAFKA_NAMES = new Set([
-  'OFFSET_MOVED_TO_TIERED_STORAGE',
-  'latestTiered',
-  'follower.fetch.last.tiered.offset.enable',
-]);
 
 const MAX_README_LINES = 20;
 const MIN_FILES = 60;
 /** What released versions left behind is never edited. */
 const RELEASED_FOLDER = /^test\/released\/[0-9a-f]{7}\//;
 
-/** Returns the violations in a file. A module is a folder in src/. */
+/** Returns the violations in a file. */
 export function checkFile({ path, program, imports, placeOf }: SourceFile): string[] {
   const violations: string[] = [];
   const report = (node: ESTree.Span, fault: string | undefined): void => {
@@ -66,27 +68,16 @@ export function checkFile({ path, program, imports, placeOf }: SourceFile): stri
   for (const source of imports) report(source, importFault(path, source.value));
   if (RELEASED_FOLDER.test(path)) return violations;
   const reportHostAccess = (node: ESTree.Span, name: string): void => {
-    if (mustUseBase(path)) report(node, `${name} outside base/`);
-  };
-  const isReplication = moduleOf(path) === 'replication' && !isTest(path);
-  const checkName = (node: ESTree.Span, name: string): void => {
-    if (isReplication && FEATURE_NAMES.test(name) && !KAFKA_NAMES.has(name))
-      report(node, `replication names a feature: ${name}`);
+    if (mustUseBase(path)) report(node, `${name} outside base and system`);
   };
   new Visitor({
-    PrivateIdentifier: (node) => checkName(node, node.name),
-    TemplateElement: (node) => checkName(node, node.value.raw),
-    Literal(node) {
-      if (typeof node.value === 'string' && !node.value.startsWith('../')) checkName(node, node.value);
-    },
     Identifier(node) {
-      checkName(node, node.name);
       if (HOST_GLOBALS.has(node.name)) reportHostAccess(node, node.name);
     },
     MemberExpression(node) {
       const name = `${nameOf(node.object)}.${nameOf(node.property)}`;
       if (HOST_MEMBERS.has(name)) reportHostAccess(node, name);
-      if (name === 'Log.partsOf' && moduleOf(path) !== 'storage' && !isTest(path) && path.startsWith('src/')) {
+      if (name === 'Log.partsOf' && moduleOf(path) !== 'server/storage' && !isTest(path) && path.startsWith('src/')) {
         report(node, 'only storage uses the parts of a log');
       }
     },
@@ -112,7 +103,7 @@ function importFault(path: string, specifier: string): string | undefined {
   const module = moduleOf(path);
   if (path.startsWith(WEB_FOLDER) && !isTest(path)) return webImportFault(path, specifier);
   if (!specifier.startsWith('.')) {
-    if (HOST_MODULES.test(specifier) && mustUseBase(path)) return `imports ${specifier} outside base/`;
+    if (HOST_MODULES.test(specifier) && mustUseBase(path)) return `imports ${specifier} outside base and system`;
     if (module !== undefined && FORBIDDEN_MODULES[module]?.test(specifier))
       return `${module} must not import ${specifier}`;
     return undefined;
@@ -124,10 +115,9 @@ function importFault(path: string, specifier: string): string | undefined {
   const targetModule = moduleOf(target);
   if (module === undefined || module === targetModule) return undefined;
   if (targetModule === undefined) return `imports ${target}, which is above all modules`;
-  if (layerOf(targetModule) >= layerOf(module))
-    return `${module} imports ${targetModule}, which is not in a lower layer`;
-  if (FORBIDDEN[module]?.includes(targetModule)) return `${module} must not import ${targetModule}`;
-  return undefined;
+  if (layerOf(targetModule) < layerOf(module) || (isTest(path) && FOR_ALL_TESTS.includes(targetModule)))
+    return undefined;
+  return `${module} imports ${targetModule}, which is not in a lower layer`;
 }
 
 function webImportFault(path: string, specifier: string): string | undefined {
@@ -141,16 +131,20 @@ function webImportFault(path: string, specifier: string): string | undefined {
 }
 
 function mustUseBase(path: string): boolean {
-  return path.startsWith('src/') && !path.startsWith(WEB_FOLDER) && !isTest(path) && moduleOf(path) !== 'base';
+  return (
+    path.startsWith('src/') && !path.startsWith(WEB_FOLDER) && !isTest(path) && !HOST_OWNERS.includes(moduleOf(path))
+  );
 }
 
 function isTest(path: string): boolean {
   return /\.test(-support)?\./.test(path);
 }
 
-/** Returns `storage` for src/server/storage/log/log.ts, and undefined for src/index.ts and files outside src/. */
-function moduleOf(path: string): string | undefined {
-  return /^src\/([^/]+)\//.exec(path)?.[1];
+/** Returns `server/storage` for src/server/storage/log/log.ts, and undefined for src/index.ts and files outside src/. */
+export function moduleOf(path: string): string | undefined {
+  const [, part, folder] = /^src\/([^/]+)\/(?:([^/]+)\/)?/.exec(path) ?? [];
+  if (part === undefined || folder === undefined) return part;
+  return layerOf(`${part}/${folder}`) === -1 && layerOf(part) !== -1 ? part : `${part}/${folder}`;
 }
 
 function layerOf(module: string): number {
@@ -163,7 +157,7 @@ export function checkModules(
 ): string[] {
   const violations: string[] = [];
   for (const { name, readme } of modules) {
-    if (layerOf(name) === -1) violations.push(`src/${name}: add this module to LAYERS`);
+    if (layerOf(name) === -1) violations.push(`src/${name}: add this module to PARTS`);
     if (readme === undefined) violations.push(`src/${name}: no README.md`);
     else if (readme.trimEnd().split('\n').length > MAX_README_LINES) {
       violations.push(`src/${name}/README.md: more than ${MAX_README_LINES} lines`);

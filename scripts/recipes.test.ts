@@ -82,7 +82,7 @@ describe('the recipes', { skip: process.platform === 'win32' && 'they need a POS
     for (let runs = 1; runs <= 3; runs++) {
       await watching.prints(new RegExp(`(?<!built\n)^(${run}){${runs}}`, 'm'));
       writeFileSync(join(root, 'saved'), '');
-      renameSync(join(root, 'saved'), join(root, 'src', 'controller', 'placement.ts'));
+      renameSync(join(root, 'saved'), join(root, 'src', 'server', 'controller', 'placement.ts'));
     }
   });
 

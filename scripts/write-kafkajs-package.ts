@@ -7,7 +7,7 @@ import { basename, dirname, join, posix } from 'node:path';
 import { INNER_FILES } from '../src/client/kafkajs/package/inner-files.ts';
 import type { Bundle } from './bundler.ts';
 
-const source = join(import.meta.dirname, '..', 'src', 'kafkajs', 'package');
+const source = join(import.meta.dirname, '..', 'src', 'client', 'kafkajs', 'package');
 const ENTRY = 'index.js';
 const TRACED_FILES: Readonly<Record<string, string>> = {
   'traced-kafka.js': 'src/index.js',

@@ -1,8 +1,8 @@
 /** Whose options count when a broker asks the controller for a topic. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../src/common/config-names/system-topics.ts';
 import type { BrokerServices } from '../../src/server/broker/services.ts';
-import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../src/server/config/system-topics.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 test("a topic gets the counts that the asking broker sets, and otherwise the controller's", async (t) => {

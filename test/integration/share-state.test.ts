@@ -6,11 +6,11 @@ import { type TestContext, test } from 'node:test';
 import { Client } from '../../src/client/public/client.ts';
 import { silentLogger } from '../../src/common/base/logging/logger.ts';
 import { until } from '../../src/common/base/until.test-support.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../src/common/config-names/system-topics.ts';
 import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { coordinatorOf } from '../../src/server/broker/coordinators.ts';
 import type { BrokerServices } from '../../src/server/broker/services.ts';
 import { loadBrokerConfig } from '../../src/server/config/load-broker-config.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../../src/server/config/system-topics.ts';
 import { coordinatorKey, MAX_BATCHES_PER_RECORD } from '../../src/server/coordinator/share/share-calls.ts';
 import { ShareCoordinator } from '../../src/server/coordinator/share/share-coordinator.ts';
 import type {

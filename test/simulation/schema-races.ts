@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { SluiceError } from '../../src/common/base/errors.ts';
 import type { Random } from '../../src/common/base/random.ts';
 import { sleep, withTimeout } from '../../src/common/base/scheduling/waiting.ts';
-import { SCHEMAS_TOPIC } from '../../src/server/config/system-topics.ts';
+import { SCHEMAS_TOPIC } from '../../src/common/config-names/system-topics.ts';
 import { runJob } from '../../src/server/registry/checker/jobs.ts';
 import { createCommands, sendCommand } from '../../src/server/registry/commands.ts';
 import type { RegistryState, SchemaVersion } from '../../src/server/registry/store/registry-state.ts';

@@ -3,10 +3,11 @@
  * outcome, which its coordinator decided, and a producer writes nothing to a transaction that has ended in the partition.
  * Each transaction has a producer epoch of its own (KIP-890), unless its client did not learn that the cluster supports this.
  */
+
+import { TRANSACTION_STATE_TOPIC } from '../../src/common/config-names/system-topics.ts';
 import * as batch from '../../src/common/records/batch.ts';
 import { ControlType, controlTypeOf } from '../../src/common/records/control.ts';
 import { readRecords } from '../../src/common/records/reader.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../src/server/config/system-topics.ts';
 import { transactionFormat } from '../../src/server/coordinator/transaction/records.ts';
 import { isPrepared, type Transaction } from '../../src/server/coordinator/transaction/transaction.ts';
 

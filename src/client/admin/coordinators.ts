@@ -2,8 +2,8 @@
 import { SluiceError } from '../../common/base/errors.ts';
 import { sleep } from '../../common/base/scheduling/waiting.ts';
 import type { BrokerId } from '../../common/base/units.ts';
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../common/config-names/system-topics.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
-import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../server/config/system-topics.ts';
 import type { Cluster } from '../cluster.ts';
 import { permanent } from '../errors.ts';
 import { type CoordinatedKind, findCoordinator } from '../find-coordinator.ts';

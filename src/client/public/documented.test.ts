@@ -11,7 +11,7 @@ const folder = join(projectRoot, 'src', 'client');
 /** Only the command line and the web console use the folders `checks` and `record-text`. */
 const OTHER_FOLDERS = /^(admin|checks|record-text)/;
 const sources = [
-  join(projectRoot, 'src', 'network', 'channel.ts'),
+  join(projectRoot, 'src', 'common', 'network', 'channel.ts'),
   ...readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts') && !file.includes('.test.') && !OTHER_FOLDERS.test(file))
     .map((file) => join(folder, file)),

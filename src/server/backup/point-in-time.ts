@@ -3,9 +3,9 @@ import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { inParallel } from '../../common/base/scheduling/semaphore.ts';
 import { type Offset, partitionName, type Timestamp } from '../../common/base/units.ts';
+import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import * as batch from '../../common/records/batch.ts';
 import { headerTimestamp } from '../../common/records/max-timestamp.ts';
-import { SCHEMAS_TOPIC } from '../config/system-topics.ts';
 import { type Commit, CommitFinder, withUndoneCommits } from './cut/commits.ts';
 import { type Job, MAX_PARALLEL } from './job.ts';
 import {

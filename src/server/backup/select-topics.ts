@@ -2,8 +2,9 @@
 import type { Acl } from '../../client/admin/acls.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
 import { SluiceError } from '../../common/base/errors.ts';
+import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
-import { isInternalTopic, SCHEMAS_TOPIC } from '../config/system-topics.ts';
+import { isInternalTopic } from '../config/system-topics.ts';
 import { topicPolicy } from '../config/topic-policy.ts';
 import { inChunks, type Job, matchesAny, someOf } from './job.ts';
 import type { Manifest } from './manifest.ts';

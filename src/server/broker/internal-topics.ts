@@ -1,7 +1,8 @@
 import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { SluiceError } from '../../common/base/errors.ts';
+import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { SCHEMAS_TOPIC, SYSTEM_TOPICS } from '../config/system-topics.ts';
+import { SYSTEM_TOPICS } from '../config/system-topics.ts';
 import { type CreateTopics, type NewTopic, newTopic, withInternalSettings } from '../controller/internal-topics.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';

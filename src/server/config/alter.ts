@@ -3,6 +3,8 @@
  * pure: they return the records to write, or the reason why the change is invalid. Either all changes of a resource apply
  * or none.
  */
+
+import { splitList } from '../../common/base/text/split-list.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { findBrokerOption, isBrokerOption, listenerValueProblem } from './broker-options.ts';
 import { brokerRuleViolations } from './broker-rules.ts';
@@ -13,7 +15,7 @@ import { validateGroupConfigs } from './group-config.ts';
 import { shownValue } from './hidden-values.ts';
 import { explainUnknownOption } from './hints.ts';
 import { isMirrorConfig, MIRROR_KEY_PREFIX } from './mirrors.ts';
-import { type Option, parseValue, splitList } from './option.ts';
+import { type Option, parseValue } from './option.ts';
 import { validateTopicChange, validateTopicConfigs } from './topic-config.ts';
 import { findTopicOption } from './topic-options.ts';
 import { reconfigurationProblem } from './topic-policy.ts';

@@ -1,5 +1,6 @@
 /** Rules that involve several broker options. Each value has already been validated on its own. */
 
+import { splitList } from '../../common/base/text/split-list.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { findBrokerOption } from './broker-options.ts';
 import { controllerViolations } from './controller-quorum.ts';
@@ -7,7 +8,6 @@ import { cordonViolations } from './cordoned-directories.ts';
 import { shownValue } from './hidden-values.ts';
 import { consoleListenerViolations, httpViolations } from './http-rules.ts';
 import { listenerViolations } from './listeners.ts';
-import { splitList } from './option.ts';
 import { registryViolations } from './schema-registry.ts';
 import { tieredStorageViolations } from './tiered-storage.ts';
 

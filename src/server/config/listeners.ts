@@ -3,8 +3,8 @@
  * get. Does not open sockets or resolve host names.
  */
 import { isLoopback } from '../../common/base/ip-address.ts';
+import { splitList } from '../../common/base/text/split-list.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import { splitList } from './option.ts';
 
 export type SecurityProtocol = 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL';
 

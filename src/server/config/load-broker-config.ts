@@ -1,6 +1,7 @@
 /** Reads a broker's configuration from a properties file, the environment and flags, and checks it. */
 
 import { SluiceError } from '../../common/base/errors.ts';
+import { splitList } from '../../common/base/text/split-list.ts';
 import { HIDDEN } from '../../common/base/text/url-credentials.ts';
 import { type BrokerConfig, createBrokerConfig, type GivenValue } from './broker-config.ts';
 import { canonicalOptionName, findBrokerOption, ignoredOptionReason, listenerValueProblem } from './broker-options.ts';
@@ -11,7 +12,7 @@ import { optionForVariable } from './environment.ts';
 import { markRestsOfSecrets, shownValue } from './hidden-values.ts';
 import { explainMistakenTierOption, explainUnknownOption } from './hints.ts';
 import { jaasFileOf } from './jaas-file.ts';
-import { parseValue, splitList } from './option.ts';
+import { parseValue } from './option.ts';
 import { parseProperties } from './properties-file.ts';
 
 export interface BrokerConfigSources {

@@ -215,14 +215,6 @@ function wholeNumber(type: OptionType, text: string): number | undefined {
   return exact < bounds.min || exact > bounds.max ? undefined : Number(exact);
 }
 
-/** Splits a comma-separated list, trims its elements, and leaves out empty ones. */
-export function splitList(text: string): readonly string[] {
-  return text
-    .split(',')
-    .map((element) => element.trim())
-    .filter((element) => element !== '');
-}
-
 /** Kafka's protocol and tools name directories by their absolute paths, without a slash at the end. */
 export function absolutePath(path: string): string {
   return path === '' ? path : resolve(path);

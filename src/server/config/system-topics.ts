@@ -1,12 +1,14 @@
 /** The topics in which the cluster keeps its own state. topic-policy.ts derives from this table what may be done to them. */
+import {
+  OFFSETS_TOPIC,
+  SCHEMAS_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from '../../common/config-names/system-topics.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import type { BrokerOptionName } from './broker-options.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from './remote-log-topic.ts';
 
-export const OFFSETS_TOPIC = '__consumer_offsets';
-export const TRANSACTION_STATE_TOPIC = '__transaction_state';
-export const SHARE_GROUP_STATE_TOPIC = '__share_group_state';
-export const SCHEMAS_TOPIC = '_schemas';
 /** Has the highest ids of `_schemas`. */
 export const SCHEMA_IDS_OPTION = 'sluice.schema.registry.highest.ids';
 /** A config of system topics. The controller turns it off when an operator removes replicas. */

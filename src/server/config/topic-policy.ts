@@ -2,11 +2,12 @@
 
 import { ErrorCode } from '../../common/base/error-codes.ts';
 import { QUEUE_CONFIG, TAKES_DEAD_LETTERS_CONFIG } from '../../common/config-names/queues.ts';
+import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import { ATTACHMENT_CONFIG, READ_ONLY_REASON } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { MIRROR_CONFIG, type MirroredTopic, ORIGIN_CONFIG, parseStored, type TopicOrigin } from './mirrors.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from './remote-log-topic.ts';
-import { internalTopicSettings, SCHEMAS_TOPIC, SYSTEM_TOPICS } from './system-topics.ts';
+import { internalTopicSettings, SYSTEM_TOPICS } from './system-topics.ts';
 
 export const RESTORE_ID_CONFIG = 'sluice.restore.id';
 const UNCLEAN_CONFIG = 'unclean.leader.election.enable';

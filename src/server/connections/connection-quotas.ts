@@ -7,8 +7,8 @@ import { assert } from '../../common/base/assert.ts';
 import { type Clock, systemClock } from '../../common/base/clock.ts';
 import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { burstSeconds, type QuotaWindows } from '../../common/security/quotas/quota-windows.ts';
-import { type RecentMap, recentMeters } from '../../common/security/quotas/recent-map.ts';
 import { WindowedRate } from '../../common/security/quotas/windowed-rate.ts';
+import { type RecentMap, recentMeters } from '../system/recent-map.ts';
 
 /** Limits that a listener may have for itself. */
 export interface ListenerQuotaConfig {

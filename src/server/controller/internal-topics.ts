@@ -10,6 +10,7 @@
 import { pushAll } from '../../common/base/collections/push-all.ts';
 import type { Random } from '../../common/base/random.ts';
 import type { BrokerId } from '../../common/base/units.ts';
+import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import type { CreateTopicsRequest, CreateTopicsResponse } from '../../common/protocol/apis/create-topics.ts';
 import { ALTER_OPERATION } from '../config/alter.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -18,7 +19,6 @@ import {
   type InternalTopicSettings,
   internalTopicSettings,
   type ReplicationFactors,
-  SCHEMAS_TOPIC,
   SYSTEM_TOPICS,
 } from '../config/system-topics.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';

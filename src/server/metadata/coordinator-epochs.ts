@@ -2,7 +2,7 @@
  * Orders the creation of a topic and the records of `__consumer_offsets` without a clock. A new topic stores the id of that topic
  * and the leader epoch of each of its partitions, separated by spaces. A leader that knows the new topic has reached that epoch.
  */
-import { OFFSETS_TOPIC } from '../config/system-topics.ts';
+import { OFFSETS_TOPIC } from '../../common/config-names/system-topics.ts';
 import type { MetadataImage, TopicImage } from './image.ts';
 
 const MAX_EPOCHS = 256;

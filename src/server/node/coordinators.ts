@@ -1,12 +1,16 @@
 /** The coordinators of a broker. Each keeps its state in an internal topic, and runs where a partition of that is led. */
 
+import {
+  OFFSETS_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from '../../common/config-names/system-topics.ts';
 import { writeTxnMarkers } from '../../common/protocol/apis/write-txn-markers.ts';
 import { ResourceType } from '../../common/security/acl-types.ts';
 import { Operation } from '../../common/security/operations.ts';
 import { type CoordinatorEntry, coordinatorOf, type RunningCoordinator } from '../broker/coordinators.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import { MarkerWriter } from '../broker/transactions/marker-writer.ts';
-import { OFFSETS_TOPIC, SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from '../config/system-topics.ts';
 import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import { normalizeCoordinatorKey } from '../coordinator/share/share-calls.ts';
 import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';

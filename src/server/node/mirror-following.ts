@@ -1,7 +1,7 @@
 /** Connects mirrors with the registry of this broker. Only a mirror that imports schemas loads its code. */
 import { SluiceError } from '../../common/base/errors.ts';
+import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import type { BrokerServices } from '../broker/services.ts';
-import { SCHEMAS_TOPIC } from '../config/system-topics.ts';
 import { SourceFollower } from '../mirror/follow/following.ts';
 import type { Following } from '../mirror/parts.ts';
 import type { NodeContext } from './node-context.ts';

@@ -1,9 +1,9 @@
 /** Every broker can lead `_schemas` and keep a copy of it, because the registry may be on in only some of them. */
 
 import { SluiceError } from '../../common/base/errors.ts';
+import { SCHEMAS_TOPIC as topic } from '../../common/config-names/system-topics.ts';
 import { sluiceRecordSchemaIds } from '../../common/protocol/apis/sluice-record-schema-ids.ts';
 import type { BrokerServices } from '../broker/services.ts';
-import { SCHEMAS_TOPIC as topic } from '../config/system-topics.ts';
 import { type CreateTopics, newTopic } from '../controller/internal-topics.ts';
 import type { Commands } from '../registry/commands.ts';
 import { ClusterStore } from '../registry/store/cluster-store.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { SHARE_GROUP_STATE_TOPIC } from '../../common/config-names/system-topics.ts';
 import { loadBrokerConfig } from '../config/load-broker-config.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../config/system-topics.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
 import { replicaConfigOf } from './replica-config.ts';
 

@@ -1,8 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import { installedPath } from '../../server/system/process/installation.ts';
 
-/** Returns the absolute path of a file in this package. The bundled program is as deep in dist/ as this file. */
+/** Returns the absolute path of a file in this package. This code runs in src/tools/cli, dist/src/tools/cli or dist/bundle/cli. */
 export function packageFile(path: string): string {
-  const root = import.meta.url.endsWith('.ts') ? '../..' : '../../..';
+  const root = import.meta.url.endsWith('/package-file.js') ? '../../../..' : '../../..';
   return installedPath(fileURLToPath(new URL(`${root}/${path}`, import.meta.url)));
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { RecentMap } from '../../../server/system/recent-map.ts';
 import { type Quota, QuotaLimits } from './quota-limits.ts';
-import { RecentMap } from './recent-map.ts';
 import { TokenBucket } from './token-bucket.ts';
 import { WindowedRate } from './windowed-rate.ts';
 

@@ -1,8 +1,8 @@
 /** Turns TLS settings with Kafka's names into the options of `node:tls`. Listeners, clients and ZooKeeper connections share them. */
 import { constants } from 'node:crypto';
 import type { ConnectionOptions, SecureContextOptions } from 'node:tls';
-import { splitList } from '../../../server/config/option.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { splitList } from '../../base/text/split-list.ts';
 import {
   type KeyMaterial,
   readKeyStore,

@@ -11,7 +11,6 @@ import {
 } from '../../../common/security/quotas/quota-limits.ts';
 import { QuotaName } from '../../../common/security/quotas/quota-names.ts';
 import { burstSeconds, type QuotaWindows } from '../../../common/security/quotas/quota-windows.ts';
-import { type RecentMap, recentMeters } from '../../../common/security/quotas/recent-map.ts';
 import { TokenBucket } from '../../../common/security/quotas/token-bucket.ts';
 import { WindowedRate } from '../../../common/security/quotas/windowed-rate.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -20,6 +19,7 @@ import { sessionKey } from '../../connections/session-slots.ts';
 import type { PartitionQuota } from '../../controller/partition-quota.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { WriteQuota } from '../../queues/write-quota.ts';
+import { type RecentMap, recentMeters } from '../../system/recent-map.ts';
 import { principalOf } from '../requests/connection-principal.ts';
 
 type QuotaImage = MetadataImage['security']['clientQuotas'];

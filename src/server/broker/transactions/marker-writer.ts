@@ -1,11 +1,11 @@
 import type { Clock } from '../../../common/base/clock.ts';
+import { OFFSETS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import type {
   WriteTxnMarkersRequest,
   WriteTxnMarkersResponse,
 } from '../../../common/protocol/apis/write-txn-markers.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { buildMarker, type TransactionMarker } from '../../../common/records/transaction-marker.ts';
-import { OFFSETS_TOPIC } from '../../config/system-topics.ts';
 import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts';
 import { Acknowledgements, ALL_REPLICAS } from '../../replication/acknowledgements.ts';
 import type { ServedPartitions } from '../../replication/served-partition.ts';

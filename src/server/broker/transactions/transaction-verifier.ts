@@ -9,10 +9,10 @@
 import type { Clock } from '../../../common/base/clock.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { addPartitionsToTxn } from '../../../common/protocol/apis/add-partitions-to-txn.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../config/system-topics.ts';
 import type { Nodes } from '../../connections/nodes/node-client.ts';
 import { partitionsByTopic } from '../../coordinator/transaction/partitions-by-topic.ts';
 import { EPOCH_BUMP_VERSION, type ProducerEpoch } from '../../coordinator/transaction/transaction.ts';

@@ -1,7 +1,8 @@
 /** The rules of Bitnami's image of Kafka: `KAFKA_CFG_*`, users and passwords in variables, and stores with fixed names. */
+
+import { splitList } from '../../../common/base/text/split-list.ts';
 import { optionForVariable, spelledName } from '../environment.ts';
 import { jaasFileOf } from '../jaas-file.ts';
-import { splitList } from '../option.ts';
 import type { ContainerSettings } from './settings.ts';
 
 export interface BitnamiVariables {

@@ -1,10 +1,11 @@
 /** Kafka starts with names that it does not know. A container does so too, unless the name suggests a protection. */
+
+import { splitList } from '../../../common/base/text/split-list.ts';
 import { nearestName } from '../../../common/base/text/suggest.ts';
 import { brokerOptionNames, canonicalOptionName, findBrokerOption, ignoredOptionReason } from '../broker-options.ts';
 import { isProviderSetting } from '../config-providers.ts';
 import { explainUnknownOption } from '../hints.ts';
 import { optionProblem } from '../load-broker-config.ts';
-import { splitList } from '../option.ts';
 import type { ContainerSettings } from './settings.ts';
 
 /** Variables of Kafka's scripts, spelled as options. */

@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import { splitList } from '../../../common/base/text/split-list.ts';
 import { readSmallFile } from '../../system/files/referenced-files.ts';
 import type { GivenValue } from '../broker-config.ts';
 import { canonicalOptionName } from '../broker-options.ts';
 import type { Environment } from '../config-providers.ts';
-import { splitList } from '../option.ts';
 import { decodeProperties, parseProperties } from '../properties-file.ts';
 
 export interface ContainerFiles {

@@ -1,6 +1,7 @@
 /** Options of the HTTP listener and the web console. `sluice console` has them too, except for the address and the metrics. */
 import { isIP } from 'node:net';
-import { bool, list, password, splitList, string } from '../option.ts';
+import { splitList } from '../../../common/base/text/split-list.ts';
+import { bool, list, password, string } from '../option.ts';
 
 function isAddressOrSubnet(text: string): boolean {
   const [, address = '', bits] = /^([^/%]+)(?:\/(\d{1,3}))?$/.exec(text) ?? [];

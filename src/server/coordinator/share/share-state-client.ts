@@ -6,8 +6,8 @@
 import type { Clock, Timer } from '../../../common/base/clock.ts';
 import { pushAll } from '../../../common/base/collections/push-all.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../../config/system-topics.ts';
 import type { Nodes } from '../../connections/nodes/node-client.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { partitionOfKey } from '../runtime/coordinator.ts';

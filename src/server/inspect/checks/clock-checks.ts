@@ -1,7 +1,7 @@
 /** Compares the clocks of brokers with the clock of this machine. */
 import type { Admin } from '../../../client/admin/admin.ts';
 import type { Timestamp } from '../../../common/base/units.ts';
-import { OFFSETS_TOPIC } from '../../config/system-topics.ts';
+import { OFFSETS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import type { Findings } from './findings.ts';
 
 /** The broker set `timestamp` between `sentMs` and `sentMs + roundTripMs` on the clock of this machine. */

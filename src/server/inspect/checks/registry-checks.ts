@@ -2,7 +2,7 @@
 import type { Admin } from '../../../client/admin/admin.ts';
 import type { ClusterState } from '../../../client/admin/cluster-state.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
-import { SCHEMAS_TOPIC as TOPIC } from '../../config/system-topics.ts';
+import { SCHEMAS_TOPIC as TOPIC } from '../../../common/config-names/system-topics.ts';
 import type { Findings } from './findings.ts';
 
 const ENABLE = 'sluice.schema.registry.enable';

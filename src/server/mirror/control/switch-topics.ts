@@ -2,9 +2,9 @@
 import { SluiceError } from '../../../common/base/errors.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { matchesAny } from '../../backup/job.ts';
 import { isRunning, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
-import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import { NO_LEADER } from '../../metadata/image.ts';
 import { whyNoMirrors } from '../../metadata/mirrors.ts';
 import type { LocalTopic, MirrorContext, MirrorJob, PartitionReport } from '../parts.ts';

@@ -1,9 +1,9 @@
 /** The steps of a promotion or failover. Each can be repeated, and ends by storing the next one. */
 import { SluiceError } from '../../../common/base/errors.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { someOf } from '../../backup/job.ts';
 import type { Switch, TopicOrigin, TopicPhase } from '../../config/mirrors.ts';
-import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import type { LocalTopic, PartitionReport, TopicChange } from '../parts.ts';
 import type { Job } from './job.ts';
 import { confirmPromotion, drain } from './promotion.ts';

@@ -5,8 +5,8 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import { isQueue } from '../../../common/config-names/queues.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { progressBelow } from '../../backup/parts/share-progress.ts';
-import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
 import { readCommits } from './consumer-groups.ts';
 import {

@@ -2,10 +2,11 @@
 import { type TopicInfo, topicInfo } from '../../../client/metadata-cache.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { matchesAny } from '../../backup/job.ts';
 import type { MirrorDefinition } from '../../config/mirrors.ts';
-import { SCHEMAS_TOPIC, SYSTEM_TOPICS } from '../../config/system-topics.ts';
+import { SYSTEM_TOPICS } from '../../config/system-topics.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import type { Problems } from './problems.ts';

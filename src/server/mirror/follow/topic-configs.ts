@@ -1,10 +1,10 @@
 /** Which configs the copy of a topic gets. */
 import { alterConfigs, type ConfigChange, type ConfigEntry, describeConfigs } from '../../../client/admin/configs.ts';
 import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { inChunks } from '../../backup/job.ts';
 import { MIRROR_CONFIG, type MirroredTopic, parseStored } from '../../config/mirrors.ts';
 import { parseValue } from '../../config/option.ts';
-import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import { findTopicOption } from '../../config/topic-options.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';

@@ -4,9 +4,9 @@ import { createPartitions, createTopics, type NewTopic } from '../../../client/a
 import { listOffsetsAt } from '../../../client/list-offsets.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { matchesAny } from '../../backup/job.ts';
 import { MAX_MIRRORED_PARTITIONS, MIRROR_CONFIG, type MirroredTopic } from '../../config/mirrors.ts';
-import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { attemptEach, failuresOf, type Problems } from './problems.ts';
 import { followedTopics, partitionDifference, type SourceTopics, selectsTopic } from './source-topics.ts';

@@ -6,6 +6,7 @@ import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { isQueue } from '../../../common/config-names/queues.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { type ClusterJob, MAX_PARALLEL } from '../../backup/job.ts';
 import { describeAll } from '../../backup/save-settings.ts';
 import {
@@ -15,7 +16,6 @@ import {
   parseStored,
   type TopicOrigin,
 } from '../../config/mirrors.ts';
-import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import { topicPolicy } from '../../config/topic-policy.ts';
 import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
 import { batchesOf } from '../copy/compare-logs.ts';

@@ -1,11 +1,11 @@
 /** Records name their schema by its id. After a failover, both registries give out the same next ids. */
 import type { Cluster } from '../../../client/cluster.ts';
 import type { Offset } from '../../../common/base/units.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { batchBytes } from '../../../common/records/batch.ts';
 import { readRecords } from '../../../common/records/reader.ts';
 import { someOf } from '../../backup/job.ts';
 import { parseStored } from '../../config/mirrors.ts';
-import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import { hashOf, type Problems } from '../follow/problems.ts';
 import type { MirrorJob } from '../parts.ts';
 import { logsOf } from './forks.ts';

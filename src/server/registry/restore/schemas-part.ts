@@ -8,6 +8,7 @@ import { findSchemaRegistry } from '../../../client/schemas/find-registry.ts';
 import { ownRegistry } from '../../../client/schemas/own-registry.ts';
 import { applyImport, planImport } from '../../../client/schemas/registry-import.ts';
 import { silentLogger } from '../../../common/base/logging/logger.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { someOf } from '../../backup/job.ts';
 import {
   cannotRestore,
@@ -19,7 +20,6 @@ import {
   type RestoreScope,
   toRestore,
 } from '../../backup/restore/scope.ts';
-import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import type { RegistryState, SchemaVersion } from '../store/registry-state.ts';
 import { StoredSchemas } from '../store/stored-schemas.ts';
 import { contextOf, DEFAULT_CONTEXT } from '../store/subjects.ts';

@@ -10,6 +10,7 @@ import { suppressRepeats } from '../../../common/base/logging/limited-logger.ts'
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { sleep, withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import type { BrokerId, Offset } from '../../../common/base/units.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import {
   type SluiceReadSchemasRequest,
   type SluiceReadSchemasResponse,
@@ -20,7 +21,6 @@ import type {
   SluiceWriteSchemasResponse,
 } from '../../../common/protocol/apis/sluice-write-schemas.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import { topicPolicy } from '../../config/topic-policy.ts';
 import { Coordinator } from '../../coordinator/runtime/coordinator.ts';
 import type { Shard, ShardOptions } from '../../coordinator/runtime/shard.ts';

@@ -1,9 +1,9 @@
 /** What the registry needs of `_schemas`, and the errors that tell users what is missing. */
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import { resolveTopicConfig, type TopicConfig } from '../../config/topic-config.ts';
 import { topicPolicy } from '../../config/topic-policy.ts';
 import { type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';

@@ -4,7 +4,7 @@ import { connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { type Address, formatEndpoint } from '../../../common/base/endpoint.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
-import { splitList } from '../../../server/config/option.ts';
+import { splitList } from '../../../common/base/text/split-list.ts';
 import { disk } from '../../../server/system/files/disk.ts';
 import { isVolumeRoot } from '../../../server/system/files/volume-root.ts';
 import { startBrokers } from '../commands/start/start-brokers.ts';

@@ -1,9 +1,9 @@
 /** AddOffsetsToTxn (25), versions 0-4: adds the partition with a group's offsets to a transaction. */
 
+import { OFFSETS_TOPIC } from '../../../../common/config-names/system-topics.ts';
 import { type AddOffsetsToTxnResponse, addOffsetsToTxn } from '../../../../common/protocol/apis/add-offsets-to-txn.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Operation } from '../../../../common/security/operations.ts';
-import { OFFSETS_TOPIC } from '../../../config/system-topics.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { errorForVersion } from '../producer-errors.ts';

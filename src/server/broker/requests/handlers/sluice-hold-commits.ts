@@ -1,8 +1,9 @@
 /** SluiceHoldCommits (21340), version 0: lets the commits of transactions wait for the cut of a backup. */
+
+import { TRANSACTION_STATE_TOPIC } from '../../../../common/config-names/system-topics.ts';
 import { HoldStep, sluiceHoldCommits } from '../../../../common/protocol/apis/sluice-hold-commits.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Operation } from '../../../../common/security/operations.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../../config/system-topics.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onCluster } from '../rights.ts';

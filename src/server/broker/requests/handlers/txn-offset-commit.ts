@@ -2,11 +2,12 @@
  * TxnOffsetCommit (28), versions 0-6: commits the offsets of a consumer in a producer's transaction. Topics have names, from
  * version 6 on ids.
  */
+
+import { OFFSETS_TOPIC } from '../../../../common/config-names/system-topics.ts';
 import { type TxnOffsetCommitResponse, txnOffsetCommit } from '../../../../common/protocol/apis/txn-offset-commit.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { NO_SEQUENCE } from '../../../../common/records/batch.ts';
 import { Operation } from '../../../../common/security/operations.ts';
-import { OFFSETS_TOPIC } from '../../../config/system-topics.ts';
 import { withRoomInTransaction } from '../../admission/group-memory.ts';
 import type { BrokerServices } from '../../services.ts';
 import { commitExistingTopics } from '../commit-existing-topics.ts';

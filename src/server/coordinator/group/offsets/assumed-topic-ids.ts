@@ -8,7 +8,7 @@
  * back, which has a leader epoch of 1,000 or more when a shard first sees it.
  */
 import { type Uuid, ZERO_UUID } from '../../../../common/base/uuid.ts';
-import { OFFSETS_TOPIC } from '../../../config/system-topics.ts';
+import { OFFSETS_TOPIC } from '../../../../common/config-names/system-topics.ts';
 import { isCreatedAfter } from '../../../metadata/coordinator-epochs.ts';
 import type { MetadataDelta } from '../../../metadata/delta.ts';
 import { EPOCH_GAP, type MetadataImage, type TopicImage } from '../../../metadata/image.ts';

@@ -1,5 +1,6 @@
 /** `sluice backup restore` */
 import { systemClock } from '../../../../common/base/clock.ts';
+import { SCHEMAS_TOPIC } from '../../../../common/config-names/system-topics.ts';
 import { type Job, matchesAny } from '../../../../server/backup/job.ts';
 import { type Manifest, manifestName, readManifest, requireBackupIds } from '../../../../server/backup/manifest.ts';
 import { findBackupStore } from '../../../../server/backup/open-backup-store.ts';
@@ -10,7 +11,6 @@ import { restoreFrom } from '../../../../server/backup/restore/restore.ts';
 import type { RestoreOptions } from '../../../../server/backup/restore/scope.ts';
 import { withNewerRecords } from '../../../../server/backup/tier/bucket-source.ts';
 import { withoutExpired } from '../../../../server/backup/verify.ts';
-import { SCHEMAS_TOPIC } from '../../../../server/config/system-topics.ts';
 import { RESTORE_ID_CONFIG } from '../../../../server/config/topic-policy.ts';
 import { openObjectStore } from '../../../../server/object-store/open-object-store.ts';
 import { schemasPart } from '../../../../server/registry/restore/schemas-part.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { projectRoot } from '../../../../../test/harness/system/paths.ts';
 
-const tokens = readFileSync(join(projectRoot, 'src', 'console', 'web', 'styles', 'tokens.css'), 'utf8');
+const tokens = readFileSync(join(projectRoot, 'src', 'tools', 'console', 'web', 'styles', 'tokens.css'), 'utf8');
 
 /** The light and the dark value of each colour. */
 const colours = new Map(

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { heapLimitBytes } from '../../../server/system/process/process-memory.ts';
-import { getOrCreate } from '../../base/collections/maps.ts';
-import type { QuotaWindows } from './quota-windows.ts';
+import { getOrCreate } from '../../common/base/collections/maps.ts';
+import type { QuotaWindows } from '../../common/security/quotas/quota-windows.ts';
+import { heapLimitBytes } from './process/process-memory.ts';
 
 /** As in Kafka, what a client has used is forgotten after an hour without requests. */
 const MIN_IDLE_MS = 3_600_000;

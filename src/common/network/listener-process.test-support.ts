@@ -1,8 +1,9 @@
 /** A program that echoes frames on a free port, which it prints. It runs until its standard input ends. */
-import { systemClock } from '../../common/base/clock.ts';
-import { createLogger } from '../../common/base/logging/logger.ts';
-import { framed } from '../../common/network/loopback.test-support.ts';
-import { listen } from './listener.ts';
+
+import { listen } from '../../server/connections/listener.ts';
+import { systemClock } from '../base/clock.ts';
+import { createLogger } from '../base/logging/logger.ts';
+import { framed } from './loopback.test-support.ts';
 
 const listener = await listen(
   { host: '127.0.0.1', port: 0, handler: (frame) => [framed(frame)] },
