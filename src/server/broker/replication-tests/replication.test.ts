@@ -168,6 +168,23 @@ describe('a follower', () => {
     assert.equal(cluster.partition(2).isLeader, true);
   });
 
+  it('does not pause if two of its requests report an epoch without records', async () => {
+    const cluster = await TestCluster.create({ brokers: 2, partitions: 3 });
+    const elect = (partition: number, leader: number): void => cluster.controller.elect(TOPIC_ID, partition, leader);
+    for (const partition of [0, 1, 2]) elect(partition, 1);
+    await cluster.run(200);
+    await cluster.finish(cluster.produce(1, ['a']));
+    for (let gapMs = 0; gapMs < 10; gapMs++) {
+      for (const partition of [0, 1]) elect(partition, 2);
+      await cluster.run(1000);
+      elect(0, 1);
+      await cluster.run(gapMs, 1);
+      elect(1, 1);
+      await cluster.run(1000);
+    }
+    assert.deepEqual(cluster.warnings, []);
+  });
+
   it('finds the diverging offset over several leader epochs', async () => {
     const cluster = await TestCluster.create();
     await cluster.finish(cluster.produce(1, ['a']));

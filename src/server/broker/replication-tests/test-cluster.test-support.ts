@@ -68,6 +68,7 @@ export class TestCluster {
   #seeds = 0;
   /** Errors of request handlers. `settle` throws them. */
   readonly failures: unknown[] = [];
+  readonly warnings: string[] = [];
 
   constructor(options: ClusterOptions = {}) {
     const seed = options.seed ?? 1;
@@ -111,7 +112,7 @@ export class TestCluster {
             Promise.resolve(this.controller.alter(request)),
           ),
         openChannel: async (peer) => withVersions(await this.connect(id, peer, clock), (api) => api.request.versions),
-        ...(process.env.CLUSTER_LOG === undefined ? {} : { logger: this.#loggerFor(id) }),
+        logger: this.#loggerFor(id),
       },
     );
     const known = this.controller.commits.length;
@@ -133,7 +134,12 @@ export class TestCluster {
     const print = (message: string, fields: object = {}): void => {
       console.error(this.clock.monotonicMs().toFixed(0), id, message, JSON.stringify(fields));
     };
-    const logger = { debug: print, info: print, warn: print, error: print, with: () => logger };
+    const quiet = process.env.CLUSTER_LOG === undefined ? () => undefined : print;
+    const warn = (message: string, fields?: object): void => {
+      this.warnings.push(`${message} ${JSON.stringify(fields)}`);
+      quiet(message, fields);
+    };
+    const logger = { debug: quiet, info: quiet, warn, error: warn, with: () => logger };
     return logger as typeof silentLogger;
   }
 

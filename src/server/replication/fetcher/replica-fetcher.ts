@@ -341,7 +341,9 @@ export class ReplicaFetcher {
   #isForCurrentPosition(followed: FollowedPartition, requestNumber: number): boolean {
     if (!this.#isFollowed(followed)) return false;
     if (followed.isStopped || followed.isResetting || followed.sentInRequest > requestNumber) return false;
-    return followed.sentPosition?.offset === followed.partition.log.nextOffset;
+    const { nextOffset, latestEpoch } = followed.partition.log;
+    // A truncation may remove only an epoch without records. Two requests in flight then report the same divergence.
+    return followed.sentPosition?.offset === nextOffset && followed.sentPosition.lastFetchedEpoch === latestEpoch;
   }
 
   /** Applies only the leader's offsets from a response for an old position, because the leader will not send them again. */
