@@ -32,6 +32,11 @@ export function allOrThrow<T>(outcomes: readonly Outcome<T>[]): readonly T[] {
   return outcomes;
 }
 
+/** For topics that come from a list: leaves out those that were deleted since, and throws the first other error. */
+export function existingOrThrow<T>(outcomes: readonly Outcome<T>[]): readonly T[] {
+  return allOrThrow(outcomes.filter((each) => each.ok || each.error.code !== 'UNKNOWN_TOPIC_OR_PARTITION'));
+}
+
 /** NOT_CONTROLLER concerns the whole request, so it is thrown, and the request is sent again to the new controller. */
 export function throwIfNotController(codes: Iterable<number>): void {
   for (const code of codes) if (code === ErrorCode.NOT_CONTROLLER) throw brokerError(code, 'the request');

@@ -1,6 +1,6 @@
 /** `kafka-topics`, with the output of Kafka's tool, in which scripts search. */
 import { Admin } from '../../../client/admin/admin.ts';
-import { allOrThrow } from '../../../client/admin/outcome.ts';
+import { allOrThrow, existingOrThrow } from '../../../client/admin/outcome.ts';
 import type { PartitionDescription } from '../../../client/admin/topics.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { compileJavaPattern } from '../../../common/base/text/java-pattern.ts';
@@ -90,9 +90,9 @@ async function describe(admin: Admin, names: readonly string[], flags: Flags): P
   const showsAll = !underReplicated && !unavailable;
   const isShown = ({ leader, replicas, inSync }: PartitionDescription): boolean =>
     showsAll || (underReplicated && inSync.length < replicas.length) || (unavailable && leader < 0);
-  const described = allOrThrow(await admin.describeConfigs(names.map((name) => ({ type: 'topic', name }))));
+  const described = existingOrThrow(await admin.describeConfigs(names.map((name) => ({ type: 'topic', name }))));
   const configs = new Map(described.map(({ name, entries }) => [name, entries]));
-  for (const { name, id, partitions } of allOrThrow(await admin.describeTopics(names))) {
+  for (const { name, id, partitions } of existingOrThrow(await admin.describeTopics([...configs.keys()]))) {
     const changed = configs.get(name)!.filter(({ source }) => source !== 'default');
     const head = {
       Topic: name,

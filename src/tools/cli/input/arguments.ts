@@ -7,6 +7,14 @@ export function collect(value: string, previous: readonly string[]): readonly st
   return [...previous, value];
 }
 
+/** For commander, which otherwise keeps the last value of a repeated option. That would silently leave out a user or a topic. */
+export function once(option: string, defaultValue?: string): (value: string, previous: string | undefined) => string {
+  return (value, previous) => {
+    if (previous === defaultValue || previous === value) return value;
+    throw invalidArgument(option, value, `${option} ${previous} is given too; run the command once for each`);
+  };
+}
+
 export function wholeNumber(option: string, text: string, min = 0): number {
   const value = Number(text);
   if (Number.isSafeInteger(value) && value >= min && text.trim() !== '') return value;

@@ -1,19 +1,19 @@
 /** `sluice acls` */
 import { type Command, Option } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
-import { collect } from '../../input/arguments.ts';
+import { collect, once } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
 
 export function addAclsCommand(program: Command): void {
   const acls = program.command('acls').description('manage what users may do');
   const command = (usage: string, description: string): Command =>
     addClientOptions(acls.command(usage).description(description))
-      .option('--user <name>', 'the user; * stands for all')
-      .option('--topic <topic>', 'a topic; * stands for all')
-      .option('--group <group>', 'a group; * stands for all')
-      .option('--transactional-id <id>', 'a transactional id; * stands for all')
-      .option('--token <id>', 'a delegation token; * stands for all')
-      .option('--tokens-of <user>', 'the delegation tokens of another user')
+      .option('--user <name>', 'the user; * stands for all', once('--user'))
+      .option('--topic <topic>', 'a topic; * stands for all', once('--topic'))
+      .option('--group <group>', 'a group; * stands for all', once('--group'))
+      .option('--transactional-id <id>', 'a transactional id; * stands for all', once('--transactional-id'))
+      .option('--token <id>', 'a delegation token; * stands for all', once('--token'))
+      .option('--tokens-of <user>', 'the delegation tokens of another user', once('--tokens-of'))
       .addOption(new Option('--cluster', 'the cluster').default(false));
   const changing = (usage: string, description: string): Command =>
     command(usage, description)
@@ -25,7 +25,7 @@ export function addAclsCommand(program: Command): void {
       )
       .addOption(new Option('--prefixed', 'all resources whose name begins with the given one').default(false))
       .addOption(new Option('--deny', 'forbid the operation instead of allowing it').default(false))
-      .option('--host <host>', 'only from this address or subnet', '*');
+      .option('--host <host>', 'only from this address or subnet', once('--host', '*'), '*');
 
   command('list', 'list ACLs').action(lazy(async () => (await import('./list.ts')).listAcls));
   changing('create', 'allow a user to do something').action(lazy(async () => (await import('./change.ts')).createAcls));

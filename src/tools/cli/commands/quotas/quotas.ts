@@ -1,6 +1,7 @@
 /** `sluice quotas` */
 import { type Command, Option } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
+import { once } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
 
 const NAMES_HELP = `
@@ -16,9 +17,9 @@ export function addQuotasCommand(program: Command): void {
   const quotas = program.command('quotas').description('limit the throughput and request rates of clients');
   const command = (usage: string, description: string): Command =>
     addClientOptions(quotas.command(usage).description(description))
-      .option('--user <name>', 'a user')
-      .option('--client-id <id>', 'clients with this id; of one user, if given with --user')
-      .option('--ip <address>', 'an IP address')
+      .option('--user <name>', 'a user', once('--user'))
+      .option('--client-id <id>', 'clients with this id; of one user, if given with --user', once('--client-id'))
+      .option('--ip <address>', 'an IP address', once('--ip'))
       .addOption(new Option('--default-user', 'all users without a quota of their own').default(false))
       .addOption(new Option('--default-client-id', 'all client ids without a quota of their own').default(false))
       .addOption(new Option('--default-ip', 'all IP addresses without a quota of their own').default(false));

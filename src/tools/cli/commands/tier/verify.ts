@@ -1,6 +1,6 @@
 /** `sluice tier verify`. The leaders compare, because they have the catalog, and because their view of the store is what counts. */
 import { Admin } from '../../../../client/admin/admin.ts';
-import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import { allOrThrow, existingOrThrow } from '../../../../client/admin/outcome.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { brokerError } from '../../../../client/errors.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
@@ -49,10 +49,12 @@ export async function verifyTier(topics: readonly string[], options: ClientOptio
 /** By the configs, because the figures of the brokers lack the partitions without a leader. */
 async function tieredPartitions(admin: Admin, named: readonly string[]): Promise<TopicPartition[]> {
   const names = named.length > 0 ? [...new Set(named)] : (await admin.listTopics()).map(({ name }) => name).sort();
-  const configs = allOrThrow(await admin.describeConfigs(names.map((name) => ({ type: 'topic', name }))));
-  const tiered = names.filter((_, at) =>
-    configs[at]!.entries.some(({ name, value }) => name === 'remote.storage.enable' && value?.toLowerCase() === 'true'),
-  );
+  const configs = await admin.describeConfigs(names.map((name) => ({ type: 'topic', name })));
+  const tiered = (named.length > 0 ? allOrThrow(configs) : existingOrThrow(configs))
+    .filter(({ entries }) =>
+      entries.some(({ name, value }) => name === 'remote.storage.enable' && value?.toLowerCase() === 'true'),
+    )
+    .map(({ name }) => name);
   const plain = named.find((name) => !tiered.includes(name));
   if (plain !== undefined || tiered.length === 0) {
     const message =

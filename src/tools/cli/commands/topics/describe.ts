@@ -41,8 +41,8 @@ async function printFilteredPartitions(
   options: DescribeTopicsOptions,
 ): Promise<void> {
   const admin = new Admin(cluster);
-  const all = names.length > 0 ? names : (await admin.listTopics()).map(({ name }) => name);
-  const topics = allOrThrow(await admin.describeTopics(all));
+  const topics = names.length > 0 ? allOrThrow(await admin.describeTopics(names)) : await admin.listTopics();
+  const all = topics.map(({ name }) => name);
   const minIsr = options.underMinIsr || options.atMinIsr ? await readMinIsr(admin, all) : new Map<string, number>();
   const listed = topics.flatMap(({ partitions }) => partitions);
   const [silent, withAdding] = await Promise.all([
