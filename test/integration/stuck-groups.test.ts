@@ -1,5 +1,6 @@
 /** A group whose member does not move on: what `doctor`, `groups describe` and the console show, and how it is skipped. */
 import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
 import { after, before, it } from 'node:test';
 import { Cluster } from '../../src/client/cluster.ts';
 import { Client } from '../../src/client/public/client.ts';
@@ -7,6 +8,7 @@ import { systemClock } from '../../src/common/base/clock.ts';
 import { eventually } from '../../src/common/base/until.test-support.ts';
 import { timedOffsets } from '../../src/server/inspect/cluster/all-groups.ts';
 import { stuckPartitions } from '../../src/server/inspect/lag/stuck-groups.ts';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import type { GroupDetails, GroupSummary } from '../../src/tools/console/api/api-types.ts';
 import { openConsole } from '../harness/console/console-client.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
@@ -175,4 +177,22 @@ it('counts from the first commit of an offset, so a group that works through old
     return (await stuckPartitions(cluster, [group], { endOf: () => 3, stuckAfterMs: HOUR_MS })).length;
   };
   assert.deepEqual([await count(moved.unchangedSince), await count(undefined), await count(1000)], [0, 0, 1]);
+});
+
+it('does not count the time in which the cluster was down', async (context) => {
+  const dataDirectory = makeTemporaryDirectory('sluice-outage');
+  context.after(() => rmSync(dataDirectory, { recursive: true, force: true }));
+  const config = { 'offsets.topic.num.partitions': '1' };
+  {
+    await using first = await startTestBroker({ dataDirectory, config });
+    await using own = new Client({ brokers: `127.0.0.1:${first.port}` });
+    await own.admin().createTopic({ name: 'orders', partitions: 1 });
+    await own.admin().commitGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 0n }]);
+  }
+  const clock = { ...systemClock, wallMs: () => systemClock.wallMs() + HOUR_MS };
+  const startMs = clock.wallMs();
+  await using second = await startTestBroker({ dataDirectory, config, clock });
+  await using cluster = new Cluster({ bootstrapServers: `127.0.0.1:${second.port}` });
+  const [offset] = await eventually(() => timedOffsets(cluster, 'billing', 1));
+  assert.ok(offset!.unchangedSince! >= startMs);
 });

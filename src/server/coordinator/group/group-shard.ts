@@ -47,7 +47,8 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
   constructor(services: GroupServices, timers: ShardTimers<CoordinatorRecord>, latest?: GroupContext) {
     const rebalances = latest?.rebalances ?? new Rebalances(services);
     const groups = new Groups(latest?.groups);
-    this.context = { ...services, timers, rebalances, groups, offsets: new CommittedOffsets(latest?.offsets) };
+    const offsets = new CommittedOffsets(latest?.offsets);
+    this.context = { ...services, timers, rebalances, groups, offsets, loadedAtMs: services.clock.wallMs() };
     this.#cleaner = latest === undefined ? new DeletedTopicCleaner(this.context) : undefined;
     this.#assumedIds = latest === undefined ? new AssumedTopicIds(this.context) : undefined;
     for (const type of GROUP_TYPES) {

@@ -31,6 +31,8 @@ export interface GroupContext extends GroupServices {
   readonly offsets: CommittedOffsets;
   readonly rebalances: Rebalances;
   readonly timers: ShardTimers<CoordinatorRecord>;
+  /** When this broker became the coordinator. */
+  readonly loadedAtMs: number;
 }
 
 /** The client that sent a request. */

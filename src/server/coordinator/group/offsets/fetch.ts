@@ -47,7 +47,9 @@ export function fetchOffsets(
     }
     if (committed === undefined) return noOffset(partition);
     const described = committedPartition(partition, committed, isForMirror);
-    return request.includeTimes ? { ...described, unchangedSince: committed.unchangedSince } : described;
+    if (!request.includeTimes) return described;
+    // The cluster may have been down before, so that the group could not commit.
+    return { ...described, unchangedSince: Math.max(committed.unchangedSince, context.loadedAtMs) };
   };
   if (topics === null) {
     const all = [...(committedTopics ?? [])].map(([name, partitions]) => ({
