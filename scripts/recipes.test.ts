@@ -71,8 +71,8 @@ describe('the recipes', { skip: process.platform === 'win32' && 'they need a POS
 
   test('list a folder without one file', async (t) => {
     const output = await start(t, list).succeeds();
-    assert.match(output, /^src\/controller\/topics\.test\.ts$/m);
-    assert.doesNotMatch(output, /^src\/controller\/placement/m);
+    assert.match(output, /^src\/server\/controller\/topics\.test\.ts$/m);
+    assert.doesNotMatch(output, /^src\/server\/controller\/placement/m);
   });
 
   test('run again each time an editor replaces a file, after a build only if Node needs one', async (t) => {
@@ -89,7 +89,7 @@ describe('the recipes', { skip: process.platform === 'win32' && 'they need a POS
   test('report the coverage of source files', async (t) => {
     assert.match(await start(t, coverage).succeeds(), /^Lines +: [1-9][\d.]*%/m);
     const report = readFileSync(join(projectRoot, 'dist', 'coverage', 'lcov.info'), 'utf8');
-    assert.match(report, /^SF:src\/controller\/placement\.ts$/m);
+    assert.match(report, /^SF:src\/server\/controller\/placement\.ts$/m);
     assert.doesNotMatch(report, /^SF:.*(\.test|\.js$)/m);
   });
 

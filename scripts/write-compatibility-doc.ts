@@ -67,8 +67,8 @@ const BEHAVIOUR = `- **Defaults** are Kafka's, with a few exceptions. Without \`
   also has [\`exactTimestamp\`](clients.md#consumer). That client reads such offsets exactly, and refuses to commit them.
   Lags, ages, the times of jobs and the console's pages for groups use rounded values.
   A batch with a producer id beyond 2^53, which no broker assigns, is refused.
-- **Internal topics** get fewer replicas than configured if the cluster has fewer brokers, and the missing ones when more
-  brokers join. They are [protected](operations.md#system-topics) from deletion, retention and some configs.
+- **Internal topics** get fewer replicas than configured if the cluster has fewer brokers, and the [missing ones](operations.md#replicas-of-system-topics)
+  when more brokers join. They are [protected](operations.md#system-topics) from deletion, retention and some configs.
 - **A leader whose disk is full** may leave the in-sync replicas if enough others are in sync. Another replica then leads.
 - **After an unclean stop,** the last in-sync replica [lets a longer one lead](operations.md#what-a-crash-may-lose). Kafka truncates the longer one.
 - **A reassignment that replaces an unfinished one** removes the replicas that the first one was adding, unless no other replica

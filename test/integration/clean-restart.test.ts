@@ -6,8 +6,9 @@ import { readdirSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { eventually, until } from '../../src/common/base/until.test-support.ts';
-import { Client, type Outcome } from '../../src/index.ts';
+import { Client, type Outcome, startBroker } from '../../src/index.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
 const IDS = [1, 2, 3];
 
@@ -103,4 +104,13 @@ test('a dedicated controller gives internal topics the replicas that the brokers
   };
   await until(async () => (await factors()).every((factor) => factor > 1));
   assert.deepEqual(await factors(), [2, 2]);
+});
+
+test('the wait for replicas ignores a topic that is deleted meanwhile', async () => {
+  await using broker = await startBroker();
+  const command = new SluiceCommand({ brokers: broker.bootstrapServers });
+  await command.run(['topics', 'create', 'orders']);
+  broker.addFault({ requests: ['DescribeTopicPartitions'], error: 'UNKNOWN_TOPIC_OR_PARTITION' });
+  const { code, stdout } = await command.run(['topics', 'describe', '--under-replicated', '--json']);
+  assert.deepEqual([code, JSON.parse(stdout)], [0, []]);
 });

@@ -35,7 +35,8 @@ before(() => {
 /** False for the output of a deleted source, which the fresh build of a release does not have. */
 function isCurrent(path: string): boolean {
   const stem = /^(src\b.*)\.(js|js\.map|d\.ts)$/.exec(path)?.[1];
-  return stem === undefined || existsSync(join(projectRoot, `${stem}.ts`));
+  // The build writes src/kafkajs/index.
+  return stem === undefined || stem === 'src/kafkajs/index' || existsSync(join(projectRoot, `${stem}.ts`));
 }
 
 test('the package has every file that its manifest names', () => {
@@ -58,6 +59,7 @@ test('the package has no tests, simulations or source maps', () => {
 
 test('each module in the package has all its imports there, and is not only for tests', () => {
   const modules = new Set(packed.flatMap((path) => /^dist\/(src\/.*)\.js$/.exec(path)?.[1]?.concat('.ts') ?? []));
+  modules.delete('src/kafkajs/index.ts');
   assert.ok(modules.size > 500, `${modules.size} modules`);
   const graph = importGraph(readSourceFiles());
   const importsOf = (paths: readonly string[]) => new Set(paths.flatMap((path) => graph.get(path)!));

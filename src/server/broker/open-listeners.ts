@@ -8,7 +8,7 @@ import type { Quota } from '../../common/security/quotas/quota-limits.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { type Endpoint, usesSasl, usesTls } from '../config/listeners.ts';
 import type { DescriptorLender } from '../connections/client-places.ts';
-import type { RequestHandler } from '../connections/connection.ts';
+import type { Connection, RequestHandler } from '../connections/connection.ts';
 import { type ConnectionQuotaConfig, ConnectionQuotas } from '../connections/connection-quotas.ts';
 import { checkListen, type Listener, type ListenOptions, listen } from '../connections/listener.ts';
 import { descriptorsBesideLogs } from '../storage/directories/process-limits.ts';
@@ -36,7 +36,7 @@ export interface OpenListeners {
   configure(config: BrokerConfig): Promise<void>;
   /** The number of open connections by listener name. */
   connections(): ReadonlyMap<string, number>;
-  hasClients(): boolean;
+  clients(): Connection[];
   /** See `ListenerCertificates.expiries`. */
   certificateExpiries(): ReadonlyMap<string, number>;
   /** Closes all connections without finishing their requests. Clients can connect again. */
@@ -127,7 +127,7 @@ export async function openListeners(
       certificates.configure(changed);
     },
     connections: () => countConnections(opened),
-    hasClients: () => opened.some((listener) => listener.hasClients()),
+    clients: () => opened.flatMap((listener) => listener.clients()),
     certificateExpiries: () => certificates.expiries(),
     dropConnections: () => {
       for (const listener of opened) listener.dropConnections();

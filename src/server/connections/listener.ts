@@ -70,8 +70,8 @@ export interface Listener {
   readonly statistics: SendStatistics;
   /** Open connections. */
   connections(): number;
-  /** Whether a connection has sent a request that only clients send. */
-  hasClients(): boolean;
+  /** The connections that have sent a request that only clients send. */
+  clients(): Connection[];
   /** Open connections with the time of their last use, to close the least recently used ones. */
   uses(): ConnectionUse[];
   /** Closes all connections without finishing their requests. Clients can connect again. */
@@ -180,8 +180,8 @@ class SocketAcceptor implements Listener {
     return this.#open.size;
   }
 
-  hasClients(): boolean {
-    return [...this.#open].some(({ peerRole }) => peerRole === 'client');
+  clients(): Connection[] {
+    return [...this.#open].filter(({ peerRole }) => peerRole === 'client');
   }
 
   uses(): ConnectionUse[] {

@@ -117,7 +117,7 @@ export class BrokerRole {
         gateway,
         registrar: this.#quorum.registrar({ controller, gateway }),
         onReplaced: this.#node.fail,
-        hasClients: () => this.#listeners?.hasClients() === true,
+        clients: () => this.#listeners?.clients() ?? [],
       },
     );
   }

@@ -64,7 +64,7 @@ export class LiveConfig {
     if (!this.#hasStarted) return;
     this.#dependencies.logger.error('Changed security options do not work, so the former ones stay', {
       reason: this.#problem.message,
-      remedy: `Correct or delete them before the next start: sluice config alter broker ${this.#nodeId}`,
+      remedy: `Correct or delete them before the next start: sluice config alter broker ${this.#nodeId} --set NAME=VALUE, or --reset NAME`,
     });
   }
 
@@ -75,7 +75,7 @@ export class LiveConfig {
     if (options.length === 0) return;
     this.#dependencies.logger.warn('Stored values are for a listener that this node does not have', {
       options,
-      remedy: `They apply when you add the listener. If its name is wrong, reset them: sluice config alter broker ${this.#nodeId}`,
+      remedy: `They apply when you add the listener. If its name is wrong, reset them: sluice config alter broker ${this.#nodeId} --reset NAME`,
     });
   }
 

@@ -8,10 +8,12 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import { brokerHeartbeat } from '../../../common/protocol/apis/broker-heartbeat.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
 import type { ReplicationFactors } from '../../config/system-topics.ts';
+import type { Connection } from '../../connections/connection.ts';
 import type { BrokerRegistration } from '../../metadata/broker-registration.ts';
 import { isActiveBroker } from '../../metadata/image.ts';
 import { requirementOf, supports } from '../../metadata/metadata-version.ts';
 import type { MetadataQuorum } from '../../metadata/quorum.ts';
+import { commitsOffsetsHere } from '../requests/offset-committers.ts';
 import type { ControllerGateway } from './controller-gateway.ts';
 
 /** Registers a broker in the way that its quorum requires. */
@@ -51,8 +53,8 @@ export interface ClusterMembershipDependencies {
   readonly registrar: Registrar;
   /** Called if another process has taken over the id of this broker, which must stop. */
   readonly onReplaced: (error: Error) => void;
-  /** Whether clients are connected. Default: none are. */
-  readonly hasClients?: () => boolean;
+  /** The connections of clients. Default: none. */
+  readonly clients?: () => readonly Connection[];
 }
 
 const NOT_REGISTERED = -1;
@@ -62,6 +64,8 @@ const MIN_HEARTBEAT_TIMEOUT_MS = 1000;
 const RETRY_MS = 500;
 /** An election interrupts the metadata, so a controller that stops first lets all brokers read who leads its partitions. */
 const STEP_DOWN_DELAY_MS = 150;
+/** Of the session timeout. */
+const MAX_REDIRECT_SHARE = 2 / 3;
 const REGISTRATION_LOST: ReadonlySet<number> = new Set([
   ErrorCode.STALE_BROKER_EPOCH,
   ErrorCode.BROKER_ID_NOT_REGISTERED,
@@ -376,18 +380,25 @@ export class ClusterMembership {
   }
 
   /**
-   * Stays in the cluster for a heartbeat interval, which is the longest that a broker of Kafka stays, and tells clients the new
-   * leaders and coordinators. A fenced broker is missing in Metadata responses. If librdkafka sees that before it has got
-   * NOT_COORDINATOR, it waits for the former coordinator without a timeout (librdkafka issues 5511 and 5456).
+   * Stays in the cluster and tells clients the new leaders and coordinators, because a fenced broker is missing in Metadata
+   * responses. A broker of Kafka stays for up to a heartbeat interval. Producers that commit offsets here get more time.
    */
   async #redirectClients(deadlineMs: number): Promise<void> {
-    const { clock, quorum, hasClients } = this.#dependencies;
+    const { clock, quorum } = this.#dependencies;
     const startMs = clock.monotonicMs();
-    const endMs = Math.min(deadlineMs, startMs + this.#options.heartbeatIntervalMs);
-    while (!this.#mayShutDown && clock.monotonicMs() < endMs && hasClients?.() === true && this.#hasOtherBrokers()) {
+    while (!this.#mayShutDown && clock.monotonicMs() < Math.min(deadlineMs, startMs + this.#redirectMs())) {
       if (clock.monotonicMs() - startMs >= STEP_DOWN_DELAY_MS) await quorum.stepDown?.();
       await sleep(clock, SHORT_HEARTBEAT_INTERVAL_MS);
     }
+  }
+
+  #redirectMs(): number {
+    const { heartbeatIntervalMs, sessionTimeoutMs } = this.#options;
+    const clients = this.#dependencies.clients?.() ?? [];
+    if (clients.length === 0 || !this.#hasOtherBrokers()) return 0;
+    // The next heartbeat fences the broker, and must come before its session expires.
+    const maxMs = clients.some(commitsOffsetsHere) ? sessionTimeoutMs * MAX_REDIRECT_SHARE : 0;
+    return Math.max(heartbeatIntervalMs, maxMs);
   }
 
   #hasOtherBrokers(): boolean {

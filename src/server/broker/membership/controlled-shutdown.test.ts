@@ -3,16 +3,19 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { silentLogger } from '../../../common/base/logging/logger.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { imageOf } from '../../controller/image.test-support.ts';
 import type { BrokerRegistration } from '../../metadata/broker-registration.ts';
 import type { MetadataQuorum } from '../../metadata/quorum.ts';
+import { internalConnection } from '../requests/internal-requests.ts';
+import { noteOffsetCommit } from '../requests/offset-committers.ts';
 import { ClusterMembership } from './cluster-membership.ts';
 import type { ControllerGateway } from './controller-gateway.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
 
 /** Stops broker 1. Returns the simulated times of its requests for a shutdown, of its step down, and of its end. */
-async function stop({ clientsLeaveMs = NEVER, othersStopMs = NEVER }) {
+async function stop({ clientsLeaveMs = NEVER, othersStopMs = NEVER, commitsUntilMs = 0 }) {
   const clock = new SimulatedClock();
   const startMs = clock.monotonicMs();
   const nowMs = (): number => clock.monotonicMs() - startMs;
@@ -42,7 +45,12 @@ async function stop({ clientsLeaveMs = NEVER, othersStopMs = NEVER }) {
       gateway: { request } as unknown as ControllerGateway,
       registrar: { register: async () => ({ brokerEpoch: 10 }), needsHeartbeats: true },
       onReplaced: assert.fail,
-      hasClients: () => nowMs() < clientsLeaveMs,
+      clients() {
+        const connection = internalConnection();
+        const errorCode = nowMs() < commitsUntilMs ? ErrorCode.NONE : ErrorCode.NOT_COORDINATOR;
+        noteOffsetCommit(connection, { topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, errorCode }] }] });
+        return nowMs() < clientsLeaveMs ? [connection] : [];
+      },
     },
   );
   await membership.join({} as BrokerRegistration);
@@ -56,6 +64,11 @@ async function stop({ clientsLeaveMs = NEVER, othersStopMs = NEVER }) {
 
 test('a broker with clients gives up the controller, and is fenced a heartbeat interval after its leaderships have moved', async () => {
   assert.deepEqual(await stop({}), { requests: [0, 2050], stepDown: 150, end: 2050 });
+});
+
+test('a broker waits until transactional producers have got NOT_COORDINATOR, but not until its session expires', async () => {
+  assert.equal((await stop({ commitsUntilMs: 4000 })).end, 4050);
+  assert.equal((await stop({ commitsUntilMs: NEVER })).end, 6050);
 });
 
 test('a broker without clients stops at once', async () => {

@@ -9,7 +9,7 @@ import { inChildProcesses, POOL_LIMITS } from './schema-checker.ts';
 
 function openPool(t: TestContext, limits: Partial<typeof POOL_LIMITS> = {}, name = 'stubborn-worker.test-support') {
   const clock = new SimulatedClock();
-  const file = fileBeside(import.meta.url, `../../base/workers/${name}`);
+  const file = fileBeside(import.meta.url, `../../system/workers/${name}`);
   const pool = inChildProcesses({ clock, logger: silentLogger }, { ...POOL_LIMITS, ...limits }, file);
   t.after(() => pool.close());
   return { clock, pool, run: (input: string, subject = 's') => pool.run({ name: 'spell', input }, subject) };

@@ -12,6 +12,7 @@ import { withRoomInTransaction } from '../../admission/group-memory.ts';
 import type { BrokerServices } from '../../services.ts';
 import { commitExistingTopics } from '../commit-existing-topics.ts';
 import { handler } from '../handler.ts';
+import { noteOffsetCommit } from '../offset-committers.ts';
 import { onGroup, onTopics, onTransactionalId } from '../rights.ts';
 
 /** Offsets of a transaction have no retention time of their own. */
@@ -21,7 +22,7 @@ export const handleTxnOffsetCommit = (services: BrokerServices) =>
   handler(
     txnOffsetCommit,
     [onTransactionalId(Operation.write), onGroup(Operation.read), onTopics(Operation.read, 'topics')],
-    async (request, { header: { apiVersion } }): Promise<TxnOffsetCommitResponse> => {
+    async (request, { header: { apiVersion }, connection }): Promise<TxnOffsetCommitResponse> => {
       const { quorum, groups, replicas, transactionVerifier } = services;
       const { transactionalId, groupId, producerId, producerEpoch } = request;
       const failAll = (topics: typeof request.topics, errorCode: Code): TxnOffsetCommitResponse => ({
@@ -54,6 +55,7 @@ export const handleTxnOffsetCommit = (services: BrokerServices) =>
           return committed ?? failAll(topics, ErrorCode.COORDINATOR_NOT_AVAILABLE);
         },
       );
+      noteOffsetCommit(connection, response);
       return apiVersion >= txnOffsetCommit.since.loadingError ? response : withoutLoadingError(response);
     },
   );
