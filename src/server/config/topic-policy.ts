@@ -27,8 +27,8 @@ export interface TopicPolicy {
   readonly takesMarkers?: boolean;
   /** Whoever names this id may append batches at their own offsets. */
   readonly restoreId?: string;
-  /** The same for a part of this broker. No request can name it. */
-  readonly copyId?: string;
+  /** The same for the mirror with this id, which runs in the broker. No request can name it. */
+  readonly mirrorId?: string;
   /** DeleteRecords is refused. The part of the broker that owns the topic may still trim it. */
   readonly refusesTrimming?: boolean;
   /** What removes records instead of retention, whatever the configs say. */
@@ -81,7 +81,7 @@ function mirroredPolicy({ mirror = 'NAME', mirrorId, phase, cutAt, savedEpochs }
   const hasUnsavedRecords = phase === 'saving' || phase === 'cutting';
   return {
     writeRefusal: { errorCode, message, isTemporary },
-    ...(mirrorId === undefined ? {} : { copyId: mirrorId }),
+    ...(mirrorId === undefined ? {} : { mirrorId }),
     takesMarkers: phase === 'saving' && cutAt === undefined,
     retentionHolds: hasUnsavedRecords ? ['mirror'] : [],
     keepsSegments: hasUnsavedRecords,

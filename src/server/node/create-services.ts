@@ -256,7 +256,7 @@ function createReplication(
       brokerEpoch,
       alterPartition: alterPartitionThrough(gateway, context),
       openChannel: (id) => nodes.brokers.connect(id),
-      copyThrottle: (create) => balancerThrottle(brokerId, config, create),
+      balancerThrottle: (create) => balancerThrottle(brokerId, config, create),
     },
   );
   lifecycle.onStop(() => replication.stop());

@@ -61,7 +61,7 @@ export class EndChecks implements EndChecker {
 
   isNeeded({ inSyncReplicas, replicas, isRecovering }: PartitionState, log: Partition['log']): boolean {
     // A mirror copies a lost end again.
-    if (log.config.policy.copyId !== undefined || log.isRemoteOnly) return false;
+    if (log.config.policy.mirrorId !== undefined || log.isAttached) return false;
     // The election remembers an unclean stop that a clean one has followed.
     const mayLackEnd = isRecovering === true || this.#dependencies.wasUncleanStop();
     return mayLackEnd && inSyncReplicas.length === 1 && replicas.length > 1;

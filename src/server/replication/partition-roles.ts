@@ -20,6 +20,6 @@ export type WritablePartition = ReadablePartition &
 /** For those who keep its older records elsewhere. */
 export interface ArchivedPartition
   extends ReadablePartition,
-    Pick<Partition, 'remote' | 'findRemoteStart' | 'findRemoteCut' | 'onLoaded'> {
+    Pick<Partition, 'remote' | 'findTierStart' | 'findTierCut' | 'onLoaded'> {
   readonly log: ArchivedLog;
 }

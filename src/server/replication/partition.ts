@@ -36,8 +36,8 @@ import {
   type ReadResult,
 } from './partition-fetch.ts';
 import type { PartitionState } from './partition-state.ts';
-import { readBelowLocalLog, remoteOffset, searchWholeLog } from './remote-reads.ts';
-import type { FindRemoteCut, FindRemoteStart } from './remote-start.ts';
+import { readBelowLocalLog, searchWholeLog, tieredOffset } from './remote-reads.ts';
+import type { FindTierCut, FindTierStart } from './remote-start.ts';
 import { flushRestored, prepareRestored } from './restored-batches.ts';
 import type {
   AppendOptions,
@@ -84,8 +84,8 @@ export class Partition implements ServedPartition {
   readonly partition: number;
   readonly topicId: Uuid;
   /** Set while the partition has a remote log. */
-  findRemoteStart: FindRemoteStart | undefined;
-  findRemoteCut: FindRemoteCut | undefined;
+  findTierStart: FindTierStart | undefined;
+  findTierCut: FindTierCut | undefined;
   #log: Log;
   readonly #brokerId: BrokerId;
   readonly #environment: LeaderEnvironment;
@@ -141,7 +141,7 @@ export class Partition implements ServedPartition {
     this.throttle = options.throttle ?? NO_THROTTLE;
     this.#statistics = options.statistics ?? new TopicStatistics();
     const { startOffset, endOffset } = this.log;
-    const committed = this.log.isRemoteOnly ? endOffset : (options.highWatermark ?? 0);
+    const committed = this.log.isAttached ? endOffset : (options.highWatermark ?? 0);
     this.log.updateHighWatermark(Math.min(Math.max(committed, startOffset), endOffset));
     this.log.onTrim(this.#noteTrim);
     this.#state = options.state;
@@ -388,8 +388,8 @@ export class Partition implements ServedPartition {
     if (leadership === undefined) {
       return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition');
     }
-    const isCopy = 'copyId' in options;
-    if (isCopy && this.policy.copyId !== options.copyId) {
+    const isCopy = 'mirrorId' in options;
+    if (isCopy && this.policy.mirrorId !== options.mirrorId) {
       return refuseAppend(ErrorCode.POLICY_VIOLATION, 'the topic does not belong to this mirror');
     }
     if (!isCopy && this.policy.restoreId !== options.restoreId) {
@@ -781,7 +781,7 @@ export class Partition implements ServedPartition {
       }
       case ListOffsetsTimestamp.latestTiered:
       case ListOffsetsTimestamp.earliestPendingUpload:
-        return belowEnd(remoteOffset(this, timestamp), endOffset, isEndStale);
+        return belowEnd(tieredOffset(this, timestamp), endOffset, isEndStale);
       default: {
         const searchEnd = isEndStale ? this.log.endOffset : endOffset;
         return belowEnd(await searchWholeLog(this, timestamp, { upTo: searchEnd, timeoutMs }), endOffset, isEndStale);
@@ -861,7 +861,7 @@ export class Partition implements ServedPartition {
   isIdleAt({ offset, currentLeaderEpoch }: PartitionFetch): boolean {
     const isLeader = this.checkLeaderEpoch(currentLeaderEpoch) === ErrorCode.NONE;
     // After a cut, each follower must confirm its position again.
-    if (this.policy.copyId !== undefined && !this.isSettled) return false;
+    if (this.policy.mirrorId !== undefined && !this.isSettled) return false;
     return isLeader && offset === this.log.endOffset && offset === this.highWatermark;
   }
 

@@ -42,7 +42,7 @@ export function readBelowLocalLog(
 }
 
 /** Answers ListOffsets for the last remote offset (KIP-1005) and the first one that waits for upload (KIP-1023). */
-export function remoteOffset({ log, remote }: WholeLog, timestamp: Int64): OffsetLookup | ErrorCode | undefined {
+export function tieredOffset({ log, remote }: WholeLog, timestamp: Int64): OffsetLookup | ErrorCode | undefined {
   if (remote === undefined) return undefined;
   const at = (offset: Offset): OffsetLookup => ({ offset, timestamp: -1, leaderEpoch: log.epochOf(offset) });
   const highest = remote.source.highestOffset();

@@ -1,18 +1,18 @@
 /** How a follower continues if the leader no longer has its next record on a local disk. */
 import type { LeaderEpoch, Offset } from '../../common/base/units.ts';
-import type { RemoteStart } from '../storage/log/tier-start.ts';
+import type { TierStart } from '../storage/log/tier-start.ts';
 import type { LeaderOffset } from './offset-lookup.ts';
 
 /** Resolves to undefined if there is nothing to skip. Rejects with a SluiceError. */
-export type FindRemoteStart = (query: RemoteStartQuery) => Promise<RemoteStart | undefined>;
+export type FindTierStart = (query: TierStartQuery) => Promise<TierStart | undefined>;
 
 /** The state after the last remote segment of this replica that lies wholly below `offset`; undefined if there is none. */
-export type FindRemoteCut = (offset: Offset, signal: AbortSignal) => Promise<RemoteStart | undefined>;
+export type FindTierCut = (offset: Offset, signal: AbortSignal) => Promise<TierStart | undefined>;
 
-export interface RemoteStartQuery {
+export interface TierStartQuery {
   readonly leader: LeaderLog;
   /** Skip all that is uploaded, and not only what the leader no longer has. */
-  readonly skipsAllRemote: boolean;
+  readonly skipsAllTiered: boolean;
   readonly signal: AbortSignal;
 }
 

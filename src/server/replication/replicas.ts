@@ -63,8 +63,8 @@ export interface ReplicasDependencies {
   readonly fetchers: Fetchers;
   /** The throttles that all throttled replicas of this broker share. */
   readonly throttle: PartitionThrottle;
-  /** Finds a throttle that replaces the one in a follower's configs. */
-  readonly copyThrottle?: ((partition: TopicPartition) => ReplicationThrottle | undefined) | undefined;
+  /** Finds the throttle of a move by the balancer, which replaces the one in a follower's configs. */
+  readonly balancerThrottle?: ((partition: TopicPartition) => ReplicationThrottle | undefined) | undefined;
   readonly statistics: ReplicaStatistics;
   readonly endChecks: EndChecks;
 }
@@ -106,7 +106,7 @@ export class Replicas implements ServedPartitions {
   readonly #environment: LeaderEnvironment;
   readonly #fetchers: Fetchers;
   readonly #throttle: PartitionThrottle;
-  readonly #copyThrottle: ReplicasDependencies['copyThrottle'];
+  readonly #balancerThrottle: ReplicasDependencies['balancerThrottle'];
   readonly #backlog: LogBacklog;
   readonly #endChecks: EndChecks;
   /** Removed partitions whose logs wait for their deletion, by name. None of them is hosted. */
@@ -128,7 +128,7 @@ export class Replicas implements ServedPartitions {
     this.busyFollowers = this.#environment.busyFollowers;
     this.#fetchers = dependencies.fetchers;
     this.#endChecks = dependencies.endChecks;
-    this.#copyThrottle = dependencies.copyThrottle;
+    this.#balancerThrottle = dependencies.balancerThrottle;
     this.#throttle = dependencies.throttle;
     this.statistics = dependencies.statistics;
   }
@@ -345,7 +345,7 @@ export class Replicas implements ServedPartitions {
     return {
       leader: isThrottled(throttledLeaders, id.partition, this.#brokerId) ? leader : undefined,
       follower:
-        this.#copyThrottle?.(id) ??
+        this.#balancerThrottle?.(id) ??
         (isThrottled(throttledFollowers, id.partition, this.#brokerId) ? follower : undefined),
     };
   }

@@ -34,7 +34,9 @@ export interface ReplicationDependencies {
   readonly alterPartition: AlterPartition;
   /** Rejects if the broker cannot be reached. */
   readonly openChannel: (brokerId: BrokerId) => Promise<NodeConnection>;
-  readonly copyThrottle?: (create: (rate: () => number) => ReplicationThrottle) => ReplicasDependencies['copyThrottle'];
+  readonly balancerThrottle?: (
+    create: (rate: () => number) => ReplicationThrottle,
+  ) => ReplicasDependencies['balancerThrottle'];
 }
 
 /** The maximum time between two checks for lagging followers. Producers wait for a follower that hangs. */
@@ -96,7 +98,7 @@ export class Replication {
         environment,
         endChecks: this.#endChecks,
         statistics: this.#statistics,
-        copyThrottle: dependencies.copyThrottle?.((limit) => this.#throttle(limit)),
+        balancerThrottle: dependencies.balancerThrottle?.((limit) => this.#throttle(limit)),
         throttle: {
           leader: this.#throttle(() => config().get('leader.replication.throttled.rate')),
           follower: this.#throttle(() => config().get('follower.replication.throttled.rate')),
@@ -216,7 +218,7 @@ function fetcherSettings(config: BrokerConfig): FetcherSettings {
     backoffMs: config.get('replica.fetch.backoff.ms'),
     requestTimeoutMs: config.get('replica.socket.timeout.ms'),
     usesStream: config.get('sluice.replica.stream.enable'),
-    startsAfterRemoteLog: config.get('follower.fetch.last.tiered.offset.enable'),
+    startsAtLastTieredOffset: config.get('follower.fetch.last.tiered.offset.enable'),
     silenceMs: config.get('replica.fetch.wait.max.ms') + config.get('broker.session.timeout.ms') / 2,
   };
 }

@@ -102,8 +102,8 @@ export interface ServedPartitions {
 }
 
 export type AppendOptions = Omit<LeaderAppendOptions, 'leaderEpoch'>;
-/** The id must be that of the topic's policy. No request can set `copyId`, so only this broker's mirror writes to a copy. */
-export type RestoreOptions = ({ readonly restoreId: string } | { readonly copyId: string }) & {
+/** The id must be that of the topic's policy. No request can set `mirrorId`, so only this broker's mirror writes to a copy. */
+export type RestoreOptions = ({ readonly restoreId: string } | { readonly mirrorId: string }) & {
   readonly previousEndOffset: Offset;
 };
 export type Verified = NonNullable<AppendOptions['verification']>;

@@ -7,8 +7,8 @@ import type { LeaderEpoch, Offset } from '../../common/base/units.ts';
 import { ErrorCode, errorName } from '../../common/protocol/error-codes.ts';
 import type { ObjectStore } from '../object-store/object-store.ts';
 import { type LeaderOffset, ListOffsetsTimestamp } from '../replication/offset-lookup.ts';
-import type { LeaderLog, RemoteStartQuery } from '../replication/remote-start.ts';
-import type { RemoteStart } from '../storage/log/tier-start.ts';
+import type { LeaderLog, TierStartQuery } from '../replication/remote-start.ts';
+import type { TierStart } from '../storage/log/tier-start.ts';
 import { epochInSegment, type RemoteSegment } from '../storage/remote/remote-segment.ts';
 import { loadStateAfter } from '../storage/remote/segment-objects.ts';
 import type { PartitionCatalog } from './catalog/catalog.ts';
@@ -22,18 +22,18 @@ export interface TierSource {
 }
 
 /** Undefined if there is nothing to skip. Rejects with a SluiceError. */
-export async function findTierStart(source: TierSource, query: RemoteStartQuery): Promise<RemoteStart | undefined> {
+export async function findTierStart(source: TierSource, query: TierStartQuery): Promise<TierStart | undefined> {
   const { leader, signal } = query;
   const local = checked(await leader.at(ListOffsetsTimestamp.earliestLocal));
   // Kafka responds with -1 if everything is uploaded, and its older releases with an error.
   const pending = await leader.at(ListOffsetsTimestamp.earliestPendingUpload);
   const { offset: startOffset } = checked(await leader.at(ListOffsetsTimestamp.earliest));
   const isMoved = local.offset > startOffset;
-  if (!isMoved && !query.skipsAllRemote) return undefined;
+  if (!isMoved && !query.skipsAllTiered) return undefined;
   const targets = isMoved ? [local] : [];
   if (pending.errorCode === ErrorCode.NONE && pending.offset > local.offset) targets.push(pending);
   if (targets.length === 0) return undefined;
-  if (query.skipsAllRemote) targets.reverse();
+  if (query.skipsAllTiered) targets.reverse();
   await source.catalog.catchUp(signal);
   let failure: SluiceError | undefined;
   for (const target of targets) {
@@ -51,12 +51,12 @@ export async function findTierStart(source: TierSource, query: RemoteStartQuery)
   throw failure ?? new SluiceError('REPLICA_NOT_AVAILABLE', message, { retriable: true });
 }
 
-/** See `FindRemoteCut`. */
+/** See `FindTierCut`. */
 export async function findTierCut(
   { partition, catalog, context }: TieredReplica,
   offset: Offset,
   signal: AbortSignal,
-): Promise<RemoteStart | undefined> {
+): Promise<TierStart | undefined> {
   await catalog.catchUp(signal);
   const { startOffset, epochStarts: epochs } = partition.log;
   const lineage = { epochs, logEndOffset: offset };

@@ -40,7 +40,7 @@ export class MissingStore {
   }
 
   onPartitionChanged(partition: ArchivedPartition): void {
-    if (partition.log.isRemoteOnly || partition.log.config.tier !== undefined) this.#affected.add(partition);
+    if (partition.log.isAttached || partition.log.config.tier !== undefined) this.#affected.add(partition);
     else this.#affected.delete(partition);
   }
 

@@ -122,7 +122,7 @@ export class Tier {
     this.#removal?.onChanged(partition);
     if (partition.log.config.tier === undefined) this.#wasOff.add(partition);
     const tiered = this.#partitions.get(partition);
-    if (partition.log.isRemoteOnly && !partition.log.offline) this.#attached.add(partition);
+    if (partition.log.isAttached && !partition.log.offline) this.#attached.add(partition);
     else if (partition.log.config.tier === undefined || partition.log.offline) this.onPartitionRemoved(partition);
     else if (tiered !== undefined) tiered.followLeadership();
     else if (!this.context.signal.aborted) this.#attach(partition);

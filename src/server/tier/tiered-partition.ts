@@ -53,11 +53,11 @@ export class TieredPartition implements TieredReplica {
     this.context = context;
     this.#others = others;
     this.catalog = context.catalog.follow({ topicId, topic, partition: partition.partition });
-    partition.findRemoteStart = (query) =>
+    partition.findTierStart = (query) =>
       findTierStart({ store: context.store, catalog: this.catalog }, query).catch((cause: unknown) => {
         throw new SluiceError('REPLICA_NOT_AVAILABLE', `cannot start from the tier: ${messageOf(cause)}`, { cause });
       });
-    partition.findRemoteCut = (offset, signal) => findTierCut(this, offset, signal);
+    partition.findTierCut = (offset, signal) => findTierCut(this, offset, signal);
     this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
     this.followLeadership();
     void this.#repeat(LOCAL_RETENTION, this.signal, () => this.#freeDisk());
@@ -176,8 +176,8 @@ export class TieredPartition implements TieredReplica {
   close(): void {
     this.#closed.abort();
     this.#stopListening();
-    this.partition.findRemoteStart = undefined;
-    this.partition.findRemoteCut = undefined;
+    this.partition.findTierStart = undefined;
+    this.partition.findTierCut = undefined;
     this.followLeadership();
     this.catalog.release();
   }

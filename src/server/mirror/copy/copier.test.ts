@@ -33,7 +33,7 @@ class Site {
   copier: Copier | undefined;
 
   constructor(directory: string) {
-    const log = newLog(directory, { policy: { copyId: 'id' } });
+    const log = newLog(directory, { policy: { mirrorId: 'id' } });
     const state = { leader: 1, leaderEpoch: 0, partitionEpoch: 0, replicas: [1], inSyncReplicas: [1] };
     this.partition = new Partition({ topicId: 'local', log, brokerId: 1, state, minInSyncReplicas: 1 }, SOLE_REPLICA);
   }
@@ -192,7 +192,7 @@ describe('the copier', () => {
 
   scenario('keeps the records of a queue for as long as the source does', async (site, source) => {
     const { log } = site.partition;
-    site.configure({ queue: {} as QueueConfig, policy: { copyId: 'id', retentionHolds: ['jobs'] } });
+    site.configure({ queue: {} as QueueConfig, policy: { mirrorId: 'id', retentionHolds: ['jobs'] } });
     await site.copy('a', 'b');
     log.roll();
     assert.equal(log.applyRetention(site.clock.wallMs() + 8 * DAY_MS), 0);

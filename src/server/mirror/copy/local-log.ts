@@ -18,10 +18,10 @@ export async function readLocal(partition: Partition, offset: Offset, maxBytes =
 }
 
 /** Changes the runs in place, and keeps no reference to them. Throws if one is refused. */
-export function appendRuns(partition: Partition, copyId: string, runs: Iterable<Buffer>): void {
+export function appendRuns(partition: Partition, mirrorId: string, runs: Iterable<Buffer>): void {
   let previousEndOffset = partition.log.nextOffset;
   for (const run of runs) {
-    const outcome = partition.restore(run, { copyId, previousEndOffset });
+    const outcome = partition.restore(run, { mirrorId, previousEndOffset });
     if (!outcome.ok) throw localError(partition, outcome);
     // After a failed write the log ends earlier, and the records are fetched again.
     outcome.durable?.catch(() => undefined);
@@ -37,12 +37,12 @@ export function openTransactions(partition: Partition): ActiveProducer[] {
 }
 
 /** No write may be pending. */
-export function abortOpenTransactions(partition: Partition, copyId: string): void {
+export function abortOpenTransactions(partition: Partition, mirrorId: string): void {
   // `restore` gives the first marker of a moved id to the transaction with the original id, if that is open.
   const open = openTransactions(partition)
     .sort((left, right) => left.producerId - right.producerId)
     .map((producer) => ({ ...producer, producerId: movedProducerId(producer.producerId) }));
-  if (open.length > 0) appendRuns(partition, copyId, [abortMarkers(open, partition.log.nextOffset)]);
+  if (open.length > 0) appendRuns(partition, mirrorId, [abortMarkers(open, partition.log.nextOffset)]);
 }
 
 /** Returns true if no abandoned transaction is left. */

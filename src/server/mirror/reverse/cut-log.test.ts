@@ -24,7 +24,7 @@ function leader(): Partition {
   const random = seededRandom(1);
   const { clock } = SOLE_REPLICA;
   const log = createLog(
-    { ...NAME, directory: '/t-0', config: { ...defaultLogConfig, policy: { copyId: 'm' } } },
+    { ...NAME, directory: '/t-0', config: { ...defaultLogConfig, policy: { mirrorId: 'm' } } },
     { fileSystem: new SimulatedDisk({ random }).boot(), clock, logger: silentLogger, random },
   );
   const partition = new Partition({ ...NAME, log, brokerId: 1, state: STATE, minInSyncReplicas: 2 }, SOLE_REPLICA);
@@ -35,7 +35,7 @@ function leader(): Partition {
   return partition;
 }
 
-function copy(partition: Partition, id: { copyId: string } | { restoreId: string } = { copyId: 'm' }) {
+function copy(partition: Partition, id: { mirrorId: string } | { restoreId: string } = { mirrorId: 'm' }) {
   const baseOffset = partition.log.nextOffset;
   const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
   const outcome = partition.restore(buildBatch({ baseOffset, records }), { ...id, previousEndOffset: baseOffset });
@@ -55,7 +55,7 @@ function followerFetches(partition: Partition, offset: number, lastFetchedEpoch:
 }
 
 test('neither a restore nor another mirror appends to a mirrored partition', () => {
-  for (const id of [{ restoreId: 'm' }, { copyId: 'other' }]) {
+  for (const id of [{ restoreId: 'm' }, { mirrorId: 'other' }]) {
     const outcome = copy(leader(), id);
     assert.equal(outcome.ok || outcome.errorCode, ErrorCode.POLICY_VIOLATION);
   }

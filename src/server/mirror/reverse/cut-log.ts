@@ -50,22 +50,20 @@ export const cutLog: CutLog = async (partition, offset, signal, lowest = 0) => {
 
 /** The local files of a tiered log must begin after a whole remote segment, or no follower could start there. */
 async function prepareCut(partition: Partition, end: Offset, signal: AbortSignal): Promise<Cut> {
-  const { log, findRemoteCut } = partition;
+  const { log, findTierCut } = partition;
   const { startOffset, localStartOffset } = log;
   const emptied = { end, truncate: () => log.truncateFullyAndStartAt(end) };
   if (end <= startOffset) return emptied;
   const onDisk = { end, truncate: () => void log.truncateTo(end) };
   if (localStartOffset === startOffset) return onDisk;
-  if (findRemoteCut === undefined) throw new SluiceError('REPLICA_NOT_AVAILABLE', 'this broker has no remote storage');
-  const remote = await findRemoteCut(end, signal);
+  if (findTierCut === undefined) throw new SluiceError('REPLICA_NOT_AVAILABLE', 'this broker has no remote storage');
+  const remote = await findTierCut(end, signal);
   if (remote === undefined) {
     const cut = await afterFirstBatch(partition);
     // The log can begin with a gap that reaches beyond the cut.
     return cut.end <= end ? cut : emptied;
   }
-  return remote.offset >= localStartOffset
-    ? onDisk
-    : { end: remote.offset, truncate: () => log.startFromRemote(remote) };
+  return remote.offset >= localStartOffset ? onDisk : { end: remote.offset, truncate: () => log.startFromTier(remote) };
 }
 
 /** The tier would take a log without any of its epochs for one whose disks were lost. */

@@ -15,7 +15,7 @@ export interface FetcherSettings extends FollowerFetchLimits {
   /** sluice.replica.stream.enable */
   readonly usesStream: boolean;
   /** follower.fetch.last.tiered.offset.enable */
-  readonly startsAfterRemoteLog: boolean;
+  readonly startsAtLastTieredOffset: boolean;
 }
 
 export interface FetcherDependencies {

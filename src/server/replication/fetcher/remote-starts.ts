@@ -13,17 +13,17 @@ import { LeaderOffsets } from './leader-offsets.ts';
 const MAX_RUNNING = 8;
 
 /** `error` is undefined if the follower can fetch again at once. */
-export type RemoteStartListener = (followed: FollowedPartition, error: unknown) => void;
+export type TierStartListener = (followed: FollowedPartition, error: unknown) => void;
 
-export class RemoteStarts {
+export class TierStarts {
   readonly #leaderId: BrokerId;
   readonly #dependencies: FetcherDependencies;
-  readonly #onEnd: RemoteStartListener;
+  readonly #onEnd: TierStartListener;
   readonly #waiting = new Set<FollowedPartition>();
   readonly #running = new Map<FollowedPartition, AbortController>();
   #channel: Promise<NodeConnection> | undefined;
 
-  constructor(leaderId: BrokerId, dependencies: FetcherDependencies, onEnd: RemoteStartListener) {
+  constructor(leaderId: BrokerId, dependencies: FetcherDependencies, onEnd: TierStartListener) {
     this.#leaderId = leaderId;
     this.#dependencies = dependencies;
     this.#onEnd = onEnd;
@@ -63,16 +63,16 @@ export class RemoteStarts {
   }
 
   async #start(followed: FollowedPartition, signal: AbortSignal): Promise<void> {
-    const { log, findRemoteStart, topic, partition } = followed.partition;
-    if (findRemoteStart === undefined) {
+    const { log, findTierStart, topic, partition } = followed.partition;
+    if (findTierStart === undefined) {
       const message = 'the next records are only in remote storage, which is off for this topic or broker';
       throw new SluiceError('REPLICA_NOT_AVAILABLE', `${message} (sluice.remote.storage.url)`);
     }
     const leader = new LeaderOffsets(followed, await this.#connect(), this.#dependencies);
     const isEmpty = log.endOffset === log.localStartOffset;
-    const skipsAllRemote = isEmpty && this.#dependencies.settings().startsAfterRemoteLog;
-    const start = await findRemoteStart({ leader, skipsAllRemote, signal });
-    if (start === undefined && skipsAllRemote) return;
+    const skipsAllTiered = isEmpty && this.#dependencies.settings().startsAtLastTieredOffset;
+    const start = await findTierStart({ leader, skipsAllTiered, signal });
+    if (start === undefined && skipsAllTiered) return;
     // No write of the leader epochs may be under way when they are replaced.
     await log.flush();
     if (signal.aborted) return;
@@ -80,7 +80,7 @@ export class RemoteStarts {
       throw new SluiceError('REPLICA_NOT_AVAILABLE', 'the partition has changed meanwhile', { retriable: true });
     }
     const from = log.endOffset;
-    log.startFromRemote(start);
+    log.startFromTier(start);
     const fields = { topic, partition, from, to: start.offset, leader: this.#leaderId };
     this.#dependencies.logger.info('Follower skips the records that are in remote storage', fields);
   }

@@ -15,7 +15,7 @@ import { FollowedPartition } from './followed-partition.ts';
 import { appendFetched, resetToLeader, truncateDiverged } from './follower-log.ts';
 import { FollowerSession, type SessionChanges } from './follower-session.ts';
 import { LeaderOffsets } from './leader-offsets.ts';
-import { RemoteStarts } from './remote-starts.ts';
+import { TierStarts } from './remote-starts.ts';
 import { type ResponseLease, ResponseMemory } from './response-memory.ts';
 
 type FetchResponse = DecodedFields<(typeof fetch)['response']['fields']>;
@@ -57,7 +57,7 @@ export class ReplicaFetcher {
   readonly #session: FollowerSession;
   readonly #memory = new ResponseMemory();
   readonly #handover: StreamHandover;
-  readonly #remoteStarts: RemoteStarts;
+  readonly #tierStarts: TierStarts;
   #streamedCount = 0;
   #channel: NodeConnection | undefined;
   /** The oldest request comes first. */
@@ -82,8 +82,8 @@ export class ReplicaFetcher {
     this.#logger = dependencies.logger.with({ leader: leaderId });
     this.#session = new FollowerSession(dependencies);
     this.#handover = new StreamHandover(leaderId, dependencies, (followed) => this.#onMove(followed));
-    this.#remoteStarts = new RemoteStarts(leaderId, dependencies, (followed, error) =>
-      this.#onRemoteStartEnded(followed, error),
+    this.#tierStarts = new TierStarts(leaderId, dependencies, (followed, error) =>
+      this.#onTierStartEnded(followed, error),
     );
     void this.#run();
   }
@@ -110,7 +110,7 @@ export class ReplicaFetcher {
     this.#partitions.delete(partition);
     if (followed.isStreamed) this.#streamedCount--;
     this.#handover.remove(followed);
-    this.#remoteStarts.remove(followed);
+    this.#tierStarts.remove(followed);
     // The leader must forget the partition only if its session contains it.
     if (followed.sentPosition === undefined) this.#changed.delete(followed);
     else this.#changed.add(followed);
@@ -120,7 +120,7 @@ export class ReplicaFetcher {
     this.#isStopped = true;
     this.#retry?.timer.cancel();
     this.#handover.stop();
-    this.#remoteStarts.stop();
+    this.#tierStarts.stop();
     this.#disconnect();
     this.#sleeper.wake();
   }
@@ -370,7 +370,7 @@ export class ReplicaFetcher {
         case ErrorCode.OFFSET_OUT_OF_RANGE:
           return this.#resetPosition(followed, channel);
         case ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE:
-          this.#startFromRemote(followed);
+          this.#startFromTier(followed);
           return undefined;
         case ErrorCode.FENCED_LEADER_EPOCH:
           // The leader has a newer epoch. This broker will receive it with the metadata.
@@ -482,7 +482,7 @@ export class ReplicaFetcher {
   async #resetPosition(followed: FollowedPartition, channel: NodeConnection): Promise<void> {
     followed.isResetting = true;
     followed.matchesLeader = false;
-    let skipsRemote = false;
+    let skipsTiered = false;
     try {
       const leader = new LeaderOffsets(followed, channel, this.#dependencies);
       const end = await leader.at(ListOffsetsTimestamp.latest);
@@ -501,7 +501,7 @@ export class ReplicaFetcher {
       followed.isCaughtUp = false;
       // Without a pause, the leader could reject the same offset again and again.
       if (log.endOffset === from) this.#backOff(followed, 'the leader does not have the fetch offset');
-      else if (from === 0) skipsRemote = this.#dependencies.settings().startsAfterRemoteLog;
+      else if (from === 0) skipsTiered = this.#dependencies.settings().startsAtLastTieredOffset;
     } catch (error) {
       if (error instanceof SluiceError && !channel.open) throw error;
       this.#handleFailure(followed, error);
@@ -509,17 +509,17 @@ export class ReplicaFetcher {
       followed.isResetting = false;
     }
     // KIP-1023: a new follower also skips uploaded records that the leader still has.
-    if (skipsRemote && followed.partition.findRemoteStart !== undefined) this.#startFromRemote(followed);
+    if (skipsTiered && followed.partition.findTierStart !== undefined) this.#startFromTier(followed);
   }
 
-  #startFromRemote(followed: FollowedPartition): void {
+  #startFromTier(followed: FollowedPartition): void {
     followed.isResetting = true;
     followed.matchesLeader = false;
     followed.isCaughtUp = false;
-    this.#remoteStarts.add(followed);
+    this.#tierStarts.add(followed);
   }
 
-  #onRemoteStartEnded(followed: FollowedPartition, error: unknown): void {
+  #onTierStartEnded(followed: FollowedPartition, error: unknown): void {
     followed.isResetting = false;
     if (this.#isStopped || !this.#isFollowed(followed)) return;
     if (followed.partition.log.failure !== undefined) this.#handleFailure(followed, error);

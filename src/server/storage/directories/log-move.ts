@@ -164,7 +164,7 @@ export class LogMove {
   /** Copies up to SLICE_BYTES. Resolves with the number of bytes. */
   async #copySlice(): Promise<number> {
     this.#restartIfNeeded();
-    if (this.#lacksTier) await this.#startFromRemote();
+    if (this.#lacksTier) await this.#startFromTier();
     if (this.#cancelled) return 0;
     await this.current.warm(this.#nextOffset);
     if (this.#cancelled) return 0;
@@ -231,9 +231,9 @@ export class LogMove {
     return startOffset < localStartOffset && startOffset < this.future.startOffset;
   }
 
-  async #startFromRemote(): Promise<void> {
+  async #startFromTier(): Promise<void> {
     await this.#flush();
-    if (!this.#cancelled && this.#lacksTier) this.future.startFromRemote(tierStartOf(Log.partsOf(this.current)));
+    if (!this.#cancelled && this.#lacksTier) this.future.startFromTier(tierStartOf(Log.partsOf(this.current)));
   }
 
   /**

@@ -95,7 +95,7 @@ for (const [name, truncate, endOffset] of [
   ['a full truncation', (log: Log) => log.truncateFullyAndStartAt(1), 1],
   [
     'a start from the tier',
-    (log: Log) => log.startFromRemote({ startOffset: 0, offset: 9, epochs: [], producers: [] }),
+    (log: Log) => log.startFromTier({ startOffset: 0, offset: 9, epochs: [], producers: [] }),
     9,
   ],
 ] as const) {

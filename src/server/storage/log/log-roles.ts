@@ -25,7 +25,7 @@ export type ArchivedLog = ReadableLog &
     | 'closedSegment'
     | 'truncations'
     | 'flush'
-    | 'isRemoteOnly'
+    | 'isAttached'
     | 'prependEpochs'
     | 'dropAssumedTier'
   > &

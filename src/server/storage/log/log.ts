@@ -58,7 +58,7 @@ import {
   summarizeSegments,
 } from './segment-copies.ts';
 import type { LostRecords } from './segment-gaps.ts';
-import { type RemoteStart, skipTieredRecords } from './tier-start.ts';
+import { skipTieredRecords, type TierStart } from './tier-start.ts';
 
 export type { AbortedTransaction } from '../producers/transaction-index.ts';
 export type { Read, ReadOptions, ReadOutcome, ReadRefused } from './log-read.ts';
@@ -75,7 +75,7 @@ export class Log {
   readonly topic: string;
   readonly partition: number;
   readonly #parts: LogState;
-  #isRemoteOnly = false;
+  #isAttached = false;
 
   constructor(parts: LogState) {
     this.topic = parts.topic;
@@ -111,15 +111,15 @@ export class Log {
     this.#parts.config = config;
     const range = config.attachment?.partitions[this.partition];
     // A broker that does not know the config may have accepted records. They are not deleted.
-    if (range !== undefined && !this.#isRemoteOnly && this.size === 0) this.#attach(range[0], range[1]);
+    if (range !== undefined && !this.#isAttached && this.size === 0) this.#attach(range[0], range[1]);
     if (!isTierDisabled) return;
     this.#parts.offsets.tieredTo = 0;
     this.#advanceStart(this.localStartOffset);
   }
 
   /** Whether the log stands for the records of `config.attachment`, which all lie below its local start. */
-  get isRemoteOnly(): boolean {
-    return this.#isRemoteOnly;
+  get isAttached(): boolean {
+    return this.#isAttached;
   }
 
   /** The config decides at each start, so every replica has the same offsets, whatever its files and checkpoints say. */
@@ -130,7 +130,7 @@ export class Log {
     epochs.clear();
     if (startOffset < endOffset) epochs.assign(ATTACHED_EPOCH, startOffset);
     this.updateHighWatermark(endOffset);
-    this.#isRemoteOnly = true;
+    this.#isAttached = true;
   }
 
   /** Undefined if the directory has no `partition.metadata`. */
@@ -489,7 +489,7 @@ export class Log {
    * Deletes every local record, and continues after records that are in the tier. After a crash, the log has either all of
    * `start`, or ends no later than before or at `start.startOffset`. No flush may be running.
    */
-  startFromRemote(start: RemoteStart): void {
+  startFromTier(start: TierStart): void {
     this.truncateFullyAndStartAt(start.startOffset);
     this.#truncate(() => {
       skipTieredRecords(this.#parts, start);

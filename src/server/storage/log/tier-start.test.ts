@@ -9,7 +9,7 @@ import { appendEach, buildRecords, ManualClock, newLog, testDependencies } from 
 import { Log } from './log.ts';
 import { defaultLogConfig } from './log-config.ts';
 import { openLog } from './open-log.ts';
-import type { RemoteStart } from './tier-start.ts';
+import type { TierStart } from './tier-start.ts';
 
 const tier = { localRetentionMs: -1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: -1, isCopyDisabled: false };
 const EPOCHS = [
@@ -21,7 +21,7 @@ const dependenciesOf = (fileSystem: FileSystem) => testDependencies({ fileSystem
 const bootDisk = () => new SimulatedDisk({ random: seededRandom(1) }).boot();
 
 /** The last tiered record, at offset 99, begins a transaction. */
-function tierStart(): RemoteStart {
+function tierStart(): TierStart {
   const leader = newLog('/t-0', {}, dependenciesOf(bootDisk()));
   assert.ok(leader.appendAsFollower(buildRecords({ ...IN_TRANSACTION, baseOffset: 99, leaderEpoch: 3 })).ok);
   const producers = [...Log.partsOf(leader).producers.entries.values()];
@@ -53,7 +53,7 @@ test('after a crash at any step of a start from the tier, a log has all of its s
       await log.flush();
       disk.crashAt = disk.operations + step;
       try {
-        log.startFromRemote(start);
+        log.startFromTier(start);
         assertStarted(log);
         await log.flush();
         isComplete = true;
@@ -74,7 +74,7 @@ test('after a crash at any step of a start from the tier, a log has all of its s
 
 test('a truncation keeps the state from the tier, or returns to the start of the partition', () => {
   const log = newLog('/t-0', { tier }, dependenciesOf(bootDisk()));
-  log.startFromRemote(tierStart());
+  log.startFromTier(tierStart());
   assert.ok(log.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 100, leaderEpoch: 4 })).ok);
   log.truncateTo(100);
   assertStarted(log);
@@ -85,7 +85,7 @@ test('a truncation keeps the state from the tier, or returns to the start of the
 test('a copy in another directory knows the start, the epochs and the producers of the tiered records', async () => {
   const dependencies = dependenciesOf(bootDisk());
   const current = newLog('/t-0', { tier }, dependencies);
-  current.startFromRemote(tierStart());
+  current.startFromTier(tierStart());
   assert.ok(current.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 100, leaderEpoch: 3 })).ok);
   const future = newLog('/t-0.future', { tier }, dependencies);
   const move = new LogMove({

@@ -6,7 +6,7 @@ import type { ProducerEntry } from '../producers/producer-entry.ts';
 import type { LogState } from './log-state.ts';
 
 /** What a replica would know if it had copied the records from `startOffset` up to `offset`. */
-export interface RemoteStart {
+export interface TierStart {
   readonly startOffset: Offset;
   /** The base offset of the first local segment. */
   readonly offset: Offset;
@@ -18,7 +18,7 @@ export interface RemoteStart {
  * The log must be empty, at `startOffset`. The new segment is created last: until then, recovery finds a log that ends at its
  * start, and discards the snapshot and the epochs above that end. Throws the system's error.
  */
-export function skipTieredRecords(log: LogState, { startOffset, offset, epochs, producers }: RemoteStart): void {
+export function skipTieredRecords(log: LogState, { startOffset, offset, epochs, producers }: TierStart): void {
   const { segments, snapshots, offsets, fileSystem, partitionDirectory } = log;
   assert(offsets.end === startOffset && startOffset < offset, 'only an empty log skips records');
   log.durability.syncTruncation();
@@ -48,7 +48,7 @@ function epochsBetween(epochs: readonly EpochStart[], from: Offset, to: Offset):
 }
 
 /** The state before the first segment of a log whose local segments begin after its start. */
-export function tierStartOf({ offsets, segments, snapshots, epochs }: LogState): RemoteStart {
+export function tierStartOf({ offsets, segments, snapshots, epochs }: LogState): TierStart {
   const offset = segments.firstOffset;
   const producers = snapshots.readAtMost(offset)?.entries ?? [];
   return { startOffset: offsets.start, offset, epochs: epochs.entries, producers };
