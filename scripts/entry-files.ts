@@ -79,7 +79,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'server/registry': `* checker/schema-checker restore/schemas-part store/cluster-store store/schema-coordinator
     store/schema-store validation/registry-endpoint validation/schema-codecs validation/topic-schemas`,
   'server/replication': `acknowledgements busy-followers fetch-partitions isr-proposals load-batches offset-lookup
-    partition partition-fetch partition-roles remote-start replica-config replica-selector replicas replication
+    partition partition-fetch partition-roles tier-start replica-config replica-selector replicas replication
     restored-batches served-partition statistics throttle fetcher/response-memory leaders/leaders
     leaders/topic-follower stream/leader-stream`,
   'server/storage': `cleaner/cleaning-engine cleaner/log-cleaner cleaner/removal-limits cleaner/worker-engine

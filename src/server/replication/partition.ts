@@ -36,8 +36,6 @@ import {
   type ReadResult,
 } from './partition-fetch.ts';
 import type { PartitionState } from './partition-state.ts';
-import { readBelowLocalLog, searchWholeLog, tieredOffset } from './remote-reads.ts';
-import type { FindTierCut, FindTierStart } from './remote-start.ts';
 import { flushRestored, prepareRestored } from './restored-batches.ts';
 import type {
   AppendOptions,
@@ -50,6 +48,8 @@ import type {
 } from './served-partition.ts';
 import { ClientTraffic, TopicStatistics } from './statistics.ts';
 import { NO_THROTTLE, type PartitionThrottle } from './throttle.ts';
+import type { FindTierCut, FindTierStart } from './tier-start.ts';
+import { readBelowLocalLog, searchWholeLog, tieredOffset } from './tiered-reads.ts';
 
 export interface PartitionOptions {
   readonly topicId: Uuid;

@@ -7,7 +7,7 @@ import type { LeaderEpoch, Offset } from '../../common/base/units.ts';
 import { ErrorCode, errorName } from '../../common/protocol/error-codes.ts';
 import type { ObjectStore } from '../object-store/object-store.ts';
 import { type LeaderOffset, ListOffsetsTimestamp } from '../replication/offset-lookup.ts';
-import type { LeaderLog, TierStartQuery } from '../replication/remote-start.ts';
+import type { LeaderLog, TierStartQuery } from '../replication/tier-start.ts';
 import type { TierStart } from '../storage/log/tier-start.ts';
 import { epochInSegment, type RemoteSegment } from '../storage/remote/remote-segment.ts';
 import { loadStateAfter } from '../storage/remote/segment-objects.ts';

@@ -15,8 +15,8 @@ import { FollowedPartition } from './followed-partition.ts';
 import { appendFetched, resetToLeader, truncateDiverged } from './follower-log.ts';
 import { FollowerSession, type SessionChanges } from './follower-session.ts';
 import { LeaderOffsets } from './leader-offsets.ts';
-import { TierStarts } from './remote-starts.ts';
 import { type ResponseLease, ResponseMemory } from './response-memory.ts';
+import { TierStarts } from './tier-starts.ts';
 
 type FetchResponse = DecodedFields<(typeof fetch)['response']['fields']>;
 type PartitionResponse = FetchResponse['responses'][number]['partitions'][number];
