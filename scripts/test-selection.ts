@@ -15,7 +15,7 @@ export interface Suite {
 /** Quick tests wait for timers and sockets half of the time, so more processes run than a small machine has cores. */
 const QUICK = { isolation: 'shared', concurrency: 4, needsBuild: false } as const;
 
-/** `unit` is the tests beside the sources. Every other suite is a folder of test/. */
+/** `unit` is the tests beside the sources. Every other suite is a folder of test/, and of each feature there: test/queues/cluster. */
 export const SUITES = {
   unit: QUICK,
   golden: QUICK,
@@ -101,8 +101,8 @@ function isSuite(name: string): name is SuiteName {
 
 function suiteOf(path: string): SuiteName {
   if (LONG_UNIT_TESTS.includes(path)) return 'integration';
-  const [top, folder = ''] = path.split('/');
-  return top === 'test' && isSuite(folder) ? folder : 'unit';
+  const [top, ...folders] = path.split('/').slice(0, 3);
+  return (top === 'test' && folders.find(isSuite)) || 'unit';
 }
 
 function filesOfSuite(suite: SuiteName, all: readonly string[], root: string): TestFile[] {

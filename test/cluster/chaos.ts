@@ -18,10 +18,10 @@ import { KRAFT_NODES, layoutsUnderTest } from '../harness/cluster/drawn-cluster.
 import { drawLayout, formatLayout } from '../harness/cluster/layouts.ts';
 import { type ClusterSetup, startCluster } from '../harness/cluster/start-cluster.ts';
 import { insideSandbox, runInSandbox, sandboxPrefix } from '../harness/system/sandbox.ts';
+import { ChaosQueues } from '../queues/cluster/chaos/chaos-queues.ts';
+import { QUEUE_WORKLOAD_SETTINGS } from '../queues/cluster/chaos/queue-workload.ts';
 import { describeAnomalies } from './checker/anomalies.ts';
 import { type RoundsReport, runRounds } from './faults/rounds.ts';
-import { ChaosQueues } from './queue/chaos-queues.ts';
-import { QUEUE_WORKLOAD_SETTINGS } from './queue/queue-workload.ts';
 import { RecreatedTopic } from './workload/recreated-topic.ts';
 import { type RunReport, startWorkload } from './workload/workload.ts';
 

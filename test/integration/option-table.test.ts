@@ -308,7 +308,7 @@ function newValue(name: BrokerOptionName): string {
   return name === 'max.connections.per.ip.overrides' ? '127.0.0.9:5' : otherValue(brokerOptions[name]);
 }
 
-/** Brokers with a simulated store make no backups. backup-cuts.test.ts and the shop use real ones. */
+/** Brokers with a simulated store make no backups. test/backups and the shop use real ones. */
 const isBackupOption = (name: string): boolean => name.startsWith('sluice.backup.');
 
 const changeable = brokerOptionNames.filter(

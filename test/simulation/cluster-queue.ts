@@ -1,8 +1,8 @@
 /** The queue of a simulated cluster. It draws its own random numbers, so a seed has the same steps with and without it. */
 import type { Cluster } from '../../src/client/cluster.ts';
 import type { Random } from '../../src/common/base/random.ts';
-import { describeQueueAnomalies, type QueueReport } from '../cluster/queue/queue-checker.ts';
-import { QueueWorkload } from '../cluster/queue/queue-workload.ts';
+import { describeQueueAnomalies, type QueueReport } from '../queues/cluster/chaos/queue-checker.ts';
+import { QueueWorkload } from '../queues/cluster/chaos/queue-workload.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import { MAX_FAULT_MS } from './random-choices.ts';

@@ -1,8 +1,8 @@
 /** Simulates clusters with random steps from a seed, and shortens the list of steps that leads to a failure. */
 import { messageOf } from '../../src/common/base/errors.ts';
 import { seededRandom } from '../../src/common/base/random.ts';
-import type { QueueReport } from '../cluster/queue/queue-checker.ts';
 import { formatLayout, type Layout } from '../harness/cluster/layouts.ts';
+import type { QueueReport } from '../queues/cluster/chaos/queue-checker.ts';
 import { startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';
 import { type ClusterStep, KINDS_WITH_OPERATOR, randomClusterStep, runClusterStep } from './cluster-steps.ts';

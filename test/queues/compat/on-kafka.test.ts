@@ -1,0 +1,88 @@
+/** Sluice's queues and share consumers work with Apache Kafka, and refuse the options that it lacks. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Client, type SluiceError } from '../../../src/index.ts';
+import { QUEUE_BROKER_SETTINGS, QUEUE_SCENARIOS, until } from '../../harness/clients/queue-scenarios.ts';
+import { startApacheKafka } from '../../harness/kafka/apache-kafka.ts';
+import { kafkaClassPath } from '../../harness/kafka/kafka-jars.ts';
+import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
+import { requireToolchain } from '../../harness/system/toolchain.ts';
+
+test('queues on Apache Kafka', { concurrency: 3 }, async (context) => {
+  const classPath = requireToolchain(context, await kafkaClassPath());
+  if (classPath === undefined) return;
+  const settings = { ...QUEUE_BROKER_SETTINGS, 'transaction.state.log.num.partitions': '1' };
+  const kafka = await startApacheKafka({ classPath, settings });
+  context.after(() => kafka.remove());
+  const brokers = kafka.bootstrap;
+
+  const scenarios = Object.entries(QUEUE_SCENARIOS).map(([title, run], index) =>
+    context.test(title, { timeout: 90_000 }, async () => {
+      await using client = new Client({ brokers });
+      await using other = new Client({ brokers });
+      await run({ client, other, name: `queue-${index}`, isSluice: false });
+    }),
+  );
+  await Promise.all(scenarios);
+
+  await context.test('sluice queues shows what Kafka tells, and marks the rest', async () => {
+    await using client = new Client({ brokers });
+    const sluice = new SluiceCommand({ brokers });
+    const output = (line: string) => sluice.output(line.split(' '));
+    const described = () =>
+      client
+        .admin()
+        .describeQueue('watched')
+        .catch(() => undefined);
+    const queue = client.queue<string>('watched');
+    const stop = new AbortController();
+    const working = queue.process((job) => job.reject(), { signal: stop.signal });
+    await queue.add('bad');
+    await until('the job is dead', async () => (await described())?.dead === 1);
+    stop.abort();
+    await working;
+    assert.match(await output('queues dead-letters watched'), /^0:0 .*"bad"$/m);
+    assert.equal(await output('queues redrive watched'), 'Sent 1 dead letter again.\n');
+    await until('it waits again', async () => (await described())?.unfinished === 1);
+    const { stdout, stderr } = await sluice.run(['queues', 'list']);
+    assert.match(stdout, /^watched +1 +- +- +- +- +- +0 +- +0$/m);
+    assert.match(stderr, /Apache Kafka reports only/);
+    await output('groups reset-offsets watched --all-topics --to-latest --execute');
+    assert.equal((await described())?.partitions[0]?.startOffset, 2n);
+    await output('groups delete-offsets watched --topic watched --execute');
+    assert.deepEqual((await described())?.partitions, []);
+  });
+
+  await context.test('options that need Sluice are errors that name them', async () => {
+    await using client = new Client({ brokers });
+    const needs = (option: string) => ({ code: 'NEEDS_SLUICE', message: new RegExp(`^${option} needs Sluice`) });
+    const idle = (): void => undefined;
+    await assert.rejects(client.queue('later', { backoff: 100 }).process(idle), needs('backoff'));
+    await assert.rejects(client.queue('later', { order: 'key' }).process(idle), needs('order'));
+    const queue = client.queue<number>('later');
+    await assert.rejects(queue.add(1, { delayMs: 100 }), needs('delayMs'));
+    await assert.rejects(queue.addAll([{ value: 2 }, { value: 3, at: new Date() }]), needs('at'));
+    for (const each of [queue, client.queue<number>('later', { setup: false })]) {
+      for (const [name, value] of Object.entries({ id: 'a', priority: 1, attempts: 2, backoff: 5 })) {
+        await assert.rejects(each.addAll([{ value: 1 }, { value: 2, [name]: value }]), needs(name));
+      }
+      for (const call of ['get', 'cancel', 'result', 'unschedule', 'schedules', 'pause', 'resume'] as const) {
+        await assert.rejects(each[call]('a'), needs(call));
+      }
+      await assert.rejects(each.list({ state: 'done' }), needs('list'));
+      await assert.rejects(each.schedule('a', { everyMs: 1000 }, 1), needs('schedule'));
+    }
+    await assert.rejects(client.queue('later', { keepIdsMs: 1 }).add(1), needs('keepIdsMs'));
+    await assert.rejects(
+      client.queue('later', { rateLimit: { max: 1, perMs: 1000 } }).process(idle),
+      needs('rateLimit'),
+    );
+    assert.equal((await queue.add(4, { name: 'retried' })).id, '0-0');
+    const errors: SluiceError[] = [];
+    const onError = (error: unknown): number => errors.push(error as SluiceError);
+    const working = queue.process({ retried: (job) => job.retry({ delayMs: 100 }) }, { onError });
+    await until('the handler has failed', () => errors.length > 0);
+    await Promise.all([queue.close(), working]);
+    assert.equal(errors[0]!.code, 'NEEDS_SLUICE');
+  });
+});

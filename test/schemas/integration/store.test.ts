@@ -1,0 +1,294 @@
+/** The stored schemas of brokers in this process. test/simulation/schemas.test.ts has the failovers. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { until } from '../../../src/common/base/until.test-support.ts';
+import { sluiceReadSchemas } from '../../../src/common/protocol/apis/sluice-read-schemas.ts';
+import { sluiceWriteSchemas } from '../../../src/common/protocol/apis/sluice-write-schemas.ts';
+import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
+import { Client } from '../../../src/index.ts';
+import type { BrokerServices } from '../../../src/server/broker/services.ts';
+import type { Finding } from '../../../src/server/inspect/checks/findings.ts';
+import { topicConfigsOf } from '../../../src/server/metadata/image.ts';
+import { recordedSchemaIds } from '../../../src/server/metadata/schema-ids.ts';
+import { change, put, register, testCommands } from '../../../src/server/registry/store/commands.test-support.ts';
+import type { SchemaCoordinator } from '../../../src/server/registry/store/schema-coordinator.ts';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
+import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
+import { startTestBroker, type TestBroker } from '../../harness/sluice/test-broker.ts';
+import { unusedPorts } from '../../harness/system/ports.ts';
+
+const topic = '_schemas';
+const COMPACT = { 'cleanup.policy': 'compact' };
+const ON = { 'sluice.schema.registry.enable': 'true', 'sluice.schema.registry.listener': 'none' };
+
+/** One broker for each set of options. The first is the controller. */
+async function startBrokers(t: TestContext, ...options: Readonly<Record<string, string>>[]) {
+  const root = makeTemporaryDirectory('sluice-schema-store');
+  const ports = await unusedPorts(options.length);
+  const services = new Map<number, BrokerServices>();
+  const brokers = new Map<number, TestBroker>();
+  const address = `127.0.0.1:${ports[0]}`;
+  const client = new Client({ brokers: address });
+  const stop = async (id: number): Promise<void> => {
+    await brokers.get(id)!.close();
+    brokers.delete(id);
+  };
+  t.after(async () => {
+    await client.close();
+    for (const id of [...brokers.keys()].sort().reverse()) await stop(id);
+    rmSync(root, { recursive: true, force: true });
+  });
+  const start = async (id: number): Promise<void> => {
+    const config = {
+      'node.id': String(id),
+      listeners: `PLAINTEXT://127.0.0.1:${ports[id - 1]}`,
+      'replica.fetch.wait.max.ms': '50',
+      'offsets.topic.num.partitions': '1',
+      ...(id > 1 && { 'process.roles': 'broker', 'controller.quorum.voters': `1@${address}` }),
+      ...options[id - 1],
+    };
+    const onServices = (each: BrokerServices): void => {
+      each.registry.coordinator.prepare = testCommands();
+      services.set(id, each);
+    };
+    brokers.set(id, await startTestBroker({ config, dataDirectory: join(root, String(id)), onServices }));
+  };
+  for (let id = 1; id <= options.length; id++) await start(id);
+  const image = (id = 1) => services.get(id)!.quorum.image();
+  const untilTopic = (exists: boolean) =>
+    until(() => [...brokers.keys()].every((id) => image(id).topics.byName.has(topic) === exists));
+  return {
+    root,
+    address,
+    client,
+    start,
+    stop,
+    image,
+    untilTopic,
+    admin: client.admin(),
+    broker: (id = 1) => brokers.get(id)!,
+    services: (id = 1) => services.get(id)!,
+    store: (id = 1) => services.get(id)!.registry.store,
+    /** As another registry would. */
+    async produce(subject: string, id: number): Promise<void> {
+      const key = JSON.stringify({ subject, version: 1, magic: 1, keytype: 'SCHEMA' });
+      const value = JSON.stringify({ subject, version: 1, id, schema: `"${subject}"`, deleted: false });
+      await client.producer().send({ topic, key, value });
+    },
+  };
+}
+
+test('the first write creates the topic, and every broker reads each write at once', async (t) => {
+  const { store, image } = await startBrokers(t, ON, ON, ON, ON);
+  await store(4).catchUp();
+  assert.equal(image().topics.byName.has(topic), false);
+  const ids = await Promise.all(
+    Array.from({ length: 40 }, async (_, index) => {
+      const { id, version } = await register(store(1 + (index % 4)), `s${index % 3}`, `"${index}"`);
+      const other = store(1 + ((index + 1) % 4));
+      await other.catchUp();
+      assert.equal(other.state.version(`s${index % 3}`, version)?.id, id);
+      return id;
+    }),
+  );
+  assert.equal(new Set(ids).size, 40);
+  assert.deepEqual(
+    image()
+      .topics.byName.get(topic)!
+      .partitions.map(({ replicas }) => replicas.length),
+    [3],
+  );
+  assert.equal(topicConfigsOf(image(), topic).get('cleanup.policy'), 'compact');
+});
+
+test('no broker knows an id after its permanent deletion, however late the news reach it', async (t) => {
+  const { admin, store, services, untilTopic } = await startBrokers(t, ON, ON, ON);
+  for (const id of [1, 2, 3]) {
+    const { leader } = services(id).registry.coordinator as SchemaCoordinator;
+    const read = leader.read.bind(leader);
+    leader.read = async (term, request) => {
+      if (request.maxWaitMs > 0 && !term.ended.aborted) await once(term.ended, 'abort');
+      return read(term, request);
+    };
+  }
+  await admin.createTopics([{ name: topic, assignments: [[1]], configs: COMPACT }]);
+  await untilTopic(true);
+  const counts = () => [1, 2, 3].map((id) => store(id).state.versionsWithId('.', 1).length);
+  await register(store(2), 'a', '"a"');
+  await Promise.all([1, 2, 3].map((id) => store(id).catchUp()));
+  assert.deepEqual(counts(), [1, 1, 1]);
+  await change(store(2), { type: 'removeVersion', subject: 'a', version: 1 });
+  assert.deepEqual(counts(), [0, 0, 0]);
+});
+
+test('a look-up by id does not find a deleted schema in a copy that is half loaded', async (t) => {
+  const { admin, store, services, untilTopic } = await startBrokers(t, {}, {});
+  await admin.createTopics([{ name: topic, assignments: [[1]], configs: COMPACT }]);
+  await untilTopic(true);
+  await register(store(1), 'a', '"a"');
+  await register(store(1), 'more than one response', 'x'.repeat(300_000));
+  await change(store(1), { type: 'removeVersion', subject: 'a', version: 1 });
+  const { leader } = services(2).registry.coordinator as SchemaCoordinator;
+  const read = leader.read.bind(leader);
+  const lookUp = new Promise((resolve) => {
+    leader.read = (term, request) => {
+      const { state, loading } = store(2);
+      const count = () => state.versionsWithId('.', 1).length;
+      if (count() > 0) resolve(Promise.resolve(loading).then(count));
+      return read(term, request);
+    };
+  });
+  await store(2).catchUp();
+  assert.equal(await lookUp, 0);
+});
+
+test('a leader without a registry runs commands, and ids stay readable while it is away', async (t) => {
+  const { admin, store, stop, start, untilTopic } = await startBrokers(t, ON, {});
+  await admin.createTopics([{ name: topic, assignments: [[2]], configs: COMPACT }]);
+  await untilTopic(true);
+  assert.equal((await register(store(1), 'a', '"a"')).id, 1);
+  await until(() => store(1).state.versionCount === 1);
+  await stop(2);
+  assert.equal(store(1).state.versionsWithId('.', 1)[0]!.schema, '"a"');
+  const waiting = register(store(1), 'a', '"b"');
+  await start(2);
+  assert.deepEqual(await waiting, { id: 2, version: 2 });
+});
+
+test('the topic gets its replicas when the cluster grows, and is ordinary without a registry', async (t) => {
+  const grown = await startBrokers(t, ON);
+  await grown.produce('created-by-a-client', 1);
+  assert.equal(topicConfigsOf(grown.image(), topic).get('cleanup.policy'), 'compact');
+  const config = { 'node.id': '2', 'process.roles': 'broker', 'controller.quorum.voters': `1@${grown.address}` };
+  await using _second = await startTestBroker({ config });
+  await until(() => grown.image().topics.byName.get(topic)!.partitions[0]!.isr.length === 2);
+  const plain = await startBrokers(t, {});
+  await plain.produce('a', 1);
+  assert.equal(topicConfigsOf(plain.image(), topic).size, 0);
+});
+
+test("another registry's records count, and the log warns of two writers", async (t) => {
+  const { store, produce, broker } = await startBrokers(t, ON);
+  await register(store(), 'a', '"a"');
+  await produce('foreign', 50);
+  assert.equal((await register(store(), 'b', '"b"')).id, 51);
+  assert.ok(broker().lines.some(({ message }) => message.startsWith('Another program writes to _schemas')));
+});
+
+test('a topic that could lose schemas is refused with a remedy, and a new topic is a new registry', async (t) => {
+  const { admin, store, untilTopic, broker, image } = await startBrokers(t, ON);
+  await admin.createTopics([{ name: topic, partitions: 2 }]);
+  await untilTopic(true);
+  await assert.rejects(register(store(), 'a', '"a"'), { code: 'INVALID_CONFIG', remedy: /one partition/ });
+  await admin.deleteTopics([topic]);
+  await admin.createTopics([{ name: topic, configs: { 'cleanup.policy': 'compact,delete' } }]);
+  await until(() => image().topics.byName.get(topic)?.partitions.length === 1);
+  await assert.rejects(store().catchUp(), { code: 'INVALID_CONFIG', remedy: /cleanup.policy=compact/ });
+  await admin.alterConfigs([{ type: 'topic', name: topic, set: { ...COMPACT, 'max.message.bytes': '1000' } }]);
+  await until(() => topicConfigsOf(image(), topic).has('max.message.bytes'));
+  await assert.rejects(register(store(), 'a', 'x'.repeat(2000)), { code: 'MESSAGE_TOO_LARGE' });
+  assert.equal((await register(store(), 'a', '"a"')).id, 1);
+  await store().catchUp();
+  await admin.deleteTopics([topic]);
+  await untilTopic(false);
+  assert.deepEqual(store().state.versionsWithId('.', 1), []);
+  assert.ok(broker().lines.some(({ message }) => /was deleted, and all schemas/.test(message)));
+  assert.deepEqual(await register(store(), 'a', '"b"'), { id: 2, version: 1 });
+});
+
+test('the ids of each context stay used after the topic is deleted and the broker restarts', async (t) => {
+  const { admin, store, image, stop, start } = await startBrokers(t, ON);
+  await register(store(), 'a', '"a"');
+  await change(store(), put(':.b, 100%:imported', 1, 900));
+  await until(() => recordedSchemaIds(image()).size === 2);
+  await admin.deleteTopic(topic);
+  await stop(1);
+  await start(1);
+  assert.equal((await register(store(), 'other', '"other"')).id, 2);
+  assert.equal((await register(store(), ':.b, 100%:other', '"other"')).id, 901);
+});
+
+test('doctor finds a topic that no registry can use', async (t) => {
+  for (const [config, severity] of [
+    [ON, 'error'],
+    [{}, 'warning'],
+  ] as const) {
+    const { admin, address } = await startBrokers(t, config);
+    const findings = async (): Promise<string[]> => {
+      const { stdout } = await new SluiceCommand({ brokers: address }).run(['doctor', '--json']);
+      const all: Finding[] = JSON.parse(stdout).findings;
+      return all.filter(({ check }) => check === 'schemas').map((each) => `${each.severity}: ${each.message}`);
+    };
+    await admin.createTopics([{ name: topic, partitions: 2, configs: { 'cleanup.policy': 'delete' } }]);
+    assert.match((await findings()).join(), RegExp(`^${severity}: .*has 2 partitions.*,${severity}: .*policy=delete`));
+    await admin.deleteTopics([topic]);
+    await admin.createTopics([{ name: topic, partitions: 1, configs: COMPACT }]);
+    assert.deepEqual(await findings(), []);
+  }
+});
+
+test('an id stays used when compaction has removed its schema and its tombstone', async (t) => {
+  const { admin, store, stop, start, address } = await startBrokers(t, { ...ON, 'log.cleaner.backoff.ms': '20' });
+  const configs = { 'segment.ms': '1', 'delete.retention.ms': '0', 'min.cleanable.dirty.ratio': '0' };
+  await admin.createTopics([{ name: topic, configs }]);
+  const command = new SluiceCommand({ brokers: address });
+  await change(store(), put('imported', 1, 900));
+  await change(store(), { type: 'removeVersion', subject: 'imported', version: 1 });
+  await until(async () => {
+    await change(store(), { type: 'setMode', subject: null, mode: 'READWRITE' });
+    return !(await command.output(['consume', topic, '--offset', 'start:end', '--json'])).includes('imported');
+  });
+  await stop(1);
+  await start(1);
+  assert.equal((await register(store(), 'a', '"a"')).id, 901);
+});
+
+test('a copy forgets what an unclean election has lost, and does not give out its ids again', async (t) => {
+  const { admin, store, stop, start, image, untilTopic } = await startBrokers(t, ON, ON, ON);
+  const configs = { 'min.insync.replicas': '1', 'unclean.leader.election.enable': 'true' };
+  await admin.createTopics([{ name: topic, assignments: [[2, 3]], configs }]);
+  await untilTopic(true);
+  await register(store(1), 'kept', '"a"');
+  await stop(3);
+  await register(store(1), 'lost', '"b"');
+  await store(1).catchUp();
+  await stop(2);
+  await start(3);
+  await until(() => image().topics.byName.get(topic)!.partitions[0]!.leader === 3);
+  await store(1).catchUp();
+  assert.deepEqual([[...store(1).state.subjects()], store(1).state.nextId('.')], [['kept'], 3]);
+});
+
+test('a backup carries the schemas into a cluster whose registry is on', async (t) => {
+  const source = await startBrokers(t, ON);
+  await register(source.store(), 'a', '"a"');
+  await change(source.store(), put('b', 1, 9));
+  await change(source.store(), { type: 'removeVersion', subject: 'b', version: 1 });
+  const directory = join(source.root, 'backup');
+  await new SluiceCommand({ brokers: source.address }).output(['backup', 'create', directory]);
+  const target = await startBrokers(t, ON);
+  await target.store().catchUp();
+  await new SluiceCommand({ brokers: target.address }).output(['backup', 'restore', directory]);
+  assert.deepEqual(await register(target.store(), 'a', '"a"'), { id: 1, version: 1 });
+  assert.deepEqual(await register(target.store(), 'a', '"b"'), { id: 10, version: 2 });
+});
+
+test('only brokers may send the requests of the store', async (t) => {
+  const authorizer = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
+  const connection = (await startBrokers(t, { ...ON, ...authorizer })).broker().connect();
+  t.after(() => connection.close());
+  for (const api of [sluiceReadSchemas, sluiceWriteSchemas]) {
+    const response = await connection.request(api, 0, {});
+    assert.equal(response['errorCode'], ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+  }
+});
+
+test('a topic that cannot be created stays a problem although reads succeed', async (t) => {
+  const { admin, store, services } = await startBrokers(t, ON);
+  await admin.createTopic({ name: '.schemas' });
+  await assert.rejects(register(store(), 'a', '"a"'), /Cannot create the topic _schemas/);
+  assert.equal((await services().problems.inspect())[0]?.check, 'schema-changes');
+});

@@ -1,0 +1,72 @@
+/** What the registry and the serializers say about schemas and values that they accept. */
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { RegistryClient } from '../../../src/client/schemas/registry-client.ts';
+import { avro, Client, startBroker } from '../../../src/index.ts';
+
+const broker = await startBroker({ schemaRegistry: true });
+const client = new Client({ brokers: broker.bootstrapServers });
+const registry = new RegistryClient({ url: broker.schemaRegistryUrl! });
+after(() => client.close().finally(() => broker.close()));
+
+const payment = (...fields: object[]) =>
+  ({
+    schemaType: 'AVRO',
+    schema: JSON.stringify({ type: 'record', name: 'Payment', fields }),
+    references: [],
+  }) as const;
+const amount = (scale: number) => ({
+  name: 'amount',
+  type: { type: 'bytes', logicalType: 'decimal', precision: 9, scale },
+});
+
+test('a check and a producer warn of another scale, and a producer of a property that it does not send', async (context) => {
+  const { mock } = context.mock.method(process, 'emitWarning', () => undefined);
+  assert.equal((await registry.register('paid-value', payment(amount(2)))).warnings, undefined);
+  const { isCompatible, warnings } = await registry.check('paid-value', payment(amount(4)));
+  assert.ok(isCompatible);
+  assert.match(String(warnings), /^Payment.amount: .*scale 2 to decimal with scale 4/);
+  await using producer = client.producer({ value: avro({ schema: payment(amount(4)).schema }) });
+  await producer.sendAll([1, 2].map((amount) => ({ topic: 'paid', value: { amount, ntoe: 'a' } })));
+  assert.deepEqual(
+    mock.calls.map((call) => call.arguments[0]),
+    [
+      `subject paid-value: ${warnings}`,
+      'Payment: the schema has no field "ntoe", so its value is not sent; it has amount',
+    ],
+  );
+});
+
+test('a default of another type is refused if old records need it, is a warning otherwise, and can be imported', async () => {
+  const [first, second] = [payment(amount(2)), payment(amount(2), { name: 'note', type: 'string', default: null })];
+  await registry.register('needed', first);
+  await assert.rejects(registry.register('needed', second), /READER_FIELD_INVALID_DEFAULT_VALUE.*union with "null"/);
+  assert.match(
+    String((await registry.register('unused', second)).warnings),
+    /^Payment.note: The default is not a valid/,
+  );
+  await registry.setMode(':.old:moved', 'IMPORT');
+  await registry.register(':.old:moved', { ...first, id: 1 });
+  assert.equal((await registry.register(':.old:moved', { ...second, id: 2 })).version, 2);
+});
+
+test('a Map that the program changes while its record waits for the schema is sent as it was', async () => {
+  const value = new Map([['a', 1]]);
+  await using producer = client.producer({ value: avro({ schema: { type: 'map', values: 'int' } }) });
+  const sent = producer.send({ topic: 'counts', value });
+  value.clear();
+  await sent;
+  await using consumer = client.consumer({ until: 'end', offsetReset: 'earliest', value: avro() });
+  consumer.assign([{ topic: 'counts', partition: 0 }]);
+  const values = [];
+  for await (const each of consumer) values.push(each.value);
+  assert.deepEqual(values, [{ a: 1 }]);
+});
+
+test('a registration warns that migration rules do not run', async () => {
+  const ruleSet = {
+    migrationRules: [{ name: 'cents', kind: 'TRANSFORM', type: 'JSONATA', mode: 'UPGRADE', expr: '$' }],
+  };
+  const { warnings } = await registry.register('migrated', { ...payment(amount(2)), ruleSet });
+  assert.match(String(warnings), /^migrationRules: .*do not run/);
+});

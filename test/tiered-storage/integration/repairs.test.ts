@@ -1,0 +1,278 @@
+/** What a leader does when the store is the wrong one, loses objects or refuses writes, and when its own files are damaged. */
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { systemClock } from '../../../src/common/base/clock.ts';
+import { eventually, until } from '../../../src/common/base/until.test-support.ts';
+import { Client } from '../../../src/index.ts';
+import type { BrokerServices } from '../../../src/server/broker/services.ts';
+import { Findings } from '../../../src/server/inspect/checks/findings.ts';
+import { judgeTier } from '../../../src/server/inspect/checks/tier-checks.ts';
+import { storeMisconfigured } from '../../../src/server/object-store/object-store.ts';
+import { SimulatedBucket } from '../../../src/server/object-store/simulated-object-store.test-support.ts';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
+import { startTestBroker, type TestBroker } from '../../harness/sluice/test-broker.ts';
+
+const CONFIG = {
+  'sluice.remote.storage.url': 's3://simulated',
+  'remote.log.manager.task.interval.ms': '10',
+  'remote.log.manager.task.retry.backoff.ms': '5',
+  'remote.log.manager.task.retry.backoff.max.ms': '10',
+  'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
+};
+/** A segment holds two records. */
+const TIERED = { 'remote.storage.enable': 'true', 'internal.segment.bytes': '1000' };
+const FREED = { 'local.retention.ms': '1' };
+const EVENTS = { topic: 'events', partition: 0 };
+const FIRST_TIMESTAMP = Date.now() - 60_000;
+const valueAt = (offset: number): string => String(offset).padEnd(300);
+
+class Scene {
+  readonly bucket = new SimulatedBucket(systemClock);
+  readonly #home = makeTemporaryDirectory('sluice-tier-repairs');
+  readonly #brokers = new Map<number, TestBroker>();
+  readonly #services = new Map<number, BrokerServices>();
+  #client: Client | undefined;
+  #sent = 0;
+
+  get client(): Client {
+    this.#client ??= new Client({ brokers: `127.0.0.1:${this.#brokers.get(1)!.port}` });
+    return this.#client;
+  }
+
+  async start(id = 1, bucket = this.bucket, more: Record<string, string> = {}): Promise<void> {
+    const joining = {
+      'process.roles': 'broker',
+      'controller.quorum.voters': `1@127.0.0.1:${this.#brokers.get(1)?.port}`,
+    };
+    const broker = await startTestBroker({
+      dataDirectory: join(this.#home, String(id)),
+      config: { ...CONFIG, ...(id === 1 ? {} : joining), 'node.id': String(id), ...more },
+      openObjectStore: () => bucket.open(),
+      onServices: (each) => this.#services.set(id, each),
+    });
+    this.#brokers.set(id, broker);
+  }
+
+  async stop(): Promise<void> {
+    await this.#client?.close();
+    this.#client = undefined;
+    for (const broker of [...this.#brokers.values()].reverse()) await broker.close();
+    this.#brokers.clear();
+  }
+
+  create = (configs: Record<string, string>, replicas = [1], name = 'events') =>
+    this.client.admin().createTopic({ name, assignments: [replicas], configs: { ...TIERED, ...configs } });
+  alter = (set: Record<string, string>) => this.client.admin().alterConfigs([{ type: 'topic', name: 'events', set }]);
+  log = (id = 1) => this.#services.get(id)!.logs.get(EVENTS)!;
+  copyErrors = () => this.#services.get(1)!.tier!.counters.activities.copy.errors;
+  status = async () => (await this.client.admin().describeTieredStorage({ topics: ['events'] })).partitions[0]!;
+  keys = (suffix: string, bucket = this.bucket) =>
+    [...bucket.objects.keys()].filter((key) => key.endsWith(suffix)).sort();
+  untilFreed = (id = 1) => until(() => this.log(id).localStartOffset === this.#sent, `broker ${id} frees its disk`);
+  metadataRecords = () => this.#services.get(1)!.logs.get({ topic: '__remote_log_metadata', partition: 0 })!.endOffset;
+
+  async send(count: number): Promise<void> {
+    await using producer = this.client.producer();
+    for (let left = count; left > 0; left--) {
+      const offset = this.#sent++;
+      await producer.send({ ...EVENTS, value: valueAt(offset), timestamp: FIRST_TIMESTAMP + 10 * offset });
+    }
+  }
+
+  async assertReadable(offsets = Array.from({ length: this.#sent }, (_, offset) => offset)): Promise<void> {
+    await using consumer = this.client.consumer({ until: 'end', maxWaitMs: 10 });
+    consumer.assign([EVENTS]);
+    consumer.seek(EVENTS, BigInt(offsets[0]!));
+    const values: string[] = [];
+    for await (const { value } of consumer) values.push(String(value));
+    assert.deepEqual(values, offsets.map(valueAt));
+  }
+
+  /** Resolves with the remedy. */
+  async untilFinding(message: RegExp): Promise<string> {
+    let remedy = '';
+    await eventually(async () => {
+      const findings = new Findings();
+      judgeTier(await this.client.admin().describeTieredStorage(), findings);
+      const finding = findings.all.find((each) => message.test(each.message));
+      assert.ok(finding !== undefined, JSON.stringify(findings.all));
+      remedy = finding.remedy!;
+    });
+    return remedy;
+  }
+
+  async lead(replicas: number[]): Promise<void> {
+    await this.client.admin().reassignPartitions([{ ...EVENTS, replicas }]);
+    await until(async () => {
+      await this.client.admin().electLeaders('preferred', [EVENTS]);
+      return (await this.status())?.leader === replicas[0];
+    });
+  }
+
+  /** Changes a byte of a record in a file of broker 1. */
+  damage(offset: number): string {
+    const path = join(this.log().directory, `${String(offset - (offset % 2)).padStart(20, '0')}.log`);
+    const bytes = readFileSync(path);
+    bytes[(offset % 2) * (bytes.length / 2) + 200]! ^= 1;
+    writeFileSync(path, bytes, { flag: 'r+' });
+    return path;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
+    rmSync(this.#home, { recursive: true, force: true });
+  }
+}
+
+test('a leader uploads nothing to a store without its newest copy, until an operator confirms that store', async () => {
+  await using scene = new Scene();
+  await scene.start();
+  await scene.create(FREED);
+  await scene.send(2);
+  await scene.untilFreed();
+  await scene.stop();
+  const other = new SimulatedBucket(systemClock);
+  await scene.start(1, other);
+  await scene.send(2);
+  await scene.create(FREED, [1], 'new');
+  await scene.client.producer().send({ topic: 'new', value: 'first' });
+  const remedy = await scene.untilFinding(/cannot upload .*events.*new.* may be the wrong store: it lacks events-/);
+  assert.deepEqual([scene.keys('.log', other), scene.log().localStartOffset], [[], 2]);
+  await other.open().put(/create the empty object s3:\/\/simulated\/([\w-]+)/.exec(remedy)![1]!, Buffer.alloc(0));
+  await scene.untilFreed();
+  await scene.assertReadable([2, 3]);
+});
+
+test('copies that are lost or damaged are replaced while the records are on the disk', async () => {
+  await using scene = new Scene();
+  const { objects } = scene.bucket;
+  await scene.start();
+  await scene.create({});
+  await scene.send(9);
+  await eventually(async () => assert.equal((await scene.status()).remoteSegments, 4));
+  const [missing, intact, short, withoutManifest] = scene.keys('.log') as [string, string, string, string];
+  objects.delete(missing);
+  objects.set(short, { bytes: Buffer.alloc(1), modifiedMs: 0 });
+  objects.set(withoutManifest.replace(/log$/, 'rsm-manifest'), { bytes: Buffer.from('{'), modifiedMs: 0 });
+  await scene.alter(FREED);
+  await scene.untilFreed();
+  await scene.assertReadable();
+  await until(() => scene.keys('.indexes').length === 5, 'the lost copies are removed');
+  assert.deepEqual(
+    [intact, short, withoutManifest].map((key) => objects.has(key)),
+    [true, false, false],
+  );
+  assert.equal((await scene.status()).remoteSegments, 5);
+});
+
+test('a follower that has a part of a lost copy uploads that part when it leads', async () => {
+  await using scene = new Scene();
+  await scene.start(1, scene.bucket, { 'log.local.retention.ms': '1' });
+  // Each of its segments has one record, and it keeps the last two.
+  await scene.start(2, scene.bucket, { 'log.roll.ms': '1', 'log.local.retention.bytes': '700' });
+  await scene.create({ 'remote.log.copy.disable': 'true', 'local.retention.ms': '-2' }, [1, 2]);
+  await scene.send(3);
+  await scene.client
+    .admin()
+    .alterConfigs([{ type: 'topic', name: 'events', remove: ['remote.log.copy.disable', 'local.retention.ms'] }]);
+  await scene.untilFreed(1);
+  await until(() => scene.log(2).localStartOffset === 1);
+  scene.bucket.objects.delete(scene.keys('.log')[0]!);
+  await scene.alter(FREED);
+  assert.match(await scene.untilFinding(/^broker 2 cannot free the disk/), /let this broker lead/);
+  await scene.lead([2, 1]);
+  await scene.untilFreed(2);
+  await scene.assertReadable([1, 2]);
+});
+
+test('a new follower skips uploaded records that its leader still has, if it is told to', async () => {
+  await using scene = new Scene();
+  await scene.start();
+  await scene.start(2, scene.bucket, { 'follower.fetch.last.tiered.offset.enable': 'true' });
+  await scene.create({});
+  await scene.send(5);
+  await eventually(async () => assert.equal((await scene.status()).remoteSegments, 2));
+  await scene.client.admin().deleteRecords([{ ...EVENTS, before: 1n }]);
+  await scene.lead([2, 1]);
+  assert.deepEqual([scene.log(2).startOffset, scene.log(2).localStartOffset], [1, 4]);
+  await scene.assertReadable([1, 2, 3, 4]);
+});
+
+test('a store that refuses writes costs one record in the metadata topic', async () => {
+  await using scene = new Scene();
+  scene.bucket.before = (operation) => {
+    if (operation === 'put') throw storeMisconfigured('access is denied', 'Allow s3:PutObject.');
+  };
+  await scene.start();
+  await scene.create({});
+  await scene.send(3);
+  assert.match(await scene.untilFinding(/cannot upload .* access is denied/), /^Allow s3:PutObject/);
+  const errors = scene.copyErrors();
+  await until(() => scene.copyErrors() > errors + 5);
+  assert.equal(scene.metadataRecords(), 1);
+  scene.bucket.before = undefined;
+  await scene.alter(FREED);
+  await scene.untilFreed();
+  await scene.assertReadable();
+  assert.equal(scene.bucket.uploads.size, 0);
+});
+
+test('a damaged file is named, and another leader uploads its records', async () => {
+  await using scene = new Scene();
+  for (const id of [1, 2]) await scene.start(id);
+  await scene.create({ 'remote.log.copy.disable': 'true' }, [1, 2]);
+  await scene.send(3);
+  const path = scene.damage(1);
+  await scene.alter({ 'remote.log.copy.disable': 'false', ...FREED });
+  assert.match(await scene.untilFinding(new RegExp(`${path} has a corrupt batch`)), /reassign.*elect-leaders/);
+  await scene.lead([2, 1]);
+  for (const id of [1, 2]) await scene.untilFreed(id);
+  await scene.assertReadable();
+});
+
+for (const [damaged, kept] of [
+  [3, [0, 1, 2, 4]],
+  [2, [0, 1, 4]],
+] as const) {
+  test(`the only replica uploads again when its file is cut before the damaged record ${damaged}`, async () => {
+    await using scene = new Scene();
+    await scene.start();
+    await scene.create({ 'remote.log.copy.disable': 'true' });
+    await scene.send(5);
+    const path = scene.damage(damaged);
+    await scene.alter({ 'remote.log.copy.disable': 'false', ...FREED });
+    const remedy = await scene.untilFinding(/has a corrupt batch/);
+    await scene.stop();
+    truncateSync(path, Number(/truncate it to (\d+) bytes/.exec(remedy)![1]));
+    for (const suffix of ['index', 'timeindex']) rmSync(path.replace(/log$/, suffix), { force: true });
+    await scene.start();
+    await scene.untilFreed();
+    await scene.assertReadable([...kept]);
+  });
+}
+
+test('segments that an open transaction holds back count as waiting', async () => {
+  await using scene = new Scene();
+  await scene.start();
+  await scene.create({});
+  await using producer = scene.client.producer({ transactionalId: 'open' });
+  await producer.transaction(async ({ send }) => {
+    await send({ ...EVENTS, value: valueAt(0) });
+    await scene.send(4);
+    const { waitingSegments, openTransactionOffset, freeBytes } = await scene.status();
+    assert.deepEqual([waitingSegments, openTransactionOffset, freeBytes! > 0, scene.keys('.log')], [2, 0n, true, []]);
+  });
+  await eventually(async () => assert.equal((await scene.status()).remoteSegments, 2));
+});
+
+test('a broker without a store is a finding, before and after it gets a tiered replica', async () => {
+  await using scene = new Scene();
+  await scene.start();
+  await scene.start(2, scene.bucket, { 'sluice.remote.storage.url': '' });
+  await scene.untilFinding(/^broker 2 has no store/);
+  await scene.create({}, [1, 2]);
+  assert.match(await scene.untilFinding(/^broker 2 has no store/), /sluice.remote.storage.url/);
+});
