@@ -249,8 +249,7 @@ export class Replicas implements ServedPartitions {
       return this.#store(id, new OfflinePartition(pending, false));
     }
     if (!isNew && this.#isLost(pending)) return this.#store(id, new OfflinePartition(pending, false));
-    // A replica that was never in sync may not have had a log yet.
-    if (!isNew && !hasLog && state.inSyncReplicas.includes(this.#brokerId)) this.#recreatedEmpty.push(name);
+    if (!isNew && !hasLog && mustHaveHadLog(state, this.#brokerId)) this.#recreatedEmpty.push(name);
     const log = this.#openLog(id, config, isNew);
     if (log === undefined) return this.#store(id, new OfflinePartition(pending, isNew));
     const partition = new Partition(
@@ -449,4 +448,12 @@ export class Replicas implements ServedPartitions {
 
 function isPending(hosted: HostedPartition | undefined): hosted is PendingPartition {
   return hosted !== undefined && !(hosted instanceof Partition) && !(hosted instanceof OfflinePartition);
+}
+
+/**
+ * A replica that was never in sync may not have had a log yet. A restart takes a broker out of each ISR that has other members,
+ * so such an ISR that has never changed belongs to a partition that was created during the start.
+ */
+function mustHaveHadLog({ inSyncReplicas, partitionEpoch }: PartitionState, brokerId: BrokerId): boolean {
+  return inSyncReplicas.includes(brokerId) && (partitionEpoch > 0 || inSyncReplicas.length === 1);
 }

@@ -89,7 +89,7 @@ export function pendingOffsetBytes({ groups }: BrokerServices): number {
 
 export function admitsToGroup({ groups, stateLimits }: BrokerServices, groupId: string, bytes: number): boolean {
   const state = groups.activeStateOf(groupId);
-  // The coordinator responds with its own error.
+  // The coordinator responds with its own error, unless its load ends in a moment.
   if (state === undefined) return true;
   if (state.context.groups.get(groupId) !== undefined) return bytes === 0 || stateLimits.groups.tryTake(bytes, 'high');
   return stateLimits.groups.tryTake(GROUP_BYTES + heapBytesOf(groupId) + bytes, 'low');

@@ -16,6 +16,7 @@ import type { Clock } from '../../../common/base/clock.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import { suppressRepeats } from '../../../common/base/logging/limited-logger.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
+import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import type { Offset, ProducerId } from '../../../common/base/units.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
@@ -62,6 +63,12 @@ export interface ClientTransaction {
 /** Target size of a batch, well below the default fetch size of consumers. A single larger record exceeds it. */
 const BATCH_TARGET_BYTES = 512 * 1024;
 
+/**
+ * During this first part of a load, requests wait instead of getting COORDINATOR_LOAD_IN_PROGRESS. librdkafka gives up a
+ * commit after two quick retries, and KafkaJS gives up a transaction at once.
+ */
+const MAX_LOAD_WAIT_MS = 3000;
+
 const FAILED = Symbol('the operation has thrown');
 
 export class Shard<State extends ShardState<Rec>, Rec> {
@@ -82,6 +89,8 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   /** End offset of the last write. Replies wait until all records below it are committed. */
   #writtenTo: Offset = 0;
   #loadedTo: Offset = 0;
+  /** Set while requests wait for the load. */
+  #loadWait: Promise<void> | undefined;
 
   /** If a write fails after its records were replayed, the shard closes and calls `onLost`. */
   constructor(
@@ -130,7 +139,16 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   }
 
   /** Replays the log. Resolves when the shard is active or closed; never rejects. */
-  async load(): Promise<void> {
+  load(): Promise<void> {
+    const loading = this.#load();
+    if (this.#phase !== 'loading') return loading;
+    this.#loadWait = withTimeout(this.#clock, MAX_LOAD_WAIT_MS, loading).then(() => {
+      this.#loadWait = undefined;
+    });
+    return loading;
+  }
+
+  async #load(): Promise<void> {
     const startedMs = this.#clock.monotonicMs();
     try {
       for (
@@ -187,6 +205,8 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     errorReply: (errorCode: Code) => Reply,
     transaction?: ClientTransaction,
   ): Promise<Reply> {
+    if (this.#phase === 'loading' && this.#loadWait !== undefined)
+      return this.#loadWait.then(() => this.write(operation, errorReply, transaction));
     const phaseError = this.#phaseError();
     if (phaseError !== ErrorCode.NONE) return Promise.resolve(errorReply(phaseError));
     const result = this.#decide(operation, this.state);

@@ -28,6 +28,8 @@ interface RequestInFlight {
 }
 
 const MIN_BACKOFF_MS = 50;
+/** Shorter outages are normal: a starting broker can become a leader just before it opens its port. */
+const MAX_UNLOGGED_OUTAGE_MS = 5000;
 /** Normal errors while the leader has not received the latest metadata. */
 const METADATA_DELAY_ERRORS: ReadonlySet<Code> = new Set([
   ErrorCode.UNKNOWN_LEADER_EPOCH,
@@ -72,6 +74,7 @@ export class ReplicaFetcher {
   #retry: { readonly atMs: number; readonly timer: Timer } | undefined;
   #failureCount = 0;
   #firstFailureMs = 0;
+  #isOutageLogged = false;
   #isStopped = false;
   readonly #sleeper = new Sleeper();
 
@@ -143,16 +146,21 @@ export class ReplicaFetcher {
       } catch (error) {
         if (this.#isStopped) return;
         this.#disconnect();
-        if (!(error instanceof SluiceError)) {
-          const stack = error instanceof Error ? error.stack : undefined;
-          this.#logger.error('Replica fetcher failed', { reason: messageOf(error), stack });
-        } else if (this.#failureCount === 0) {
-          this.#firstFailureMs = this.#clock.monotonicMs();
-          this.#logger.warn('Fetching from the leader failed', { leader: this.leaderId, reason: error.message });
-        }
+        if (this.#failureCount === 0) this.#firstFailureMs = this.#clock.monotonicMs();
+        this.#logFailure(error);
         const backoff = { firstMs: MIN_BACKOFF_MS, maxMs: this.#dependencies.settings().backoffMs };
         await this.#sleeper.sleep(this.#clock, backoffMs(backoff, ++this.#failureCount));
       }
+    }
+  }
+
+  #logFailure(error: unknown): void {
+    if (!(error instanceof SluiceError)) {
+      const stack = error instanceof Error ? error.stack : undefined;
+      this.#logger.error('Replica fetcher failed', { reason: messageOf(error), stack });
+    } else if (!this.#isOutageLogged && this.#clock.monotonicMs() - this.#firstFailureMs >= MAX_UNLOGGED_OUTAGE_MS) {
+      this.#isOutageLogged = true;
+      this.#logger.warn('Fetching from the leader failed', { leader: this.leaderId, reason: error.message });
     }
   }
 
@@ -176,11 +184,12 @@ export class ReplicaFetcher {
     const response = await request.response;
     if (this.#channel !== channel || this.#isStopped) return;
     this.#inFlight.shift();
-    if (this.#failureCount > 0) {
+    if (this.#isOutageLogged) {
       const forMs = Math.round(this.#clock.monotonicMs() - this.#firstFailureMs);
       this.#logger.info('Fetching from the leader works again', { leader: this.leaderId, forMs });
     }
     this.#failureCount = 0;
+    this.#isOutageLogged = false;
     const pending = this.#applyResponse(request, response, channel);
     request.memory.release();
     if (pending.length > 0) {

@@ -258,7 +258,16 @@ describe('a classic group', () => {
     assert.equal(nameOf(await broker.immediately(joining.reply)), 'NOT_COORDINATOR');
   });
 
-  it('rejects commits and acknowledges heartbeats while it is loading', async () => {
+  it('lets a commit wait for a short load', async () => {
+    const broker = await SimulatedGroupBroker.create();
+    const { members, generationId } = await stableGroup(broker, 1);
+    await broker.restart('unload');
+    const request = { ...commitRequest(1), memberId: members[0]!, generationIdOrMemberEpoch: generationId };
+    const commit = broker.coordinator.commitOffsets(request, 9);
+    assert.equal(nameOf((await broker.immediately(commit)).topics[0]!.partitions[0]!), 'NONE');
+  });
+
+  it('rejects commits and acknowledges heartbeats during a long load', async () => {
     const broker = await SimulatedGroupBroker.create();
     const { members, generationId } = await stableGroup(broker, 1);
     await broker.restart('unload');
@@ -269,6 +278,7 @@ describe('a classic group', () => {
       memberId: members[0]!,
       groupInstanceId: null,
     });
+    broker.clock.advance(3000);
     assert.equal(nameOf((await broker.immediately(commit)).topics[0]!.partitions[0]!), 'COORDINATOR_LOAD_IN_PROGRESS');
     assert.equal(nameOf(await broker.immediately(beating)), 'NONE');
   });
