@@ -22,6 +22,7 @@ import { peakMemory, start } from './process-loads.ts';
 import { type ProfileKind, profileFlags, startProfile } from './profiles.ts';
 import { RECORDED_LOADS, replicated } from './recorded-loads.ts';
 import { natsVersion, type Reference } from './references.ts';
+import { restart } from './restart-load.ts';
 import { SCALE_LOADS, slowDisk } from './strain-loads.ts';
 import { type LoadResult, type Measured, renderTables } from './tables.ts';
 import { TIER_LOADS } from './tier-loads.ts';
@@ -45,6 +46,7 @@ export const LOADS: readonly Load[] = [
   flushed,
   replicated,
   failover,
+  restart,
   catchUp,
   ...RECORDED_LOADS,
   ...CLIENT_LOADS,

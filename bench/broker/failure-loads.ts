@@ -88,7 +88,7 @@ async function writeOne(port: number, topic: string, index: number): Promise<voi
   if (errorCode !== 0) throw new Error(`${topic}-${index}: error ${errorCode}`);
 }
 
-function waitUntilInSync(port: number): Promise<void> {
+export function waitUntilInSync(port: number): Promise<void> {
   return retry(IN_SYNC_POLL_MS, async () => {
     const { topics } = await describeTopics(port, null);
     const behind = topics.find(({ partitions }) => partitions.some(({ isrNodes }) => isrNodes.length < NODES));

@@ -21,6 +21,8 @@ const MINIMAL = MINIMAL_NODE[0]!.label;
 
 const GOALS: readonly Goal[] = [
   { measure: 'longest wait of a producer over all disturbances', load: 'disturbed', to: KAFKA, limit: 1 },
+  { measure: 'longest wait of a producer in a rolling restart, ms', load: 'restart', to: null, limit: 250 },
+  { measure: 'failed operations in a rolling restart', load: 'restart', figure: 1, to: null, limit: 0 },
   { measure: 'p99 of others beside a reader of the tier in a directory', load: 'tier-directory', limit: 1.5 },
   { measure: 'p99 of others beside a reader of the tier in MinIO', load: 'tier-minio', limit: 1.5 },
   { measure: 'CPU with TLS, SASL, ACLs and quotas', load: 'secured', limit: 1.2 },

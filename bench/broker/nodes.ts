@@ -66,11 +66,14 @@ export interface Nodes extends Server {
   output(): string;
   /** Sends SIGKILL to a node, and returns a function that starts it again. */
   kill(index: number): Promise<() => Promise<void>>;
+  /** Like `kill`, with SIGTERM. */
+  stop(index: number): Promise<() => Promise<void>>;
   /** Creates the topic with a replica on each node, unless an earlier call has done so. */
   topic(name: string, partitions: number, configs?: Readonly<Record<string, string>>): Promise<Leaders>;
 }
 
 const START_TIMEOUT_MS = 120_000;
+const STOP_TIMEOUT_MS = 120_000;
 const MAX_OUTPUT_LENGTH = 2000;
 const SECURE_PROTOCOLS = new Map<Topology, string>([
   ['TLS', 'SSL'],
@@ -127,7 +130,10 @@ export async function startNodes(product: Product, topology: Topology): Promise<
     output: () => files.map((file) => readFileSync(`${file}.log`, 'utf8').slice(-MAX_OUTPUT_LENGTH)).join('\n'),
     async kill(index) {
       children[index]!.kill('SIGKILL');
-      await endChild(children[index]!, 0);
+      return nodes.stop(index);
+    },
+    async stop(index) {
+      await endChild(children[index]!, STOP_TIMEOUT_MS);
       return () => {
         children[index] = startNode(product, files[index]!, env);
         return nodes.waitUntilServing();

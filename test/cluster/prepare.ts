@@ -11,6 +11,7 @@ import { findZooKeeper } from '../harness/kafka/zookeeper.ts';
 import { findS3Program, S3_SERVERS } from '../harness/object-store/s3-server.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
 import { sandboxPrefix } from '../harness/system/sandbox.ts';
+import { APPLICATIONS } from './restarts/application.ts';
 import { findWorkloadClient, WORKLOAD_CLIENTS } from './workload/programs.ts';
 
 async function main(): Promise<number> {
@@ -27,7 +28,8 @@ async function main(): Promise<number> {
     const commit = releasedCommitOf(origin);
     if (commit !== undefined) report(`Sluice ${commit}`, (await findReleasedSluice(commit)).reason);
   }
-  for (const name of WORKLOAD_CLIENTS) report(name, (await findWorkloadClient(name)).reason);
+  for (const name of WORKLOAD_CLIENTS)
+    report(name, (await findWorkloadClient(name)).reason ?? (await findWorkloadClient(name, APPLICATIONS)).reason);
   for (const name of S3_SERVERS) report(name, (await findS3Program(name)).reason);
   const permitted = sandboxPrefix() !== undefined;
   console.log(`namespaces: ${permitted ? 'permitted' : 'not permitted, so there are no network and disk-full faults'}`);

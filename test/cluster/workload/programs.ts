@@ -27,39 +27,57 @@ const BUILD_TIMEOUT_MS = 300_000;
 const JVM_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xshare:auto', '-Xmx128m'];
 const LOGGING = '-Dorg.slf4j.simpleLogger.defaultLogLevel=off';
 
-export async function findWorkloadClient(name: WorkloadClient): Promise<Available<Invocation>> {
+/** The sources of a program for each client library. */
+export interface Programs {
+  /** Names the builds in the cache. */
+  readonly name: string;
+  readonly python: string;
+  /** The directory of a module. */
+  readonly go: string;
+  readonly java: { readonly directory: string; readonly mainClass: string };
+  readonly kafkajs: string;
+  readonly sluice: string;
+}
+
+const WORKLOADS: Programs = {
+  name: 'workload',
+  python: join(SOURCES, 'python', 'workload.py'),
+  go: join(SOURCES, 'franz-go'),
+  java: { directory: join(SOURCES, 'java'), mainClass: 'Workload' },
+  kafkajs: join(SOURCES, 'node', 'workload.js'),
+  sluice: codePath('test/cluster/workload/sluice/workload.ts'),
+};
+
+export async function findWorkloadClient(name: WorkloadClient, programs = WORKLOADS): Promise<Available<Invocation>> {
   switch (name) {
     case 'confluent-kafka':
-      return findPython();
+      return findPython(programs);
     case 'franz-go':
-      return findGo();
+      return findGo(programs);
     case 'java':
-      return findJava();
+      return findJava(programs);
     case 'kafkajs':
-      return findNode();
+      return findNode(programs);
     case 'sluice':
-      return {
-        value: { command: process.execPath, parameters: [codePath('test/cluster/workload/sluice/workload.ts')] },
-      };
+      return { value: { command: process.execPath, parameters: [programs.sluice] } };
   }
 }
 
-async function findPython(): Promise<Available<Invocation>> {
+async function findPython({ python }: Programs): Promise<Available<Invocation>> {
   const found = await findPythonClient();
   if (found.value === undefined) return found;
-  return { value: { ...found.value, parameters: [join(SOURCES, 'python', 'workload.py')] } };
+  return { value: { ...found.value, parameters: [python] } };
 }
 
-async function findNode(): Promise<Available<Invocation>> {
+async function findNode({ kafkajs }: Programs): Promise<Available<Invocation>> {
   const found = await findNodeClient('kafkajs');
   if (found.value === undefined) return found;
-  return { value: { command: process.execPath, parameters: [join(SOURCES, 'node', 'workload.js')] } };
+  return { value: { command: process.execPath, parameters: [kafkajs] } };
 }
 
-async function findGo(): Promise<Available<Invocation>> {
+async function findGo({ name, go: directory }: Programs): Promise<Available<Invocation>> {
   if (!(await commandExists('go'))) return absent('Go is not installed');
-  const directory = join(SOURCES, 'franz-go');
-  const found = await buildOnce('workload-go', directory, (temporaryDirectory) =>
+  const found = await buildOnce(`${name}-go`, directory, (temporaryDirectory) =>
     runSuccessfully('go', ['build', '-o', join(temporaryDirectory, 'workload'), '.'], {
       workingDirectory: directory,
       environment: { CGO_ENABLED: '0' },
@@ -69,14 +87,14 @@ async function findGo(): Promise<Available<Invocation>> {
   return found.value === undefined ? found : { value: { command: join(found.value, 'workload'), parameters: [] } };
 }
 
-async function findJava(): Promise<Available<Invocation>> {
+async function findJava({ name, java }: Programs): Promise<Available<Invocation>> {
   const { value: classPath, reason } = await kafkaClassPath();
   if (classPath === undefined) return absent(reason);
-  const found = await compileJava('workload-java', join(SOURCES, 'java'), classPath);
+  const found = await compileJava(`${name}-java`, java.directory, classPath);
   if (found.value === undefined) return found;
   // The archive is that of Kafka's own jars, so these come first.
   const path = `${classPath}${delimiter}${found.value}`;
-  const parameters = [...JVM_FLAGS, ...archiveFlags(classPath), LOGGING, '-cp', path, 'Workload'];
+  const parameters = [...JVM_FLAGS, ...archiveFlags(classPath), LOGGING, '-cp', path, java.mainClass];
   return { value: { command: 'java', parameters } };
 }
 

@@ -102,8 +102,14 @@ export class ClusterSecurity {
       ),
     );
     const altered = await connection.request(alterUserScramCredentials, 0, { deletions: [], upsertions });
+    await this.allow(connection, RIGHTS);
+    checkResults('users', altered);
+  }
+
+  /** Gives all users these rights on all resources. Closes the connection, which must be to a plain listener. */
+  async allow(connection: TestConnection, rights: readonly (readonly [ResourceType, Operation])[]): Promise<void> {
     const creations = Object.keys(USERS).flatMap((name) =>
-      RIGHTS.map(([resourceType, operation]) => ({
+      rights.map(([resourceType, operation]) => ({
         resourceType,
         resourceName: WILDCARD,
         resourcePatternType: PatternType.literal,
@@ -115,11 +121,13 @@ export class ClusterSecurity {
     );
     const created = await connection.request(createAcls, 3, { creations });
     connection.close();
-    const failed = [altered, created]
-      .flatMap((body) => body['results'] as Body[])
-      .filter((each) => each['errorCode'] !== 0);
-    if (failed.length > 0) throw new Error(`cannot create users: ${JSON.stringify(failed)}`);
+    checkResults('ACLs', created);
   }
+}
+
+function checkResults(what: string, response: Body): void {
+  const failed = (response['results'] as Body[]).filter((each) => each['errorCode'] !== 0);
+  if (failed.length > 0) throw new Error(`cannot create ${what}: ${JSON.stringify(failed)}`);
 }
 
 function brokerProperties({ host }: BrokerEnvironment, listeners: string): Record<string, string> {
