@@ -18,7 +18,7 @@ import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { DelayedDelivery } from '../queues/delay/delayed-delivery.ts';
 import type { Permits } from '../queues/delivery/permits.ts';
 import type { JobLedgers } from '../queues/jobs/job-ledgers.ts';
-import type { SharePartitions } from '../queues/share/share-partitions.ts';
+import type { SharePartitions } from '../queues/share-partitions.ts';
 import type { SchemaCoordinator } from '../registry/store/schema-coordinator.ts';
 import type { SchemaStore } from '../registry/store/schema-store.ts';
 import type { RegistryEndpoint } from '../registry/validation/registry-endpoint.ts';

@@ -23,7 +23,7 @@ import { DelayedDelivery } from '../queues/delay/delayed-delivery.ts';
 import { Permits } from '../queues/delivery/permits.ts';
 import { JobLedgers } from '../queues/jobs/job-ledgers.ts';
 import { LostStates } from '../queues/share/lost-states.ts';
-import { SharePartitions } from '../queues/share/share-partitions.ts';
+import { SharePartitions } from '../queues/share-partitions.ts';
 import { DelayedCopies } from '../queues/upkeep/delayed-copies.ts';
 import { IdleGroups } from '../queues/upkeep/idle-groups.ts';
 import { LostConfigs } from '../queues/upkeep/lost-configs.ts';

@@ -28,7 +28,7 @@ const request = message('SluiceDescribeQueuesRequest', '0', '0+', {
   isFromBroker: bool('0+', { default: false }),
 });
 
-/** The fields of src/server/queues/share/queue-counts.ts, and those of the partition's delayed records. */
+/** The fields of src/server/queues/group-partition/queue-counts.ts, and those of the partition's delayed records. */
 const COUNTS = {
   startOffset: int64('0+'),
   endOffset: int64('0+'),

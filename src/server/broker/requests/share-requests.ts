@@ -10,9 +10,14 @@ import {
   checkBatches,
   type ShareError,
   shareError,
-} from '../../queues/share/acknowledgement-batches.ts';
+} from '../../queues/group-partition/acknowledgement-batches.ts';
+import type {
+  AcknowledgeOutcome,
+  GroupPartition,
+  LostJobs,
+  QueueCalls,
+} from '../../queues/group-partition/group-partition.ts';
 import type { AcquiredRecords } from '../../queues/share/acquisition.ts';
-import type { AcknowledgeOutcome, GroupPartition, LostJobs, QueueCalls } from '../../queues/share/group-partition.ts';
 import type { BrokerServices } from '../services.ts';
 import { whyNoShareGroups } from './group-protocols.ts';
 import type { RequestContext } from './handler.ts';

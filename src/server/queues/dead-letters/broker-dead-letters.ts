@@ -11,9 +11,9 @@ import { configsOf, RESOURCE_TYPE } from '../../metadata/image.ts';
 import { SHARE_VERSION_FEATURE } from '../../metadata/records.ts';
 import { Leaders, type LeadersDependencies } from '../../replication/leaders/leaders.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
-import type { DeadLetters, DeadLetterWriter } from '../share/dead-letters.ts';
 import { ENABLE_CONFIG, findTarget } from './dead-letter-target.ts';
 import { type DeadLetterSettings, RetryingWriter, type WriterDependencies } from './dead-letter-writer.ts';
+import type { DeadLetters, DeadLetterWriter } from './dead-letters.ts';
 
 export interface DeadLetterDependencies extends LeadersDependencies {
   readonly random: Random;

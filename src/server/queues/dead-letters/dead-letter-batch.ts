@@ -16,7 +16,7 @@ import { openRecords, type RecordView, viewRecord } from '../../../common/record
 import type { RecordCursor } from '../../../common/records/record-cursor.ts';
 import { loadBatches } from '../../replication/load-batches.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
-import type { DeadRange } from '../share/dead-letters.ts';
+import type { DeadRange } from './dead-letters.ts';
 
 export interface BatchRules {
   readonly groupId: string;

@@ -11,9 +11,9 @@ import { backoffMs, sleep } from '../../../common/base/scheduling/waiting.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
-import type { DeadLetterProblem, DeadLetterWriter, DeadRange } from '../share/dead-letters.ts';
 import { buildDeadLetters } from './dead-letter-batch.ts';
 import type { DeadLetterTarget, TargetDecision } from './dead-letter-target.ts';
+import type { DeadLetterProblem, DeadLetterWriter, DeadRange } from './dead-letters.ts';
 
 export interface DeadLetterSettings {
   readonly topic: string;

@@ -3,9 +3,9 @@ import type { Clock } from '../../../common/base/clock.ts';
 import type { Timestamp } from '../../../common/base/units.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { NO_START_OFFSET } from '../../coordinator/share/share-state-store.ts';
+import type { QueueCounts } from '../group-partition/queue-counts.ts';
+import { firstTimestampAt } from '../group-partition/read-batches.ts';
 import type { JobRow, JobTable, Ledger } from '../jobs/ledger-types.ts';
-import type { QueueCounts } from '../share/queue-counts.ts';
-import { firstTimestampAt } from '../share/read-batches.ts';
 import type { JobDeliveries } from './job-deliveries.ts';
 import { WaitingJobs } from './waiting-jobs.ts';
 

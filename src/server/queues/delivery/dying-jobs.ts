@@ -3,8 +3,8 @@ import type { Offset } from '../../../common/base/units.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
+import type { DeadLetterWriter, DeadRange } from '../dead-letters/dead-letters.ts';
 import type { JobTable, Ledger } from '../jobs/ledger-types.ts';
-import type { DeadLetterWriter, DeadRange } from '../share/dead-letters.ts';
 import { maxAttemptsOf } from './endings.ts';
 import { OffsetHeap } from './offset-heap.ts';
 

@@ -2,8 +2,8 @@
 import type { Timestamp } from '../../../common/base/units.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
+import { type Failure, pauseAfterMs } from '../group-partition/delivery-rules.ts';
 import type { JobChange, JobRow } from '../jobs/ledger-types.ts';
-import { type Failure, pauseAfterMs } from '../share/delivery-rules.ts';
 
 export interface Ending extends Omit<Failure, 'kind'> {
   readonly kind: Failure['kind'] | 'accepted' | 'unattempted';

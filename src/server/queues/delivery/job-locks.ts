@@ -7,7 +7,6 @@ import { MAX_PROGRESS_BYTES, MAX_RESULT_BYTES } from '../../../common/protocol/a
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
-import type { Holder, JobDetails, JobRow, JobTable } from '../jobs/ledger-types.ts';
 import {
   type AcknowledgementBatch,
   AcknowledgeType,
@@ -15,11 +14,12 @@ import {
   notHeld,
   type ShareError,
   shareError,
-} from '../share/acknowledgement-batches.ts';
+} from '../group-partition/acknowledgement-batches.ts';
+import { Alarm, NEVER } from '../group-partition/alarm.ts';
+import { CLOSED, DISCONNECTED, EXPIRED, failureOf } from '../group-partition/delivery-rules.ts';
+import type { LostJobs, SessionEnd } from '../group-partition/group-partition.ts';
+import type { Holder, JobDetails, JobRow, JobTable } from '../jobs/ledger-types.ts';
 import type { Member } from '../share/acquisition.ts';
-import { Alarm, NEVER } from '../share/alarm.ts';
-import { CLOSED, DISCONNECTED, EXPIRED, failureOf } from '../share/delivery-rules.ts';
-import type { LostJobs, SessionEnd } from '../share/group-partition.ts';
 import { type Ending, isSuspect } from './endings.ts';
 import type { WaitingJobs } from './waiting-jobs.ts';
 

@@ -5,9 +5,9 @@
  */
 import type { Clock } from '../../../common/base/clock.ts';
 import type { Partition } from '../../replication/partition.ts';
+import { Alarm } from '../group-partition/alarm.ts';
 import type { JobRow } from '../jobs/ledger-types.ts';
 import type { Demand } from '../share/acquisition.ts';
-import { Alarm } from '../share/alarm.ts';
 import { type BatchCache, BatchReader, JobRecords, type Unread } from './job-records.ts';
 import type { PermitSupply } from './permits.ts';
 import type { WaitingJobs } from './waiting-jobs.ts';

@@ -12,8 +12,8 @@ import { NO_LEADER } from '../../metadata/image.ts';
 import type { LeadersDependencies } from '../../replication/leaders/leaders.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { Replicas } from '../../replication/replicas.ts';
+import { Alarm } from '../group-partition/alarm.ts';
 import type { Ledger, Ledgers } from '../jobs/ledger-types.ts';
-import { Alarm } from '../share/alarm.ts';
 
 export interface PermitsDependencies extends Pick<LeadersDependencies, 'clock' | 'image' | 'brokers'> {
   readonly random: Random;

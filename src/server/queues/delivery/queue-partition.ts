@@ -6,7 +6,6 @@ import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
 import type { SharePartitionKey } from '../../coordinator/share/share-state-store.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { Problem, ProblemKind } from '../../system/problem.ts';
-import type { Ledger, Ledgers } from '../jobs/ledger-types.ts';
 import {
   type AcknowledgementBatch,
   AcknowledgeType,
@@ -14,9 +13,8 @@ import {
   NOT_LEADER,
   type ShareError,
   shareError,
-} from '../share/acknowledgement-batches.ts';
-import type { AcquiredRecords, Demand, Member } from '../share/acquisition.ts';
-import { Alarm } from '../share/alarm.ts';
+} from '../group-partition/acknowledgement-batches.ts';
+import { Alarm } from '../group-partition/alarm.ts';
 import {
   type AcknowledgeOutcome,
   type GroupPartition,
@@ -24,9 +22,11 @@ import {
   type QueueCalls,
   type SessionEnd,
   WaitingFetches,
-} from '../share/group-partition.ts';
-import { AT_LIMIT, DEAD_LETTERS, NO_PERMITS, NO_RECORDS, NO_STATE, problemOf } from '../share/problems.ts';
-import type { QueueCounts } from '../share/queue-counts.ts';
+} from '../group-partition/group-partition.ts';
+import { AT_LIMIT, DEAD_LETTERS, NO_PERMITS, NO_RECORDS, NO_STATE, problemOf } from '../group-partition/problems.ts';
+import type { QueueCounts } from '../group-partition/queue-counts.ts';
+import type { Ledger, Ledgers } from '../jobs/ledger-types.ts';
+import type { AcquiredRecords, Demand, Member } from '../share/acquisition.ts';
 import { sizeOf } from '../share/share-window.ts';
 import { STATE_RETRY_MS } from '../share/state-writer.ts';
 import { countJobs, countWithoutTable } from './count-jobs.ts';

@@ -14,10 +14,10 @@ import type { Partition } from '../../replication/partition.ts';
 import type { AbortedTransaction, Log } from '../../storage/log/log.ts';
 import { mayHoldDelayed, passedOverIn } from '../delay/delayed-records.ts';
 import { InflationBudget } from '../delay/inflation-budget.ts';
+import { needsWholeMember, separateCount } from '../group-partition/delivery-rules.ts';
+import { ReadBatches } from '../group-partition/read-batches.ts';
 import type { WriteQuota } from '../write-quota.ts';
-import { needsWholeMember, separateCount } from './delivery-rules.ts';
 import type { KeyOrder } from './key-order.ts';
-import { ReadBatches } from './read-batches.ts';
 import { type OffsetRange, RecordState, type ShareWindow, sizeOf, type WindowRange } from './share-window.ts';
 import type { WindowMemory } from './window-memory.ts';
 

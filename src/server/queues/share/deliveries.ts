@@ -10,7 +10,7 @@ import { MAX_PAUSE_MS } from '../../../common/protocol/apis/delivery-failure.ts'
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { NO_DELIVERY_TIME, type StateBatch, type StoredShareState } from '../../coordinator/share/share-state-store.ts';
 import type { StateLimit } from '../../system/state-limits.ts';
-import type { WriteQuota } from '../write-quota.ts';
+import type { DeadLetterWriter, DeadRange } from '../dead-letters/dead-letters.ts';
 import {
   type AcknowledgementBatch,
   AcknowledgeType,
@@ -18,14 +18,21 @@ import {
   checkRenewal,
   forEachRun,
   type ShareError,
-} from './acknowledgement-batches.ts';
+} from '../group-partition/acknowledgement-batches.ts';
+import { Alarm } from '../group-partition/alarm.ts';
+import {
+  CLOSED,
+  DISCONNECTED,
+  EXPIRED,
+  type Failure,
+  failureOf,
+  pauseAfterMs,
+} from '../group-partition/delivery-rules.ts';
+import type { AcknowledgeOutcome, SessionEnd } from '../group-partition/group-partition.ts';
+import { FailureHistory } from '../group-partition/queue-counts.ts';
+import type { WriteQuota } from '../write-quota.ts';
 import type { Member } from './acquisition.ts';
-import { Alarm } from './alarm.ts';
-import type { DeadLetterWriter, DeadRange } from './dead-letters.ts';
-import { CLOSED, DISCONNECTED, EXPIRED, type Failure, failureOf, pauseAfterMs } from './delivery-rules.ts';
-import type { AcknowledgeOutcome, SessionEnd } from './group-partition.ts';
 import { KeyOrder } from './key-order.ts';
-import { FailureHistory } from './queue-counts.ts';
 import { type OffsetRange, RecordState, ShareWindow, sizeOf, type WindowRange } from './share-window.ts';
 import { StateWriter, type StateWriterDependencies } from './state-writer.ts';
 import { WindowMemory } from './window-memory.ts';

@@ -22,7 +22,24 @@ import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { Problem, ProblemKind } from '../../system/problem.ts';
 import type { StateLimit } from '../../system/state-limits.ts';
-import { type AcknowledgementBatch, NOT_DELIVERED, NOT_LEADER, type ShareError } from './acknowledgement-batches.ts';
+import type { DeadLetters } from '../dead-letters/dead-letters.ts';
+import {
+  type AcknowledgementBatch,
+  NOT_DELIVERED,
+  NOT_LEADER,
+  type ShareError,
+} from '../group-partition/acknowledgement-batches.ts';
+import { needsWholeMember } from '../group-partition/delivery-rules.ts';
+import {
+  type AcknowledgeOutcome,
+  type GroupPartition,
+  type SessionEnd,
+  type SuspectCalls,
+  WaitingFetches,
+} from '../group-partition/group-partition.ts';
+import { DEAD_LETTERS, NO_RECORDS, NO_STATE, problemOf } from '../group-partition/problems.ts';
+import type { QueueCounts } from '../group-partition/queue-counts.ts';
+import { firstTimestampAt } from '../group-partition/read-batches.ts';
 import {
   type AcquiredRecords,
   Acquisition,
@@ -31,20 +48,8 @@ import {
   nextReadOffset,
   readableEndOffset,
 } from './acquisition.ts';
-import type { DeadLetters } from './dead-letters.ts';
 import { Deliveries } from './deliveries.ts';
-import { needsWholeMember } from './delivery-rules.ts';
-import {
-  type AcknowledgeOutcome,
-  type GroupPartition,
-  type SessionEnd,
-  type SuspectCalls,
-  WaitingFetches,
-} from './group-partition.ts';
 import { provenEndOffset } from './inherited-state.ts';
-import { DEAD_LETTERS, NO_RECORDS, NO_STATE, problemOf } from './problems.ts';
-import type { QueueCounts } from './queue-counts.ts';
-import { firstTimestampAt } from './read-batches.ts';
 import { RecordState, storedEndOffset } from './share-window.ts';
 import { errorForMember, isFencing, STATE_RETRY_MS } from './state-writer.ts';
 import { type UnreadCount, UnreadJobs } from './unread-jobs.ts';

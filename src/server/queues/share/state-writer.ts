@@ -12,7 +12,7 @@ import {
   type ShareStateFailure,
   type ShareStateResult,
 } from '../../coordinator/share/share-state-store.ts';
-import { type ShareError, shareError } from './acknowledgement-batches.ts';
+import { type ShareError, shareError } from '../group-partition/acknowledgement-batches.ts';
 import type { ShareWindow, WindowChanges } from './share-window.ts';
 
 export interface StateWriterDependencies {

@@ -1,7 +1,7 @@
 /** Counts one window against the heap that all windows share, and says how many fresh records it may take. */
 import { MAX_REASON_LENGTH } from '../../../common/protocol/apis/delivery-failure.ts';
 import type { StateLimit } from '../../system/state-limits.ts';
-import { MAX_UNFINISHED_RECORDS } from './delivery-rules.ts';
+import { MAX_UNFINISHED_RECORDS } from '../group-partition/delivery-rules.ts';
 import { RecordState, type ShareWindow } from './share-window.ts';
 
 /** Two ranges and a key. Acknowledgements decide how ranges split, and cannot be refused, so each record counts in full. */

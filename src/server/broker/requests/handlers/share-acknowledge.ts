@@ -1,7 +1,7 @@
 /** ShareAcknowledge (79), versions 1-2: acknowledges records without a fetch, renews locks from 2, and closes sessions. */
 import { shareAcknowledge } from '../../../../common/protocol/apis/share-acknowledge.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
-import { shareError } from '../../../queues/share/acknowledgement-batches.ts';
+import { shareError } from '../../../queues/group-partition/acknowledgement-batches.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { checkMember, isError, messageFor, refusal, ShareRequest } from '../share-requests.ts';

@@ -5,7 +5,7 @@ import { MAX_PAUSE_MS } from '../../../common/protocol/apis/delivery-failure.ts'
 import type { JobDetails } from '../../../common/protocol/apis/queue-tags.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
-import { type OffsetRange, RecordState, type ShareWindow, sizeOf } from './share-window.ts';
+import { type OffsetRange, RecordState, type ShareWindow, sizeOf } from '../share/share-window.ts';
 
 export const AcknowledgeType = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
 

@@ -6,8 +6,8 @@ import type { QueueLimit, QueueStatus } from '../../../common/protocol/apis/queu
 import type { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { Problem } from '../../system/problem.ts';
+import type { AcquiredRecords, Demand, Member } from '../share/acquisition.ts';
 import type { AcknowledgementBatch, ShareError } from './acknowledgement-batches.ts';
-import type { AcquiredRecords, Demand, Member } from './acquisition.ts';
 import type { QueueCounts } from './queue-counts.ts';
 
 export interface GroupPartition {

@@ -1,9 +1,9 @@
 /** How a delivery can fail, how long a failed record waits, and how many records a member gets together. */
 import { MAX_PAUSE_MS, MAX_REASON_LENGTH } from '../../../common/protocol/apis/delivery-failure.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
+import { sizeOf, type WindowRange } from '../share/share-window.ts';
 import type { WriteQuota } from '../write-quota.ts';
 import { type AcknowledgementBatch, AcknowledgeType } from './acknowledgement-batches.ts';
-import { sizeOf, type WindowRange } from './share-window.ts';
 
 /**
  * With this many records that are locked, paused, or wait for their key or their dead letter, a share partition takes no fresh

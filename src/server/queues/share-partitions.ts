@@ -1,21 +1,21 @@
 /** The share partitions of this broker. Each is loaded by its first fetch, and unloaded when it has been idle for a while. */
 
-import type { Timer } from '../../../common/base/clock.ts';
-import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
-import type { Uuid } from '../../../common/base/uuid.ts';
-import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
-import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import type { Partition } from '../../replication/partition.ts';
-import type { Replicas } from '../../replication/replicas.ts';
-import type { Problem } from '../../system/problem.ts';
-import { noStateLimit, type StateLimit } from '../../system/state-limits.ts';
-import { BatchCache } from '../delivery/job-records.ts';
-import { QueuePartition, type QueuePartitionDependencies } from '../delivery/queue-partition.ts';
-import type { Ledger } from '../jobs/ledger-types.ts';
-import { type ShareError, shareError } from './acknowledgement-batches.ts';
-import type { GroupPartition } from './group-partition.ts';
-import type { QueueCounts } from './queue-counts.ts';
-import { SharePartition, type SharePartitionDependencies } from './share-partition.ts';
+import type { Timer } from '../../common/base/clock.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import { JobState } from '../../common/protocol/apis/sluice-jobs.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import type { Partition } from '../replication/partition.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import type { Problem } from '../system/problem.ts';
+import { noStateLimit, type StateLimit } from '../system/state-limits.ts';
+import { BatchCache } from './delivery/job-records.ts';
+import { QueuePartition, type QueuePartitionDependencies } from './delivery/queue-partition.ts';
+import { type ShareError, shareError } from './group-partition/acknowledgement-batches.ts';
+import type { GroupPartition } from './group-partition/group-partition.ts';
+import type { QueueCounts } from './group-partition/queue-counts.ts';
+import type { Ledger } from './jobs/ledger-types.ts';
+import { SharePartition, type SharePartitionDependencies } from './share/share-partition.ts';
 
 export interface SharePartitionsDependencies
   extends SharePartitionDependencies,
