@@ -44,6 +44,13 @@ test('a part imports only the parts below it', () => {
   }
 });
 
+test('the two engines of share groups do not import each other', () => {
+  assertViolation('src/server/queues/share/a.ts', "import '../delivery/b.ts';", /both engines/);
+  assertViolation('src/server/queues/delivery/a.ts', "import '../share/b.ts';", /both engines/);
+  assertViolation('src/server/queues/group-partition/a.ts', "import '../share/b.ts';", /both engines/);
+  assert.deepEqual(violations('src/server/queues/a.ts', "import './share/b.ts';\nimport './delivery/b.ts';"), []);
+});
+
 test('a test of the client may use files and listeners, but no broker', () => {
   assert.deepEqual(violations('src/client/a.test.ts', "import '../server/connections/b.ts';"), []);
   assertViolation('src/client/a.test.ts', "import '../server/broker/b.ts';", /client imports server\/broker/);

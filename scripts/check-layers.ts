@@ -37,6 +37,8 @@ const LAYERS = Object.entries(PARTS).flatMap(([part, layers]) =>
 );
 /** Tests of all parts need temporary files, and a peer that listens. */
 const FOR_ALL_TESTS: readonly string[] = ['server/system', 'server/connections'];
+/** The two engines of share groups. No other folder imports one, so only the files at the top of their module know both. */
+const QUEUE_ENGINE = /^src\/server\/queues\/(share|delivery)\//;
 /** Modules of Node that a module must not import. */
 const FORBIDDEN_MODULES: Readonly<Record<string, RegExp>> = {
   'common/protocol': /^(node:)?(net|tls|http2?|https|dgram)$/,
@@ -113,6 +115,9 @@ function importFault(path: string, specifier: string): string | undefined {
   if (!target.startsWith('src/'))
     return isTest(path) ? undefined : `imports ${target}, which is not part of the package`;
   const targetModule = moduleOf(target);
+  const engine = QUEUE_ENGINE.exec(target)?.[0];
+  if (engine !== undefined && /^src\/server\/queues\/.+\//.test(path) && !path.startsWith(engine))
+    return `imports ${target}: what both engines use belongs in queues/group-partition`;
   if (module === undefined || module === targetModule) return undefined;
   if (targetModule === undefined) return `imports ${target}, which is above all modules`;
   if (layerOf(targetModule) < layerOf(module) || (isTest(path) && FOR_ALL_TESTS.includes(targetModule)))

@@ -73,9 +73,10 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'server/node': `check-start live-config node http/broker-status http/http-address http/node-http http/routes
     identity/node-directories identity/node-settings identity/older-metadata`,
   'server/object-store': `object-store open-object-store operations store-url credentials/msk-tokens`,
-  'server/queues': `write-quota dead-letters/broker-dead-letters delay/delayed-delivery delivery/permits
-    jobs/add-jobs jobs/job-ledger jobs/job-ledgers jobs/job-queries jobs/schedules share/acknowledgement-batches
-    share/acquisition share/group-partition share/lost-states share/share-fetch share/share-partitions upkeep/*`,
+  'server/queues': `share-partitions write-quota dead-letters/broker-dead-letters delay/delayed-delivery
+    delivery/permits group-partition/acknowledgement-batches group-partition/group-partition
+    group-partition/share-fetch jobs/add-jobs jobs/job-ledger jobs/job-ledgers jobs/job-queries jobs/schedules
+    share/lost-states upkeep/*`,
   'server/registry': `* checker/schema-checker restore/schemas-part store/cluster-store store/schema-coordinator
     store/schema-store validation/registry-endpoint validation/schema-codecs validation/topic-schemas`,
   'server/replication': `acknowledgements busy-followers fetch-partitions isr-proposals load-batches offset-lookup

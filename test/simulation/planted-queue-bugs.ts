@@ -1,13 +1,9 @@
 /** Bugs of plain share groups that lose jobs, lock them twice, or deliver them again, too early or out of order. */
 import { CopyWriter } from '../../src/server/queues/delay/copies.ts';
+import { type OffsetRange, RecordState } from '../../src/server/queues/group-partition/record-ranges.ts';
 import { Acquisition } from '../../src/server/queues/share/acquisition.ts';
 import { KeyOrder } from '../../src/server/queues/share/key-order.ts';
-import {
-  type OffsetRange,
-  RecordState,
-  ShareWindow,
-  type WindowChanges,
-} from '../../src/server/queues/share/share-window.ts';
+import { ShareWindow, type WindowChanges } from '../../src/server/queues/share/share-window.ts';
 import { TransactionIndex } from '../../src/server/storage/producers/transaction-index.ts';
 import type { StepKind } from './cluster-steps.ts';
 import { type PlantedBug, replace } from './planted-bug.ts';

@@ -20,10 +20,9 @@ import { StateLimit } from '../system/state-limits.ts';
 import type { DeadRange } from './dead-letters/dead-letters.ts';
 import { Permits } from './delivery/permits.ts';
 import type { AcknowledgementBatch } from './group-partition/acknowledgement-batches.ts';
-import type { GroupPartition, LostJobs } from './group-partition/group-partition.ts';
+import type { Demand, GroupPartition, LostJobs, Member } from './group-partition/group-partition.ts';
 import { type FetchTarget, ShareFetch } from './group-partition/share-fetch.ts';
 import { JobLedgers } from './jobs/job-ledgers.ts';
-import type { Demand, Member } from './share/acquisition.ts';
 import { StoredOffsets } from './share/stored-offsets.test-support.ts';
 import { SharePartitions } from './share-partitions.ts';
 

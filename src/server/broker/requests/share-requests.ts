@@ -13,11 +13,11 @@ import {
 } from '../../queues/group-partition/acknowledgement-batches.ts';
 import type {
   AcknowledgeOutcome,
+  AcquiredRecords,
   GroupPartition,
   LostJobs,
   QueueCalls,
 } from '../../queues/group-partition/group-partition.ts';
-import type { AcquiredRecords } from '../../queues/share/acquisition.ts';
 import type { BrokerServices } from '../services.ts';
 import { whyNoShareGroups } from './group-protocols.ts';
 import type { RequestContext } from './handler.ts';

@@ -2,6 +2,7 @@
  * Moves the jobs of one table from waiting to running, and on. Each change takes effect at once. What must not happen before its
  * commit waits for that: the response to the member, a dead letter, and the next job of a key.
  */
+
 import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { QueueLimit } from '../../../common/protocol/apis/queue-tags.ts';
@@ -10,11 +11,15 @@ import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import type { SharePartitionKey } from '../../coordinator/share/share-state-store.ts';
 import { Alarm, NEVER } from '../group-partition/alarm.ts';
+import type {
+  AcquiredRange,
+  AcquiredRecords,
+  Demand,
+  GroupPartitionDependencies,
+} from '../group-partition/group-partition.ts';
 import { FailureHistory } from '../group-partition/queue-counts.ts';
+import { sizeOf } from '../group-partition/record-ranges.ts';
 import type { JobDetails, JobRow, JobTable, Ledger } from '../jobs/ledger-types.ts';
-import type { AcquiredRange, AcquiredRecords, Demand } from '../share/acquisition.ts';
-import type { SharePartitionDependencies } from '../share/share-partition.ts';
-import { sizeOf } from '../share/share-window.ts';
 import { DyingJobs } from './dying-jobs.ts';
 import { changeFor, type Ending, isSuspect } from './endings.ts';
 import { JobLocks } from './job-locks.ts';
@@ -24,7 +29,7 @@ import type { PermitSupply, Permits } from './permits.ts';
 import { ShareStateCopy } from './share-state-copy.ts';
 import { WaitingJobs } from './waiting-jobs.ts';
 
-export interface DeliveryDependencies extends Omit<SharePartitionDependencies, 'windowLimit'> {
+export interface DeliveryDependencies extends GroupPartitionDependencies {
   readonly permits: Pick<Permits, 'supplyFor'>;
   readonly batches: BatchCache;
 }

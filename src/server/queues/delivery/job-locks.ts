@@ -17,9 +17,8 @@ import {
 } from '../group-partition/acknowledgement-batches.ts';
 import { Alarm, NEVER } from '../group-partition/alarm.ts';
 import { CLOSED, DISCONNECTED, EXPIRED, failureOf } from '../group-partition/delivery-rules.ts';
-import type { LostJobs, SessionEnd } from '../group-partition/group-partition.ts';
+import type { LostJobs, Member, SessionEnd } from '../group-partition/group-partition.ts';
 import type { Holder, JobDetails, JobRow, JobTable } from '../jobs/ledger-types.ts';
-import type { Member } from '../share/acquisition.ts';
 import { type Ending, isSuspect } from './endings.ts';
 import type { WaitingJobs } from './waiting-jobs.ts';
 

@@ -6,8 +6,8 @@
 import type { Clock } from '../../../common/base/clock.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { Alarm } from '../group-partition/alarm.ts';
+import type { Demand } from '../group-partition/group-partition.ts';
 import type { JobRow } from '../jobs/ledger-types.ts';
-import type { Demand } from '../share/acquisition.ts';
 import { type BatchCache, BatchReader, JobRecords, type Unread } from './job-records.ts';
 import type { PermitSupply } from './permits.ts';
 import type { WaitingJobs } from './waiting-jobs.ts';

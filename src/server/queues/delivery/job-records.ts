@@ -8,9 +8,9 @@ import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import { OpenedBatch } from '../../../common/records/select-records.ts';
 import { loadBatches } from '../../replication/load-batches.ts';
 import type { Partition } from '../../replication/partition.ts';
+import type { Demand } from '../group-partition/group-partition.ts';
+import type { OffsetRange } from '../group-partition/record-ranges.ts';
 import type { JobRow } from '../jobs/ledger-types.ts';
-import type { Demand } from '../share/acquisition.ts';
-import type { OffsetRange } from '../share/share-window.ts';
 
 interface JobBatch extends OffsetRange {
   readonly bytes: Buffer;

@@ -15,6 +15,7 @@ import {
   shareError,
 } from '../group-partition/acknowledgement-batches.ts';
 import { Alarm } from '../group-partition/alarm.ts';
+import type { AcquiredRecords, Demand, Member } from '../group-partition/group-partition.ts';
 import {
   type AcknowledgeOutcome,
   type GroupPartition,
@@ -25,10 +26,9 @@ import {
 } from '../group-partition/group-partition.ts';
 import { AT_LIMIT, DEAD_LETTERS, NO_PERMITS, NO_RECORDS, NO_STATE, problemOf } from '../group-partition/problems.ts';
 import type { QueueCounts } from '../group-partition/queue-counts.ts';
+import { sizeOf } from '../group-partition/record-ranges.ts';
+import { STATE_RETRY_MS } from '../group-partition/share-state-errors.ts';
 import type { Ledger, Ledgers } from '../jobs/ledger-types.ts';
-import type { AcquiredRecords, Demand, Member } from '../share/acquisition.ts';
-import { sizeOf } from '../share/share-window.ts';
-import { STATE_RETRY_MS } from '../share/state-writer.ts';
 import { countJobs, countWithoutTable } from './count-jobs.ts';
 import { type DeliveryDependencies, JobDeliveries } from './job-deliveries.ts';
 

@@ -8,10 +8,10 @@ import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { SharePartitionKey, ShareStateStore, StateBatch } from '../../coordinator/share/share-state-store.ts';
 import { Alarm } from '../group-partition/alarm.ts';
+import { RecordState, sizeOf } from '../group-partition/record-ranges.ts';
+import { isFencing } from '../group-partition/share-state-errors.ts';
 import type { JobTable, Ledger } from '../jobs/ledger-types.ts';
 import { COPIED_DELIVERY_COUNT, isAheadOf } from '../jobs/share-progress.ts';
-import { RecordState, sizeOf } from '../share/share-window.ts';
-import { isFencing } from '../share/state-writer.ts';
 
 interface Dependencies {
   readonly clock: Clock;

@@ -5,7 +5,7 @@ import { MAX_PAUSE_MS } from '../../../common/protocol/apis/delivery-failure.ts'
 import type { JobDetails } from '../../../common/protocol/apis/queue-tags.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
-import { type OffsetRange, RecordState, type ShareWindow, sizeOf } from '../share/share-window.ts';
+import { type OffsetRange, sizeOf } from './record-ranges.ts';
 
 export const AcknowledgeType = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
 
@@ -58,19 +58,6 @@ function problemOf(batch: AcknowledgementBatch, isRenewal: boolean): string | un
   const pauseMs = failure?.pauseMs ?? -1;
   if (pauseMs < -1 || pauseMs > MAX_PAUSE_MS) return `A pause lasts 0 to ${MAX_PAUSE_MS} ms, not ${pauseMs}.`;
   return undefined;
-}
-
-/** The member must hold all offsets, except those below the start offset. */
-export function checkLocks(window: ShareWindow, memberId: string, offsets: OffsetRange): ShareError | undefined {
-  const { firstOffset, lastOffset } = offsets;
-  if (lastOffset < window.startOffset) return undefined;
-  if (lastOffset >= window.endOffset) {
-    const isEmpty = window.startOffset === window.endOffset;
-    const message = `Offset ${lastOffset} has not been delivered by this leader.`;
-    return shareError(isEmpty ? ErrorCode.INVALID_RECORD_STATE : ErrorCode.INVALID_REQUEST, message);
-  }
-  const other = window.slice(firstOffset, lastOffset).find((range) => range.memberId !== memberId);
-  return other && notHeld(other.firstOffset, other.state === RecordState.acquired);
 }
 
 export function notHeld(offset: Offset, isHeldByOther: boolean): ShareError {

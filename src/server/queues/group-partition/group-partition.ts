@@ -1,12 +1,18 @@
 /** One partition as one share group reads it: a `QueuePartition` if the topic is a queue, and otherwise a `SharePartition`. */
+
 import type { Clock } from '../../../common/base/clock.ts';
+import type { ReplyPart } from '../../../common/base/files/file-region.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
 import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import type { QueueLimit, QueueStatus } from '../../../common/protocol/apis/queue-tags.ts';
 import type { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
+import type { ShareStateStore } from '../../coordinator/share/share-state-store.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { Problem } from '../../system/problem.ts';
-import type { AcquiredRecords, Demand, Member } from '../share/acquisition.ts';
+import type { DeadLetters } from '../dead-letters/dead-letters.ts';
+import type { WriteQuota } from '../write-quota.ts';
 import type { AcknowledgementBatch, ShareError } from './acknowledgement-batches.ts';
 import type { QueueCounts } from './queue-counts.ts';
 
@@ -53,6 +59,57 @@ export interface SuspectCalls {
   isHeldBy(memberId: string, records: 'any' | 'suspect'): boolean;
   nextSuspect(): 'waiting' | 'overdue' | undefined;
   noteFreeMember(): void;
+}
+
+export interface GroupPartitionDependencies {
+  readonly clock: Clock;
+  readonly logger?: Logger;
+  readonly states: Pick<ShareStateStore, 'initialize' | 'read' | 'readSummary' | 'write'>;
+  /** Without it, records that fail for good are only archived. */
+  readonly deadLetters: DeadLetters;
+  readonly settingsOf: (groupId: string) => ShareGroupSettings;
+}
+
+export interface Member {
+  readonly memberId: string;
+  readonly principal: string;
+  /** On queues, its locks are stored, and it claims them after a disconnect or from a new leader. */
+  readonly keepsLocks: boolean;
+  /** For the facts and dead letters that its requests cause. */
+  readonly quota?: WriteQuota | undefined;
+}
+
+/** What a fetch still asks for. An acquisition subtracts what it takes. */
+export interface Demand {
+  readonly member: Member;
+  maxRecords: number;
+  maxBytes: number;
+  /** The response has no records yet, so its first batch may exceed `maxBytes`. */
+  isEmpty: boolean;
+  /** The member may get a record for which `needsWholeMember` is true. */
+  takesSuspect: boolean;
+  /** The member has a job of a queue that may crash it, and gets no second one. */
+  holdsSuspect: boolean;
+  /** `maxRecords` is exact (KIP-1206). Otherwise the member also gets the rest of the last batch. */
+  readonly isExact: boolean;
+  /** The member prefers acquired ranges of about this size. */
+  readonly batchSize: number;
+}
+
+export interface AcquiredRange {
+  readonly firstOffset: Offset;
+  lastOffset: Offset;
+  readonly deliveryCount: number;
+}
+
+/** If `records` is a file region, its receiver must send or release it. */
+export interface AcquiredRecords {
+  readonly records: ReplyPart;
+  readonly ranges: readonly AcquiredRange[];
+  /** The commit of the locks. The records go out after it, and only if it succeeds. */
+  readonly stored?: Promise<ErrorCode> | undefined;
+  /** Call it when they go out. */
+  readonly onSent?: () => void;
 }
 
 export type AcknowledgeOutcome = ShareError | undefined | Promise<ShareError | undefined>;

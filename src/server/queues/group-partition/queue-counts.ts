@@ -1,7 +1,7 @@
 /** What the leader of a partition knows about the queue of one group. */
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import type { DeadLetterProblem } from '../dead-letters/dead-letters.ts';
-import type { OffsetRange } from '../share/share-window.ts';
+import type { OffsetRange } from './record-ranges.ts';
 
 export interface QueueCounts {
   /** -1 until the group has fetched for the first time. All counts are 0 until then. */

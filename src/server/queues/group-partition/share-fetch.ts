@@ -8,9 +8,8 @@
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
 import { type Deadlines, type Expiring, NO_DEADLINE } from '../../system/scheduling/deadlines.ts';
-import type { AcquiredRecords, Demand } from '../share/acquisition.ts';
 import { NOT_LEADER, type ShareError, shareError } from './acknowledgement-batches.ts';
-import type { GroupPartition, WaitingFetch } from './group-partition.ts';
+import type { AcquiredRecords, Demand, GroupPartition, WaitingFetch } from './group-partition.ts';
 
 export interface FetchTarget {
   readonly shared: GroupPartition;

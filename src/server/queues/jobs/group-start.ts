@@ -3,7 +3,7 @@ import type { Offset } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { NO_START_OFFSET, type ShareStateStore, type StateBatch } from '../../coordinator/share/share-state-store.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { errorForMember } from '../share/state-writer.ts';
+import { errorForMember } from '../group-partition/share-state-errors.ts';
 import type { SchedulesDependencies } from './schedules.ts';
 import type { TablesDependencies } from './tables.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
-import { RecordState } from '../share/share-window.ts';
+import { RecordState } from '../group-partition/record-ranges.ts';
 import { COPIED_DELIVERY_COUNT } from './share-progress.ts';
 import { type TestLedger, withLedger } from './test-ledger.test-support.ts';
 

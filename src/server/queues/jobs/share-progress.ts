@@ -3,7 +3,7 @@ import type { LeaderEpoch } from '../../../common/base/units.ts';
 import type { Seed } from '../../../common/protocol/state/job-facts.ts';
 import type { ShareStateStore, StateBatch, StoredShareState } from '../../coordinator/share/share-state-store.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { RecordState } from '../share/share-window.ts';
+import { RecordState } from '../group-partition/record-ranges.ts';
 import type { JobTable } from './ledger-types.ts';
 import { isFinished, type Table } from './table.ts';
 

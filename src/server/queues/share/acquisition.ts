@@ -2,9 +2,9 @@
  * Acquires records of one partition for one fetch: chooses offsets in the window, and finds the batches that have them. It runs
  * in one turn of the event loop, so nothing changes between the read and the locks.
  */
+
 import { assert } from '../../../common/base/assert.ts';
 import { systemErrorCode } from '../../../common/base/errors.ts';
-import type { ReplyPart } from '../../../common/base/files/file-region.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
@@ -14,54 +14,12 @@ import type { Partition } from '../../replication/partition.ts';
 import type { AbortedTransaction, Log } from '../../storage/log/log.ts';
 import { mayHoldDelayed, passedOverIn } from '../delay/delayed-records.ts';
 import { InflationBudget } from '../delay/inflation-budget.ts';
-import { needsWholeMember, separateCount } from '../group-partition/delivery-rules.ts';
+import type { AcquiredRange, AcquiredRecords, Demand } from '../group-partition/group-partition.ts';
 import { ReadBatches } from '../group-partition/read-batches.ts';
-import type { WriteQuota } from '../write-quota.ts';
+import { type OffsetRange, RecordState, sizeOf } from '../group-partition/record-ranges.ts';
 import type { KeyOrder } from './key-order.ts';
-import { type OffsetRange, RecordState, type ShareWindow, sizeOf, type WindowRange } from './share-window.ts';
+import type { ShareWindow, WindowRange } from './share-window.ts';
 import type { WindowMemory } from './window-memory.ts';
-
-export interface Member {
-  readonly memberId: string;
-  readonly principal: string;
-  /** On queues, its locks are stored, and it claims them after a disconnect or from a new leader. */
-  readonly keepsLocks: boolean;
-  /** For the facts and dead letters that its requests cause. */
-  readonly quota?: WriteQuota | undefined;
-}
-
-/** What a fetch still asks for. An acquisition subtracts what it takes. */
-export interface Demand {
-  readonly member: Member;
-  maxRecords: number;
-  maxBytes: number;
-  /** The response has no records yet, so its first batch may exceed `maxBytes`. */
-  isEmpty: boolean;
-  /** The member may get a record for which `needsWholeMember` is true. */
-  takesSuspect: boolean;
-  /** The member has a job of a queue that may crash it, and gets no second one. */
-  holdsSuspect: boolean;
-  /** `maxRecords` is exact (KIP-1206). Otherwise the member also gets the rest of the last batch. */
-  readonly isExact: boolean;
-  /** The member prefers acquired ranges of about this size. */
-  readonly batchSize: number;
-}
-
-export interface AcquiredRange {
-  readonly firstOffset: Offset;
-  lastOffset: Offset;
-  readonly deliveryCount: number;
-}
-
-/** If `records` is a file region, its receiver must send or release it. */
-export interface AcquiredRecords {
-  readonly records: ReplyPart;
-  readonly ranges: readonly AcquiredRange[];
-  /** The commit of the locks. The records go out after it, and only if it succeeds. */
-  readonly stored?: Promise<ErrorCode> | undefined;
-  /** Call it when they go out. */
-  readonly onSent?: () => void;
-}
 
 export interface AcquisitionSource {
   readonly log: Log;
@@ -77,6 +35,8 @@ export interface AcquisitionSource {
 const MAX_READ_BYTES = 4 * 2 ** 20;
 /** A response is one piece of a segment. It ends before it would carry more batches than this that the member must skip. */
 const MAX_SKIPPED_BYTES = 64 * 1024;
+/** As in Kafka, the first deliveries are never made smaller. */
+const MIN_FULL_DELIVERIES = 2;
 const NOWHERE = Number.POSITIVE_INFINITY;
 
 /** The end of what the group may read. */
@@ -296,4 +256,25 @@ function hasDeliverableRecords(bytes: Buffer, at: number, aborted: readonly Abor
   return !aborted.some(
     (each) => each.producerId === producerId && each.firstOffset <= offset && offset <= each.lastOffset,
   );
+}
+
+/**
+ * How many records of an available range go into one response, which then has no others of the partition. Infinity if they may
+ * go with any others. Records that fail often are separated, so that the good ones among them can succeed.
+ */
+function separateCount(range: WindowRange, settings: ShareGroupSettings): number {
+  const { deliveryCountLimit } = settings;
+  const fullDeliveries = Math.max(MIN_FULL_DELIVERIES, Math.ceil(deliveryCountLimit / 2));
+  if (needsWholeMember(range, settings)) return 1;
+  if (range.deliveryCount < fullDeliveries) return Number.POSITIVE_INFINITY;
+  if (range.deliveryCount >= deliveryCountLimit - 1) return 1;
+  return Math.max(1, Math.floor(sizeOf(range) / 2 ** (range.deliveryCount - fullDeliveries + 1)));
+}
+
+/**
+ * Whether the next delivery of these records is their last, and they were with a worker that died or hung. A response of their
+ * own does not protect them from the culprit, which the member may get from another partition or with another fetch.
+ */
+export function needsWholeMember({ isSuspect, deliveryCount }: WindowRange, settings: ShareGroupSettings): boolean {
+  return isSuspect && deliveryCount >= settings.deliveryCountLimit - 1;
 }

@@ -3,10 +3,12 @@
  * at once, and is stored afterwards. What must not happen before that, waits: the response to the member, a dead letter, and
  * the next record of a key.
  */
+
 import { assert } from '../../../common/base/assert.ts';
 import type { Clock } from '../../../common/base/clock.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { MAX_PAUSE_MS } from '../../../common/protocol/apis/delivery-failure.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { NO_DELIVERY_TIME, type StateBatch, type StoredShareState } from '../../coordinator/share/share-state-store.ts';
 import type { StateLimit } from '../../system/state-limits.ts';
@@ -14,10 +16,11 @@ import type { DeadLetterWriter, DeadRange } from '../dead-letters/dead-letters.t
 import {
   type AcknowledgementBatch,
   AcknowledgeType,
-  checkLocks,
   checkRenewal,
   forEachRun,
+  notHeld,
   type ShareError,
+  shareError,
 } from '../group-partition/acknowledgement-batches.ts';
 import { Alarm } from '../group-partition/alarm.ts';
 import {
@@ -28,12 +31,12 @@ import {
   failureOf,
   pauseAfterMs,
 } from '../group-partition/delivery-rules.ts';
-import type { AcknowledgeOutcome, SessionEnd } from '../group-partition/group-partition.ts';
+import type { AcknowledgeOutcome, Member, SessionEnd } from '../group-partition/group-partition.ts';
 import { FailureHistory } from '../group-partition/queue-counts.ts';
+import { type OffsetRange, RecordState, sizeOf } from '../group-partition/record-ranges.ts';
 import type { WriteQuota } from '../write-quota.ts';
-import type { Member } from './acquisition.ts';
 import { KeyOrder } from './key-order.ts';
-import { type OffsetRange, RecordState, ShareWindow, sizeOf, type WindowRange } from './share-window.ts';
+import { ShareWindow, type WindowRange } from './share-window.ts';
 import { StateWriter, type StateWriterDependencies } from './state-writer.ts';
 import { WindowMemory } from './window-memory.ts';
 
@@ -221,4 +224,17 @@ export class Deliveries {
     void this.writer.store();
     onProgress();
   };
+}
+
+/** The member must hold all offsets, except those below the start offset. */
+function checkLocks(window: ShareWindow, memberId: string, offsets: OffsetRange): ShareError | undefined {
+  const { firstOffset, lastOffset } = offsets;
+  if (lastOffset < window.startOffset) return undefined;
+  if (lastOffset >= window.endOffset) {
+    const isEmpty = window.startOffset === window.endOffset;
+    const message = `Offset ${lastOffset} has not been delivered by this leader.`;
+    return shareError(isEmpty ? ErrorCode.INVALID_RECORD_STATE : ErrorCode.INVALID_REQUEST, message);
+  }
+  const other = window.slice(firstOffset, lastOffset).find((range) => range.memberId !== memberId);
+  return other && notHeld(other.firstOffset, other.state === RecordState.acquired);
 }

@@ -5,7 +5,7 @@
 import type { Offset } from '../../../common/base/units.ts';
 import { crc32c } from '../../../common/records/crc32c.ts';
 import type { RecordCursor } from '../../../common/records/record-cursor.ts';
-import { type OffsetRange, sizeOf } from './share-window.ts';
+import { type OffsetRange, sizeOf } from '../group-partition/record-ranges.ts';
 
 interface Entry {
   readonly offset: Offset;

@@ -13,10 +13,9 @@ import type { LogConfig } from '../../storage/log/log-config.ts';
 import { passedOverIn } from '../delay/delayed-records.ts';
 import { visitBatches } from '../delay/visit-batches.ts';
 import { AcknowledgeType } from '../group-partition/acknowledgement-batches.ts';
-import { MAX_UNFINISHED_RECORDS } from '../group-partition/delivery-rules.ts';
 import { type Job, LOCK_MS, TestQueue } from '../test-queue.test-support.ts';
 import { StoredOffsets } from './stored-offsets.test-support.ts';
-import { MIN_WINDOW_RECORDS, RECORD_BYTES, SMALL_WINDOW_RECORDS } from './window-memory.ts';
+import { MAX_UNFINISHED_RECORDS, MIN_WINDOW_RECORDS, RECORD_BYTES, SMALL_WINDOW_RECORDS } from './window-memory.ts';
 
 const { accept, release, reject, renew } = AcknowledgeType;
 const numbers = (count: number, from = 0): number[] => Array.from({ length: count }, (_, index) => from + index);

@@ -2,10 +2,10 @@
  * One partition as one share group reads it, for as long as this broker leads the partition. It loads the stored state, hands
  * out records, and wakes the fetches that wait for them.
  */
+
 import { assert } from '../../../common/base/assert.ts';
-import type { Clock, Timer } from '../../../common/base/clock.ts';
+import type { Timer } from '../../../common/base/clock.ts';
 import { messageOf } from '../../../common/base/errors.ts';
-import type { Logger } from '../../../common/base/logging/logger.ts';
 import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
 import type { LeaderEpoch, Offset } from '../../../common/base/units.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
@@ -14,7 +14,6 @@ import {
   NO_START_OFFSET,
   type SharePartitionKey,
   type ShareStateFailure,
-  type ShareStateStore,
   type ShareStateSummary,
   type StoredShareState,
 } from '../../coordinator/share/share-state-store.ts';
@@ -22,17 +21,19 @@ import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { Problem, ProblemKind } from '../../system/problem.ts';
 import type { StateLimit } from '../../system/state-limits.ts';
-import type { DeadLetters } from '../dead-letters/dead-letters.ts';
 import {
   type AcknowledgementBatch,
   NOT_DELIVERED,
   NOT_LEADER,
   type ShareError,
 } from '../group-partition/acknowledgement-batches.ts';
-import { needsWholeMember } from '../group-partition/delivery-rules.ts';
 import {
   type AcknowledgeOutcome,
+  type AcquiredRecords,
+  type Demand,
   type GroupPartition,
+  type GroupPartitionDependencies,
+  type Member,
   type SessionEnd,
   type SuspectCalls,
   WaitingFetches,
@@ -40,28 +41,16 @@ import {
 import { DEAD_LETTERS, NO_RECORDS, NO_STATE, problemOf } from '../group-partition/problems.ts';
 import type { QueueCounts } from '../group-partition/queue-counts.ts';
 import { firstTimestampAt } from '../group-partition/read-batches.ts';
-import {
-  type AcquiredRecords,
-  Acquisition,
-  type Demand,
-  type Member,
-  nextReadOffset,
-  readableEndOffset,
-} from './acquisition.ts';
+import { RecordState } from '../group-partition/record-ranges.ts';
+import { errorForMember, isFencing, STATE_RETRY_MS } from '../group-partition/share-state-errors.ts';
+import { Acquisition, needsWholeMember, nextReadOffset, readableEndOffset } from './acquisition.ts';
 import { Deliveries } from './deliveries.ts';
 import { provenEndOffset } from './inherited-state.ts';
-import { RecordState, storedEndOffset } from './share-window.ts';
-import { errorForMember, isFencing, STATE_RETRY_MS } from './state-writer.ts';
+import { storedEndOffset } from './share-window.ts';
 import { type UnreadCount, UnreadJobs } from './unread-jobs.ts';
 
-export interface SharePartitionDependencies {
-  readonly clock: Clock;
-  readonly logger?: Logger;
+export interface SharePartitionDependencies extends GroupPartitionDependencies {
   readonly windowLimit: StateLimit;
-  readonly states: Pick<ShareStateStore, 'initialize' | 'read' | 'readSummary' | 'write'>;
-  /** Without it, records that fail for good are only archived. */
-  readonly deadLetters: DeadLetters;
-  readonly settingsOf: (groupId: string) => ShareGroupSettings;
 }
 
 /** After this many reads of records that nobody can get, other requests have their turn. */

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type Random, seededRandom } from '../../../common/base/random.ts';
 import { forEachSeed } from '../../../common/base/random-tests.test-support.ts';
-import { isFinished, type OffsetRange, RecordState, ShareWindow } from './share-window.ts';
+import { type OffsetRange, RecordState } from '../group-partition/record-ranges.ts';
+import { isFinished, ShareWindow } from './share-window.ts';
 import { StoredOffsets } from './stored-offsets.test-support.ts';
 
 const { available, acquired, acknowledged, archiving, archived, paused, blocked } = RecordState;

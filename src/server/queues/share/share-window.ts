@@ -11,30 +11,14 @@
  * Finished neighbours always become one range, here and in the stored state. So there are at most twice as many ranges as
  * unfinished records, however far those are apart.
  */
+
 import { assert } from '../../../common/base/assert.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import type { StateBatch, StoredShareState } from '../../coordinator/share/share-state-store.ts';
-
-export const RecordState = {
-  available: 0,
-  acquired: 1,
-  acknowledged: 2,
-  /** Waits until it is written as a dead letter. */
-  archiving: 3,
-  archived: 4,
-  /** Stored as available, with a time. */
-  paused: 5,
-  /** Waits for an earlier record with the same key. Stored as available. */
-  blocked: 6,
-} as const;
-export type RecordState = (typeof RecordState)[keyof typeof RecordState];
+import { NEVER } from '../group-partition/alarm.ts';
+import { type OffsetRange, RecordState, sizeOf } from '../group-partition/record-ranges.ts';
 
 const { available, acquired, acknowledged, archiving, archived, paused, blocked } = RecordState;
-
-export interface OffsetRange {
-  readonly firstOffset: Offset;
-  readonly lastOffset: Offset;
-}
 
 export interface WindowRange extends OffsetRange {
   readonly state: RecordState;
@@ -55,8 +39,6 @@ export interface WindowChanges {
   readonly deliveryCompleteCount: number;
   readonly stateBatches: StateBatch[];
 }
-
-const NEVER = Number.POSITIVE_INFINITY;
 
 export class ShareWindow {
   /** Ascending, and without gaps from the start offset to the end offset. The first one is unfinished. */
@@ -384,10 +366,6 @@ export class ShareWindow {
     }
     return low;
   }
-}
-
-export function sizeOf({ firstOffset, lastOffset }: OffsetRange): number {
-  return lastOffset - firstOffset + 1;
 }
 
 export function isFinished({ state }: WindowRange): boolean {

@@ -2,17 +2,18 @@
  * Stores the changes of a window. One write is in flight, and all changes that are made meanwhile or in the same wake-up
  * share the next one.
  */
+
 import { assert } from '../../../common/base/assert.ts';
 import type { Clock, Timer } from '../../../common/base/clock.ts';
 import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
 import type { Offset } from '../../../common/base/units.ts';
-import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import {
   NO_START_OFFSET,
   type ShareStateFailure,
   type ShareStateResult,
 } from '../../coordinator/share/share-state-store.ts';
-import { type ShareError, shareError } from '../group-partition/acknowledgement-batches.ts';
+import type { ShareError } from '../group-partition/acknowledgement-batches.ts';
+import { errorForMember, isFencing, STATE_RETRY_MS } from '../group-partition/share-state-errors.ts';
 import type { ShareWindow, WindowChanges } from './share-window.ts';
 
 export interface StateWriterDependencies {
@@ -22,39 +23,6 @@ export interface StateWriterDependencies {
   readonly onProgress: () => void;
   /** The stored state is no longer the one that the window was loaded from. The writer has stopped. */
   readonly onFenced: () => void;
-}
-
-export const STATE_RETRY_MS = 250;
-
-const FENCING_ERRORS: ReadonlySet<ErrorCode> = new Set([
-  ErrorCode.FENCED_LEADER_EPOCH,
-  ErrorCode.FENCED_STATE_EPOCH,
-  ErrorCode.GROUP_ID_NOT_FOUND,
-  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-  ErrorCode.INVALID_REQUEST,
-]);
-
-/** Whether a repetition of the call would fail, too. */
-export function isFencing({ errorCode }: ShareStateFailure): boolean {
-  return FENCING_ERRORS.has(errorCode);
-}
-
-/** The error that a member gets for one of the share coordinator, as from Kafka. */
-export function errorForMember({ errorCode, message }: ShareStateFailure): ShareError {
-  switch (errorCode) {
-    case ErrorCode.FENCED_LEADER_EPOCH:
-    case ErrorCode.FENCED_STATE_EPOCH:
-      return shareError(ErrorCode.NOT_LEADER_OR_FOLLOWER, message);
-    case ErrorCode.NOT_COORDINATOR:
-    case ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
-    case ErrorCode.COORDINATOR_NOT_AVAILABLE:
-      return shareError(ErrorCode.COORDINATOR_NOT_AVAILABLE, message);
-    case ErrorCode.GROUP_ID_NOT_FOUND:
-    case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
-      return shareError(errorCode, message);
-    default:
-      return shareError(ErrorCode.UNKNOWN_SERVER_ERROR, message);
-  }
 }
 
 class Write {

@@ -1,9 +1,14 @@
 /** Counts one window against the heap that all windows share, and says how many fresh records it may take. */
 import { MAX_REASON_LENGTH } from '../../../common/protocol/apis/delivery-failure.ts';
 import type { StateLimit } from '../../system/state-limits.ts';
-import { MAX_UNFINISHED_RECORDS } from '../group-partition/delivery-rules.ts';
-import { RecordState, type ShareWindow } from './share-window.ts';
+import { RecordState } from '../group-partition/record-ranges.ts';
+import type { ShareWindow } from './share-window.ts';
 
+/**
+ * With this many records that are locked, paused, or wait for their key or their dead letter, a share partition takes no fresh
+ * ones. Its stored state has at most twice as many ranges, and so fits into a batch of 1 MiB.
+ */
+export const MAX_UNFINISHED_RECORDS = 12_000;
 /** Two ranges and a key. Acknowledgements decide how ranges split, and cannot be refused, so each record counts in full. */
 export const RECORD_BYTES = 400;
 /** The last quarter of the limit is for windows up to this size. */

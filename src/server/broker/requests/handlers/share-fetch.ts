@@ -10,8 +10,8 @@ import {
 } from '../../../../common/protocol/apis/share-fetch.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { type ShareError, shareError } from '../../../queues/group-partition/acknowledgement-batches.ts';
+import type { Member } from '../../../queues/group-partition/group-partition.ts';
 import { type FetchTarget, ShareFetch } from '../../../queues/group-partition/share-fetch.ts';
-import type { Member } from '../../../queues/share/acquisition.ts';
 import { NO_DEADLINE } from '../../../system/scheduling/deadlines.ts';
 import { keptClientId } from '../../quotas/client-quotas.ts';
 import type { BrokerServices } from '../../services.ts';
