@@ -1,3 +1,4 @@
+import { mark } from '../common/base/marks.ts';
 import type { BrokerId } from '../common/base/units.ts';
 import { findCoordinator as findCoordinatorApi } from '../common/protocol/apis/find-coordinator.ts';
 import { ErrorCode } from '../common/protocol/error-codes.ts';
@@ -23,6 +24,9 @@ export async function findCoordinator(
   if (found === undefined || code !== ErrorCode.NONE) throw brokerError(code, `${kind} ${key}`, found?.errorMessage);
   // A client that only talks to its coordinator has no other reason to update the addresses of the brokers.
   const known = cluster.brokers.find(({ id }) => id === found.nodeId);
-  if (known !== undefined && (known.host !== found.host || known.port !== found.port)) await cluster.fetchMetadata([]);
+  if (known !== undefined && (known.host !== found.host || known.port !== found.port)) {
+    mark('coordinator has a new address');
+    await cluster.fetchMetadata([]);
+  }
   return found.nodeId;
 }

@@ -450,13 +450,13 @@ export class ClusterRun {
     await world.runUntilSettled(transactions.finish(), RECOVERY_TIMEOUT_MS).catch((error: unknown) => {
       if (isProcessed) throw error;
     });
-    await world.runUntil(() => this.#findOpenTransaction() === undefined, RECOVERY_TIMEOUT_MS);
-    const violation = invariants.transactions.findMissingMarker() ?? this.#findOpenTransaction();
+    await world.runUntil(() => this.findOpenTransaction() === undefined, RECOVERY_TIMEOUT_MS);
+    const violation = invariants.transactions.findMissingMarker() ?? this.findOpenTransaction();
     if (violation !== undefined) throw new InvariantViolation(violation);
     return transactions.unprocessedInputs;
   }
 
-  #findOpenTransaction(): string | undefined {
+  findOpenTransaction(): string | undefined {
     const incomplete = this.invariants.transactions.findIncomplete();
     if (incomplete !== undefined) return incomplete;
     for (const { services } of this.world.hosts) {

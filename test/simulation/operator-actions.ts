@@ -13,6 +13,7 @@ import { SimulatedDirectory } from '../../src/server/system/files/simulated-dire
 import { InvariantViolation } from './cluster-invariants.ts';
 import { moveVotersToLog, retry } from './cluster-origins.ts';
 import type { ClusterRun } from './cluster-run.ts';
+import type { ClusterWorld } from './cluster-world.ts';
 import { copyDirectory, directoriesIn, directorySwap, replaceDirectory } from './disk-images.ts';
 import type { SimulatedHost } from './host.ts';
 import { addressOf, CONTROLLER_LISTENER, CONTROLLER_PORT } from './node-properties.ts';
@@ -195,15 +196,7 @@ async function copyNode(run: ClusterRun, random: Random): Promise<boolean> {
   // The copy of a sole voter is a cluster of its own, to which no node connects.
   const original = run.pick(random, (host) => !world.isSoleVoter(host));
   if (original === undefined) return false;
-  const copy = world.createHost(`c${original.brokerId}`, original.brokerId, random.below(2 ** 30));
-  const { listeners, 'advertised.listeners': advertised } = original.properties;
-  const address = addressOf(world.plan, original.brokerId);
-  copy.changes = {
-    listeners: listeners?.replaceAll(address, copy.name),
-    'advertised.listeners': advertised?.replaceAll(address, copy.name),
-  };
-  for (const path of directoriesIn(original.properties))
-    replaceDirectory(copy.disk, path, copyDirectory(original.disk, path));
+  const copy = copyMachine(world, original, random.below(2 ** 30));
   note(run, `the machine is copied to ${copy.name}`, [original]);
   world.copies.push(copy);
   copy.start();
@@ -213,6 +206,20 @@ async function copyNode(run: ClusterRun, random: Random): Promise<boolean> {
   expectRemedy(run, copy);
   world.copies.pop();
   return true;
+}
+
+/** Returns a machine with the same directories and its own address. */
+export function copyMachine(world: ClusterWorld, original: SimulatedHost, seed?: number): SimulatedHost {
+  const copy = world.createHost(`c${original.brokerId}`, original.brokerId, seed);
+  const { listeners, 'advertised.listeners': advertised } = original.properties;
+  const address = addressOf(world.plan, original.brokerId);
+  copy.changes = {
+    listeners: listeners?.replaceAll(address, copy.name),
+    'advertised.listeners': advertised?.replaceAll(address, copy.name),
+  };
+  for (const path of directoriesIn(original.properties))
+    replaceDirectory(copy.disk, path, copyDirectory(original.disk, path));
+  return copy;
 }
 
 /** Removes a voter and adds it again, as `kafka-metadata-quorum` does. The voters must be in the metadata log for that. */

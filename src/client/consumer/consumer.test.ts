@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { test } from 'node:test';
+import { reaches } from '../../common/base/marks.test-support.ts';
 import { consumerGroupHeartbeat } from '../../common/protocol/apis/consumer-group-heartbeat.ts';
 import { fetch } from '../../common/protocol/apis/fetch.ts';
 import { heartbeat } from '../../common/protocol/apis/heartbeat.ts';
@@ -561,6 +562,25 @@ test('without a reset policy, a committed offset that the leader never had fails
   assert.equal(await reading.next(), 'b');
   await fixture.end(reading);
 });
+
+for (const request of ['OffsetForLeaderEpoch', 'Fetch']) {
+  test(`a consumer keeps its position if a former leader denies it in its response to ${request}`, async () => {
+    const fixture = new Fixture();
+    fixture.logs.append('orders', 0, ['a'], 3);
+    fixture.topic.partitions[0] = { leader: 1, leaderEpoch: 3 };
+    fixture.group.committed.set('orders/0', 2);
+    fixture.group.committedEpoch = 4;
+    fixture.logs.epochEnd = request === 'Fetch' ? { leaderEpoch: 4, endOffset: 2 } : { leaderEpoch: 3, endOffset: 1 };
+    const reading = fixture.member({ offsetReset: 'none' });
+    const first = reading.request();
+    await reaches('former leader denies a position', () => fixture.brokers.pass(500));
+    fixture.logs.append('orders', 0, ['b', 'c'], 4);
+    fixture.logs.epochEnd = undefined;
+    fixture.topic.partitions[0] = { leader: 1, leaderEpoch: 4 };
+    assert.equal(String((await fixture.during(first)).value.value), 'c');
+    await fixture.end(reading);
+  });
+}
 
 test('a consumer fetches from the preferred replica, and from the leader again if that replica fails', async () => {
   const fixture = new Fixture({ brokers: [1, 2] });

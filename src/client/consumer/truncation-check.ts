@@ -3,6 +3,7 @@
  * The new leader returns where the epoch of these records ends in its log. One request per broker covers all
  * partitions.
  */
+import { mark } from '../../common/base/marks.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../common/base/units.ts';
 import { offsetForLeaderEpoch } from '../../common/protocol/apis/offset-for-leader-epoch.ts';
 import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
@@ -43,6 +44,7 @@ const MAX_STALE_DENIALS = 30;
  */
 export function distrustDenial(position: ReadPosition, leaderEpoch: LeaderEpoch): boolean {
   const isFormerLeader = leaderEpoch >= 0 && leaderEpoch < Math.max(position.epoch, position.validatedEpoch);
+  if (isFormerLeader) mark('former leader denies a position');
   return isFormerLeader && position.staleDenials++ < MAX_STALE_DENIALS;
 }
 

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../common/base/clock.ts';
 import type { Logger } from '../../common/base/logging/logger.ts';
+import { mark } from '../../common/base/marks.ts';
 import type { BrokerId } from '../../common/base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { NodeConnection } from '../connections/nodes/node-connection.ts';
@@ -171,7 +172,9 @@ export class Replication {
     const nowMs = this.#dependencies.clock.monotonicMs();
     if (nowMs - this.#lastRetryMs < RETRY_OFFLINE_MS) return;
     this.#lastRetryMs = nowMs;
-    if (this.replicas.retryOffline()) this.#onLogsCreated?.();
+    if (!this.replicas.retryOffline()) return;
+    mark('log is created late');
+    this.#onLogsCreated?.();
   }
 
   /** Fails waiting requests, so that producers look for the new leader. The broker is stopping: no follower will fetch again. */

@@ -1,6 +1,8 @@
 /** Finds out whether this node runs already, as it does if this process was started from a copy of its machine. */
+
 import { formatEndpoint } from '../../../common/base/endpoint.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
+import { mark } from '../../../common/base/marks.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import { apiVersions } from '../../../common/protocol/apis/api-versions.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
@@ -39,6 +41,7 @@ export async function refuseRunningTwin(
   const distinct = [...new Map(addresses.map((address) => [formatEndpoint(address), address])).values()];
   const twin = distinct[(await Promise.all(distinct.map(respondsAsNode))).indexOf(true)];
   if (twin === undefined) return;
+  mark('node runs already');
   throw new SluiceError('BROKER_ID_IN_USE', `node.id=${node.nodeId} is used by the node at ${formatEndpoint(twin)}`, {
     remedy:
       'Stop one of the two. A copy of a node can join the cluster only with its own node.id and empty directories.',

@@ -4,6 +4,7 @@
  */
 import { dirname, join } from 'node:path';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { mark } from '../../../../common/base/marks.ts';
 import { withTimeout } from '../../../../common/base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../../common/base/units.ts';
 import { ZERO_UUID } from '../../../../common/base/uuid.ts';
@@ -200,6 +201,7 @@ export class RaftLog implements RaftStorage {
         setMarker(join(directory, JOINING_FILE), state.asksToVote, fileSystem);
       this.#isJoiningUnstored = false;
     } catch (error) {
+      mark('voting rights cannot be stored');
       if (isOutOfDescriptors(error) && state.mayVote) this.#isJoiningUnstored = true;
       else onFailure(error as Error);
     }

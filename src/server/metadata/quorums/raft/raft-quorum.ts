@@ -2,9 +2,11 @@
  * The metadata quorum of KRaft: one voter or several, and observers that only follow the log. The state machine decides;
  * this class connects it to the node.
  */
+
 import { assert } from '../../../../common/base/assert.ts';
 import { pushAll } from '../../../../common/base/collections/push-all.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../../../common/base/errors.ts';
+import { mark } from '../../../../common/base/marks.ts';
 import { withTimeout } from '../../../../common/base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../../common/base/units.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
@@ -566,7 +568,10 @@ export class RaftQuorum implements MetadataQuorum {
       return this.#appends.addFailed(error);
     }
     // A leader that was stalled resigns in the same step. Its successor may commit other records at these offsets.
-    if (node.state.role.kind !== 'leader' || node.state.epoch !== epoch) return Promise.reject(notActive());
+    if (node.state.role.kind !== 'leader' || node.state.epoch !== epoch) {
+      mark('leader resigns during an append');
+      return Promise.reject(notActive());
+    }
     return this.#appends.add(batches.at(-1)!.lastOffset);
   }
 

@@ -1,0 +1,10 @@
+import assert from 'node:assert/strict';
+import { type Mark, markCounts } from './marks.ts';
+
+/** Runs the steps, and fails unless the code passes the mark meanwhile. */
+export async function reaches<Result>(name: Mark, steps: () => Result | Promise<Result>): Promise<Result> {
+  const before = markCounts.get(name);
+  const result = await steps();
+  assert.ok(markCounts.get(name) !== before, `the steps do not reach the mark '${name}'`);
+  return result;
+}

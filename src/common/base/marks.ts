@@ -1,0 +1,19 @@
+/**
+ * Marks let a test prove that it has reached a rare branch: see `reaches` in marks.test-support.ts. The idea is that of
+ * TigerBeetle's src/testing/marks.zig.
+ */
+export type Mark =
+  | 'leader resigns during an append'
+  | 'voting rights cannot be stored'
+  | 'node runs already'
+  | 'log is created late'
+  | 'former leader denies a position'
+  | 'coordinator has a new address';
+
+/** How often this thread has passed each mark. */
+export const markCounts = new Map<Mark, number>();
+
+/** Call it only on a branch that normal operation does not take. */
+export function mark(name: Mark): void {
+  markCounts.set(name, (markCounts.get(name) ?? 0) + 1);
+}
