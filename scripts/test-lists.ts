@@ -23,6 +23,7 @@ export const QUICK_INTEGRATION_TESTS: readonly string[] = [
   'integration/reauthentication',
   'integration/record-path-rules',
   'integration/records',
+  'integration/replica-rights',
   'integration/retention',
   'integration/run-handler',
   'integration/secret-sources',

@@ -248,6 +248,32 @@ test('an interrupted replacement of segments by a compacted one is completed', a
   });
 });
 
+test('a replacement of segments is reverted if one of its files is not complete', async () => {
+  await withDirectory(async (directory) => {
+    const { bytes, bases } = await prepare(directory);
+    const second = readFileSync(`${directory}/${bases[1]}.log`);
+    writeFileSync(`${directory}/${bases[0]}.log.cleaned`, '');
+    writeFileSync(`${directory}/${bases[1]}.log.swap`, second.subarray(batchBytes(second, 0)));
+    const log = await reopen(directory, { cleanShutdown: true });
+    assert.deepEqual(readAll(log, 0), bytes);
+    await log.close();
+  });
+});
+
+test('a recovery point above the end of the log is corrected before the next segment begins', async () => {
+  await withDirectory(async (directory) => {
+    await prepare(directory);
+    const log = await reopen(directory, { recoveryPoint: 100 });
+    const { listeners, segments } = Log.partsOf(log);
+    const before = segments.all.length;
+    const segmentsAtCorrection: number[] = [];
+    listeners.writeRecoveryPointNow = () => void segmentsAtCorrection.push(segments.all.length);
+    while (segments.all.length === before) appendEach(log, ['x'.repeat(500)]);
+    assert.deepEqual(segmentsAtCorrection, [before]);
+    await log.close();
+  });
+});
+
 test('a log whose records are all below its start offset is empty and begins there', async () => {
   await withDirectory(async (directory) => {
     await prepare(directory);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { endNotePrefix } from '../../storage/remote/end-notes.ts';
+import { descriptionName } from '../../storage/remote/partition-description.ts';
 import type { PartitionCatalog } from '../catalog/catalog.ts';
 import type { RemovalContext } from './removal-context.ts';
 import { Sweeper } from './sweeper.ts';
@@ -66,4 +67,18 @@ it('the unfinished upload of an end note goes, unless its copy still runs', asyn
   );
   await sweeper.sweep([], { round: 1, mayDelete: async () => true, signal: new AbortController().signal });
   assert.deepEqual(aborted, [uploads[1]]);
+});
+
+it('a sweep that may not delete leaves leftovers and uploads alone', async () => {
+  const removed: unknown[] = [];
+  const remove = async (what: unknown) => removed.push(what);
+  const uploads = [{ key: descriptionName(PARTITION) }];
+  const store = { listUploads: async () => uploads, abortUpload: remove, delete: remove };
+  const catalog = { catchUp: async () => undefined } as unknown as PartitionCatalog;
+  const sweeper = new Sweeper(PARTITION, { store } as unknown as RemovalContext, catalog);
+  const { signal } = new AbortController();
+  for (const round of [1, 100]) await sweeper.sweep([LATE], { round, mayDelete: async () => false, signal });
+  assert.deepEqual(removed, []);
+  await sweeper.sweep([LATE], { round: 101, mayDelete: async () => true, signal });
+  assert.deepEqual(removed, [...uploads, LATE.key]);
 });

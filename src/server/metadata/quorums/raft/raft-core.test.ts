@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { forEachSeed } from '../../../../common/base/random-tests.test-support.ts';
+import type { Offset } from '../../../../common/base/units.ts';
+import { newUuid } from '../../../../common/base/uuid.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import type { ChangeVoterReply } from './messages.ts';
 import { latestKraftVersion, latestVoters } from './quorum-history.ts';
 import { advance } from './raft-core.ts';
 import { runRaftHistory } from './raft-history.test-support.ts';
-import type { RaftState } from './raft-state.ts';
+import type { RaftEvent, RaftState } from './raft-state.ts';
 import { RaftWorld, type SimulatedNode } from './raft-world.test-support.ts';
 import { keyOf } from './turn.ts';
 import type { ReplicaKey } from './voters.ts';
@@ -27,6 +29,12 @@ function started(seed: number, options: typeof STATIC): RaftWorld {
   world.clock.advance(1500);
   leaderOf(world);
   return world;
+}
+
+/** What a node would do with an event if its state had these changes. The node itself stays as it is. */
+function stepOf(world: RaftWorld, node: SimulatedNode, changes: Partial<RaftState>, event: RaftEvent) {
+  const environment = { now: { ms: world.clock.monotonicMs(), timestamp: 0 }, random: world.random };
+  return advance({ ...node.raft!.state, ...changes }, event, world.raftOptions(node), environment);
 }
 
 function endpoints(id: number) {
@@ -238,6 +246,70 @@ test('records of earlier epochs are committed only together with one of the curr
   };
   const after = advance(state, { kind: 'request', id: 0, request }, options, environment);
   assert.equal(after.state.highWatermark, -1);
+});
+
+test('a node that has lost its log grants no vote', () => {
+  const world = started(8, STATIC);
+  const voter = world.nodes.find(({ isLeader }) => !isLeader)!;
+  const { state } = voter.raft!;
+  const end = { epoch: state.epoch, endOffset: state.log.endOffset };
+  const candidate = leaderOf(world).key;
+  const request = { kind: 'vote', epoch: state.epoch + 1, candidate, voter: voter.key, end, preVote: false } as const;
+  const isGranted = (mayVote: boolean): boolean => {
+    const { reply } = stepOf(world, voter, { mayVote }, { kind: 'request', id: 0, request });
+    return reply?.kind === 'vote' && reply.granted;
+  };
+  assert.deepEqual([isGranted(true), isGranted(false)], [true, false]);
+});
+
+/** The high watermark of a leader of three voters that has committed nothing, after one replica has fetched all records. */
+function committedAfterFetch({ isFlushed = true, hasOtherDirectory = false } = {}): Offset {
+  const world = started(9, DYNAMIC);
+  const leader = leaderOf(world);
+  const { epoch, log, role } = leader.raft!.state;
+  assert.ok(role.kind === 'leader');
+  const { key } = world.nodes.find((node) => node !== leader)!;
+  const replica = hasOtherDirectory ? { ...key, directoryId: newUuid(world.random) } : key;
+  const request = {
+    kind: 'fetch',
+    epoch,
+    replica,
+    offset: log.endOffset,
+    lastEpoch: epoch,
+    highWatermark: -1,
+  } as const;
+  const changes = {
+    highWatermark: -1,
+    role: { ...role, replicas: new Map() },
+    log: { ...log, flushedOffset: isFlushed ? log.endOffset : role.startOffset },
+  };
+  return stepOf(world, leader, changes, { kind: 'request', id: 0, request }).state.highWatermark;
+}
+
+test('the records of a leader count towards the majority only when its disk has them', () => {
+  assert.ok(committedAfterFetch() > 0);
+  assert.equal(committedAfterFetch({ isFlushed: false }), -1);
+});
+
+test('a node with the id of a voter but another directory does not count towards the majority', () => {
+  assert.equal(committedAfterFetch({ hasOtherDirectory: true }), -1);
+});
+
+test('a follower fails instead of removing committed records that its leader lacks', () => {
+  const world = started(9, STATIC);
+  const follower = world.nodes.find(({ isLeader }) => !isLeader)!;
+  const { epoch, leader, peers, log } = follower.raft!.state;
+  const from = { id: leader!.id, ...endpoints(leader!.id)[0]! };
+  const position = { kind: 'diverging', end: { epoch, endOffset: log.endOffset - 1 } } as const;
+  const header = { kind: 'fetch', errorCode: ErrorCode.NONE, epoch, leader } as const;
+  const response = { ...header, position, highWatermark: -1, startOffset: 0, batches: [] };
+  const event = { kind: 'response', id: peers.get(keyOf(from))!.requestId!, from, response } as const;
+  const reactions = (highWatermark: Offset): string[] =>
+    stepOf(world, follower, { highWatermark }, event).outputs.flatMap(({ kind }) =>
+      kind === 'fail' || kind === 'truncate' ? [kind] : [],
+    );
+  assert.deepEqual(reactions(log.endOffset - 1), ['truncate']);
+  assert.deepEqual(reactions(log.endOffset), ['fail']);
 });
 
 test('a new leader does not report a high watermark before it knows all committed records', () => {
