@@ -86,7 +86,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'server/storage': `cleaner/cleaning-engine cleaner/log-cleaner cleaner/removal-limits cleaner/worker-engine
     directories/checkpoint-file directories/log-directory directories/log-directory-errors directories/log-manager
     directories/meta-properties directories/process-limits log/descriptor-shortage log/leader-epochs log/log
-    log/log-config log/log-files log/log-read log/log-roles log/log-writes log/open-log log/partition-metadata
+    log/log-config log/log-files log/log-reader log/log-roles log/log-writes log/open-log log/partition-metadata
     log/prepare-append log/segment-copies log/tier-start log/topic-log-config producers/producer-snapshot
     producers/producer-state producers/transaction-index producers/transaction-verification
     record-work/batch-preparer record-work/record-cost record-work/record-threads recovery/clean-shutdown

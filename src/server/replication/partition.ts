@@ -14,7 +14,7 @@ import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { TopicPolicy } from '../config/topic-policy.ts';
 import type { EpochEnd } from '../storage/log/leader-epochs.ts';
 import type { Log } from '../storage/log/log.ts';
-import type { ReadOptions, ReadOutcome } from '../storage/log/log-read.ts';
+import type { ReadOptions, ReadOutcome } from '../storage/log/log-reader.ts';
 import type { WriteListener, WritePressure } from '../storage/log/log-writes.ts';
 import { type AppendOutcome, type AppendRefused, refuseAppend } from '../storage/log/prepare-append.ts';
 import type { ActiveProducer } from '../storage/producers/producer-state.ts';

@@ -6,7 +6,7 @@ import type { Offset } from '../../common/base/units.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { buildBatch } from '../../common/records/builder.ts';
 import type { Log } from '../storage/log/log.ts';
-import type { ReadOptions, ReadOutcome } from '../storage/log/log-read.ts';
+import type { ReadOptions, ReadOutcome } from '../storage/log/log-reader.ts';
 import type { RemoteLog } from '../storage/remote/remote-log.ts';
 import { ListOffsetsTimestamp, type OffsetLookup } from './offset-lookup.ts';
 

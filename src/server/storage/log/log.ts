@@ -26,9 +26,17 @@ import { keepRecords } from './keep-records.ts';
 import { ATTACHED_EPOCH, type EpochEnd } from './leader-epochs.ts';
 import { keepingAssumedTier, type LogConfig } from './log-config.ts';
 import { isTransient } from './log-health.ts';
-import { type ReadOptions, type ReadOutcome, read, warm } from './log-read.ts';
+import { type ReadOptions, type ReadOutcome, read, warm } from './log-reader.ts';
 import type { LogState } from './log-state.ts';
 import { maxTimestampOffset, offsetForTimestamp, type TimestampedOffset } from './log-timestamps.ts';
+import {
+  countExpired,
+  locallyExpiredTo,
+  type RetentionRule,
+  retainedFrom,
+  retentionRules,
+  takeSpaceForRoll,
+} from './log-upkeep.ts';
 import type { WriteListener, WritePressure, WriteTime } from './log-writes.ts';
 import {
   type AppendOutcome,
@@ -43,14 +51,6 @@ import {
   refuseAppend,
 } from './prepare-append.ts';
 import {
-  countExpired,
-  locallyExpiredTo,
-  type RetentionRule,
-  retainedFrom,
-  retentionRules,
-  takeSpaceForRoll,
-} from './retention.ts';
-import {
   type ClosedSegment,
   readClosedSegment,
   type SegmentChecker,
@@ -61,7 +61,7 @@ import type { LostRecords } from './segment-gaps.ts';
 import { skipTieredRecords, type TierStart } from './tier-start.ts';
 
 export type { AbortedTransaction } from '../producers/transaction-index.ts';
-export type { Read, ReadOptions, ReadOutcome, ReadRefused } from './log-read.ts';
+export type { Read, ReadOptions, ReadOutcome, ReadRefused } from './log-reader.ts';
 export type { LogDependencies } from './log-state.ts';
 export type { Appended, AppendOutcome, AppendRefused, LeaderAppendOptions } from './prepare-append.ts';
 

@@ -4,7 +4,7 @@ import type { Offset } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import { bytesForTimestamp, largestTimestamp } from '../../../common/records/max-timestamp.ts';
-import type { ReadOptions } from '../log/log-read.ts';
+import type { ReadOptions } from '../log/log-reader.ts';
 import type { TimestampedOffset } from '../log/log-timestamps.ts';
 import type { RecordThreads } from '../record-work/record-threads.ts';
 import { BatchCursor, nextBatch, nextBatchAsync } from '../segment/batch-cursor.ts';

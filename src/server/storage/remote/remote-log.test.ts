@@ -13,7 +13,7 @@ import { objectNotFound } from '../../object-store/object-store.ts';
 import { disk } from '../../system/files/disk.ts';
 import { buildRecords, FIRST_TIMESTAMP, newLog, readAll, withDirectory } from '../log/log.test-support.ts';
 import type { Log } from '../log/log.ts';
-import type { ReadOptions } from '../log/log-read.ts';
+import type { ReadOptions } from '../log/log-reader.ts';
 import { Downloads } from './downloads.ts';
 import { RangeCache } from './range-cache.ts';
 import { RemoteLog } from './remote-log.ts';

@@ -8,7 +8,7 @@ import type { Offset } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import type { Log } from '../log/log.ts';
-import type { ReadOptions, ReadOutcome } from '../log/log-read.ts';
+import type { ReadOptions, ReadOutcome } from '../log/log-reader.ts';
 import type { TimestampedOffset } from '../log/log-timestamps.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
 import { Download, type Downloads } from './downloads.ts';
