@@ -42,10 +42,10 @@ async function fill(log: Log, bytes: number, codec: number): Promise<void> {
     }));
     const values = records.map((record) => ({ ...record, value: Buffer.from(record.value) }));
     const batch = buildBatch({ codec, records: values });
-    log.appendAsLeader(batch, { leaderEpoch: 0, origin: 'client' });
+    log.appender.appendAsLeader(batch, { leaderEpoch: 0, origin: 'client' });
     written += batch.length;
   }
-  log.roll();
+  log.upkeep.roll();
   await log.flush();
 }
 
@@ -66,9 +66,13 @@ async function appendAndRead(log: Log, isOver: () => boolean): Promise<OtherLogM
   const start = performance.now();
   let bytes = 0;
   for (let before = start; !isOver(); ) {
-    const outcome = log.appendAsLeader(Buffer.from(batch), { leaderEpoch: 0, origin: 'client' });
+    const outcome = log.appender.appendAsLeader(Buffer.from(batch), { leaderEpoch: 0, origin: 'client' });
     if (!outcome.ok) throw new Error(outcome.message);
-    const read = log.read(outcome.firstOffset, { maxBytes: target.length, minOneBatch: true, upTo: log.endOffset });
+    const read = log.reader.read(outcome.firstOffset, {
+      maxBytes: target.length,
+      minOneBatch: true,
+      upTo: log.endOffset,
+    });
     if (read.ok && read.region !== undefined) {
       await read.region.file.read(target.subarray(0, read.region.length), read.region.position);
       read.region.release();

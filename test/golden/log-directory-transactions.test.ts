@@ -65,7 +65,7 @@ function readCommitted(log: Log, maxBytes: number): [number, string][] {
   const records: [number, string][] = [];
   for (let offset = 0; offset < log.lastStableOffset; ) {
     const upTo = log.lastStableOffset;
-    const outcome = log.read(offset, { maxBytes, minOneBatch: true, upTo, collectAborted: true });
+    const outcome = log.reader.read(offset, { maxBytes, minOneBatch: true, upTo, collectAborted: true });
     assert.ok(outcome.ok && outcome.region !== undefined && outcome.aborted !== undefined);
     const bytes = Buffer.alloc(outcome.region.length);
     outcome.region.file.readSync(bytes, outcome.region.position);
@@ -131,7 +131,7 @@ test('the log writes the same files as Apache Kafka for the same batches with tr
     const batches = Buffer.concat(logs.map(([, hex]) => Buffer.from(hex, 'hex')));
     for (let at = 0; at < batches.length; ) {
       const size = batches.readInt32BE(at + 8) + 12;
-      assert.ok(log.appendAsFollower(batches.subarray(at, at + size)).ok);
+      assert.ok(log.appender.appendAsFollower(batches.subarray(at, at + size)).ok);
       at += size;
     }
     checkLog(log, 'appended');

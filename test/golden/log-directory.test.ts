@@ -48,7 +48,7 @@ function contentOf(log: Log): Buffer {
 function appendAll(log: Log): void {
   for (let at = 0; at < batches.length; ) {
     const size = batches.readInt32BE(at + 8) + 12;
-    assert.ok(log.appendAsFollower(batches.subarray(at, at + size)).ok);
+    assert.ok(log.appender.appendAsFollower(batches.subarray(at, at + size)).ok);
     at += size;
   }
 }

@@ -50,7 +50,7 @@ test('a lost state of a plain share group is a finding whose command helps, and 
     }
     assert.deepEqual(await node.services.problems.inspect(), []);
     // Earlier releases did this for DeleteRecords.
-    for (const { log } of node.statePartitions()) log.advanceStartOffset(log.highWatermark);
+    for (const { log } of node.statePartitions()) log.upkeep.advanceStartOffset(log.highWatermark);
   }
   {
     await using node = await start(directory);

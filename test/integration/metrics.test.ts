@@ -162,7 +162,7 @@ describe('metrics of a broker', () => {
     const hang = () => once(gate, 'open').then(() => Promise.reject(new Error('the disk has failed')));
     context.after(() => gate.emit('open'));
     const volume = context.mock.method(logs, 'volume', hang);
-    const warm = context.mock.method(logs.get({ topic: 'orders', partition: 1 })!, 'warm', hang);
+    const warm = context.mock.method(logs.get({ topic: 'orders', partition: 1 })!.reader, 'warm', hang);
     await using client = new Client({ brokers: `127.0.0.1:${broker.advertised[0]!.port}` });
     const consumer = client.consumer({ groupId: 'late', autoCommit: false });
     await consumer.commit([{ topic: 'orders', partition: 1, offset: 2n }]);

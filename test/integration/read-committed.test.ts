@@ -53,7 +53,9 @@ function append(log: Log, producerId: string, values: readonly string[]): void {
     first === '+' || first === '-'
       ? { control: true, records: [{ key: controlKey(type), value: endTransactionValue(3), timestamp }] }
       : { codec: 4, records: values.map((value) => ({ key: null, value: Buffer.from(value), timestamp })) };
-  assert.ok(log.appendAsLeader(buildBatch({ ...producer, ...batch }), { leaderEpoch: 0, origin: 'coordinator' }).ok);
+  assert.ok(
+    log.appender.appendAsLeader(buildBatch({ ...producer, ...batch }), { leaderEpoch: 0, origin: 'coordinator' }).ok,
+  );
 }
 
 async function writeTransactions(directory: string): Promise<void> {

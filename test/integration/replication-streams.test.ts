@@ -117,12 +117,12 @@ it('acknowledges only flushed records if the topic flushes', async (context) => 
   const cluster = await startCluster(context, { 'flush.messages': '1' });
   await until(() => cluster.streamed().length === 2);
   const { log } = cluster.replicas().find(({ isLeader }) => !isLeader)!;
-  const append = log.appendAsFollower.bind(log);
+  const append = log.appender.appendAsFollower.bind(log.appender);
   let endFlush = (): void => undefined;
   const flush = new Promise<void>((resolve) => {
     endFlush = resolve;
   });
-  context.mock.method(log, 'appendAsFollower', (...parameters: Parameters<typeof append>) => {
+  context.mock.method(log.appender, 'appendAsFollower', (...parameters: Parameters<typeof append>) => {
     const outcome = append(...parameters);
     assert.ok(outcome.ok && outcome.durable !== undefined);
     return { ...outcome, durable: flush };
@@ -150,12 +150,12 @@ it('replicates other partitions while the disk of one hangs on a follower', asyn
   const other = cluster.replicas().find(isOther)!;
   await until(() => other.leadership!.followers.every(({ endStream }) => endStream !== undefined));
   await until(() => cluster.streamed().length === 2);
-  const append = log.appendAsFollower.bind(log);
+  const append = log.appender.appendAsFollower.bind(log.appender);
   let endWrite = (): void => undefined;
   const durable = new Promise<void>((resolve) => {
     endWrite = resolve;
   });
-  context.mock.method(log, 'appendAsFollower', (...parameters: Parameters<typeof append>) => ({
+  context.mock.method(log.appender, 'appendAsFollower', (...parameters: Parameters<typeof append>) => ({
     ...append(...parameters),
     durable,
   }));
@@ -177,7 +177,7 @@ it('fetches the records that it could not append, and then streams again', async
   await until(() => cluster.streamed().length === 2);
   const { log } = cluster.replicas().find(({ isLeader }) => !isLeader)!;
   const refusal = { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR, message: 'no space' } as const;
-  const appends = context.mock.method(log, 'appendAsFollower').mock;
+  const appends = context.mock.method(log.appender, 'appendAsFollower').mock;
   appends.mockImplementationOnce(() => refusal);
   await cluster.write();
   assert.equal(appends.callCount(), 2);

@@ -120,7 +120,7 @@ test('a leader whose disk hangs hands its partition over, and follows when the w
     () => [next, idle].every(({ state }) => state.inSyncReplicas.length === 3) && hanging.highWatermark === 3,
   );
   // The late write has put the second record there with the old leader epoch.
-  assert.deepEqual(hanging.log.epochStarts, next.log.epochStarts);
+  assert.deepEqual(hanging.log.epochs.entries, next.log.epochs.entries);
   assert.equal(hanging.log.size, next.log.size);
   const connection = new TestConnection(ports[0]!);
   context.after(() => connection.close());

@@ -158,7 +158,8 @@ test('a copy without progress is given up, and the other partitions are repaired
         onPartitionChanged({ topic, partition }) {
           if (topic !== 'bulk' || partition !== 0 || brokerId !== 4) return;
           const log = services!.logs.get({ topic, partition })!;
-          log.appendAsFollower = () => refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'this replica takes nothing');
+          log.appender.appendAsFollower = () =>
+            refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'this replica takes nothing');
         },
       });
     }

@@ -115,7 +115,7 @@ export function batchesBetween(
 ): CommittedBatch[] {
   const found: CommittedBatch[] = [];
   for (let offset = from; offset < to; ) {
-    const outcome = log.read(offset, { maxBytes: READ_BYTES, minOneBatch: true, upTo: to });
+    const outcome = log.reader.read(offset, { maxBytes: READ_BYTES, minOneBatch: true, upTo: to });
     if (!outcome.ok || outcome.region === undefined) break;
     const { region } = outcome;
     const bytes = Buffer.alloc(region.length);

@@ -33,7 +33,7 @@ const ACTIONS = {
   follow: (context) => follow(context, { maxGap: 0 }),
   followCompacted: (context) => follow(context, { maxGap: 3 }),
   changePolicy,
-  roll: ({ world, partition }) => world.logOf(partition).roll(),
+  roll: ({ world, partition }) => world.logOf(partition).upkeep.roll(),
   flush,
   beginFlush: ({ world, partition }) => {
     const completeFlush = partition.model.beginFlush();
@@ -168,8 +168,8 @@ function append({ world, partition, random }: StepContext, { idempotent }: { ide
 
 /** Takes the path of a client's records, through the staging memory and perhaps a writer thread. */
 function appendAndWrite(log: Log, sent: Buffer, leaderEpoch: number): AppendOutcome {
-  const outcome = log.appendAsLeader(sent, { leaderEpoch, origin: 'client' }, 'wake-up');
-  log.writeNow();
+  const outcome = log.appender.appendAsLeader(sent, { leaderEpoch, origin: 'client' }, 'wake-up');
+  log.writes.writeNow();
   if (!outcome.ok || outcome.lastOffset < log.endOffset) return outcome;
   return { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR, message: 'the write failed' };
 }
@@ -270,7 +270,7 @@ function follow({ world, partition, random }: StepContext, { maxGap }: { maxGap:
   if (log.offline) return;
   // A follower first truncates its log to where the leader's log differs. That also removes epochs without batches.
   log.truncateTo(model.end);
-  const outcome = log.appendAsFollower(Buffer.concat(parts));
+  const outcome = log.appender.appendAsFollower(Buffer.concat(parts));
   if (!world.disk.isUp || outcome.ok) for (const part of parts) model.appended(modelBatchOf(part));
   else {
     assert.equal(outcome.errorCode, ErrorCode.KAFKA_STORAGE_ERROR, outcome.message);
@@ -308,7 +308,7 @@ function retain({ world, partition }: StepContext): void {
   const { model } = partition;
   const before = model.start;
   if (log.offline) return;
-  log.applyRetention(world.clock.wallMs());
+  log.upkeep.applyRetention(world.clock.wallMs());
   if (!world.disk.isUp) {
     model.startMayMoveTo(model.end);
     return;
@@ -326,12 +326,12 @@ async function deleteRecords({ world, partition, random }: StepContext): Promise
   const log = world.logOf(partition);
   const { model } = partition;
   const target = model.start + random.below(model.end - model.start + 1);
-  const errorCode = log.advanceStartOffset(target);
+  const errorCode = log.upkeep.advanceStartOffset(target);
   if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR) return;
   assert.equal(errorCode, ErrorCode.NONE);
   model.startMovedTo(target);
   if (random.below(2) === 0) return;
-  const durable = await world.run(log.persistStartOffset());
+  const durable = await world.run(log.upkeep.persistStartOffset());
   if (durable) model.durableStart = Math.max(model.durableStart, target);
   else
     assert.ok(

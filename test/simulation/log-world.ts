@@ -273,7 +273,7 @@ function readLogState(log: Log): LogState {
 export function readBatches(log: Log, maxBytes: number): ModelBatch[] {
   const batches: ModelBatch[] = [];
   for (let offset = log.startOffset; offset < log.endOffset; ) {
-    const outcome = log.read(offset, { maxBytes, minOneBatch: true, upTo: log.endOffset });
+    const outcome = log.reader.read(offset, { maxBytes, minOneBatch: true, upTo: log.endOffset });
     assert.ok(outcome.ok, `a read at ${offset} succeeds: ${outcome.ok ? '' : outcome.message}`);
     assert.ok(outcome.region !== undefined, `nothing to read at ${offset}, although the log ends at ${log.endOffset}`);
     const bytes = Buffer.alloc(outcome.region.length);
@@ -320,6 +320,6 @@ function checkEpochs(log: Log, { start, batches, end }: LogState): void {
   }
   const last = batches.at(-1);
   if (last === undefined) return;
-  assert.equal(log.latestEpoch, last.epoch, 'the newest epoch is that of the last batch');
+  assert.equal(log.epochs.latest, last.epoch, 'the newest epoch is that of the last batch');
   assert.deepEqual(log.endOffsetForEpoch(last.epoch), { epoch: last.epoch, endOffset: end });
 }

@@ -8,7 +8,7 @@ import { Leadership } from '../../src/server/replication/leadership.ts';
 import { Partition } from '../../src/server/replication/partition.ts';
 import { FollowerStream } from '../../src/server/replication/stream/follower-stream.ts';
 import { StreamHandover } from '../../src/server/replication/stream/stream-handover.ts';
-import { Log } from '../../src/server/storage/log/log.ts';
+import { LogAppender } from '../../src/server/storage/log/log-appender.ts';
 import { ProducerStates } from '../../src/server/storage/producers/producer-state.ts';
 import { type PlantedBug, replace } from './planted-bug.ts';
 
@@ -167,9 +167,9 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
     expectedMessage: /has the high watermark \d+, but the log of in-sync \w+ ends at/,
     install: () => {
       const { onPush } = FollowerStream.prototype;
-      const { appendAsFollower } = Log.prototype;
-      const unwritten = new WeakMap<Log, Buffer>();
-      function appendLate(this: Log, records: Buffer) {
+      const { appendAsFollower } = LogAppender.prototype;
+      const unwritten = new WeakMap<LogAppender, Buffer>();
+      function appendLate(this: LogAppender, records: Buffer) {
         appendAsFollower.call(this, unwritten.get(this) ?? Buffer.alloc(0));
         unwritten.set(this, Buffer.from(records));
         return { ok: true, lastOffset: batch.lastOffset(records, 0) };
@@ -177,7 +177,7 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
       return [
         replace(FollowerStream.prototype, 'onPush', {
           value(this: FollowerStream, ...parameters: Parameters<typeof onPush>) {
-            const undo = replace(Log.prototype, 'appendAsFollower', { value: appendLate });
+            const undo = replace(LogAppender.prototype, 'appendAsFollower', { value: appendLate });
             try {
               onPush.apply(this, parameters);
             } finally {

@@ -206,7 +206,7 @@ export class TierInvariants {
       (each) => each.topicId === topicId && each.partition === partition && this.#isSafe(each),
     );
     for (let offset = Math.max(from, log.startOffset); offset < localStart; offset++) {
-      const epoch = log.epochOf(offset);
+      const epoch = log.epochs.epochOf(offset);
       if (epoch >= 0 && copies.some((copy) => epochInSegment(copy, offset) === epoch)) continue;
       const what = `has no local record at offset ${offset} of epoch ${epoch}, and the tier has no finished copy of it`;
       this.#fail(host, replica, what);

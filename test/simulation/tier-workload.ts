@@ -156,7 +156,8 @@ export class TierWorkload {
       if (last < next || base > next || (at > 0 && base !== next)) fail(`${base}-${last} where ${next} is due`);
       const expected = committed.find((each) => each.base === base);
       if (isClean && (expected?.crc !== crc || expected.epoch !== epoch)) fail(`an uncommitted batch at ${base}`);
-      if (!isClean && leader.isLeader && epoch !== log.epochOf(last)) fail(`a batch of another lineage at ${base}`);
+      if (!isClean && leader.isLeader && epoch !== log.epochs.epochOf(last))
+        fail(`a batch of another lineage at ${base}`);
       if (last < localStartOffset) this.#counts.remoteBatches++;
       served.push(summarize(bytes, at));
       [next, at] = [last + 1, end];

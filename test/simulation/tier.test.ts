@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
-import { Log } from '../../src/server/storage/log/log.ts';
+import { LogUpkeep } from '../../src/server/storage/log/log-upkeep.ts';
 import { drawLayout, formatLayout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { sumOfCounts, type TierCounts } from './tier-counts.ts';
@@ -42,8 +42,8 @@ test('a seed with tiered topics repeats exactly', async () => {
 });
 
 test('a seed finds the bug: a local segment may go as soon as its upload begins', async (context) => {
-  const { closedSegment } = Log.prototype;
-  context.mock.method(Log.prototype, 'closedSegment', async function (this: Log, baseOffset: number) {
+  const { closedSegment } = LogUpkeep.prototype;
+  context.mock.method(LogUpkeep.prototype, 'closedSegment', async function (this: LogUpkeep, baseOffset: number) {
     const segment = await closedSegment.call(this, baseOffset);
     if (segment !== undefined) this.markTiered(segment.nextOffset);
     return segment;

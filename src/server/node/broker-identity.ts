@@ -66,7 +66,7 @@ export class BrokerIdentitySource {
     let hasRecords = false;
     for (const log of this.#node.logs.all()) {
       if (log.topic !== REMOTE_LOG_METADATA_TOPIC && !isInternalTopic(log.topic)) continue;
-      for (const { baseOffset, maxTimestamp, sizeBytes } of log.segmentSummaries()) {
+      for (const { baseOffset, maxTimestamp, sizeBytes } of log.upkeep.segmentSummaries()) {
         // An empty segment has the time of its file.
         if (sizeBytes === 0) continue;
         if (createdAtMs(`${log.directory}/${offsetFileName(baseOffset, '.log')}`) <= maxTimestamp) return 'original';

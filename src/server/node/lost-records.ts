@@ -28,10 +28,10 @@ export function watchLostRecords(logs: () => Iterable<Log>, image: () => Metadat
   return { start: look, inspect: async () => look(), problems: () => problems };
 }
 
-function problemsOf({ topic, partition, lostRecords }: Log, { topics }: MetadataImage): Problem[] {
+function problemsOf({ topic, partition, reader }: Log, { topics }: MetadataImage): Problem[] {
   // Other replicas bring a lost end back, or keep a copy of it and report that.
   const isSole = () => topics.byName.get(topic)?.partitions[partition]?.replicas.length === 1;
-  return lostRecords
+  return reader.lostRecords
     .filter(({ wereLast }) => !wereLast || isSole())
     .map(({ endOffset, wereLast }) => ({
       kind: wereLast ? END : GAP,

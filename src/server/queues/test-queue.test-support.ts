@@ -196,7 +196,7 @@ export class TestQueue {
   append(batch: Buffer, partition = 0): void {
     const source = this.sources[partition]!;
     assert.ok(source.append(batch, { origin: 'coordinator' }, 1).ok);
-    source.log.writeNow();
+    source.log.writes.writeNow();
   }
 
   /** Lets all work run that needs no time. */

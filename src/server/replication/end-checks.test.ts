@@ -12,7 +12,7 @@ function outcomeFor(lastFetchedEpoch: number): string {
     partition: 0,
     startOffset: 0,
     endOffset: 5,
-    epochOf: () => SAVED_EPOCH,
+    epochs: { epochOf: () => SAVED_EPOCH },
   };
   const state = { leaderEpoch: 7, replicas: [1, 2], inSyncReplicas: [1] };
   const partition = { topic: 'orders', partition: 0, log, state, leadAfterCheck: () => (outcome = 'leads') };

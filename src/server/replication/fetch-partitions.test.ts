@@ -43,7 +43,7 @@ function append(target: Partition, values: number, acks = 1): number {
   const records = Array.from({ length: values }, () => ({ key: null, value, timestamp: Date.now() }));
   const bytes = buildBatch({ records });
   const outcome = target.append(bytes, { origin: 'client' }, acks);
-  target.log.writeNow();
+  target.log.writes.writeNow();
   assert.equal(outcome.ok, true);
   return bytes.length;
 }

@@ -14,7 +14,7 @@ const REQUEST_TIMEOUT_MS = 5000;
 
 /** -1 if the log has never had a record. */
 export function lastRecordEpoch(log: Partition['log']): LeaderEpoch {
-  return log.epochOf(log.endOffset - 1);
+  return log.epochs.epochOf(log.endOffset - 1);
 }
 
 /** For the elected leader. Undefined if the broker does not respond. Followers of Kafka and of earlier releases confirm no log. */

@@ -11,7 +11,7 @@ export function missedCut(log: ReadableLog, fetch: PartitionFetch): EpochEnd | u
   const { offset, lastFetchedEpoch, logStartOffset } = fetch;
   if (!mayHaveCutRecords(log, fetch) || offset <= log.startOffset) return undefined;
   // The first epoch of a compacted log can begin after a gap, in which the follower still has records.
-  const hasStaleRecords = log.config.compactPolicy && lastFetchedEpoch < (log.epochStarts[0]?.epoch ?? -1);
+  const hasStaleRecords = log.config.compactPolicy && lastFetchedEpoch < (log.epochs.entries[0]?.epoch ?? -1);
   // An empty log has no epoch that would show the cut.
   const mayHaveTail = offset === logStartOffset || log.endOffsetForEpoch(lastFetchedEpoch).endOffset < offset;
   const startsTooLate = logStartOffset > log.startOffset && mayHaveTail;

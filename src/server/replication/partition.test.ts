@@ -52,7 +52,7 @@ function append(partition: Partition): Appended {
   const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
   const outcome = partition.append(buildBatch({ records }), { origin: 'client' }, -1);
   assert.ok(outcome.ok);
-  partition.log.writeNow();
+  partition.log.writes.writeNow();
   return outcome;
 }
 
@@ -161,11 +161,11 @@ test('if the local files begin after the start, clients learn both offsets, and 
     return found.map((each) => (typeof each === 'number' ? each : each.offset));
   };
   assert.deepEqual(await starts(), [40, 100]);
-  const outcome = log.read(99, { maxBytes: 1000, minOneBatch: true, upTo: 101 });
+  const outcome = log.reader.read(99, { maxBytes: 1000, minOneBatch: true, upTo: 101 });
   assert.equal(outcome.ok || outcome.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
-  log.advanceStartOffset(60);
+  log.upkeep.advanceStartOffset(60);
   assert.deepEqual(await starts(), [60, 100]);
-  log.advanceStartOffset(101);
+  log.upkeep.advanceStartOffset(101);
   assert.deepEqual(await starts(), [101, 101]);
 });
 
@@ -174,10 +174,10 @@ test("a follower takes the leader's start offset once it has written the records
   partition.update({ ...STATE, leader: 2, leaderEpoch: 4, partitionEpoch: 8 });
   const { log } = partition;
   const records = [0, 1, 2].map(() => ({ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }));
-  assert.ok(log.appendAsFollower(buildBatch({ leaderEpoch: 4, records }), {}, 'wake-up').ok);
+  assert.ok(log.appender.appendAsFollower(buildBatch({ leaderEpoch: 4, records }), {}, 'wake-up').ok);
   partition.followLeaderOffsets(3, 2);
   assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [0, 0, 0]);
-  log.writeNow();
+  log.writes.writeNow();
   assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [2, 3, 3]);
 });
 
@@ -193,7 +193,7 @@ test('requests wait for the write of their records, and fail if it does', () => 
     partition.awaitCommit(waitFor(requiredOffset));
   };
   decide(1);
-  partition.log.writeNow();
+  partition.log.writes.writeNow();
   assert.deepEqual(settled.splice(0), [ErrorCode.NONE]);
   decide(2);
   partition.log.abandon();

@@ -134,7 +134,7 @@ export class Partition implements ServedPartition {
     this.partition = options.log.partition;
     this.topicId = options.topicId;
     this.#log = options.log;
-    this.#log.onWrites(this.#writeListener);
+    this.#log.writes.listener = this.#writeListener;
     this.#brokerId = options.brokerId;
     this.#environment = environment;
     this.#minInSyncReplicas = options.minInSyncReplicas;
@@ -159,7 +159,7 @@ export class Partition implements ServedPartition {
     // The copy of a damaged log can end earlier.
     this.#committedTo = Math.min(this.#committedTo, log.endOffset);
     this.#log = log;
-    log.onWrites(this.#writeListener);
+    log.writes.listener = this.#writeListener;
     log.onTrim(this.#noteTrim);
     this.#noteTrim();
   }
@@ -197,7 +197,7 @@ export class Partition implements ServedPartition {
   }
 
   get pressure(): WritePressure {
-    return this.log.pressure;
+    return this.log.writes;
   }
 
   get policy(): TopicPolicy {
@@ -205,7 +205,7 @@ export class Partition implements ServedPartition {
   }
 
   get hasForgottenRefusals(): boolean {
-    return this.log.hasForgottenRefusals;
+    return this.log.producers.hasForgottenRefusals;
   }
 
   /** A new leader does not know the true high watermark until its followers have fetched up to the start of its epoch. */
@@ -231,7 +231,7 @@ export class Partition implements ServedPartition {
   /** Applies a decision of the controller. Ignores it if a later one is known. */
   update(state: PartitionState): void {
     // Producers get their responses from the leader that accepted their records.
-    this.log.startWrite();
+    this.log.writes.start();
     const known = this.state;
     if (this.#isRemoved) return;
     if (state.partitionEpoch < known.partitionEpoch || state.leaderEpoch < known.leaderEpoch) return;
@@ -296,7 +296,7 @@ export class Partition implements ServedPartition {
     this.#leadership.update(state);
     if (isNewEpoch || isNewLeader) {
       // Followers may have records of a later epoch than any in this log. They need to know where the new epoch starts.
-      this.log.beginEpoch(state.leaderEpoch);
+      this.log.writes.beginEpoch(state.leaderEpoch);
       this.#leadership.beginEpoch(this.log.nextOffset, { isNewLeader });
       this.#uncommittedBytes = UNKNOWN_BYTES;
     }
@@ -344,9 +344,9 @@ export class Partition implements ServedPartition {
     }
     const { writeRefusal, isInternal } = this.policy;
     if (writeRefusal !== undefined && !(this.policy.takesMarkers && options.origin === 'coordinator')) {
-      if (writeRefusal.isTemporary) this.log.expectRetry(batches);
+      if (writeRefusal.isTemporary) this.log.producers.expectRetry(batches);
       // A transaction on an earlier topic with this name may end now. Its coordinator would retry the marker for ever.
-      else if (options.origin === 'coordinator') return this.log.appendAsFollower(NO_BATCHES);
+      else if (options.origin === 'coordinator') return this.log.appender.appendAsFollower(NO_BATCHES);
       return refuseAppend(writeRefusal.errorCode, writeRefusal.message);
     }
     // Produce has checked this, with Kafka's exception for one client id.
@@ -355,10 +355,12 @@ export class Partition implements ServedPartition {
     }
     const inSyncCount = leadership.inSync.committed.length;
     if (requiredAcks === -1 && inSyncCount < leadership.effectiveMinIsr(this.#minInSyncReplicas)) {
-      this.log.expectRetry(batches);
+      this.log.producers.expectRetry(batches);
       // On NOT_ENOUGH_REPLICAS, librdkafka assumes that the batch was never written, and sends it with a new producer epoch.
       return refuseAppend(
-        this.log.hasAppended(batches) ? ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND : ErrorCode.NOT_ENOUGH_REPLICAS,
+        this.log.producers.hasAppended(batches)
+          ? ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
+          : ErrorCode.NOT_ENOUGH_REPLICAS,
         `${inSyncCount} replicas are in sync, min.insync.replicas is ${this.#minInSyncReplicas}`,
       );
     }
@@ -368,17 +370,17 @@ export class Partition implements ServedPartition {
     const asLeader = { leaderEpoch, origin, produceVersion, transactionVersion, verification, prepared };
     assert(this.log.nextOffset >= this.#committedTo, 'an append does not replace committed records');
     // A coordinator changes its state with the append, and must load it again if the write fails later.
-    const outcome = this.log.appendAsLeader(batches, asLeader, origin === 'client' ? 'wake-up' : 'soon');
+    const outcome = this.log.appender.appendAsLeader(batches, asLeader, origin === 'client' ? 'wake-up' : 'soon');
     if (!outcome.ok && outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) this.#handOver();
     return outcome;
   }
 
   costOf(batch: Buffer): CostlyBatch | undefined {
-    return this.#leadership === undefined ? undefined : this.log.costOf(batch);
+    return this.#leadership === undefined ? undefined : this.log.appender.costOf(batch);
   }
 
   expectRetry(batches: Buffer): void {
-    this.log.expectRetry(batches);
+    this.log.producers.expectRetry(batches);
   }
 
   restore(batches: Buffer, options: RestoreOptions): AppendOutcome {
@@ -408,10 +410,10 @@ export class Partition implements ServedPartition {
       nextOffset,
       leaderEpoch,
       allowsGaps: log.config.compactPolicy,
-      hasOpenTransaction: (producerId) => log.hasOpenTransaction(producerId),
+      hasOpenTransaction: (producerId) => log.producers.hasOpenTransaction(producerId),
     });
     if (!Buffer.isBuffer(missing)) return missing;
-    const outcome = log.appendAsFollower(missing, { leaderEpoch }, 'soon');
+    const outcome = log.appender.appendAsFollower(missing, { leaderEpoch }, 'soon');
     if (outcome.ok) {
       flushRestored(log, missing.length);
       return { ...outcome, lastOffset: Math.max(outcome.lastOffset, nextOffset - 1) };
@@ -436,7 +438,7 @@ export class Partition implements ServedPartition {
     try {
       truncate();
     } finally {
-      if (log.failure === undefined) log.beginEpoch(leadership.state.leaderEpoch);
+      if (log.failure === undefined) log.writes.beginEpoch(leadership.state.leaderEpoch);
       leadership.beginEpoch(log.nextOffset, { isNewLeader: true });
     }
     this.#uncommittedBytes = UNKNOWN_BYTES;
@@ -513,15 +515,15 @@ export class Partition implements ServedPartition {
   beginVerification(request: VerificationRequest): Verified | AppendRefused {
     const { writeRefusal } = this.policy;
     if (writeRefusal?.isTemporary === false) return refuseAppend(writeRefusal.errorCode, writeRefusal.message);
-    return this.log.beginVerification(request);
+    return this.log.producers.beginVerification(request);
   }
 
   wouldAddProducer(producerId: number): boolean {
-    return this.isLeader && !this.log.knowsProducer(producerId);
+    return this.isLeader && !this.log.producers.knows(producerId);
   }
 
   activeProducers(): readonly ActiveProducer[] {
-    return this.log.activeProducers();
+    return this.log.producers.active();
   }
 
   /**
@@ -556,7 +558,7 @@ export class Partition implements ServedPartition {
   checkFollowers({ wasStalled = false } = {}): void {
     const leadership = this.#leadership;
     if (leadership === undefined || leadership.followers.length === 0 || this.log.failure !== undefined) return;
-    if (this.log.isStalled) this.#handOver();
+    if (this.log.writer?.isStalled) this.#handOver();
     leadership.maybeShrinkIsr(this.log, { wasStalled, minInSyncReplicas: this.#minInSyncReplicas });
     this.#advanceHighWatermark();
     this.#deletionWaits?.reached(this.lowWatermark, ErrorCode.NONE);
@@ -572,9 +574,9 @@ export class Partition implements ServedPartition {
     this.#committedWhenWritten = log.nextOffset > endOffset ? Math.min(leaderHighWatermark, log.nextOffset) : 0;
     this.#startWhenWritten = leaderStartOffset;
     if (highWatermark > before) log.updateHighWatermark(highWatermark);
-    if (leaderStartOffset > startOffset) log.advanceStartOffset(Math.min(leaderStartOffset, highWatermark));
+    if (leaderStartOffset > startOffset) log.upkeep.advanceStartOffset(Math.min(leaderStartOffset, highWatermark));
     // Kafka waits for the next checkpoint, so deleted records can return if all replicas crash.
-    if (log.startOffset > startOffset) void log.persistStartOffset();
+    if (log.startOffset > startOffset) void log.upkeep.persistStartOffset();
     if (highWatermark > before) notify(this.#consumerFetches, UNKNOWN_BYTES);
   }
 
@@ -588,18 +590,18 @@ export class Partition implements ServedPartition {
   }
 
   warm(offset: Offset): Promise<void> | undefined {
-    return this.log.warm(offset);
+    return this.log.reader.warm(offset);
   }
 
   load(offset: Offset, options?: { readonly collectAborted?: boolean }): Promise<void> | undefined {
-    return this.#isRemote(offset) ? this.remote?.load(offset, options) : this.log.warm(offset);
+    return this.#isRemote(offset) ? this.remote?.load(offset, options) : this.log.reader.warm(offset);
   }
 
-  /** Like `Log.read`, but from the start of the partition on. With `readsAhead`, later records are downloaded too. */
+  /** Like `LogReader.read`, but from the start of the partition on. With `readsAhead`, later records are downloaded too. */
   readRecords(offset: Offset, options: ReadOptions, readsAhead = true): ReadOutcome {
     return this.#isRemote(offset)
       ? readBelowLocalLog(this, offset, options, readsAhead)
-      : this.log.read(offset, options);
+      : this.log.reader.read(offset, options);
   }
 
   #isRemote(offset: Offset): boolean {
@@ -695,7 +697,13 @@ export class Partition implements ServedPartition {
       return failedRead(ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE);
     }
     const upTo = this.log.endOffset;
-    const outcome = this.log.read(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted: false, allowsCopy });
+    const outcome = this.log.reader.read(fetch.offset, {
+      maxBytes,
+      minOneBatch,
+      upTo,
+      collectAborted: false,
+      allowsCopy,
+    });
     if (!outcome.ok) return failedRead(outcome.errorCode);
     const { region } = outcome;
     if (!isRetry && !this.#recordFetch(fetch, follower)) {
@@ -777,7 +785,7 @@ export class Partition implements ServedPartition {
       case ListOffsetsTimestamp.earliest:
       case ListOffsetsTimestamp.earliestLocal: {
         const offset = timestamp === ListOffsetsTimestamp.earliest ? this.log.startOffset : this.log.localStartOffset;
-        return { offset, timestamp: -1, leaderEpoch: this.log.epochOf(offset) };
+        return { offset, timestamp: -1, leaderEpoch: this.log.epochs.epochOf(offset) };
       }
       case ListOffsetsTimestamp.latestTiered:
       case ListOffsetsTimestamp.earliestPendingUpload:
@@ -802,7 +810,8 @@ export class Partition implements ServedPartition {
     const refusal = this.#advanceStartOffset(offset === -1 ? this.highWatermark : offset);
     if (refusal !== ErrorCode.NONE) return { errorCode: refusal, lowWatermark: -1 };
     const { startOffset } = this;
-    if (!(await this.log.persistStartOffset())) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, lowWatermark: -1 };
+    if (!(await this.log.upkeep.persistStartOffset()))
+      return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, lowWatermark: -1 };
     return { errorCode: await this.#untilDeleted(startOffset, timeoutMs), lowWatermark: this.lowWatermark };
   }
 
@@ -810,7 +819,7 @@ export class Partition implements ServedPartition {
     const { compactPolicy, deletePolicy, policy } = this.log.config;
     if (!this.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     if (compactPolicy && !deletePolicy && policy.restoreId === undefined) return ErrorCode.POLICY_VIOLATION;
-    return offset < 0 ? ErrorCode.OFFSET_OUT_OF_RANGE : this.log.advanceStartOffset(offset);
+    return offset < 0 ? ErrorCode.OFFSET_OUT_OF_RANGE : this.log.upkeep.advanceStartOffset(offset);
   }
 
   /** Waits until no replica on an active broker has records below `requiredOffset`. */

@@ -27,7 +27,7 @@ test('recovery and compaction accept producers of two clusters that meet in one 
         const { nextOffset } = crashed;
         setOffsetAndEpoch(bytes, 0, nextOffset, 0);
         const prepared = prepareRestored(bytes, { nextOffset, leaderEpoch: 0, allowsGaps: true });
-        assert.ok(Buffer.isBuffer(prepared) && crashed.appendAsFollower(prepared).ok);
+        assert.ok(Buffer.isBuffer(prepared) && crashed.appender.appendAsFollower(prepared).ok);
       }
     }
     crashed.abandon();
@@ -35,7 +35,7 @@ test('recovery and compaction accept producers of two clusters that meet in one 
     const log = await openLog({ directory, topic: 't', partition: 0, config: crashed.config }, dependencies);
     log.updateHighWatermark(log.endOffset);
     assert.equal(log.lastStableOffset, 8);
-    log.roll();
+    log.upkeep.roll();
     await compactOnce(log, clock);
     assert.deepEqual(readEntries(log), ['0:a=8', '4:c=0']);
     await log.close();

@@ -88,12 +88,12 @@ function moveProducerId(bytes: Buffer, at: number, target: RestoreTarget, ended:
 /** Copied transactions that are still open in a topic that takes writes, after an unclean election or a repair of the metadata. */
 export function abandonedTransactions(partition: {
   readonly policy: TopicPolicy;
-  readonly log: Pick<Log, 'lastStableOffset' | 'endOffset' | 'activeProducers'>;
+  readonly log: Pick<Log, 'lastStableOffset' | 'endOffset' | 'producers'>;
 }): ActiveProducer[] {
   const { policy, log } = partition;
   if (policy.writeRefusal !== undefined || log.lastStableOffset === log.endOffset) return [];
-  return log
-    .activeProducers()
+  return log.producers
+    .active()
     .filter(
       ({ producerId, transactionStartOffset }) =>
         transactionStartOffset >= 0 && producerId >= FIRST_RESTORED_PRODUCER_ID,

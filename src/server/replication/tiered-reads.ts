@@ -27,13 +27,13 @@ export function readBelowLocalLog(
   }
   const outcome = remote.read(offset, options, { readsAhead });
   if (typeof outcome !== 'number') return outcome;
-  const local = log.read(outcome, options);
+  const local = log.reader.read(outcome, options);
   const lastOffset = Math.min(outcome, options.upTo) - 1;
   if (!local.ok || local.bytes > 0 || local.tooLarge || lastOffset < offset) return local;
   // Compaction has removed the last remote batches, and no local one follows. Consumers reach the end only behind a batch.
   const copy = buildBatch({
     baseOffset: lastOffset,
-    leaderEpoch: log.epochOf(lastOffset),
+    leaderEpoch: log.epochs.epochOf(lastOffset),
     lastOffsetDelta: 0,
     records: [],
   });
@@ -44,7 +44,7 @@ export function readBelowLocalLog(
 /** Answers ListOffsets for the last remote offset (KIP-1005) and the first one that waits for upload (KIP-1023). */
 export function tieredOffset({ log, remote }: WholeLog, timestamp: Int64): OffsetLookup | ErrorCode | undefined {
   if (remote === undefined) return undefined;
-  const at = (offset: Offset): OffsetLookup => ({ offset, timestamp: -1, leaderEpoch: log.epochOf(offset) });
+  const at = (offset: Offset): OffsetLookup => ({ offset, timestamp: -1, leaderEpoch: log.epochs.epochOf(offset) });
   const highest = remote.source.highestOffset();
   if (timestamp === ListOffsetsTimestamp.latestTiered) {
     if (highest === undefined) return ErrorCode.OFFSET_NOT_AVAILABLE;
@@ -54,7 +54,7 @@ export function tieredOffset({ log, remote }: WholeLog, timestamp: Int64): Offse
   return at(Math.max(highest + 1, log.startOffset));
 }
 
-/** Finds the first record with `timestamp` or a later one, or with the largest. Rejects like `Log.offsetForTimestamp`. */
+/** Finds the first record with `timestamp` or a later one, or with the largest. Rejects like `LogReader.offsetForTimestamp`. */
 export async function searchWholeLog(
   whole: WholeLog,
   timestamp: Int64,
@@ -62,7 +62,7 @@ export async function searchWholeLog(
 ): Promise<OffsetLookup | ErrorCode | undefined> {
   const wantsLargest = timestamp === ListOffsetsTimestamp.maxTimestamp;
   const searchLocal = () =>
-    wantsLargest ? whole.log.maxTimestampOffset() : whole.log.offsetForTimestamp(timestamp, upTo);
+    wantsLargest ? whole.log.reader.maxTimestampOffset() : whole.log.reader.offsetForTimestamp(timestamp, upTo);
   const { remote } = whole;
   if (remote === undefined) {
     return whole.log.localStartOffset > whole.log.startOffset ? ErrorCode.REPLICA_NOT_AVAILABLE : searchLocal();

@@ -39,7 +39,7 @@ export class CatalogSource implements SegmentSource {
     if (!this.#catalog.isLoaded) return undefined;
     const { log } = this.#partition;
     try {
-      return lookUp({ epochs: log.epochStarts, logEndOffset: log.endOffset });
+      return lookUp({ epochs: log.epochs.entries, logEndOffset: log.endOffset });
     } catch (error) {
       if (error instanceof SluiceError) return undefined;
       throw error;

@@ -100,7 +100,8 @@ export class Copier {
     const nowMs = context.clock.wallMs();
     const again = this.lostCopies.range ?? { from: this.#copiedTo, to: 0 };
     const from = Math.min(this.#copiedTo, again.from);
-    const due = log.config.tier === undefined ? [] : dueSegments(log.segmentSummaries(), from, log.config.tier, nowMs);
+    const due =
+      log.config.tier === undefined ? [] : dueSegments(log.upkeep.segmentSummaries(), from, log.config.tier, nowMs);
     const waiting = due.filter(({ baseOffset, nextOffset }) => baseOffset < again.to || nextOffset > this.#copiedTo);
     const sinceMs = this.#dueSinceMs;
     this.#dueSinceMs = new Map(waiting.map(({ baseOffset }) => [baseOffset, sinceMs.get(baseOffset) ?? nowMs]));
@@ -113,7 +114,7 @@ export class Copier {
     if (due === undefined) return;
     // While the store is away, retries must not read the segment again.
     if (this.#lastError !== undefined) await context.store.head(`${partitionPrefix(partition)}probe`, this.#signal);
-    const local = await partition.log.closedSegment(due.baseOffset, this.#signal, this.#threadsFor(due));
+    const local = await partition.log.upkeep.closedSegment(due.baseOffset, this.#signal, this.#threadsFor(due));
     if (local === undefined) {
       if (partition.log.failure !== undefined) throw partition.log.failure;
       throw new SluiceError('STORAGE_FAILED', `the segment at ${due.baseOffset} changed before its copy`);

@@ -58,8 +58,8 @@ export async function findTierCut(
   signal: AbortSignal,
 ): Promise<TierStart | undefined> {
   await catalog.catchUp(signal);
-  const { startOffset, epochStarts: epochs } = partition.log;
-  const lineage = { epochs, logEndOffset: offset };
+  const { startOffset, epochs } = partition.log;
+  const lineage = { epochs: epochs.entries, logEndOffset: offset };
   const last = catalog.highestOffset(lineage)?.offset ?? -1;
   const segment = last < startOffset ? undefined : findInLineage(catalog, lineage, last);
   return segment && { startOffset, offset: last + 1, ...(await loadStateAfter(context.store, segment, signal)) };

@@ -20,13 +20,13 @@ export async function applyLocalRetention(
   const { log } = partition;
   const { truncations } = log;
   const isUnchanged = () => !signal.aborted && partition.log === log && log.truncations === truncations;
-  if (log.offline || log.isHanging) return;
-  log.applyRetention(clock.wallMs());
-  const expiredTo = log.locallyExpiredTo(clock.wallMs());
+  if (log.offline || log.writer?.isHanging) return;
+  log.upkeep.applyRetention(clock.wallMs());
+  const expiredTo = log.upkeep.locallyExpiredTo(clock.wallMs());
   // If the catalog cannot load, this rejects with the reason.
   if (!catalog.isLoaded && log.localStartOffset < expiredTo) await catalog.catchUp(signal);
   while (isUnchanged() && catalog.isLoaded) {
-    const from = Math.max(log.tieredTo, log.localStartOffset);
+    const from = Math.max(log.upkeep.tieredTo, log.localStartOffset);
     if (from >= expiredTo) return;
     const copy = copyAt(replica, from);
     if (copy === undefined) return refuseGap(replica, from);
@@ -43,9 +43,9 @@ export async function applyLocalRetention(
     const tieredTo = Math.min(copy.nextOffset, expiredTo);
     // Recovery cannot rebuild leader epochs and producers from segments that are gone.
     if (isUnchanged() && log.recoveryPoint < tieredTo) await log.flush();
-    if (!isUnchanged() || log.isHanging) return;
-    log.markTiered(tieredTo);
-    log.applyRetention(clock.wallMs());
+    if (!isUnchanged() || log.writer?.isHanging) return;
+    log.upkeep.markTiered(tieredTo);
+    log.upkeep.applyRetention(clock.wallMs());
   }
 }
 

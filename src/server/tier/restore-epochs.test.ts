@@ -8,8 +8,7 @@ function restore(segments: [number, number][], localStart: number) {
   const prepended: unknown[] = [];
   const log = {
     startOffset: 0,
-    epochStarts: [{ epoch: 5, startOffset: localStart }],
-    prependEpochs: (epochs: unknown) => prepended.push(epochs),
+    epochs: { entries: [{ epoch: 5, startOffset: localStart }], prepend: (epochs: unknown) => prepended.push(epochs) },
   };
   const covering = (offset: number) =>
     segments

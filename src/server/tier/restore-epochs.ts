@@ -18,14 +18,14 @@ export function epochRestorer(replica: TieredReplica): () => boolean {
   return () => {
     const { partition, catalog } = replica;
     const { log } = partition;
-    const [known] = log.epochStarts;
+    const [known] = log.epochs.entries;
     if (known === undefined || known.startOffset <= log.startOffset || !catalog.isLoaded) return false;
     if (known.epoch !== anchor?.epoch || known.startOffset !== anchor.startOffset) found = [];
     anchor = { ...known };
     for (let step = 0; step < MAX_SEGMENTS_PER_TURN; step++) {
       const first = found[0] ?? known;
       if (first.startOffset <= log.startOffset) {
-        log.prependEpochs(found.splice(0));
+        log.epochs.prepend(found.splice(0), log.startOffset);
         return false;
       }
       const earlier = epochsBefore(first, replica);

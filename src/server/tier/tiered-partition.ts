@@ -165,7 +165,7 @@ export class TieredPartition implements TieredReplica {
   #freeBytes(): number {
     const { log } = this.partition;
     try {
-      return log.isStalled ? -1 : this.context.fileSystem.usableBytes(log.directory);
+      return log.writer?.isStalled ? -1 : this.context.fileSystem.usableBytes(log.directory);
     } catch {
       // A failed disk has its own finding.
       return -1;

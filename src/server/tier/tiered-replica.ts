@@ -18,7 +18,7 @@ export interface TieredReplica {
 }
 
 export function lineageOf(log: ReadableLog): Lineage {
-  return { epochs: log.epochStarts, logEndOffset: log.endOffset };
+  return { epochs: log.epochs.entries, logEndOffset: log.endOffset };
 }
 
 /** The finished copy of this replica's records from `offset` on, and where the two part. Throws while the catalog loads. */

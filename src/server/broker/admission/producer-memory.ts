@@ -21,7 +21,7 @@ export function admitsInit(
 }
 
 export function* producerSizes({ logs }: BrokerServices): Generator<number> {
-  for (const log of logs.all()) yield log.producerCount * PRODUCER_BYTES;
+  for (const log of logs.all()) yield log.producers.count * PRODUCER_BYTES;
 }
 
 export function* transactionSizes({ transactions }: BrokerServices): Generator<number> {

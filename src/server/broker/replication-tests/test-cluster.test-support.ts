@@ -534,7 +534,7 @@ export class TestChannel implements Channel {
 export function recordsOf(log: Log, from = log.startOffset, to = log.endOffset) {
   const records: { offset: number; epoch: number; value: string }[] = [];
   for (let next = from; next < to; ) {
-    const read = log.read(next, { maxBytes: 100_000, minOneBatch: true, upTo: to });
+    const read = log.reader.read(next, { maxBytes: 100_000, minOneBatch: true, upTo: to });
     assert.ok(read.ok, 'the log is readable');
     if (read.region === undefined) break;
     const bytes = Buffer.alloc(read.region.length);

@@ -167,7 +167,7 @@ describe('a topic that is deleted while too few replicas are in sync', () => {
         OFFSET_COMMIT.record({ group, topic: TEST_TOPIC, partition: 0 }, offset),
       );
       const bytes = buildBatch({ records: [{ key, value, timestamp }] });
-      assert.ok(broker.log.appendAsLeader(bytes, { leaderEpoch, origin: 'coordinator' }).ok);
+      assert.ok(broker.log.appender.appendAsLeader(bytes, { leaderEpoch, origin: 'coordinator' }).ok);
     };
     // The clocks say the opposite of the epochs.
     appendWithoutId('g', 0, broker.clock.wallMs() + 60_000);

@@ -14,7 +14,7 @@ function withLog(recordsPerBatch: number, run: (log: Log) => Promise<void>): Pro
     const log = newLog(directory);
     const values = Array.from({ length: recordsPerBatch }, () => 'x');
     while (log.endOffset < RECORDS) {
-      assert.ok(log.appendAsLeader(buildRecords({ values }), { leaderEpoch: 0, origin: 'coordinator' }).ok);
+      assert.ok(log.appender.appendAsLeader(buildRecords({ values }), { leaderEpoch: 0, origin: 'coordinator' }).ok);
     }
     await run(log).finally(() => log.close());
   });

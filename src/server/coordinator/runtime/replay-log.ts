@@ -40,9 +40,9 @@ export async function replayLog(
   let offset: Offset = log.startOffset;
   let records = 0;
   while (offset < log.endOffset) {
-    await log.warm(offset);
+    await log.reader.warm(offset);
     if (!options.shouldContinue()) return undefined;
-    const outcome = log.read(offset, { maxBytes: options.chunkBytes, minOneBatch: true, upTo: log.endOffset });
+    const outcome = log.reader.read(offset, { maxBytes: options.chunkBytes, minOneBatch: true, upTo: log.endOffset });
     if (!outcome.ok) throw new CorruptRecords(`cannot read the log at offset ${offset}: ${outcome.message}`);
     if (outcome.region === undefined) break;
     const chunk = await readPart(outcome.region);

@@ -152,9 +152,9 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     const startedMs = this.#clock.monotonicMs();
     try {
       for (
-        let write = this.partition.log.pendingWrite();
+        let write = this.partition.log.writes.pending();
         write !== undefined;
-        write = this.partition.log.pendingWrite()
+        write = this.partition.log.writes.pending()
       ) {
         await write;
       }

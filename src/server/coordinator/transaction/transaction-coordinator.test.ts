@@ -80,7 +80,7 @@ describe('the transaction coordinator', () => {
       return broker.immediately(broker.coordinator.list(() => true));
     };
     const before = await loaded();
-    log.roll();
+    log.upkeep.roll();
     const compaction = await broker.immediately(compactOnce(log, broker.clock));
     assert.deepEqual([compaction?.recordsKept, compaction?.upTo], [3, log.endOffset]);
     assert.deepEqual(await loaded(), before);

@@ -72,7 +72,7 @@ function metadataLogConfig(limits: { readonly segmentBytes: number; readonly seg
 
 /** Reads at least one batch. The first one can begin before `offset`. Rejects with SluiceError CORRUPT_METADATA. */
 export async function readBatches(log: Log, offset: Offset, maxBytes = READ_BYTES): Promise<Buffer> {
-  const outcome = log.read(offset, { maxBytes, minOneBatch: true, upTo: log.endOffset });
+  const outcome = log.reader.read(offset, { maxBytes, minOneBatch: true, upTo: log.endOffset });
   if (!outcome.ok || outcome.region === undefined) {
     throw new SluiceError('CORRUPT_METADATA', `the metadata log cannot be read at offset ${offset}`);
   }

@@ -168,7 +168,7 @@ describe('the copier', () => {
       source.elect();
       site.clock.jumpWall(8 * DAY_MS);
       if (side === 'source') source.start = 2;
-      else assert.equal(site.partition.log.applyRetention(site.clock.wallMs()), 1);
+      else assert.equal(site.partition.log.upkeep.applyRetention(site.clock.wallMs()), 1);
       await site.lead();
       await site.copy();
       await site.copy('c');
@@ -194,11 +194,11 @@ describe('the copier', () => {
     const { log } = site.partition;
     site.configure({ queue: {} as QueueConfig, policy: { mirrorId: 'id', retentionHolds: ['jobs'] } });
     await site.copy('a', 'b');
-    log.roll();
-    assert.equal(log.applyRetention(site.clock.wallMs() + 8 * DAY_MS), 0);
+    log.upkeep.roll();
+    assert.equal(log.upkeep.applyRetention(site.clock.wallMs() + 8 * DAY_MS), 0);
     source.start = 2;
     await site.copy('c');
-    log.applyRetention(site.clock.wallMs() + 8 * DAY_MS);
+    log.upkeep.applyRetention(site.clock.wallMs() + 8 * DAY_MS);
     assert.equal(log.startOffset, 2);
   });
 
@@ -222,7 +222,7 @@ describe('the copier', () => {
   scenario('stops until resume if new records may have replaced expired ones', async (site, source) => {
     await site.copy('a', 'b');
     site.clock.jumpWall(8 * DAY_MS);
-    site.partition.log.applyRetention(site.clock.wallMs());
+    site.partition.log.upkeep.applyRetention(site.clock.wallMs());
     source.elect(1);
     source.write(['x'], { timestamp: site.clock.wallMs() });
     await site.lead();
@@ -285,7 +285,7 @@ describe('the copier', () => {
   scenario('appends nothing while it stops, and aborts transactions when it seals', async (site, source) => {
     const spec = { transactional: true, producerId: 3, producerEpoch: 0, baseSequence: 0 };
     // As on the way back: the first transaction began here, and a producer of the source has the same id.
-    site.partition.log.appendAsFollower(buildRecords({ ...spec, values: ['a'] }));
+    site.partition.log.appender.appendAsFollower(buildRecords({ ...spec, values: ['a'] }));
     source.write(['a'], { ...spec, producerId: 2 ** 52 + 3 });
     source.write(['b'], spec);
     await site.copy();

@@ -49,7 +49,7 @@ export function abortOpenTransactions(partition: Partition, mirrorId: string): v
 export function sealAgain(partition: Partition): boolean {
   const open = abandonedTransactions(partition);
   for (const producer of open) {
-    if (!partition.log.hasOpenTransaction(producer.producerId)) continue;
+    if (!partition.log.producers.hasOpenTransaction(producer.producerId)) continue;
     const outcome = partition.append(abortMarkers([producer], 0), { origin: 'coordinator', transactionVersion: 0 }, -1);
     if (outcome.ok) outcome.durable?.catch(() => undefined);
   }

@@ -149,7 +149,7 @@ export class PartitionCopy {
     this.#noteCommitted();
     const { pressure, log } = this.partition;
     const hasRoom = this.#copiedBytes - this.#committedBytes < MAX_UNCOMMITTED_BYTES;
-    return hasRoom && pressure.hasRoom && !log.isBacklogFull ? 'fetch' : 'wait';
+    return hasRoom && pressure.hasRoom && !log.writer?.isFull ? 'fetch' : 'wait';
   }
 
   assign(source: TopicInfo): void {
@@ -184,7 +184,7 @@ export class PartitionCopy {
   /** The caller sets `isBusy`, and passes a rejection to `fail`. */
   async check(source: SourceLog): Promise<void> {
     const { partition, generation } = this;
-    await partition.log.pendingWrite();
+    await partition.log.writes.pending();
     const at = this.#context.clock.wallMs();
     const { startOffset, nextOffset: end, config } = partition.log;
     const last = startOffset < end ? await readLocal(partition, end - 1, 1) : NO_BATCHES;
@@ -315,7 +315,7 @@ export class PartitionCopy {
       this.#committedBytes = this.#uncommitted.shift()!.copiedBytes;
     this.lag.commit(highWatermark);
     if (this.#wantedStart > log.startOffset && this.#wantedStart <= highWatermark)
-      log.advanceStartOffset(this.#wantedStart);
+      log.upkeep.advanceStartOffset(this.#wantedStart);
   }
 
   /** Call it periodically. It also repeats what has failed. */
@@ -328,7 +328,7 @@ export class PartitionCopy {
     if (!this.#isChecked || !this.usesSource || this.lag.complete === undefined) return;
     const { start, stable } = this.lag.complete;
     // A mirrored queue has no ledger, but the source deletes only what its ledger no longer needs.
-    if (partition.log.config.queue !== undefined && start >= 0) partition.log.retainFrom('jobs', start);
+    if (partition.log.config.queue !== undefined && start >= 0) partition.log.upkeep.retainFrom('jobs', start);
     // A last stable offset is never below the start, even if an open transaction is.
     if (stable <= start || partition.lastStableOffset >= stable) return;
     const lost = openTransactions(partition).find(({ transactionStartOffset }) => transactionStartOffset < stable);

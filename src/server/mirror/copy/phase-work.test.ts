@@ -7,7 +7,7 @@ it('a paused mirror cuts a log only after it is resumed', async () => {
   const partition = {
     partition: 0,
     state: { leaderEpoch: 1 },
-    log: { pendingWrite: () => undefined, flush: () => undefined },
+    log: { writes: { pending: () => undefined }, flush: () => undefined },
   };
   const cuts: number[] = [];
   const work = new PhaseWork(partition as never, async (_, offset) => void cuts.push(offset));

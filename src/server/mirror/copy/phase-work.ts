@@ -46,7 +46,7 @@ export class PhaseWork {
     this.#running = { key, stop: new AbortController() };
     const { signal } = this.#running.stop;
     try {
-      await partition.log.pendingWrite();
+      await partition.log.writes.pending();
       if (signal.aborted) return;
       const cut = cutAt?.[partition.partition];
       if (phase === 'cutting' && cut !== undefined)

@@ -39,7 +39,7 @@ function copy(partition: Partition, id: { mirrorId: string } | { restoreId: stri
   const baseOffset = partition.log.nextOffset;
   const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
   const outcome = partition.restore(buildBatch({ baseOffset, records }), { ...id, previousEndOffset: baseOffset });
-  partition.log.writeNow();
+  partition.log.writes.writeNow();
   return outcome;
 }
 
@@ -68,7 +68,7 @@ for (const [start, cut] of [
 ] as const) {
   test(`a log from ${start} is cut at ${cut}, and settles when the follower has truncated`, async () => {
     const partition = leader();
-    partition.log.advanceStartOffset(start);
+    partition.log.upkeep.advanceStartOffset(start);
     partition.update(NEXT_STATE);
     await cutLog(partition, cut, signal);
     await cutLog(partition, cut, signal);
@@ -100,7 +100,7 @@ test('an absent replica keeps no records in the gap at the start of a compacted 
   // As on a replica that has copied the log after the cut.
   partition.log.truncateFullyAndStartAt(0);
   const records = [{ key: Buffer.from('k'), value: null, timestamp: 1 }];
-  assert.ok(partition.log.appendAsFollower(buildBatch({ baseOffset: 4, leaderEpoch: 4, records })).ok);
+  assert.ok(partition.log.appender.appendAsFollower(buildBatch({ baseOffset: 4, leaderEpoch: 4, records })).ok);
   for (const end of [3, 5]) assert.equal(followerFetches(partition, end, 3).divergingEpoch?.endOffset, 0);
   assert.equal(followerFetches(partition, 0, -1).divergingEpoch, undefined);
   assert.equal(followerFetches(partition, 5, 4).divergingEpoch, undefined);

@@ -40,7 +40,7 @@ export const cutLog: CutLog = async (partition, offset, signal, lowest = 0) => {
   if (cut.end < lowest) throw tieredTail(partition, offset);
   if (
     leadership.epochStartOffset !== log.nextOffset ||
-    log.epochOf(log.endOffset - 1) >= leadership.state.leaderEpoch
+    log.epochs.epochOf(log.endOffset - 1) >= leadership.state.leaderEpoch
   ) {
     throw new SluiceError('FENCED_LEADER_EPOCH', `${name} waits for a new leader epoch`, { retriable: true });
   }
@@ -74,12 +74,12 @@ async function afterFirstBatch(partition: Partition): Promise<Cut> {
   const end = batch.lastOffset(first, 0) + 1;
   const truncate = (): void => {
     log.truncateFullyAndStartAt(batch.baseOffset(first, 0));
-    const outcome = log.appendAsFollower(first);
+    const outcome = log.appender.appendAsFollower(first);
     if (!outcome.ok) throw new SluiceError('STORAGE_FAILED', outcome.message);
     // The caller's flush reports a failure.
     outcome.durable?.catch(() => undefined);
     log.updateHighWatermark(end);
-    log.advanceStartOffset(startOffset);
+    log.upkeep.advanceStartOffset(startOffset);
   };
   return { end, truncate };
 }

@@ -31,7 +31,7 @@ export function refuseOlderMetadata(config: BrokerConfig, image: MetadataImage, 
 export function forgottenProducerIds(logs: Iterable<Log>, { producerIds: { next } }: MetadataImage): ProducerId[] {
   const forgotten = new Set<ProducerId>();
   for (const log of logs)
-    for (const { producerId } of log.activeProducers())
+    for (const { producerId } of log.producers.active())
       if (producerId >= next && producerId < next + MAX_FORGOTTEN_IDS) forgotten.add(producerId);
   return [...forgotten];
 }

@@ -165,18 +165,18 @@ export class PartitionSchedule {
       await TurnBudget.of(this.#dependencies.clock).next('indexing delayed records');
     }
     this.#index.prune(partition.startOffset);
-    partition.log.retainFrom('delays', this.#index.firstOffset);
+    partition.log.upkeep.retainFrom('delays', this.#index.firstOffset);
   }
 
   #hasBasis(): boolean {
     const { log } = this.#partition;
     const { endOffset, epoch } = this.#basis;
-    return endOffset <= log.startOffset || (endOffset <= log.endOffset && log.epochOf(endOffset - 1) === epoch);
+    return endOffset <= log.startOffset || (endOffset <= log.endOffset && log.epochs.epochOf(endOffset - 1) === epoch);
   }
 
   #extendBasis(endOffset: Offset): void {
     if (endOffset > this.#basis.endOffset)
-      this.#basis = { endOffset, epoch: this.#partition.log.epochOf(endOffset - 1) };
+      this.#basis = { endOffset, epoch: this.#partition.log.epochs.epochOf(endOffset - 1) };
   }
 
   /** The index must have seen all copies, also those of an earlier leader that were not committed at the election. */

@@ -77,7 +77,10 @@ function withQueue(
   return withDirectory(async (directory) => {
     const queue = new Queue(directory, settings, settings.partitions ?? 1, { queue: QUEUE });
     // The thread pool does not follow the simulated clock.
-    for (const { log } of queue.sources) Object.assign(log, { flush: async () => undefined, warm: () => undefined });
+    for (const { log } of queue.sources) {
+      log.flush = async () => undefined;
+      log.reader.warm = () => undefined;
+    }
     await run(queue).finally(() => queue.close());
   });
 }
@@ -397,7 +400,7 @@ it('repeats no job while the disk is full, and keeps its ledger for retention an
     queue.keepsLocks = false;
     queue.add(['a']);
     const jobs = await queue.fetch('m');
-    Object.defineProperty(source.log, 'isDiskFull', { value: true, configurable: true });
+    Object.defineProperty(source.log.writes, 'isDiskFull', { value: true, configurable: true });
     const append = t.mock.method(source, 'append', () => refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'full'));
     assert.deepEqual(await queue.acknowledge('m', jobs, accept), [ErrorCode.NOT_LEADER_OR_FOLLOWER]);
     for (let second = 0; second < 3; second++) {
@@ -406,7 +409,7 @@ it('repeats no job while the disk is full, and keeps its ledger for retention an
       assert.deepEqual(await queue.fetch('m'), []);
       assert.equal([...queue.ledgers.loaded()].length, 1);
     }
-    Reflect.deleteProperty(source.log, 'isDiskFull');
+    Reflect.deleteProperty(source.log.writes, 'isDiskFull');
     append.mock.restore();
     await queue.advance(1000);
     assert.deepEqual(attemptsOf(await queue.fetch('m')), ['a#1']);

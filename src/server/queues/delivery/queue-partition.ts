@@ -172,7 +172,7 @@ export class QueuePartition implements GroupPartition, QueueCalls {
    */
   get #waitsForSpace(): boolean {
     const { log, state, effectiveMinIsr } = this.source;
-    return !log.hasRoomForFacts && state.inSyncReplicas.length <= effectiveMinIsr;
+    return !log.writes.hasRoomForFacts && state.inSyncReplicas.length <= effectiveMinIsr;
   }
 
   get problem(): Problem | undefined {

@@ -120,7 +120,7 @@ export class JobLedger implements Ledger, LedgerParts {
   /** A broker without queues may have led since the last fact. */
   async #takeShareProgress(lastFactOffset: Offset): Promise<void> {
     const { source, state, clock } = this;
-    const lastFactEpoch = source.log.epochOf(lastFactOffset);
+    const lastFactEpoch = source.log.epochs.epochOf(lastFactOffset);
     if (source.state.leaderEpoch <= lastFactEpoch + 1) return;
     const seeds = new Map<Table, Seed>();
     const searches = [...state.all.values()].map(async (table) => {
@@ -142,7 +142,7 @@ export class JobLedger implements Ledger, LedgerParts {
       Promise.all(searches.map((each) => each.then(() => unanswered--))),
     );
     if (this.isClosed) return;
-    if (seeds.size > 0 && !source.log.hasRoomForFacts)
+    if (seeds.size > 0 && !source.log.writes.hasRoomForFacts)
       throw new Error('the disk has no room for the progress that an earlier release has made');
     if (unanswered > 0) {
       this.warn(
@@ -191,7 +191,7 @@ export class JobLedger implements Ledger, LedgerParts {
       if (!isAtHand || this.#indexNext(table)) isBehind ||= state.canIndex(table);
     }
     // This lets the log keep its next writes in memory.
-    log.read(log.endOffset, { maxBytes: 0, minOneBatch: false, upTo: log.endOffset, allowsCopy: true });
+    log.reader.read(log.endOffset, { maxBytes: 0, minOneBatch: false, upTo: log.endOffset, allowsCopy: true });
     this.#afterIndex();
     if (!isBehind) return undefined;
     this.#catchingUp ??= this.#catchUp().finally(() => {
@@ -240,8 +240,8 @@ export class JobLedger implements Ledger, LedgerParts {
     this.failure = undefined;
     void this.index();
     // Only DeleteRecords on a full disk, or a broker that does not know queues, leaves such jobs.
-    if (!this.source.log.isDiskFull) this.#cancelBelow(this.source.startOffset);
-    if (this.state.isUnnamedNeedless && this.source.log.hasRoomForFacts)
+    if (!this.source.log.writes.isDiskFull) this.#cancelBelow(this.source.startOffset);
+    if (this.state.isUnnamedNeedless && this.source.log.writes.hasRoomForFacts)
       void this.#commitEvent(null, TableEvent.forget, null);
     try {
       if (!this.isClosed) this.snapshots.releaseExpired();
@@ -356,7 +356,7 @@ export class JobLedger implements Ledger, LedgerParts {
     state.all.set(name, table);
     if (!earlier.all.has(null)) state.all.delete(null);
     this.idsKnownAt = source.highWatermark;
-    source.log.retainFrom(JOBS_HOLD, 0);
+    source.log.upkeep.retainFrom(JOBS_HOLD, 0);
     this.#wakeWatchers();
     return this.snapshots.write();
   }
@@ -382,7 +382,7 @@ export class JobLedger implements Ledger, LedgerParts {
   async cancelBelow(offset: Offset): Promise<ErrorCode> {
     if (offset <= this.source.startOffset) return ErrorCode.NONE;
     if (offset > this.source.highWatermark) return ErrorCode.OFFSET_OUT_OF_RANGE;
-    if (this.source.log.isDiskFull) {
+    if (this.source.log.writes.isDiskFull) {
       // The deletion must make room first. A replay finds the state of all later jobs without a snapshot, but no schedules.
       const keepsSchedules = this.schedules.isEmpty || offset <= this.writer.snapshotOffset;
       if (keepsSchedules)
@@ -429,7 +429,7 @@ export class JobLedger implements Ledger, LedgerParts {
     this.failure = failure;
     for (const stop of this.#stopListening) stop();
     // A follower deletes only what its leader has deleted.
-    this.source.log.retainFrom(JOBS_HOLD, 0);
+    this.source.log.upkeep.retainFrom(JOBS_HOLD, 0);
     this.writer.close();
     this.schedules.close();
     for (const table of this.state.all.values()) table.close();

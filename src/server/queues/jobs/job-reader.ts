@@ -75,7 +75,7 @@ export class JobReader {
 
   async #batchWith(offset: Offset): Promise<Buffer | undefined> {
     const { source } = this.#ledger;
-    if (offset >= source.log.endOffset) await source.log.pendingWrite();
+    if (offset >= source.log.endOffset) await source.log.writes.pending();
     if (this.#bytesInTurn < MAX_BYTES_IN_TURN && !this.#ledger.isClosed) await source.load(offset);
     else {
       this.#bytesInTurn = 0;

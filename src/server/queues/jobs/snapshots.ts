@@ -59,7 +59,7 @@ export class Snapshots {
     const startOffset = state.lowest('startOffset');
     this.#last = { ...this.#last, retainFrom: Math.min(this.#last.retainFrom, startOffset) };
     this.#heldFrom = Math.min(this.#heldFrom, startOffset);
-    source.log.retainFrom(JOBS_HOLD, this.#heldFrom);
+    source.log.upkeep.retainFrom(JOBS_HOLD, this.#heldFrom);
   }
 
   noteFact(): void {
@@ -68,7 +68,7 @@ export class Snapshots {
 
   writeIfGrown(): void {
     const { state, writer, source } = this.#ledger;
-    if (this.#writing !== undefined || source.log.isDiskFull) return;
+    if (this.#writing !== undefined || source.log.writes.isDiskFull) return;
     const limitBytes = Math.max(MIN_GROWTH_BYTES, GROWTH_PER_SNAPSHOT_BYTE * this.#last.bytes);
     const isDeleted = writer.snapshotOffset >= 0 && writer.snapshotOffset < source.startOffset;
     if (isDeleted || state.seenBytes - this.#seenAtSnapshot >= limitBytes) void this.write();
@@ -87,18 +87,18 @@ export class Snapshots {
     const isCurrent = heldFrom === writer.snapshotOffset && state.seenBytes === this.#seenAtSnapshot;
     const expiredTo = this.#expiredTo(heldFrom, isCurrent);
     if (expiredTo === undefined || startOffset < expiredTo || state.lowest('resultsFrom') < expiredTo) return;
-    if (log.isDiskFull && expiredTo <= writer.snapshotOffset) {
+    if (log.writes.isDiskFull && expiredTo <= writer.snapshotOffset) {
       // The last snapshot and the facts after it say the same as a new one, which may not fit.
       const retainFrom = Math.min(writer.snapshotOffset, startOffset, state.lowest('resultsFrom'));
       void this.#inTurn(async () => (await writer.committed()) || this.adopt({ ...this.#last, retainFrom }));
       return;
     }
     const rows = [...state.all.values()].reduce((sum, { size }) => sum + size, 0);
-    if (!log.hasRoomForFacts || (log.isDiskFull && rows > MAX_ROWS_ON_FULL_DISK)) return;
+    if (!log.writes.hasRoomForFacts || (log.writes.isDiskFull && rows > MAX_ROWS_ON_FULL_DISK)) return;
     this.#nextReleaseMs = clock.monotonicMs() + this.#last.bytes / RELEASE_BYTES_PER_MS;
     writer.writeAll();
     // In the old segment, the snapshot would keep that from expiring.
-    if (expiredTo >= log.endOffset) log.roll();
+    if (expiredTo >= log.endOffset) log.upkeep.roll();
     void this.write();
   }
 
@@ -109,7 +109,7 @@ export class Snapshots {
     if (retentionMs < 0 && retentionBytes < 0) return undefined;
     // Only the tier knows the age of its segments.
     if (offset < log.localStartOffset) return isCurrentSnapshot ? undefined : offset + 1;
-    const segments = log.segmentSummaries().filter(({ nextOffset }) => nextOffset > offset);
+    const segments = log.upkeep.segmentSummaries().filter(({ nextOffset }) => nextOffset > offset);
     const [first] = segments;
     if (first === undefined || (isCurrentSnapshot && first.baseOffset === offset)) return undefined;
     const laterBytes = segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, -first.sizeBytes);

@@ -137,7 +137,7 @@ export class SharePartition implements GroupPartition, SuspectCalls {
       const offset = this.#nextReadOffset(deliveries, settings);
       if (offset >= readableEndOffset(log, settings)) {
         // This lets the log keep its next writes in memory.
-        log.read(log.endOffset, { maxBytes: 0, minOneBatch: false, upTo: log.endOffset, allowsCopy: true });
+        log.reader.read(log.endOffset, { maxBytes: 0, minOneBatch: false, upTo: log.endOffset, allowsCopy: true });
         outcome = undefined;
       } else if (this.#mustWarm(offset)) outcome = undefined;
       else {

@@ -43,7 +43,11 @@ export async function readCommitted(
   if (offset >= highWatermark) return atEnd;
   try {
     await partition.warm(offset);
-    const outcome = partition.log.read(offset, { maxBytes: CHUNK_BYTES, minOneBatch: true, upTo: highWatermark });
+    const outcome = partition.log.reader.read(offset, {
+      maxBytes: CHUNK_BYTES,
+      minOneBatch: true,
+      upTo: highWatermark,
+    });
     if (!outcome.ok) return failedRead(ErrorCode.KAFKA_STORAGE_ERROR);
     if (outcome.region === undefined) return atEnd;
     const batches = wholeBatches(await readPart(outcome.region));

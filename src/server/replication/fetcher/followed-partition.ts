@@ -54,19 +54,19 @@ export class FollowedPartition {
   }
 
   get position(): FetchPosition {
-    const { endOffset, startOffset, latestEpoch } = this.partition.log;
-    return { offset: endOffset, startOffset, lastFetchedEpoch: latestEpoch };
+    const { endOffset, startOffset, epochs } = this.partition.log;
+    return { offset: endOffset, startOffset, lastFetchedEpoch: epochs.latest };
   }
 
   /** Whether the next request must send the position to the leader's session. */
   get hasNewPosition(): boolean {
     const { sentPosition } = this;
-    const { endOffset, startOffset, latestEpoch } = this.partition.log;
+    const { endOffset, startOffset, epochs } = this.partition.log;
     return (
       sentPosition === undefined ||
       sentPosition.offset !== endOffset ||
       sentPosition.startOffset !== startOffset ||
-      sentPosition.lastFetchedEpoch !== latestEpoch
+      sentPosition.lastFetchedEpoch !== epochs.latest
     );
   }
 
@@ -89,8 +89,8 @@ export class FollowedPartition {
    */
   shouldPause(nowMs: number): boolean {
     const { log } = this.partition;
-    if (log.isStalled || log.isBacklogFull) return true;
-    if (!log.isDiskFull || this.partition.state.inSyncReplicas.includes(this.#brokerId)) return false;
+    if (log.writer?.isStalled || log.writer?.isFull) return true;
+    if (!log.writes.isDiskFull || this.partition.state.inSyncReplicas.includes(this.#brokerId)) return false;
     this.#fullSinceMs ??= nowMs;
     return nowMs - this.#fullSinceMs < FULL_DISK_PAUSE_MS;
   }

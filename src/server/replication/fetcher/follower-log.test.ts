@@ -54,7 +54,7 @@ function batchAt(baseOffset: number, leaderEpoch: number, records = 1): Buffer {
 /** Truncates the follower like repeated fetches do, until both logs match. */
 function reconcile(follower: Log, leader: Log): number {
   for (let rounds = 0; rounds < 100; rounds++) {
-    const epoch = follower.latestEpoch;
+    const epoch = follower.epochs.latest;
     if (epoch < 0) return rounds;
     const theirs = leader.endOffsetForEpoch(epoch);
     assert.ok(theirs.epoch >= 0, `the leader does not know epoch ${epoch}`);
@@ -87,7 +87,7 @@ describe('a diverging follower', () => {
     Log.partsOf(follower).epochs.assign(3, 2);
     const leader = newLog([0, 0, 4]);
     reconcile(follower, leader);
-    assert.equal(follower.latestEpoch, 0);
+    assert.equal(follower.epochs.latest, 0);
     assert.equal(follower.endOffset, 2);
   });
 });
@@ -113,7 +113,7 @@ describe('a follower', () => {
     const log = emptyLogAt(7);
     assert.equal(appendFetched(log, batchAt(5, 1, 4), 1).ok, true);
     assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [7, 7, 9]);
-    const read = log.read(6, { maxBytes: 1000, minOneBatch: true, upTo: 9 });
+    const read = log.reader.read(6, { maxBytes: 1000, minOneBatch: true, upTo: 9 });
     assert.equal(read.ok || read.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
   });
 

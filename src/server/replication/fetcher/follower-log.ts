@@ -12,7 +12,7 @@ import type { FollowerLog } from '../../storage/log/log-roles.ts';
 
 /** Ignores batches from epochs after `leaderEpoch`: the leader changed during the fetch. */
 export function appendFetched(log: FollowerLog, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
-  const outcome = log.appendAsFollower(fetched, { leaderEpoch }, 'soon');
+  const outcome = log.appender.appendAsFollower(fetched, { leaderEpoch }, 'soon');
   if (outcome.ok || outcome.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE || !startsBeforeEmptyLog(log, fetched)) {
     return outcome;
   }
@@ -28,11 +28,11 @@ function appendAcrossStart(log: FollowerLog, fetched: Buffer, leaderEpoch: Leade
   requireIdle(log);
   const { startOffset, endOffset, highWatermark } = log;
   log.truncateFullyAndStartAt(batch.baseOffset(fetched, 0));
-  const outcome = log.appendAsFollower(fetched, { leaderEpoch }, 'now');
+  const outcome = log.appender.appendAsFollower(fetched, { leaderEpoch }, 'now');
   if (log.failure !== undefined) return outcome;
   if (log.endOffset < endOffset) log.truncateFullyAndStartAt(endOffset, startOffset);
   log.updateHighWatermark(highWatermark);
-  log.advanceStartOffset(startOffset);
+  log.upkeep.advanceStartOffset(startOffset);
   return outcome;
 }
 
@@ -55,7 +55,7 @@ export function truncateDiverged(log: FollowerLog, leader: EpochEnd): Offset {
 
 /** A truncation would block the event loop until the disk has written. The fetcher tries again. */
 function requireIdle(log: FollowerLog): void {
-  if (log.isWriting) throw new Error('the disk is still writing to the log');
+  if (log.writes.hasJob) throw new Error('the disk is still writing to the log');
 }
 
 const UNKNOWN: EpochEnd = { epoch: -1, endOffset: -1 };

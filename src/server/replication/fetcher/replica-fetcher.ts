@@ -259,7 +259,7 @@ export class ReplicaFetcher {
       const isUsable = this.#isFollowed(followed) && followed.partition.log.failure === undefined;
       // The records may be from the time when this broker was the leader.
       const write =
-        isUsable && !followed.isWriting && !followed.isStreamed ? followed.partition.log.pendingWrite() : undefined;
+        isUsable && !followed.isWriting && !followed.isStreamed ? followed.partition.log.writes.pending() : undefined;
       if (write !== undefined) void this.#pauseFor(followed, write);
       if (isUsable && !followed.isStreamed && followed.shouldPause(nowMs)) {
         followed.backOff(nowMs, this.#dependencies.settings().backoffMs);
@@ -350,9 +350,9 @@ export class ReplicaFetcher {
   #isForCurrentPosition(followed: FollowedPartition, requestNumber: number): boolean {
     if (!this.#isFollowed(followed)) return false;
     if (followed.isStopped || followed.isResetting || followed.sentInRequest > requestNumber) return false;
-    const { nextOffset, latestEpoch } = followed.partition.log;
+    const { nextOffset, epochs } = followed.partition.log;
     // A truncation may remove only an epoch without records. Two requests in flight then report the same divergence.
-    return followed.sentPosition?.offset === nextOffset && followed.sentPosition.lastFetchedEpoch === latestEpoch;
+    return followed.sentPosition?.offset === nextOffset && followed.sentPosition.lastFetchedEpoch === epochs.latest;
   }
 
   /** Applies only the leader's offsets from a response for an old position, because the leader will not send them again. */
@@ -412,7 +412,7 @@ export class ReplicaFetcher {
       leaderEpoch,
       divergingEpoch,
     });
-    if (!hasRemovedRecords && partition.log.latestEpoch === position.lastFetchedEpoch) {
+    if (!hasRemovedRecords && partition.log.epochs.latest === position.lastFetchedEpoch) {
       this.#backOff(followed, 'the leader reports a diverging epoch, but there is nothing to truncate');
     }
   }

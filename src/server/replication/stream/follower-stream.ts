@@ -181,7 +181,7 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
   #append(received: ReceivedPartition, offset: Offset, records: Buffer): boolean {
     const { followed, log } = received;
     if (offset !== received.endOffset || offset !== log.nextOffset) return false;
-    const outcome = log.appendAsFollower(records, { leaderEpoch: followed.leaderEpoch }, 'soon');
+    const outcome = log.appender.appendAsFollower(records, { leaderEpoch: followed.leaderEpoch }, 'soon');
     followed.partition.throttle.follower?.record(records.length);
     if (!outcome.ok || outcome.lastOffset < offset) return false;
     received.endOffset = outcome.lastOffset + 1;

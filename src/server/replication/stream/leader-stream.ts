@@ -352,10 +352,16 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
   /** Returns undefined if the log has a problem, or if the read would wait for the disk. */
   #read(pushed: PushedPartition, windowBytes: number): ReplyPart | undefined {
     const { partition, log, nextOffset } = pushed;
-    if (pushed.isBehind && log.warm(nextOffset) !== undefined) return undefined;
+    if (pushed.isBehind && log.reader.warm(nextOffset) !== undefined) return undefined;
     const upTo = log.endOffset;
     const maxBytes = Math.min(this.#partitionWindowBytes, windowBytes);
-    const read = log.read(nextOffset, { maxBytes, minOneBatch: true, upTo, collectAborted: false, allowsCopy: true });
+    const read = log.reader.read(nextOffset, {
+      maxBytes,
+      minOneBatch: true,
+      upTo,
+      collectAborted: false,
+      allowsCopy: true,
+    });
     if (!read.ok || read.bytes === 0) return undefined;
     pushed.nextOffset = read.reachesEnd ? upTo : UNKNOWN;
     pushed.isBehind = !read.reachesEnd;

@@ -76,8 +76,8 @@ class Life {
   deleteRecords(): void {
     const { startOffset, highWatermark } = this.#log;
     const count = this.random.below(Math.ceil((highWatermark - startOffset) / 2) + 1);
-    assert.equal(this.#log.advanceStartOffset(startOffset + count), ErrorCode.NONE);
-    this.#log.applyRetention(this.clock.wall);
+    assert.equal(this.#log.upkeep.advanceStartOffset(startOffset + count), ErrorCode.NONE);
+    this.#log.upkeep.applyRetention(this.clock.wall);
   }
 
   /** Sometimes the topic has cleanup.policy=delete at the start, and the cleaner's checkpoint is lost. */
@@ -98,9 +98,9 @@ test('a consumer of a compacted log gets every last value after each compaction 
     for (let round = 0; round < ROUNDS; round++) {
       const why = `seed ${seed}, round ${round}`;
       life.append(20 + life.random.below(60));
-      if (life.random.below(2) === 0) life.log.roll();
+      if (life.random.below(2) === 0) life.log.upkeep.roll();
       life.clock.advance(life.random.below(1000));
-      const producers = life.log.activeProducers();
+      const producers = life.log.producers.active();
       const endOffset = life.log.endOffset;
       const outcome = await life.compact();
       life.model.check(life.log, why);
@@ -109,7 +109,7 @@ test('a consumer of a compacted log gets every last value after each compaction 
       const cleanShutdown = life.random.below(2) === 0;
       await life.reopen({ cleanShutdown, recoveryPoint: cleanShutdown ? endOffset : 0 });
       assert.equal(life.log.endOffset, endOffset, why);
-      assert.deepEqual(sequencesOf(life.log.activeProducers()), sequencesOf(producers), why);
+      assert.deepEqual(sequencesOf(life.log.producers.active()), sequencesOf(producers), why);
       life.model.check(life.log, `${why}, opened again`);
     }
   }));
@@ -122,7 +122,7 @@ test('a consumer gets every last value that remains when records of open transac
       life.append(20 + life.random.below(60));
       life.clock.advance(life.random.below(1000));
       if (life.random.below(2) === 0) life.deleteRecords();
-      if (life.random.below(2) === 0) life.log.roll();
+      if (life.random.below(2) === 0) life.log.upkeep.roll();
       const outcome = await life.compact();
       life.model.check(life.log, why);
       if (outcome === 'all') life.model.checkCompacted(life.log, Log.partsOf(life.log).compaction.cleanedTo!, why);
@@ -140,11 +140,11 @@ for (const mode of ['journal', 'any', 'unordered'] as const satisfies readonly C
       const life = new Life(seed, mode);
       for (let crashes = 0; crashes < 12; crashes++) {
         life.append(10 + life.random.below(30));
-        if (life.random.below(3) === 0) life.log.roll();
+        if (life.random.below(3) === 0) life.log.upkeep.roll();
         life.clock.advance(life.random.below(1000));
         await life.log.flush();
         const { endOffset, recoveryPoint } = life.log;
-        const producers = life.log.activeProducers();
+        const producers = life.log.producers.active();
         life.disk.crashAt = life.disk.operations + 1 + life.random.below(60);
         await life.compact();
         const why = `seed ${seed}, crash ${crashes}`;
@@ -152,7 +152,7 @@ for (const mode of ['journal', 'any', 'unordered'] as const satisfies readonly C
         else life.disk.kill();
         await life.reopen({ cleanShutdown: false, recoveryPoint: life.random.below(2) === 0 ? recoveryPoint : 0 });
         assert.equal(life.log.endOffset, endOffset, why);
-        assert.deepEqual(sequencesOf(life.log.activeProducers()), sequencesOf(producers), why);
+        assert.deepEqual(sequencesOf(life.log.producers.active()), sequencesOf(producers), why);
         life.model.check(life.log, why);
       }
       while ((await life.compact()) !== 'none') life.model.check(life.log, `seed ${seed}, at the end`);

@@ -27,7 +27,10 @@ export function append(log: Log, entries: readonly Entry[], header: BatchHeader 
     value: value === null ? null : Buffer.from(value),
     timestamp,
   }));
-  const outcome = log.appendAsLeader(buildBatch({ ...header, records }), { leaderEpoch: 0, origin: 'coordinator' });
+  const outcome = log.appender.appendAsLeader(buildBatch({ ...header, records }), {
+    leaderEpoch: 0,
+    origin: 'coordinator',
+  });
   assert.ok(outcome.ok, 'the append is accepted');
   return outcome.firstOffset;
 }
@@ -40,7 +43,7 @@ export function mark(
 ): Offset {
   const record = { key: controlKey(type), value: endTransactionValue(0), timestamp: FIRST_TIMESTAMP };
   const bytes = buildBatch({ producerId, producerEpoch, transactional: true, control: true, records: [record] });
-  const outcome = log.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'coordinator' });
+  const outcome = log.appender.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'coordinator' });
   assert.ok(outcome.ok, 'the marker is accepted');
   return outcome.firstOffset;
 }

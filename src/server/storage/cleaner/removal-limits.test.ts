@@ -40,7 +40,7 @@ test('a slow move between directories brings back no key that is deleted meanwhi
   append(log, [{ key: 'a', value: null }]);
   for (let round = 1; round <= 3; round++) {
     append(log, [{ key: 'b', value: '1' }]);
-    log.roll();
+    log.upkeep.roll();
     await until(() => manager.cleaner!.compactions === round);
   }
   rate = undefined;

@@ -27,7 +27,11 @@ import { MAX_ADMITTED_BYTES, MAX_QUEUED_BYTES } from './write-backlog.ts';
 const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
 
 function append(log: Log, value = 'v'): AppendOutcome {
-  return log.appendAsLeader(buildRecords({ values: [value] }), { leaderEpoch: 0, origin: 'client' }, 'wake-up');
+  return log.appender.appendAsLeader(
+    buildRecords({ values: [value] }),
+    { leaderEpoch: 0, origin: 'client' },
+    'wake-up',
+  );
 }
 
 /** One log in each directory. */
@@ -76,7 +80,7 @@ test('a directory that hangs gets no work from the event loop, and goes offline 
   await pass(100);
   assert.deepEqual([hanging.endOffset, healthy.endOffset], [1, 2]);
   await pass(HANG_MS / 2);
-  assert.deepEqual([hanging.isStalled, hanging.offline], [true, false]);
+  assert.deepEqual([hanging.writer?.isStalled, hanging.offline], [true, false]);
   await pass(HANG_MS);
   assert.deepEqual([hanging.offline, hanging.nextOffset, healthy.offline], [true, 1, false]);
   await Promise.all([manager.close(), pass(1000)]);
@@ -95,7 +99,7 @@ const COMPACTED: LogConfig = {
 function fillForCompaction(log: Log): void {
   for (let index = 0; index < 200; index++) {
     appendEntries(log, [{ key: `k${index % 100}`, value: `${index}` }]);
-    if (index === 120) log.roll();
+    if (index === 120) log.upkeep.roll();
   }
   appendEntries(log, [{ key: 'x', value: 'x' }], {
     producerId: 1,
@@ -104,7 +108,7 @@ function fillForCompaction(log: Log): void {
     transactional: true,
   });
   mark(log, ControlType.ABORT, { producerId: 1 });
-  log.roll();
+  log.upkeep.roll();
 }
 
 /** Collects the paths that the event loop writes to, and those that it syncs while it waits. */
@@ -174,7 +178,7 @@ async function changeEverything(manager: LogManager, clock: SimulatedClock): Pro
       const batch = buildBatch({
         records: [{ key: Buffer.from(`k${index % 2}`), value: Buffer.from(`${index}`), timestamp: clock.wallMs() }],
       });
-      assert.ok(log.appendAsLeader(batch, { leaderEpoch: 0, origin: 'client' }, 'wake-up').ok);
+      assert.ok(log.appender.appendAsLeader(batch, { leaderEpoch: 0, origin: 'client' }, 'wake-up').ok);
     }
     await log.flush();
   };
@@ -184,9 +188,9 @@ async function changeEverything(manager: LogManager, clock: SimulatedClock): Pro
   await Promise.all([fill(plain), fill(compacted)]);
   plain.truncateTo(3);
   await fill(plain);
-  plain.advanceStartOffset(4);
-  plain.applyRetention(clock.wallMs());
-  await plain.persistStartOffset();
+  plain.upkeep.advanceStartOffset(4);
+  plain.upkeep.applyRetention(clock.wallMs());
+  await plain.upkeep.persistStartOffset();
   await compactOnce(compacted, clock);
   for (const path of ['/b', '/a']) {
     manager.move(compacted, path);
@@ -257,7 +261,7 @@ function isInThread(): boolean {
 test('retention rolls an expired active segment in a thread', async () => {
   const { logs, pass, simulated } = await setUp(['/a', '/b'], { ...defaultLogConfig, retentionMs: 0 });
   const [log] = logs;
-  log.appendAsLeader(buildRecords({ values: ['old'], timestamp: 1 }), { leaderEpoch: 0, origin: 'client' });
+  log.appender.appendAsLeader(buildRecords({ values: ['old'], timestamp: 1 }), { leaderEpoch: 0, origin: 'client' });
   await Promise.all([log.flush(), pass(2000)]);
   const calls = recordBlockingCalls(simulated);
   await pass(40_000);
@@ -313,13 +317,13 @@ test('a process that is suspended while it waits for a write does not take its d
   clock.endTurn();
   // The time limit passes while no thread runs, and the event loop continues first.
   context.mock.method(started[0]!, 'wait', () => undefined, { times: 1 });
-  log.writeNow();
+  log.writes.writeNow();
   assert.deepEqual([log.offline, log.endOffset], [false, 1]);
 
   jobMs.set('/a', Number.POSITIVE_INFINITY);
   append(log);
   clock.endTurn();
-  log.writeNow();
+  log.writes.writeNow();
   assert.deepEqual([log.offline, log.endOffset], [true, 1]);
 });
 
@@ -357,7 +361,7 @@ test('a stalled directory pauses no producer, and refuses records when its queue
   append(logs[0]);
   await pass(1);
   for (let index = 0; index < count; index++) assert.ok(append(logs[0], value).ok);
-  await Promise.all([logs[0].pressure.backpressure(), logs[0].pressure.untilRoom(1), pass(5000)]);
+  await Promise.all([logs[0].writes.backpressure(), logs[0].writes.untilRoom(1), pass(5000)]);
   const refused = append(logs[0]);
   assert.equal(refused.ok || refused.errorCode, ErrorCode.REQUEST_TIMED_OUT);
   assert.ok(append(logs[1]).ok);
@@ -376,10 +380,10 @@ test('a saturated disk pauses its producers, never the event loop, and a quiet l
   jobMs.set('/a', 100);
   const producers = busy.map(async (log) => {
     for (let count = 0; count < 2; count++) {
-      if (!log.pressure.hasRoom) await log.pressure.untilRoom(value.length);
+      if (!log.writes.hasRoom) await log.writes.untilRoom(value.length);
       assert.ok(append(log, value).ok);
       assert.ok(backlog.bytes <= MAX_ADMITTED_BYTES + 2 * 2 ** 20);
-      await log.pressure.backpressure();
+      await log.writes.backpressure();
     }
   });
   for (let count = 0; count < 10; count++) {
@@ -449,9 +453,9 @@ test('a worker thread writes records, indexes and snapshots that the next start 
     const [manager, log] = await open();
     for (let index = 0; index < 2000; index++) {
       assert.ok(append(log, `${index}`.padEnd(index === 700 ? 3 * 2 ** 20 : 3001)).ok);
-      if (index % 100 === 0) await log.pendingWrite();
-      if (index % 100 === 50) log.startWrite();
-      if (index % 300 === 60) log.writeNow();
+      if (index % 100 === 0) await log.writes.pending();
+      if (index % 100 === 50) log.writes.start();
+      if (index % 300 === 60) log.writes.writeNow();
     }
     await log.flush();
     assert.equal(log.recoveryPoint, 2000);

@@ -110,7 +110,7 @@ test('after a crash logs are recovered from their recovery points', async () => 
     const first = await opened([path!]);
     const log = first.getOrCreate(T0, TOPIC_ID, defaultLogConfig);
     appendEach(log, ['a', 'b', 'c']);
-    log.advanceStartOffset(1);
+    log.upkeep.advanceStartOffset(1);
     await first.close();
     rmSync(`${path}/.kafka_cleanshutdown`);
     const second = await opened([path!]);
@@ -196,12 +196,12 @@ test('a deleted log can be created again at once, and its files are removed late
     const manager = await opened([path!], {}, testDependencies({ clock }));
     const log = manager.getOrCreate(T0, TOPIC_ID, defaultLogConfig);
     appendEach(log, ['a']);
-    const outcome = log.read(0, { maxBytes: 100, minOneBatch: true, upTo: 1 });
+    const outcome = log.reader.read(0, { maxBytes: 100, minOneBatch: true, upTo: 1 });
     assert.ok(outcome.ok && outcome.region !== undefined);
     assert.equal(manager.delete(T0), true);
     assert.equal(manager.delete(T0), false);
     assert.equal(manager.get(T0), undefined);
-    const refused = log.appendAsLeader(buildRecords({ values: ['x'] }), { leaderEpoch: 0, origin: 'client' });
+    const refused = log.appender.appendAsLeader(buildRecords({ values: ['x'] }), { leaderEpoch: 0, origin: 'client' });
     assert.equal(refused.ok ? 0 : refused.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
     const aside = readdirSync(path!).find((name) => name.endsWith('-delete'));
     assert.match(aside ?? '', /^t-0\.[0-9a-f]{32}-delete$/);
@@ -276,7 +276,7 @@ test('a directory with an I/O error goes offline alone', async () => {
     for (const log of logs) appendEach(log, ['a']);
     const broken = logs[0]!.directory.slice(0, -'/t-0'.length);
     disk.faults.push({ operation: 'write', suffix: 't-0/00000000000000000000.log', code: 'EIO' });
-    logs[0]!.appendAsLeader(buildRecords({ values: ['x'] }), { leaderEpoch: 0, origin: 'client' });
+    logs[0]!.appender.appendAsLeader(buildRecords({ values: ['x'] }), { leaderEpoch: 0, origin: 'client' });
     disk.faults.length = 0;
     assert.deepEqual(failed, [broken]);
     for (const log of logs) assert.equal(log.offline, log.directory.startsWith(`${broken}/`));

@@ -324,7 +324,8 @@ export class LogManager {
         busyShare: this.#options.busyShare,
         engine: cleaningEngine ?? (() => new InlineEngine(dependencies)),
         // The directory of a held log is about to be renamed.
-        logs: () => [...this.all()].filter((log) => !log.isStalled && Log.partsOf(log).writes.hold === undefined),
+        logs: () =>
+          [...this.all()].filter((log) => !log.writer?.isStalled && Log.partsOf(log).writes.hold === undefined),
         otherReplicas: async (log) => [
           ...(await this.askOtherReplicas(log)),
           { cleanedTo: this.cleanedTo(log), reason: 'the log is moving to another directory' },
@@ -792,7 +793,7 @@ export class LogManager {
   }
 
   async #closeDirectory(directory: LogDirectory, brokerEpoch: number): Promise<void> {
-    for (const log of directory.logs.values()) log.startWrite();
+    for (const log of directory.logs.values()) log.writes.start();
     await directory.writer.drain();
     const logs = [...directory.logs.values()];
     if (!directory.online || !directory.loaded) {

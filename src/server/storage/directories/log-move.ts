@@ -30,7 +30,7 @@ export interface LogMoveParts {
 
 /** First offset of a copy: the log's local start offset, or the base offset of a batch that holds it. */
 export function firstOffsetToCopy(log: Log): Offset {
-  const first = log.read(log.localStartOffset, { maxBytes: 1, minOneBatch: true, upTo: log.endOffset });
+  const first = log.reader.read(log.localStartOffset, { maxBytes: 1, minOneBatch: true, upTo: log.endOffset });
   if (!first.ok) throw readFailed(log, first.message);
   first.region?.release();
   return Math.min(first.startOffset, log.localStartOffset);
@@ -113,12 +113,12 @@ export class LogMove {
     while (!this.#cancelled && (await this.#copySlice()) > 0 && writes.hold !== undefined);
     await this.#untilIdle(future);
     if (this.#cancelled || this.#restartIfNeeded()) return false;
-    if (this.lag > 0 && !future.isWriting) this.#copyLastGap();
+    if (this.lag > 0 && !future.writes.hasJob) this.#copyLastGap();
     if (this.lag > 0) return false;
     const { startOffset, config } = current;
     future.setConfig(config);
     for (const name of current.marks.names) future.marks.add(name);
-    future.advanceStartOffset(startOffset);
+    future.upkeep.advanceStartOffset(startOffset);
     // Records may have been acknowledged as durable, so the copy must be durable before it replaces the log.
     const [isWritten] = await Promise.all([this.#writeCheckpoints(), this.#flush()]);
     if (!isWritten) throw new SluiceError('STORAGE_FAILED', 'the checkpoints cannot be written');
@@ -166,7 +166,7 @@ export class LogMove {
     this.#restartIfNeeded();
     if (this.#lacksTier) await this.#startFromTier();
     if (this.#cancelled) return 0;
-    await this.current.warm(this.#nextOffset);
+    await this.current.reader.warm(this.#nextOffset);
     if (this.#cancelled) return 0;
     const region = this.#next();
     if (region === undefined) return 0;
@@ -176,7 +176,7 @@ export class LogMove {
     } finally {
       region.release();
     }
-    await this.future.pressure.untilRoom(bytes.length);
+    await this.future.writes.untilRoom(bytes.length);
     if (this.#cancelled) return 0;
     // If the log was truncated during the read, these bytes may be no longer in it.
     const written = this.#restartIfNeeded() ? undefined : this.#append(bytes);
@@ -208,7 +208,7 @@ export class LogMove {
   /** The next bytes to copy, or undefined. */
   #next(): FileRegion | undefined {
     const { current } = this;
-    const outcome = current.read(this.#nextOffset, {
+    const outcome = current.reader.read(this.#nextOffset, {
       maxBytes: SLICE_BYTES,
       minOneBatch: true,
       upTo: current.endOffset,
@@ -219,7 +219,7 @@ export class LogMove {
 
   /** If the write is pending, the result waits for it. */
   #append(bytes: Buffer): Promise<void> | undefined {
-    const outcome = this.future.appendAsFollower(bytes, {}, 'soon');
+    const outcome = this.future.appender.appendAsFollower(bytes, {}, 'soon');
     if (!outcome.ok) throw new SluiceError('STORAGE_FAILED', `the copy was refused: ${outcome.message}`);
     this.#unflushedBytes += bytes.length;
     return outcome.durable;

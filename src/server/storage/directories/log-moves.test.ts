@@ -64,7 +64,7 @@ async function moved(world: World, path = '/b'): Promise<void> {
 
 function send(log: Log, sequence: number, value = 'x'.repeat(150)): void {
   const bytes = buildRecords({ values: [value], producerId: 7, producerEpoch: 0, baseSequence: sequence });
-  assert.ok(log.appendAsLeader(bytes, { leaderEpoch: 3, origin: 'client' }).ok);
+  assert.ok(log.appender.appendAsLeader(bytes, { leaderEpoch: 3, origin: 'client' }).ok);
 }
 
 const newDisk = (seed = 1): SimulatedDisk => new SimulatedDisk({ random: seededRandom(seed), mode: 'any' });
@@ -78,7 +78,7 @@ test('a log moves to another directory with all its state while it is appended t
   for (let sequence = 0; sequence < 60; sequence++) send(log, sequence);
   Log.partsOf(log).epochs.assign(3, 0);
   log.updateHighWatermark(60);
-  log.advanceStartOffset(13);
+  log.upkeep.advanceStartOffset(13);
   assert.equal(manager.move(T0, '/b'), ErrorCode.NONE);
   assert.equal(manager.directories()[1]!.futures[0]!.lag, 60 - 13);
   let sequence = 60;
@@ -96,8 +96,8 @@ test('a log moves to another directory with all its state while it is appended t
   assert.equal(now.directory, '/b/t-0');
   assert.equal(now.topicId, TOPIC_ID);
   assert.deepEqual([now.startOffset, now.endOffset, now.highWatermark], [13, sequence, sequence]);
-  assert.equal(now.latestEpoch, 3);
-  assert.equal(now.activeProducers()[0]?.lastSequence, sequence - 1);
+  assert.equal(now.epochs.latest, 3);
+  assert.equal(now.producers.active()[0]?.lastSequence, sequence - 1);
   send(now, sequence++);
   assert.deepEqual(
     manager.directories().map(({ logs }) => logs.length),
@@ -143,12 +143,14 @@ test('a transaction that is verified during a move begins in the new directory',
   const world = await start(newDisk());
   const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 };
   const log = world.manager.getOrCreate(T0, TOPIC_ID, CONFIG);
-  const verification = log.beginVerification({ ...producer, supportsEpochBump: false });
+  const verification = log.producers.beginVerification({ ...producer, supportsEpochBump: false });
   assert.ok('guard' in verification);
   world.manager.move(T0, '/b');
   await moved(world);
   const bytes = buildRecords({ ...producer, values: ['v'], transactional: true });
-  assert.ok(world.manager.get(T0)!.appendAsLeader(bytes, { leaderEpoch: 3, origin: 'client', verification }).ok);
+  assert.ok(
+    world.manager.get(T0)!.appender.appendAsLeader(bytes, { leaderEpoch: 3, origin: 'client', verification }).ok,
+  );
 });
 
 test('a move continues after a truncation, and after the start offset advances beyond the copy', async () => {
@@ -160,7 +162,7 @@ test('a move continues after a truncation, and after the start offset advances b
   for (let turn = 0; turn < 5; turn++) await pass(world);
   log.truncateTo(20);
   appendEach(log, ['other 20', 'other 21', 'other 22'], {});
-  log.advanceStartOffset(21);
+  log.upkeep.advanceStartOffset(21);
   const bytes = readAll(log, 21);
   for (let turn = 0; manager.get(T0) === log; turn++) {
     assert.ok(turn < 10_000);
@@ -263,7 +265,7 @@ test('a crash at any operation of a move leaves the complete log in one director
       const found = after.manager.get(T0);
       assert.ok(found !== undefined, `crash at ${crashAt}, seed ${seed}: the log is there`);
       assert.deepEqual(readAll(found, 0), bytes);
-      assert.equal(found.activeProducers()[0]?.lastSequence, 29);
+      assert.equal(found.producers.active()[0]?.lastSequence, 29);
       outcomes.add(after.manager.directoryOf(T0));
       send(found, 30);
       // An interrupted move begins again and completes.
@@ -283,18 +285,20 @@ for (const [what, startOffset, endOffset] of [
   test(`a log that ${what} has the same offsets after a move and a power loss`, async () => {
     const world = await start(newDisk());
     const log = world.manager.getOrCreate(T0, TOPIC_ID, CONFIG);
-    log.beginEpoch(2);
+    log.writes.beginEpoch(2);
     for (const baseOffset of [5, 10, 20]) {
-      assert.ok(log.appendAsFollower(buildRecords({ values: ['a', 'b'.repeat(700)], baseOffset, leaderEpoch: 3 })).ok);
+      assert.ok(
+        log.appender.appendAsFollower(buildRecords({ values: ['a', 'b'.repeat(700)], baseOffset, leaderEpoch: 3 })).ok,
+      );
     }
     log.truncateTo(endOffset);
-    log.advanceStartOffset(startOffset);
+    log.upkeep.advanceStartOffset(startOffset);
     const stateOf = (each: Log) => [each.startOffset, each.endOffset, readAll(each, startOffset)];
-    const [state, epochs] = [stateOf(log), [...log.epochStarts]];
+    const [state, epochs] = [stateOf(log), [...log.epochs.entries]];
     world.manager.move(T0, '/b');
     await moved(world);
     assert.deepEqual(stateOf(world.manager.get(T0)!), state);
-    assert.deepEqual(world.manager.get(T0)!.epochStarts, epochs);
+    assert.deepEqual(world.manager.get(T0)!.epochs.entries, epochs);
     world.disk.losePower();
     assert.deepEqual(stateOf((await start(world.disk)).manager.get(T0)!), state);
   });

@@ -69,7 +69,7 @@ export function startLogTasks(
   };
   const tasks: Readonly<Record<keyof TaskPeriods, (directory: LogDirectory) => Promise<unknown>>> = {
     retentionCheckMs: (directory) =>
-      eachLog(directory.logs.values(), (log) => log.applyRetention(retentionClock.now())),
+      eachLog(directory.logs.values(), (log) => log.upkeep.applyRetention(retentionClock.now())),
     flushCheckMs: (directory) => eachLog(directory.logs.values(), (log) => flushIfDue(log, clock.monotonicMs())),
     recoveryPointCheckpointMs: (directory) =>
       Promise.all([directory.checkpointAborts(), directory.checkpointRecoveryPoints()]),
@@ -77,7 +77,7 @@ export function startLogTasks(
     highWatermarkCheckpointMs: (directory) => directory.checkpointHighWatermarks(highWatermarkOf),
     diskSpaceCheckMs: (directory) => directory.reserve.check(),
     producerExpirationCheckMs: (directory) =>
-      eachLog(directory.logs.values(), (log) => log.expireProducers(retentionClock.now(), producerIdExpirationMs())),
+      eachLog(directory.logs.values(), (log) => log.producers.expire(retentionClock.now(), producerIdExpirationMs())),
   };
   const timers = Object.entries(tasks).flatMap(([name, run]) => {
     const running = new Set<LogDirectory>();

@@ -21,7 +21,8 @@ function abort(log: Log): void {
   const producer = { producerId: 1, producerEpoch: 0, transactional: true };
   const records = [{ key: controlKey(ControlType.ABORT), value: endTransactionValue(0), timestamp: FIRST_TIMESTAMP }];
   const batches = [buildRecords({ values: ['a'], ...producer }), buildBatch({ ...producer, control: true, records })];
-  for (const bytes of batches) assert.ok(log.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'coordinator' }).ok);
+  for (const bytes of batches)
+    assert.ok(log.appender.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'coordinator' }).ok);
 }
 
 for (const [after, lost] of [
@@ -33,7 +34,7 @@ for (const [after, lost] of [
       const first = await open(path);
       const log = first.getOrCreate(T0, 'ckhF3xLEQsqTd6aJf9KTaQ', CONFIG);
       abort(log);
-      log.roll();
+      log.upkeep.roll();
       abort(log);
       await first.close();
       for (const name of readdirSync(path, { recursive: true, encoding: 'utf8' }))

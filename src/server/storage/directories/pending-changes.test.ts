@@ -152,11 +152,11 @@ test('a pending change outlasts a long lack of descriptors, and keeps no closed 
 test('a start offset is not durable while its checkpoint is pending', async () => {
   const { log, calls, pass } = await startWithLog();
   calls.durationMs = ({ kind }) => (kind === 'replace' ? 5000 : 0);
-  log.advanceStartOffset(1);
+  log.upkeep.advanceStartOffset(1);
   log.truncateTo(2);
   appendEach(log, ['d']);
   let isDurable = false;
-  void log.persistStartOffset().then((result) => (isDurable = result));
+  void log.upkeep.persistStartOffset().then((result) => (isDurable = result));
   await pass(1000);
   assert.equal(isDurable, false);
   await pass(10_000);
@@ -165,7 +165,7 @@ test('a start offset is not durable while its checkpoint is pending', async () =
 
 test('the copy of truncated records queues no write behind a sync', async () => {
   const { log, calls } = await startWithLog();
-  log.roll();
+  log.upkeep.roll();
   appendEach(log, ['d']);
   const kinds: string[] = [];
   calls.durationMs = (call) => {
@@ -209,7 +209,7 @@ for (const [remedy, stuckPath] of [
     calls.durationMs = () => 50;
     disk.capacityBytes = disk.usedBytes;
     manager.fileSystem.replaceFile(stuckPath, Buffer.alloc(3 * 2 ** 20));
-    log.roll();
+    log.upkeep.roll();
     appendEach(log, ['d']);
     log.flush().catch(() => undefined);
     await pass(1.5 * HANG_MS);
@@ -239,7 +239,7 @@ async function startBusyMove(seed: number) {
   const counts = { sent: 0, durable: 0 };
   const producer = clock.every(50, () => {
     const bytes = buildRecords({ values: ['v'], producerId: 7, producerEpoch: 0, baseSequence: counts.sent });
-    const outcome = manager.get(T0)!.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' }, 'wake-up');
+    const outcome = manager.get(T0)!.appender.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' }, 'wake-up');
     assert.ok(outcome.ok && outcome.firstOffset === counts.sent++);
     void outcome.durable!.then(() => counts.durable++);
   });
@@ -284,7 +284,7 @@ test('the metadata log and retention pass a change that waits for space', async 
   const log = manager.getOrCreate(T0, TOPIC_ID, CONFIG);
   for (let segment = 0; segment < 4; segment++) {
     appendEach(log, new Array(2).fill('x'.repeat(900_000)));
-    log.roll();
+    log.upkeep.roll();
   }
   fileSystem.makeDirectory('/a/__cluster_metadata-0');
   await pass(1000);
@@ -292,10 +292,10 @@ test('the metadata log and retention pass a change that waits for space', async 
   disk.capacityBytes = disk.usedBytes;
   fileSystem.replaceFile('/a/state', Buffer.alloc(3 * 2 ** 20));
   await pass(10_000);
-  assert.ok(log.isStalled);
+  assert.ok(log.writer?.isStalled);
   fileSystem.open('/a/__cluster_metadata-0/file').close();
   assert.ok(disk.find('/a/__cluster_metadata-0/file'));
-  log.advanceStartOffset(6);
+  log.upkeep.advanceStartOffset(6);
   await pass(40_000);
   assert.deepEqual([fileSystem.pendingChanges?.('/a'), log.offline], [undefined, false]);
   disk.kill();
@@ -314,8 +314,8 @@ for (const [code, online] of [
     const other = manager.getOrCreate(U0, TOPIC_ID, CONFIG);
     calls.durationMs = () => 50;
     disk.failBelow('/a/t-0/00000000000000000003.log', code);
-    log.roll();
-    other.roll();
+    log.upkeep.roll();
+    other.upkeep.roll();
     const flushed = assert.rejects(log.flush());
     await Promise.all([flushed, pass(5000)]);
     assert.deepEqual([manager.onlineDirectories, log.offline, other.offline], [online, true, code !== 'EACCES']);
@@ -328,7 +328,7 @@ test('the other logs continue after a pending change has failed, and the next st
   manager.move(U0, '/a');
   const other = manager.getOrCreate(U0, TOPIC_ID, CONFIG);
   failLater(calls, (call) => call.kind === 'create' && call.path.startsWith('/a/t-0/'));
-  log.roll();
+  log.upkeep.roll();
   const staged = [log, other].map((each) => stage(each, 'd'));
   await pass(5000);
   assert.deepEqual(await Promise.all(staged), [false, true]);
@@ -423,7 +423,7 @@ function failLater(calls: Awaited<ReturnType<typeof start>>['calls'], matches: (
 /** Resolves with whether the record was written. */
 async function stage(log: Log, value: string): Promise<boolean> {
   const { endOffset } = log;
-  log.appendAsLeader(buildRecords({ values: [value] }), { leaderEpoch: 0, origin: 'client' }, 'wake-up');
+  log.appender.appendAsLeader(buildRecords({ values: [value] }), { leaderEpoch: 0, origin: 'client' }, 'wake-up');
   await Log.partsOf(log)
     .writes.written()
     .catch(() => undefined);

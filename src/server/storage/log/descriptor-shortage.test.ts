@@ -58,8 +58,10 @@ test('a log is created, written, rolled, flushed and compacted wherever descript
     const { state, finish, repeat, dependencies } = shortage(firstFailure);
     const log = await repeat(() => newLog('/t-0', { compactPolicy: true }, dependencies));
     for (const value of ['a', 'b']) {
-      await repeat(() => assert.ok(log.appendAsLeader(batchOf(value), { leaderEpoch: 0, origin: 'client' }).ok));
-      await repeat(() => log.roll());
+      await repeat(() =>
+        assert.ok(log.appender.appendAsLeader(batchOf(value), { leaderEpoch: 0, origin: 'client' }).ok),
+      );
+      await repeat(() => log.upkeep.roll());
       await finish(() => log.flush());
     }
     const engine = () => new InlineEngine(dependencies);
@@ -79,13 +81,13 @@ test('without descriptors, a truncation is refused before it changes anything', 
   const { state, finish, dependencies } = shortage(-1);
   const log = newLog('/t-0', {}, dependencies);
   for (const leaderEpoch of [0, 1]) {
-    assert.ok(log.appendAsLeader(batchOf('a'), { leaderEpoch, origin: 'client' }).ok);
-    log.roll();
+    assert.ok(log.appender.appendAsLeader(batchOf('a'), { leaderEpoch, origin: 'client' }).ok);
+    log.upkeep.roll();
   }
   state.isShort = true;
   assert.throws(() => log.truncateTo(1), { code: 'EMFILE' });
   assert.throws(() => log.truncateFullyAndStartAt(1), { code: 'EMFILE' });
-  assert.deepEqual([log.failure, log.endOffset, log.latestEpoch], [undefined, 2, 1]);
+  assert.deepEqual([log.failure, log.endOffset, log.epochs.latest], [undefined, 2, 1]);
   await finish(() => log.flush());
   assert.ok(log.truncateTo(1));
 });
@@ -104,11 +106,11 @@ for (const [name, truncate, endOffset] of [
       const { state, repeat, dependencies } = shortage(-1);
       const log = newLog('/t-0', {}, dependencies);
       for (let offset = 0; offset < 4; offset++) {
-        assert.ok(log.appendAsLeader(batchOf('a'), { leaderEpoch: offset, origin: 'client' }).ok);
-        if (offset > 0) log.roll();
+        assert.ok(log.appender.appendAsLeader(batchOf('a'), { leaderEpoch: offset, origin: 'client' }).ok);
+        if (offset > 0) log.upkeep.roll();
       }
       Object.assign(state, { calls: 0, firstFailure: failure });
-      const append = () => log.appendAsLeader(batchOf('b'), { leaderEpoch: 5, origin: 'client' }).ok;
+      const append = () => log.appender.appendAsLeader(batchOf('b'), { leaderEpoch: 5, origin: 'client' }).ok;
       await repeat(() => {
         truncate(log);
         if (state.isShort) assert.equal(append(), false);
@@ -148,7 +150,7 @@ test('without descriptors, a start names the limit, and neither it nor a stop fa
       if (refusal === undefined) {
         const log = manager.getOrCreate(id, 'ckhF3xLEQsqTd6aJf9KTaQ', defaultLogConfig);
         assert.equal(log.endOffset, count);
-        if (log.appendAsLeader(batchOf('a'), { leaderEpoch: 0, origin: 'client' }).ok) count++;
+        if (log.appender.appendAsLeader(batchOf('a'), { leaderEpoch: 0, origin: 'client' }).ok) count++;
         await finish(() => manager.close());
       } else assert.match(refusal.remedy ?? refusal.stack!, /ulimit -n/);
       calls = Math.max(calls, state.calls);
@@ -162,7 +164,7 @@ test('after a kill while a truncation waits for descriptors, records, epochs and
   const append = (log: Log, at: number) => {
     const records = [{ key: null, value: null, timestamp: FIRST_TIMESTAMP }];
     const bytes = buildBatch({ records, producerId: 7, producerEpoch: 0, baseSequence: at });
-    const outcome = log.appendAsLeader(bytes, { leaderEpoch: at, origin: 'client' });
+    const outcome = log.appender.appendAsLeader(bytes, { leaderEpoch: at, origin: 'client' });
     assert.equal(outcome.ok && !outcome.duplicate && outcome.firstOffset, at);
   };
   const start = async (disk: SimulatedDisk) => {
@@ -179,7 +181,7 @@ test('after a kill while a truncation waits for descriptors, records, epochs and
       const first = await start(disk);
       for (let at = 0; at < 6; at++) {
         append(first.log, at);
-        if (at % 2 === 1) first.log.roll();
+        if (at % 2 === 1) first.log.upkeep.roll();
       }
       first.log.updateHighWatermark(3);
       await first.finish(() => first.log.flush());
@@ -191,7 +193,7 @@ test('after a kill while a truncation waits for descriptors, records, epochs and
       disk[crash]();
       const { log } = await start(disk);
       assert.ok(log.endOffset >= 3);
-      assert.equal(log.latestEpoch, log.endOffset - 1);
+      assert.equal(log.epochs.latest, log.endOffset - 1);
       append(log, log.endOffset);
       log.truncateTo(3);
       append(log, 3);

@@ -115,6 +115,14 @@ export class LeaderEpochs {
     this.#isDirty = true;
   }
 
+  /** Adds the epochs of tiered records before the first known epoch, from the log's `start` on. */
+  prepend(earlier: readonly EpochStart[], start: Offset): void {
+    const all = [...earlier, ...this.#entries];
+    this.clear();
+    for (const { epoch, startOffset } of all) this.assign(epoch, startOffset);
+    this.truncateFromStart(start);
+  }
+
   /** Replaces all epochs, durably. Throws the system's error, and then keeps the old ones. */
   restore(entries: readonly EpochStart[]): void {
     this.#written = undefined;

@@ -24,7 +24,7 @@ async function withFailingLog(
 }
 
 const append = (log: Log, value = 'x') =>
-  log.appendAsLeader(buildRecords({ values: [value] }), { leaderEpoch: 0, origin: 'client' });
+  log.appender.appendAsLeader(buildRecords({ values: [value] }), { leaderEpoch: 0, origin: 'client' });
 
 test('a full disk refuses appends and leaves only whole batches, until it has free space', async () => {
   await withFailingLog({}, async ({ log, disk, directory }) => {
@@ -87,10 +87,13 @@ test('a full disk is reported once a minute with directory and remedy, and once 
 test('a refused append does not change the producer', async () => {
   await withFailingLog({}, async ({ log, disk }) => {
     const send = (sequence: number) =>
-      log.appendAsLeader(buildRecords({ values: ['x'], producerId: 1, producerEpoch: 0, baseSequence: sequence }), {
-        leaderEpoch: 4,
-        origin: 'client',
-      });
+      log.appender.appendAsLeader(
+        buildRecords({ values: ['x'], producerId: 1, producerEpoch: 0, baseSequence: sequence }),
+        {
+          leaderEpoch: 4,
+          origin: 'client',
+        },
+      );
     assert.ok(send(0).ok);
     disk.faults.push({ operation: 'write', suffix: '.log', code: 'ENOSPC' });
     assert.equal(send(1).ok, false);
@@ -111,12 +114,12 @@ test('after an I/O error the log refuses appends and reads', async () => {
     disk.faults.length = 0;
     const outcome = append(log);
     assert.equal(outcome.ok ? 0 : outcome.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-    const read = log.read(0, { maxBytes: 100, minOneBatch: true, upTo: 1 });
+    const read = log.reader.read(0, { maxBytes: 100, minOneBatch: true, upTo: 1 });
     assert.equal(read.ok ? 0 : read.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
     assert.equal(failures.length, 1);
     assert.equal(log.offline, true);
     await assert.rejects(log.flush(), { code: 'STORAGE_FAILED' });
-    await assert.rejects(log.offsetForTimestamp(0, 1), { code: 'STORAGE_FAILED' });
+    await assert.rejects(log.reader.offsetForTimestamp(0, 1), { code: 'STORAGE_FAILED' });
   });
 });
 
@@ -217,7 +220,7 @@ test('appends that wait at the same time share one sync', async () => {
 test('a duplicate batch is acknowledged no earlier than the original', async () => {
   await withFailingLog({ flushMessages: 1 }, async ({ log }) => {
     const send = () =>
-      log.appendAsLeader(buildRecords({ values: ['a'], producerId: 7, producerEpoch: 0, baseSequence: 0 }), {
+      log.appender.appendAsLeader(buildRecords({ values: ['a'], producerId: 7, producerEpoch: 0, baseSequence: 0 }), {
         leaderEpoch: 0,
         origin: 'client',
       });

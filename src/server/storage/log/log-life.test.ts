@@ -25,7 +25,7 @@ import { openLog } from './open-log.ts';
 const HOUR = 3_600_000;
 
 function append(log: Log, spec: Parameters<typeof buildRecords>[0]) {
-  return log.appendAsLeader(buildRecords(spec), { leaderEpoch: 0, origin: 'client' });
+  return log.appender.appendAsLeader(buildRecords(spec), { leaderEpoch: 0, origin: 'client' });
 }
 
 test('a segment is closed before a batch that would make it too large', async () => {
@@ -110,10 +110,10 @@ test('offsets too far apart for one segment are written to two', async () => {
   await withDirectory(async (directory) => {
     const log = newLog(directory);
     const far = 2 ** 31 + 10;
-    assert.ok(log.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 5, leaderEpoch: 0 })).ok);
-    assert.ok(log.appendAsFollower(buildRecords({ values: ['b'], baseOffset: far, leaderEpoch: 0 })).ok);
+    assert.ok(log.appender.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 5, leaderEpoch: 0 })).ok);
+    assert.ok(log.appender.appendAsFollower(buildRecords({ values: ['b'], baseOffset: far, leaderEpoch: 0 })).ok);
     assert.equal(Log.partsOf(log).segments.all.length, 2);
-    const outcome = log.read(6, { maxBytes: 100, minOneBatch: true, upTo: far + 1 });
+    const outcome = log.reader.read(6, { maxBytes: 100, minOneBatch: true, upTo: far + 1 });
     assert.ok(outcome.ok && outcome.startOffset === far, 'a read in the gap gets the next batch');
     outcome.region?.release();
     assert.ok(existsSync(`${directory}/0000000000${far}.log`));
@@ -126,16 +126,16 @@ test('a follower refuses batches below its end and ignores an incomplete one', a
     const log = newLog(directory);
     const first = buildRecords({ values: ['a', 'b'], baseOffset: 10, leaderEpoch: 3 });
     const second = buildRecords({ values: ['c'], baseOffset: 12, leaderEpoch: 5 });
-    const outcome = log.appendAsFollower(Buffer.concat([first, second.subarray(0, 50)]));
+    const outcome = log.appender.appendAsFollower(Buffer.concat([first, second.subarray(0, 50)]));
     assert.ok(outcome.ok && outcome.firstOffset === 10 && outcome.lastOffset === 11);
-    const again = log.appendAsFollower(first);
+    const again = log.appender.appendAsFollower(first);
     assert.equal(again.ok ? 0 : again.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
-    const later = log.appendAsFollower(second, { leaderEpoch: 4 });
+    const later = log.appender.appendAsFollower(second, { leaderEpoch: 4 });
     assert.ok(later.ok && later.lastOffset < later.firstOffset, 'a batch of a later epoch is ignored');
     assert.equal(log.endOffset, 12);
     const broken = Buffer.from(second);
     broken[62]! ^= 1;
-    const corrupt = log.appendAsFollower(broken);
+    const corrupt = log.appender.appendAsFollower(broken);
     assert.equal(corrupt.ok ? 0 : corrupt.errorCode, ErrorCode.CORRUPT_MESSAGE);
     assert.equal(log.endOffset, 12);
     await log.close();
@@ -153,12 +153,12 @@ test('retention by time deletes old records, and none above the high watermark',
     }
     const segments = Log.partsOf(log).segments.all.length;
     log.updateHighWatermark(4);
-    assert.equal(log.applyRetention(FIRST_TIMESTAMP + HOUR), 0);
-    assert.ok(log.applyRetention(FIRST_TIMESTAMP + 2 * HOUR) > 0);
+    assert.equal(log.upkeep.applyRetention(FIRST_TIMESTAMP + HOUR), 0);
+    assert.ok(log.upkeep.applyRetention(FIRST_TIMESTAMP + 2 * HOUR) > 0);
     assert.ok(log.startOffset > 0 && log.startOffset <= 4);
     assert.ok(Log.partsOf(log).segments.all.length < segments);
     log.updateHighWatermark(10);
-    log.applyRetention(FIRST_TIMESTAMP + 2 * HOUR);
+    log.upkeep.applyRetention(FIRST_TIMESTAMP + 2 * HOUR);
     assert.equal(log.startOffset, 10, 'the active segment is rolled and deleted, too');
     assert.equal(Log.partsOf(log).segments.all.length, 1);
     assert.ok(readdirSync(directory).some((name) => name.endsWith('.deleted')));
@@ -186,9 +186,9 @@ test('retention by size keeps at least the configured bytes', async () => {
       log,
       Array.from({ length: 40 }, () => 'x'.repeat(50)),
     );
-    assert.ok(log.applyRetention(FIRST_TIMESTAMP) > 0);
+    assert.ok(log.upkeep.applyRetention(FIRST_TIMESTAMP) > 0);
     assert.ok(log.size >= 1000 && log.size < 1300, `${log.size} bytes`);
-    assert.equal(log.applyRetention(FIRST_TIMESTAMP), 0);
+    assert.equal(log.upkeep.applyRetention(FIRST_TIMESTAMP), 0);
     await log.close();
   });
 });
@@ -201,9 +201,9 @@ test('without the delete policy, retention deletes only records below the log st
       log,
       Array.from({ length: 10 }, () => 'x'.repeat(50)),
     );
-    assert.equal(log.applyRetention(FIRST_TIMESTAMP + 100 * HOUR), 0);
-    assert.equal(log.advanceStartOffset(5), ErrorCode.NONE);
-    assert.ok(log.applyRetention(FIRST_TIMESTAMP) > 0);
+    assert.equal(log.upkeep.applyRetention(FIRST_TIMESTAMP + 100 * HOUR), 0);
+    assert.equal(log.upkeep.advanceStartOffset(5), ErrorCode.NONE);
+    assert.ok(log.upkeep.applyRetention(FIRST_TIMESTAMP) > 0);
     assert.ok(Log.partsOf(log).segments.firstOffset <= 5);
     assert.equal(log.startOffset, 5);
     await log.close();
@@ -228,8 +228,8 @@ test('retention waits for every hold of the policy, and stops at the lowest', as
       ['restore', 3, 3],
       ['restore', 9, 7],
     ] as const) {
-      log.retainFrom(hold, offset);
-      log.applyRetention(FIRST_TIMESTAMP + HOUR);
+      log.upkeep.retainFrom(hold, offset);
+      log.upkeep.applyRetention(FIRST_TIMESTAMP + HOUR);
       assert.equal(log.startOffset, start);
     }
     await log.close();
@@ -241,11 +241,11 @@ test('the start offset can advance to the high watermark and hides records at on
     const log = newLog(directory);
     appendEach(log, ['a', 'b', 'c', 'd']);
     log.updateHighWatermark(3);
-    assert.equal(log.advanceStartOffset(4), ErrorCode.OFFSET_OUT_OF_RANGE);
-    assert.equal(log.advanceStartOffset(2), ErrorCode.NONE);
-    assert.equal(log.advanceStartOffset(1), ErrorCode.NONE);
+    assert.equal(log.upkeep.advanceStartOffset(4), ErrorCode.OFFSET_OUT_OF_RANGE);
+    assert.equal(log.upkeep.advanceStartOffset(2), ErrorCode.NONE);
+    assert.equal(log.upkeep.advanceStartOffset(1), ErrorCode.NONE);
     assert.equal(log.startOffset, 2);
-    const outcome = log.read(1, { maxBytes: 10, minOneBatch: true, upTo: 4 });
+    const outcome = log.reader.read(1, { maxBytes: 10, minOneBatch: true, upTo: 4 });
     assert.equal(outcome.ok ? 0 : outcome.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
     await log.close();
   });
@@ -262,7 +262,7 @@ test('truncation removes records, epochs and producers, and the log continues fr
         producerEpoch: 0,
         baseSequence: index,
       });
-      log.appendAsLeader(bytes, { leaderEpoch: index < 10 ? 1 : 2, origin: 'client' });
+      log.appender.appendAsLeader(bytes, { leaderEpoch: index < 10 ? 1 : 2, origin: 'client' });
     }
     const before = readAll(log, 0, 8);
     let truncated = 0;
@@ -273,10 +273,10 @@ test('truncation removes records, epochs and producers, and the log continues fr
     assert.equal(truncated, 1);
     assert.equal(log.endOffset, 8);
     assert.equal(log.recoveryPoint, 8);
-    assert.equal(log.latestEpoch, 1);
-    assert.equal(log.activeProducers()[0]?.lastSequence, 7);
+    assert.equal(log.epochs.latest, 1);
+    assert.equal(log.producers.active()[0]?.lastSequence, 7);
     assert.deepEqual(readAll(log, 0), before);
-    assert.equal((await log.maxTimestampOffset())?.offset, 7);
+    assert.equal((await log.reader.maxTimestampOffset())?.offset, 7);
     append(log, { values: ['x'], producerId: 3, producerEpoch: 0, baseSequence: 8 });
     assert.equal(log.endOffset, 9);
     await log.close();
@@ -300,7 +300,7 @@ test('full truncation starts the log at another offset, lower or higher', async 
         [log.startOffset, log.endOffset, Log.partsOf(log).segments.all.length, log.size],
         [offset, offset, 1, 0],
       );
-      assert.equal(log.latestEpoch, -1);
+      assert.equal(log.epochs.latest, -1);
       appendEach(log, ['next']);
       assert.equal(log.endOffset, offset + 1);
       await log.close();
@@ -326,15 +326,15 @@ test('records are found by timestamp across segments, also if they are out of or
     assert.equal(batch.codecOf(batch.attributes(readAll(log, 0, 1), 0)), codec);
     for (const target of [0, 999, 1000, 1001, 1255, 1400, 1590, 1591]) {
       const expected = timestamps.findIndex((timestamp) => timestamp >= target);
-      const found = await log.offsetForTimestamp(target, 60);
+      const found = await log.reader.offsetForTimestamp(target, 60);
       assert.equal(found?.offset ?? -1, expected, `timestamp ${target}`);
       if (found !== undefined) assert.equal(found.timestamp, timestamps[expected]);
     }
     const newest = timestamps.indexOf(Math.max(...timestamps));
-    assert.equal((await log.maxTimestampOffset())?.offset, newest);
-    assert.equal(await log.offsetForTimestamp(1400, 5), undefined, 'beyond what is visible');
-    log.advanceStartOffset(30);
-    assert.equal((await log.offsetForTimestamp(0, 60))?.offset, 30);
+    assert.equal((await log.reader.maxTimestampOffset())?.offset, newest);
+    assert.equal(await log.reader.offsetForTimestamp(1400, 5), undefined, 'beyond what is visible');
+    log.upkeep.advanceStartOffset(30);
+    assert.equal((await log.reader.offsetForTimestamp(0, 60))?.offset, 30);
     await log.close();
   });
 });
@@ -353,7 +353,7 @@ test("records of a topic with LogAppendTime get the broker's time", async () => 
       [...readRecords(bytes, 0)].map((record) => record.timestamp),
       [5_000_000, 5_000_000],
     );
-    assert.equal((await log.offsetForTimestamp(5_000_000, 2))?.offset, 0);
+    assert.equal((await log.reader.offsetForTimestamp(5_000_000, 2))?.offset, 0);
     await log.close();
   });
 });
@@ -363,7 +363,7 @@ test('leader epochs give the offset to which a diverged replica must truncate', 
     const log = newLog(directory);
     Log.partsOf(log).epochs.assign(2, 0);
     for (const leaderEpoch of [2, 2, 4, 4, 7]) {
-      log.appendAsLeader(buildRecords({ values: ['x'] }), { leaderEpoch, origin: 'client' });
+      log.appender.appendAsLeader(buildRecords({ values: ['x'] }), { leaderEpoch, origin: 'client' });
     }
     assert.deepEqual(log.endOffsetForEpoch(1), { epoch: 1, endOffset: 0 });
     assert.deepEqual(log.endOffsetForEpoch(2), { epoch: 2, endOffset: 2 });
@@ -372,14 +372,14 @@ test('leader epochs give the offset to which a diverged replica must truncate', 
     assert.deepEqual(log.endOffsetForEpoch(7), { epoch: 7, endOffset: 5 });
     assert.deepEqual(log.endOffsetForEpoch(8), { epoch: -1, endOffset: -1 });
     assert.deepEqual(log.endOffsetForEpoch(-1), { epoch: -1, endOffset: -1 });
-    assert.equal(log.epochOf(3), 4);
-    log.advanceStartOffset(3);
+    assert.equal(log.epochs.epochOf(3), 4);
+    log.upkeep.advanceStartOffset(3);
     assert.deepEqual(log.endOffsetForEpoch(2), { epoch: 2, endOffset: 3 });
     Log.partsOf(log).epochs.assign(9, 5);
     Log.partsOf(log).epochs.assign(9, 6);
     assert.equal(log.endOffsetForEpoch(8).endOffset, 5, 'an epoch keeps its first start offset');
     log.truncateTo(5);
-    assert.equal(log.latestEpoch, 7, 'a truncation to the end removes an epoch without records');
+    assert.equal(log.epochs.latest, 7, 'a truncation to the end removes an epoch without records');
     await log.close();
     assert.equal(readFileSync(`${directory}/leader-epoch-checkpoint`, 'utf8'), '0\n2\n4 3\n7 4\n');
   });

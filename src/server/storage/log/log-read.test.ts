@@ -20,7 +20,7 @@ function checkRead(
   model: readonly ModelBatch[],
   { offset, maxBytes, minOneBatch, upTo }: { offset: number; maxBytes: number; minOneBatch: boolean; upTo: number },
 ): void {
-  const outcome = log.read(offset, { maxBytes, minOneBatch, upTo });
+  const outcome = log.reader.read(offset, { maxBytes, minOneBatch, upTo });
   assert.ok(outcome.ok);
   const visible = model.filter((batch) => batch.last >= offset && batch.base < upTo && batch.last < upTo);
   const first = visible[0];
@@ -58,7 +58,7 @@ test('random reads of a random log match a model that keeps the batches in a lis
           if (action < 40) {
             const values = Array.from({ length: 1 + random.below(4) }, () => 'x'.repeat(random.below(120)));
             const bytes = buildRecords({ values });
-            const outcome = log.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' });
+            const outcome = log.appender.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' });
             assert.ok(outcome.ok);
             model.push({ base: outcome.firstOffset, last: outcome.lastOffset, bytes });
           } else if (action < 43 && model.length > 0) {
@@ -79,7 +79,7 @@ test('random reads of a random log match a model that keeps the batches in a lis
             const boundaries = [...model.map((batch) => batch.base), end];
             const upTo = boundaries[random.below(boundaries.length)]!;
             const offset = random.below(end + 1);
-            if (random.below(4) === 0) await log.warm(offset);
+            if (random.below(4) === 0) await log.reader.warm(offset);
             checkRead(log, model, {
               offset,
               maxBytes: 1 + random.below(1500),
@@ -101,8 +101,8 @@ test('a reader at the end of the log needs no read of any file', async () => {
     const log = newLog(directory, {}, testDependencies({ fileSystem: disk.fileSystem }));
     for (let index = 0; index < 200; index++) {
       appendEach(log, [`value ${index}`]);
-      assert.equal(log.warm(index), undefined);
-      const outcome = log.read(index, { maxBytes: 1000, minOneBatch: true, upTo: index + 1 });
+      assert.equal(log.reader.warm(index), undefined);
+      const outcome = log.reader.read(index, { maxBytes: 1000, minOneBatch: true, upTo: index + 1 });
       assert.ok(outcome.ok && outcome.startOffset === index && outcome.bytes > 0);
       outcome.region?.release();
     }
@@ -122,13 +122,13 @@ test('old records are loaded from the disk once', async () => {
     const options = { directory, topic: 't', partition: 0, config: log.config, cleanShutdown: true };
     const again = await openLog(options, testDependencies());
     for (const offset of [0, 50, 99]) {
-      const cold = again.warm(offset);
+      const cold = again.reader.warm(offset);
       assert.ok(cold instanceof Promise, `offset ${offset} is cold`);
       await cold;
-      assert.equal(again.warm(offset), undefined, `offset ${offset} is warm`);
+      assert.equal(again.reader.warm(offset), undefined, `offset ${offset} is warm`);
     }
-    assert.equal(again.warm(100), undefined, 'a read at the end needs nothing');
-    assert.equal(again.warm(1000), undefined);
+    assert.equal(again.reader.warm(100), undefined, 'a read at the end needs nothing');
+    assert.equal(again.reader.warm(1000), undefined);
     await again.close();
   });
 });
@@ -141,7 +141,7 @@ test('a read ends at a batch boundary if the index has one', async () => {
       Array.from({ length: 50 }, () => 'x'.repeat(100)),
     );
     const size = batchBytes(readAll(log, 0), 0);
-    const outcome = log.read(3, { maxBytes: 10 * size + 17, minOneBatch: false, upTo: 50 });
+    const outcome = log.reader.read(3, { maxBytes: 10 * size + 17, minOneBatch: false, upTo: 50 });
     assert.ok(outcome.ok);
     assert.equal(outcome.bytes, 10 * size);
     outcome.region?.release();
@@ -157,9 +157,9 @@ test('a slow reader can read a deleted segment until it releases it', async () =
       Array.from({ length: 20 }, (_, index) => `value ${index}`),
     );
     const first = readAll(log, 0, 1);
-    const outcome = log.read(0, { maxBytes: 10, minOneBatch: true, upTo: 20 });
+    const outcome = log.reader.read(0, { maxBytes: 10, minOneBatch: true, upTo: 20 });
     assert.ok(outcome.ok && outcome.region !== undefined);
-    assert.ok(log.applyRetention(Date.now()) > 1);
+    assert.ok(log.upkeep.applyRetention(Date.now()) > 1);
     await new Promise((resolve) => setTimeout(resolve, 20));
     const bytes = Buffer.alloc(outcome.region.length);
     assert.equal(outcome.region.file.readSync(bytes, outcome.region.position), bytes.length);

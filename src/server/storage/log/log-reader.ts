@@ -3,15 +3,20 @@
  * no record from a file, and for readers at the end of the log it makes no system call. `warm` loads cold data on the thread
  * pool before a read, so that the read does not block the event loop.
  */
+import type { Int64 } from '../../../common/base/bytes/int64.ts';
+import { messageOf, systemErrorCode } from '../../../common/base/errors.ts';
 import type { FileRegion } from '../../../common/base/files/file-region.ts';
 import type { FileHandle } from '../../../common/base/files/file-system.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import { isSegmentMissing } from '../directories/log-directory-errors.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
 import type { FileSlot } from '../segment/open-files.ts';
 import { corruptBatchAt, type Segment } from '../segment/segment.ts';
 import type { LogState } from './log-state.ts';
+import { maxTimestampOffset, offsetForTimestamp, type TimestampedOffset } from './log-timestamps.ts';
+import type { LostRecords } from './segment-gaps.ts';
 
 export interface ReadOptions {
   readonly maxBytes: number;
@@ -84,22 +89,84 @@ class SegmentRegion implements FileRegion {
   }
 }
 
-export function read(log: LogState, offset: Offset, options: ReadOptions): ReadOutcome {
-  const { health, offsets } = log;
-  if (!health.isUsable) return refuse(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
-  if (offset < offsets.localStart || offset > offsets.end) {
-    return refuse(ErrorCode.OFFSET_OUT_OF_RANGE, `offset ${offset} is not in ${offsets.localStart}..${offsets.end}`);
+export class LogReader {
+  readonly #log: LogState;
+
+  constructor(log: LogState) {
+    this.#log = log;
   }
-  const limit = Math.min(options.upTo, offsets.end);
-  if (offset >= limit) {
-    if (options.allowsCopy === true) log.recentWrites.expectReader();
-    return emptyRead(offset, options);
+
+  /** Returns the bytes for a fetch at `offset`. OFFSET_OUT_OF_RANGE outside of local start offset .. end offset. */
+  read(offset: Offset, options: ReadOptions): ReadOutcome {
+    const log = this.#log;
+    const { health, offsets } = log;
+    if (!health.isUsable) return refuse(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
+    if (offset < offsets.localStart || offset > offsets.end) {
+      return refuse(ErrorCode.OFFSET_OUT_OF_RANGE, `offset ${offset} is not in ${offsets.localStart}..${offsets.end}`);
+    }
+    const limit = Math.min(options.upTo, offsets.end);
+    if (offset >= limit) {
+      if (options.allowsCopy === true) log.recentWrites.expectReader();
+      return emptyRead(offset, options);
+    }
+    try {
+      return readSegments(log, offset, limit, options);
+    } catch (error) {
+      const errorCode = isSegmentMissing(error) ? ErrorCode.CORRUPT_MESSAGE : ErrorCode.KAFKA_STORAGE_ERROR;
+      return refuse(errorCode, health.noteError(error, 'read from the log'));
+    }
   }
-  try {
-    return readSegments(log, offset, limit, options);
-  } catch (error) {
-    const errorCode = isSegmentMissing(error) ? ErrorCode.CORRUPT_MESSAGE : ErrorCode.KAFKA_STORAGE_ERROR;
-    return refuse(errorCode, health.noteError(error, 'read from the log'));
+
+  /** Loads what a `read` at `offset` needs from the disk. Undefined if it needs nothing. Never rejects. */
+  warm(offset: Offset): Promise<void> | undefined {
+    const { health, offsets, segments } = this.#log;
+    if (!health.isUsable || offset < offsets.localStart || offset >= offsets.end) return undefined;
+    const segment = segments.all[segments.indexOf(offset)];
+    if (segment === undefined) return undefined;
+    if (segment === segments.active && segments.tail.positionOf(offset) !== undefined) return undefined;
+    if (segment.isReady && segment.isCached(segment.offsetIndex.positionFor(offset))) return undefined;
+    return readAhead(this.#log, segment, offset);
+  }
+
+  /** The aborted transactions that began below `to` and whose markers are in the local log, at `from` or later. */
+  abortedTransactions(from: Offset, to: Offset): readonly AbortedTransaction[] {
+    return this.#log.segments.abortedTransactions(from, to);
+  }
+
+  get lostRecords(): readonly LostRecords[] {
+    return this.#log.gaps.lost;
+  }
+
+  /**
+   * Finds the first record below `upTo` with `timestamp` or a later one. Rejects with CorruptRecords if the records
+   * cannot be read, and with SluiceError STORAGE_FAILED.
+   */
+  offsetForTimestamp(timestamp: Int64, upTo: Offset): Promise<TimestampedOffset | undefined> {
+    return this.#search(() => offsetForTimestamp(this.#log, timestamp, upTo));
+  }
+
+  /** Finds the first record with the largest timestamp. Rejects like `offsetForTimestamp`. */
+  maxTimestampOffset(): Promise<TimestampedOffset | undefined> {
+    return this.#search(() => maxTimestampOffset(this.#log));
+  }
+
+  async #search(search: () => Promise<TimestampedOffset | undefined>): Promise<TimestampedOffset | undefined> {
+    if (!this.#log.health.isUsable) throw this.#log.health.unusableError();
+    const searched = [...this.#log.segments.all];
+    try {
+      return await search();
+    } catch (error) {
+      if (error instanceof CorruptRecords || isSegmentMissing(error)) {
+        this.#log.health.reportDamage(error.message);
+        throw new CorruptRecords(error.message, { cause: error });
+      }
+      // If a segment was deleted during the search, the error says nothing about the disk.
+      const isDiskError =
+        /^E[A-Z]+$/.test(systemErrorCode(error) ?? '') && !searched.some(({ file }) => file.isRetired);
+      if (isDiskError) this.#log.health.noteError(error, 'search by timestamp');
+      else this.#log.logger.error('Searching by timestamp failed', { error: messageOf(error) });
+      throw this.#log.health.unusableError();
+    }
   }
 }
 
@@ -203,17 +270,6 @@ function readLength(
   // limit, so end there.
   const boundary = segment.offsetIndex.boundaryAtMost(position + maxBytes);
   return boundary >= position + firstBytes ? boundary - position : maxBytes;
-}
-
-/** Loads what a `read` at `offset` needs from the disk. Undefined if it needs nothing. Never rejects. */
-export function warm(log: LogState, offset: Offset): Promise<void> | undefined {
-  const { health, offsets, segments } = log;
-  if (!health.isUsable || offset < offsets.localStart || offset >= offsets.end) return undefined;
-  const segment = segments.all[segments.indexOf(offset)];
-  if (segment === undefined) return undefined;
-  if (segment === segments.active && segments.tail.positionOf(offset) !== undefined) return undefined;
-  if (segment.isReady && segment.isCached(segment.offsetIndex.positionFor(offset))) return undefined;
-  return readAhead(log, segment, offset);
 }
 
 /** All readers share it, because its content is not used. */

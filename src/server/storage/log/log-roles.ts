@@ -1,33 +1,21 @@
 /** What each kind of user may do with a log. Only its owner has the whole `Log`. */
 import type { Log } from './log.ts';
 
-type Identity = Pick<Log, 'topic' | 'partition' | 'topicId' | 'directory' | 'config'>;
-type Bounds = Pick<Log, 'startOffset' | 'localStartOffset' | 'endOffset' | 'nextOffset' | 'size'>;
-type Commits = Pick<Log, 'highWatermark' | 'lastStableOffset' | 'recoveryPoint'>;
-type Epochs = Pick<Log, 'epochStarts' | 'epochOf' | 'endOffsetForEpoch'>;
-type Health = Pick<Log, 'offline' | 'failure' | 'isStalled' | 'isHanging'>;
+type Identity = 'topic' | 'partition' | 'topicId' | 'directory' | 'config';
+type Bounds = 'startOffset' | 'localStartOffset' | 'endOffset' | 'nextOffset' | 'size' | 'endOffsetForEpoch';
+type Commits = 'highWatermark' | 'lastStableOffset' | 'recoveryPoint';
 
 /** Changes nothing. */
-export type ReadableLog = Identity & Bounds & Commits & Epochs & Health & Pick<Log, 'read' | 'warm' | 'pendingWrite'>;
+export interface ReadableLog
+  extends Pick<Log, Identity | Bounds | Commits | 'offline' | 'failure' | 'writer' | 'reader'> {
+  readonly epochs: Omit<Log['epochs'], 'prepend'>;
+  readonly writes: Pick<Log['writes'], 'pending' | 'hasJob'>;
+}
 
 /** Copies the log of a leader. */
 export type FollowerLog = ReadableLog &
-  Pick<Log, 'appendAsFollower' | 'updateHighWatermark' | 'advanceStartOffset'> &
-  Pick<Log, 'isWriting' | 'truncateTo' | 'truncateFullyAndStartAt'>;
+  Pick<Log, 'appender' | 'upkeep' | 'updateHighWatermark' | 'truncateTo' | 'truncateFullyAndStartAt'>;
 
 /** Copies closed segments elsewhere, and deletes the oldest ones. */
 export type ArchivedLog = ReadableLog &
-  Pick<
-    Log,
-    | 'abortedTransactions'
-    | 'latestEpoch'
-    | 'segmentSummaries'
-    | 'closedSegment'
-    | 'truncations'
-    | 'flush'
-    | 'isAttached'
-    | 'prependEpochs'
-    | 'dropAssumedTier'
-  > &
-  Pick<Log, 'markTiered' | 'tieredTo' | 'locallyExpiredTo' | 'retainedFrom'> &
-  Pick<Log, 'applyRetention' | 'advanceStartOffset' | 'persistStartOffset'>;
+  Pick<Log, 'upkeep' | 'epochs' | 'truncations' | 'flush' | 'isAttached' | 'dropAssumedTier'>;

@@ -27,14 +27,14 @@ function batchOf(entries: readonly Entry[], header: BatchHeader = {}): Buffer {
 }
 
 function lead(log: Log, entries: readonly Entry[]): void {
-  assert.ok(log.appendAsLeader(batchOf(entries), { leaderEpoch: 0, origin: 'client' }).ok);
+  assert.ok(log.appender.appendAsLeader(batchOf(entries), { leaderEpoch: 0, origin: 'client' }).ok);
 }
 
 /** Appends what a leader of an earlier version has stored. */
 function followWithoutMax(log: Log, timestamp: number): void {
   const bytes = batchOf([[timestamp]], { baseOffset: log.endOffset, leaderEpoch: 0, codec: CODECS.gzip });
   setMaxTimestamp(bytes, 0, -1);
-  assert.ok(log.appendAsFollower(bytes).ok);
+  assert.ok(log.appender.appendAsFollower(bytes).ok);
 }
 
 function reopen(directory: string, cleanShutdown: boolean): Promise<Log> {
@@ -53,11 +53,11 @@ async function assertSearches(log: Log, timestamps: readonly Int64[]): Promise<v
     offset < 0 ? undefined : { offset, timestamp: timestamps[offset], leaderEpoch: 0 };
   const next = (time: Int64): Int64 => (typeof time === 'bigint' ? time + 1n : time + 1);
   for (const target of timestamps.flatMap((time) => [time, next(time)])) {
-    const found = await log.offsetForTimestamp(target, log.endOffset);
+    const found = await log.reader.offsetForTimestamp(target, log.endOffset);
     assert.deepEqual(found, expected(timestamps.findIndex((time) => time >= target)), `timestamp ${target}`);
   }
   const largest = timestamps.find((time) => timestamps.every((other) => other <= time))!;
-  assert.deepEqual(await log.maxTimestampOffset(), expected(timestamps.indexOf(largest)));
+  assert.deepEqual(await log.reader.maxTimestampOffset(), expected(timestamps.indexOf(largest)));
 }
 
 describe('batches without a maximum timestamp', () => {
@@ -70,7 +70,7 @@ describe('batches without a maximum timestamp', () => {
   function fill(directory: string): Log {
     const log = newLog(directory, CONFIG);
     for (const [index, timestamp] of timestamps.entries()) {
-      if (index === 10) log.roll();
+      if (index === 10) log.upkeep.roll();
       followWithoutMax(log, timestamp);
     }
     return log;
@@ -108,8 +108,8 @@ describe('batches without a maximum timestamp', () => {
       utimesSync(first!.replace('.timeindex', '.log'), written, written);
       const log = await reopen(directory, true);
       log.updateHighWatermark(log.endOffset);
-      assert.equal(log.applyRetention(timestamps[4]! + 999), 0);
-      assert.equal(log.applyRetention(timestamps[4]! + 1001), 1);
+      assert.equal(log.upkeep.applyRetention(timestamps[4]! + 999), 0);
+      assert.equal(log.upkeep.applyRetention(timestamps[4]! + 1001), 1);
       await log.close();
     }));
 
@@ -118,11 +118,11 @@ describe('batches without a maximum timestamp', () => {
       const clock = new ManualClock();
       const log = newLog(directory, { ...CONFIG, compactPolicy: true }, testDependencies({ clock }));
       for (const timestamp of timestamps) followWithoutMax(log, timestamp);
-      log.roll();
+      log.upkeep.roll();
       log.updateHighWatermark(log.endOffset);
       assert.equal((await compactOnce(log, clock))?.recordsKept, 1);
       const last = { offset: 19, timestamp: timestamps[19], leaderEpoch: 0 };
-      assert.deepEqual(await log.offsetForTimestamp(FIRST_TIMESTAMP, log.endOffset), last);
+      assert.deepEqual(await log.reader.offsetForTimestamp(FIRST_TIMESTAMP, log.endOffset), last);
       await log.close();
     }));
 });
@@ -162,7 +162,7 @@ describe('timestamps beyond 2^53', () => {
         [-(2n ** 62n) - 1n, 'd'],
         [FIRST_TIMESTAMP + 3, 'e'],
       ]);
-      log.roll();
+      log.upkeep.roll();
       log.updateHighWatermark(log.endOffset);
       await compactOnce(log, clock);
       const bytes = readAll(log, 0);
@@ -177,7 +177,7 @@ describe('timestamps beyond 2^53', () => {
         -(2n ** 62n) - 1n,
         FIRST_TIMESTAMP + 3,
       ]);
-      assert.equal((await log.maxTimestampOffset())?.timestamp, NANOSECONDS + 2n);
+      assert.equal((await log.reader.maxTimestampOffset())?.timestamp, NANOSECONDS + 2n);
       await log.close();
     }));
 });

@@ -1,17 +1,26 @@
 /**
- * Which segments retention deletes. Like Kafka, it never deletes a segment that reaches above the high watermark, and
- * time and size count only if the cleanup policy includes `delete`. They also spare what the topic's policy holds back.
+ * Closes segments, hands them to the tier, and removes the oldest records. Like Kafka's, retention never deletes a segment that
+ * reaches above the high watermark, and time and size count only if the cleanup policy includes `delete`. They also spare what
+ * the topic's policy holds back.
  *
  * In a tiered log, time and size delete only local copies. Its leader applies the total retention, by moving the start offset.
  */
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { LogState } from './log-state.ts';
+import {
+  type ClosedSegment,
+  readClosedSegment,
+  type SegmentChecker,
+  type SegmentSummary,
+  summarizeSegments,
+} from './segment-copies.ts';
 
 /** Called for segments from the oldest on, until it returns false. */
 type IsExpired = (segment: Segment, next: Segment | undefined) => boolean;
 
-export interface RetentionRule {
+interface RetentionRule {
   readonly reason: string;
   /** Whether the records stay in tiered storage. */
   readonly isLocal?: boolean;
@@ -64,6 +73,153 @@ const LOCAL: RetentionRule = {
   },
 };
 
+export class LogUpkeep {
+  readonly #log: LogState;
+
+  constructor(log: LogState) {
+    this.#log = log;
+  }
+
+  /** Deletes segments by the topic's retention; returns how many. */
+  applyRetention(nowMs: Timestamp): number {
+    if (!this.#log.health.isUsable || this.#log.compaction.isRunning) return 0;
+    let deleted = 0;
+    try {
+      for (const rule of retentionRules(this.#log)) {
+        // The active segment stays while the writer thread uses it.
+        const deletable = this.#log.segments.all.length - (this.#log.writes.hasJob ? 1 : 0);
+        const count = Math.min(this.#countExpired(rule, nowMs), deletable);
+        if (count > 0) this.#deleteOldest(count, rule);
+        deleted += count;
+      }
+      if (this.#log.config.tier !== undefined) this.#rollIfLocallyExpired(nowMs);
+      return deleted;
+    } catch (error) {
+      this.#log.health.noteError(error, 'delete old segments');
+      return 0;
+    }
+  }
+
+  /** How many of the oldest segments `rule` deletes. */
+  #countExpired(rule: RetentionRule, nowMs: Timestamp): number {
+    const log = this.#log;
+    const segments = log.segments.all;
+    const isExpired = rule.isExpired(log, nowMs);
+    const losesRecords = rule === SIZE || rule === TIME;
+    const upTo = Math.min(log.offsets.highWatermark, losesRecords ? this.retainedFrom : Infinity);
+    let count = 0;
+    for (const segment of segments) {
+      const next = segments[count + 1];
+      const end = next?.baseOffset ?? log.offsets.end;
+      if (upTo < end || !isExpired(segment, next)) break;
+      // An empty active segment stays.
+      if (next === undefined && segment.size === 0) break;
+      count++;
+    }
+    return count;
+  }
+
+  #deleteOldest(count: number, { reason, isLocal }: RetentionRule): void {
+    const { segments } = this.#log;
+    if (count === segments.all.length) this.#log.writes.roll(this.#log.offsets.end);
+    const deleted = segments.all.slice(0, count);
+    segments.removeOldest(count);
+    if (isLocal === true) this.#log.offsets.advanceLocalStart(segments.firstOffset);
+    else if (this.#log.config.tier === undefined) advanceStart(this.#log, segments.firstOffset);
+    this.#log.logger.info('Deleting segments', { reason, count, upTo: this.#log.offsets.localStart });
+    segments.delete(deleted);
+    // A snapshot of a clean stop lies between the base offsets of two segments.
+    this.#log.snapshots.removeWhere((offset) => offset < segments.firstOffset);
+  }
+
+  /** Only closed segments are copied to tiered storage, so the records of a quiet partition would never leave the disk. */
+  #rollIfLocallyExpired(nowMs: Timestamp): void {
+    const { segments, writes } = this.#log;
+    if (writes.hasJob || this.locallyExpiredTo(nowMs) <= segments.active.baseOffset) return;
+    if (takeSpaceForRoll(this.#log)) writes.roll(this.#log.offsets.end);
+  }
+
+  /** Begins a new segment at the log's end. Throws SluiceError STORAGE_FAILED, or the system's error of a full disk. */
+  roll(): void {
+    this.#log.writes.requireWritten();
+    try {
+      this.#log.writes.roll(this.#log.offsets.end);
+    } catch (error) {
+      this.#log.health.noteError(error, 'roll the log');
+      throw error;
+    }
+  }
+
+  /**
+   * Deletes the records below `offset`, for DeleteRecords. OFFSET_OUT_OF_RANGE above the high watermark; NONE if the
+   * log starts there or later already.
+   */
+  advanceStartOffset(offset: Offset): ErrorCode {
+    if (!this.#log.health.isUsable) return ErrorCode.KAFKA_STORAGE_ERROR;
+    if (offset > this.#log.offsets.highWatermark) return ErrorCode.OFFSET_OUT_OF_RANGE;
+    if (offset > this.#log.offsets.start) advanceStart(this.#log, offset);
+    return ErrorCode.NONE;
+  }
+
+  /** Writes the start offset to its checkpoint. Resolves with whether it is durable. */
+  persistStartOffset(): Promise<boolean> {
+    return this.#log.listeners.writeStartOffset?.() ?? Promise.resolve(false);
+  }
+
+  /** If the policy has this hold, retention deletes only below `offset`, and nothing before the first call. */
+  retainFrom(hold: string, offset: Offset): void {
+    this.#log.offsets.holds ??= new Map();
+    this.#log.offsets.holds.set(hold, offset);
+  }
+
+  /** The first offset that a hold needs. Infinity without holds. */
+  get retainedFrom(): Offset {
+    const { config, offsets } = this.#log;
+    return (config.policy.retentionHolds ?? []).reduce(
+      (from, hold) => Math.min(from, offsets.holds?.get(hold) ?? 0),
+      Infinity,
+    );
+  }
+
+  /** End of the segments of a tiered log that are past the local retention. The active segment can be one of them. */
+  locallyExpiredTo(nowMs: Timestamp): Offset {
+    const count = this.#countExpired(LOCAL_LIMITS, nowMs);
+    return this.#log.segments.all[count]?.baseOffset ?? this.#log.offsets.end;
+  }
+
+  /** Local retention deletes only below this offset. */
+  get tieredTo(): Offset {
+    return this.#log.offsets.tieredTo;
+  }
+
+  /** The caller has seen all local records below `offset` in tiered storage. A truncation takes it back. */
+  markTiered(offset: Offset): void {
+    this.#log.offsets.tieredTo = offset;
+  }
+
+  /** The local segments, oldest first. The last one is active. */
+  segmentSummaries(): SegmentSummary[] {
+    return summarizeSegments(this.#log);
+  }
+
+  /** Reads what a copy of a closed segment needs. Undefined if the segment is gone. Rejects if it is damaged. */
+  closedSegment(
+    baseOffset: Offset,
+    signal?: AbortSignal,
+    checker?: SegmentChecker,
+  ): Promise<ClosedSegment | undefined> {
+    return readClosedSegment(this.#log, baseOffset, signal, checker);
+  }
+}
+
+/** Also for a log that cannot be used, or above its high watermark. */
+export function advanceStart({ offsets, checkpoints, epochs, producers }: LogState, offset: Offset): void {
+  offsets.advanceStart(offset);
+  checkpoints.startAdvanced();
+  epochs.truncateFromStart(offsets.start);
+  producers.replicatedUpTo(offsets.start);
+}
+
 function exceedsSize({ segments }: LogState, limitBytes: number): IsExpired {
   if (limitBytes < 0) return () => false;
   let excessBytes = segments.sizeBytes - limitBytes;
@@ -88,7 +244,7 @@ function localAgeMs(segment: Segment, nowMs: Timestamp): number {
  * Whether a tiered log may close its active segment for the upload. On a full disk all active segments expire, and their rolls
  * would use up the reserve that the uploads need.
  */
-export function takeSpaceForRoll({ diskSpace, segments }: LogState): boolean {
+function takeSpaceForRoll({ diskSpace, segments }: LogState): boolean {
   if (diskSpace?.isFull !== true) return true;
   const isUseful = segments.all.length === 1 && segments.active.size >= MIN_FREED_BYTES;
   if (!isUseful || !diskSpace.hasReserveFor?.('roll')) return false;
@@ -96,39 +252,7 @@ export function takeSpaceForRoll({ diskSpace, segments }: LogState): boolean {
   return true;
 }
 
-export function retentionRules({ config }: LogState): readonly RetentionRule[] {
+function retentionRules({ config }: LogState): readonly RetentionRule[] {
   if (config.tier !== undefined) return config.policy.keepsSegments ? [BELOW_START] : [BELOW_START, LOCAL];
   return config.deletePolicy ? [BELOW_START, SIZE, TIME] : [BELOW_START];
-}
-
-/** The first offset that a hold needs. Infinity without holds. */
-export function retainedFrom({ config, offsets }: Pick<LogState, 'config' | 'offsets'>): Offset {
-  return (config.policy.retentionHolds ?? []).reduce(
-    (from, hold) => Math.min(from, offsets.holds?.get(hold) ?? 0),
-    Infinity,
-  );
-}
-
-/** End of the segments of a tiered log that are past the local retention. The active segment can be one of them. */
-export function locallyExpiredTo(log: LogState, nowMs: Timestamp): Offset {
-  const count = countExpired(log, LOCAL_LIMITS, nowMs);
-  return log.segments.all[count]?.baseOffset ?? log.offsets.end;
-}
-
-/** How many of the oldest segments `rule` deletes. */
-export function countExpired(log: LogState, rule: RetentionRule, nowMs: Timestamp): number {
-  const segments = log.segments.all;
-  const isExpired = rule.isExpired(log, nowMs);
-  const losesRecords = rule === SIZE || rule === TIME;
-  const upTo = Math.min(log.offsets.highWatermark, losesRecords ? retainedFrom(log) : Infinity);
-  let count = 0;
-  for (const segment of segments) {
-    const next = segments[count + 1];
-    const end = next?.baseOffset ?? log.offsets.end;
-    if (upTo < end || !isExpired(segment, next)) break;
-    // An empty active segment stays.
-    if (next === undefined && segment.size === 0) break;
-    count++;
-  }
-  return count;
 }

@@ -30,13 +30,13 @@ function setUp(config: Partial<LogConfig> = {}, capacityBytes?: number, mode: Wr
   );
   const log = newLog('/t-0', config, { ...dependencies, diskSpace, writer });
   const heard: (number | 'dropped')[] = [];
-  log.onWrites({ onWritten: (bytes) => heard.push(bytes), onDropped: () => heard.push('dropped') });
+  log.writes.listener = { onWritten: (bytes) => heard.push(bytes), onDropped: () => heard.push('dropped') };
   return { log, clock, disk, heard };
 }
 
 function produce(log: Log, baseSequence: number, value = 'v'): AppendOutcome {
   const records = buildRecords({ values: [value], producerId: 7, producerEpoch: 0, baseSequence });
-  return log.appendAsLeader(records, CLIENT, 'wake-up');
+  return log.appender.appendAsLeader(records, CLIENT, 'wake-up');
 }
 
 function summary(outcome: AppendOutcome): unknown {
@@ -51,7 +51,7 @@ test('the appends of one wake-up share a write, and nobody sees their records be
   for (let sequence = 0; sequence < 100; sequence++)
     assert.deepEqual(summary(produce(log, sequence)), [sequence + 1, false]);
   assert.deepEqual([log.endOffset, log.highWatermark, log.nextOffset, log.size], [1, 1, 101, size]);
-  assert.deepEqual(log.activeProducers(), []);
+  assert.deepEqual(log.producers.active(), []);
   clock.endTurn();
   assert.equal(disk.operations, operations + 1);
   assert.equal(log.endOffset, 101);
@@ -65,11 +65,11 @@ test('after a failed write, a retry is not taken for a duplicate', () => {
   produce(log, 1);
   produce(log, 2);
   assert.deepEqual(summary(produce(log, 1)), [1, true]);
-  log.beginEpoch(1);
+  log.writes.beginEpoch(1);
   disk.fault = (operation) => (operation === 'write' ? { code: 'ENOSPC', shortBytes: 80 } : undefined);
   clock.endTurn();
   assert.deepEqual([heard.at(-1), log.nextOffset, log.offline], ['dropped', 1, false]);
-  assert.deepEqual(log.epochStarts.at(-1), { epoch: 1, startOffset: 1 });
+  assert.deepEqual(log.epochs.entries.at(-1), { epoch: 1, startOffset: 1 });
   assert.equal(summary(produce(log, 1)), ErrorCode.KAFKA_STORAGE_ERROR, 'the disk is known to be full');
   disk.fault = undefined;
   assert.equal(summary(produce(log, 2)), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
@@ -87,7 +87,7 @@ for (const failure of ['dropped', 'refused']) {
     assert.deepEqual(summary(produce(log, 40)), [0, false]);
     assert.deepEqual(summary(produce(log, 41)), [1, false]);
     clock.endTurn();
-    log.expireProducers(Number.MAX_SAFE_INTEGER);
+    log.producers.expire(Number.MAX_SAFE_INTEGER);
     assert.deepEqual(summary(produce(log, 42)), [2, false], 'an expired producer begins anywhere');
   });
 }
@@ -96,20 +96,20 @@ test('a new producer that gives its first batch up continues with its next epoch
   const { log } = setUp();
   const sent = (producerEpoch: number, baseSequence: number): Buffer =>
     buildRecords({ values: ['v'], producerId: 7, producerEpoch, baseSequence });
-  log.expectRetry(sent(0, 0));
-  log.expectRetry(sent(0, 1));
-  assert.equal(summary(log.appendAsLeader(sent(0, 1), CLIENT)), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
-  assert.deepEqual(summary(log.appendAsLeader(sent(1, 0), CLIENT)), [0, false]);
+  log.producers.expectRetry(sent(0, 0));
+  log.producers.expectRetry(sent(0, 1));
+  assert.equal(summary(log.appender.appendAsLeader(sent(0, 1), CLIENT)), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
+  assert.deepEqual(summary(log.appender.appendAsLeader(sent(1, 0), CLIENT)), [0, false]);
 });
 
 test('the verification of a transaction continues if its first batch is dropped, until a marker ends it', () => {
   const { log, clock, disk } = setUp();
   const producer = { producerId: 7, producerEpoch: 0 };
-  const verification = log.beginVerification({ ...producer, baseSequence: 0, supportsEpochBump: false });
+  const verification = log.producers.beginVerification({ ...producer, baseSequence: 0, supportsEpochBump: false });
   assert.ok('guard' in verification);
   const send = (baseSequence: number): unknown => {
     const records = buildRecords({ values: ['v'], ...producer, baseSequence, transactional: true });
-    return summary(log.appendAsLeader(records, { ...CLIENT, verification }, 'wake-up'));
+    return summary(log.appender.appendAsLeader(records, { ...CLIENT, verification }, 'wake-up'));
   };
   const failWrite = (): void => {
     disk.fault = (operation) => (operation === 'write' ? { code: 'EAGAIN' } : undefined);
@@ -121,8 +121,8 @@ test('the verification of a transaction continues if its first batch is dropped,
   assert.equal(send(1), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
   assert.deepEqual(send(0), [0, false]);
   const marker = buildMarker({ ...producer, committed: false, coordinatorEpoch: 0 }, FIRST_TIMESTAMP);
-  assert.ok(log.appendAsLeader(marker, { leaderEpoch: 0, origin: 'coordinator' }).ok);
-  log.appendAsLeader(buildRecords({ values: ['other'] }), CLIENT, 'wake-up');
+  assert.ok(log.appender.appendAsLeader(marker, { leaderEpoch: 0, origin: 'coordinator' }).ok);
+  log.appender.appendAsLeader(buildRecords({ values: ['other'] }), CLIENT, 'wake-up');
   failWrite();
   assert.equal(send(1), ErrorCode.INVALID_TXN_STATE);
 });
@@ -151,9 +151,9 @@ test('a flush covers pending records, and fails if their write does', async () =
 /** A batch that is often valid after the batches in `log`. */
 function randomAppend(log: Log, random: Random, timestamp: number): [Buffer, LeaderAppendOptions] {
   const producerId = random.below(4);
-  const known = log.activeProducers().find((producer) => producer.producerId === producerId);
+  const known = log.producers.active().find((producer) => producer.producerId === producerId);
   const producerEpoch = Math.max(0, (known?.producerEpoch ?? 0) + ([1, -1][random.below(25)] ?? 0));
-  const leaderEpoch = Math.max(0, log.latestEpoch);
+  const leaderEpoch = Math.max(0, log.epochs.latest);
   if (producerId > 1 && random.below(6) === 0) {
     const marker = { producerId, producerEpoch, committed: random.below(2) === 0, coordinatorEpoch: 0 };
     return [buildMarker(marker, timestamp), { leaderEpoch, origin: 'coordinator' }];
@@ -173,8 +173,8 @@ function stateOf(log: Log): unknown {
     segments: segments.all.map(({ baseOffset }) => baseOffset),
     snapshots: snapshots.offsets,
     aborted: segments.abortedTransactions(0, log.lastStableOffset),
-    producers: log.activeProducers(),
-    epochs: log.epochStarts,
+    producers: log.producers.active(),
+    epochs: log.epochs.entries,
   };
 }
 
@@ -186,18 +186,18 @@ test('a log that writes later or in a thread decides and stores the same as one 
     const { log: later, clock } = setUp(config, undefined, seed % 2 === 0 ? 'always' : 'never');
     for (let step = 0; step < 400; step++) {
       const [bytes, options] = randomAppend(atOnce, random, FIRST_TIMESTAMP + step);
-      assert.equal(later.hasAppended(bytes), atOnce.hasAppended(bytes));
-      const expected = atOnce.appendAsLeader(Buffer.from(bytes), options);
-      assert.deepEqual(later.appendAsLeader(bytes, options, 'wake-up'), expected);
+      assert.equal(later.producers.hasAppended(bytes), atOnce.producers.hasAppended(bytes));
+      const expected = atOnce.appender.appendAsLeader(Buffer.from(bytes), options);
+      assert.deepEqual(later.appender.appendAsLeader(bytes, options, 'wake-up'), expected);
       bytes.fill(0);
       const choice = random.below(100);
       const end = Math.max(0, atOnce.endOffset - random.below(5));
       if (choice < 8) clock.endTurn();
       if (choice > 70) clock.advance(1);
       for (const log of [atOnce, later]) {
-        if (choice === 8) log.roll();
+        if (choice === 8) log.upkeep.roll();
         if (choice === 9) log.truncateTo(end);
-        if (choice === 10) log.beginEpoch(log.latestEpoch + 1);
+        if (choice === 10) log.writes.beginEpoch(log.epochs.latest + 1);
       }
     }
     while (later.endOffset < later.nextOffset) {

@@ -62,15 +62,13 @@ interface WriteWait {
   readonly reject: (error: Error) => void;
 }
 
-/** How a saturated disk slows the producers of a log down. The promises never reject. */
-export interface WritePressure {
-  /** Whether a large request may be appended now. */
-  readonly hasRoom: boolean;
-  /** Resolves when so many bytes may be appended. Undefined if they may now. */
-  untilRoom(bytes: number): Promise<void> | undefined;
-  /** Call after an append. Resolves when its producer may send more. Undefined if it may now. */
-  backpressure(): Promise<void> | undefined;
-}
+/** For other modules. */
+export type PendingWrites = WritePressure &
+  Pick<LogWrites, 'listener' | 'start' | 'writeNow' | 'pending' | 'hasJob' | 'beginEpoch'>;
+export type WritePressure = Pick<
+  LogWrites,
+  'hasRoom' | 'untilRoom' | 'backpressure' | 'isDiskFull' | 'hasRoomForFacts'
+>;
 
 /** From this size on, a copy costs as much as the write that it may save. */
 const MIN_UNCOPIED_BYTES = 12 * 1024;
@@ -82,7 +80,7 @@ const MAX_HELD_BYTES = 32 * 2 ** 20;
 /** All logs share it, because each updates its state synchronously. */
 const header = new BatchHeader();
 
-export class LogWrites implements WritePressure {
+export class LogWrites {
   listener: WriteListener | undefined;
   readonly producers: StagedProducers;
   readonly wakeUp: WakeUp;
@@ -132,10 +130,20 @@ export class LogWrites implements WritePressure {
     return this.#hasJob || this.hold !== undefined || this.#log.writer?.isActive === true;
   }
 
+  /** Whether the log's disk was full at the last check or write. */
+  get isDiskFull(): boolean {
+    return this.#log.diskSpace?.isFull === true && !this.#usesReserve;
+  }
+
+  /** Whether a queue can store what becomes of its jobs. */
+  get hasRoomForFacts(): boolean {
+    return !this.isDiskFull || this.#hasReserveForFacts;
+  }
+
   /** Then staged batches are dropped too: the space that a full disk has released is not for records. */
-  #isDiskFull(added?: Buffer): boolean {
-    if (this.usesReserve || this.#log.diskSpace?.isAvailable() !== false) return false;
-    if (!this.hasReserveForFacts) return true;
+  #lacksSpace(added?: Buffer): boolean {
+    if (this.#usesReserve || this.#log.diskSpace?.isAvailable() !== false) return false;
+    if (!this.#hasReserveForFacts) return true;
     const bytes = added ?? this.#staged.view();
     for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
       if (!batch.isControl(batch.attributes(bytes, at))) return true;
@@ -144,13 +152,13 @@ export class LogWrites implements WritePressure {
   }
 
   /** Unfinished jobs hold retention back, and cannot finish without the control batches of their queue. */
-  get hasReserveForFacts(): boolean {
+  get #hasReserveForFacts(): boolean {
     const { diskSpace, config } = this.#log;
     return config.queue !== undefined && diskSpace?.hasReserveFor?.('facts') === true;
   }
 
   /** Whether the disk is full, and this log may write all the same. */
-  get usesReserve(): boolean {
+  get #usesReserve(): boolean {
     const { diskSpace, config } = this.#log;
     return Boolean(diskSpace?.isFull && config.policy.usesDiskReserve && diskSpace.hasReserveFor?.('append'));
   }
@@ -160,17 +168,20 @@ export class LogWrites implements WritePressure {
     if (time === 'now') this.writeNow();
   }
 
+  /** Whether a large request may be appended now. A saturated disk slows the producers of a log down. */
   get hasRoom(): boolean {
     const { writer } = this.#log;
     return writer?.slowsProducers !== true || writer.backlog.hasRoom;
   }
 
+  /** Resolves when so many bytes may be appended. Undefined if they may now. Never rejects. */
   untilRoom(bytes: number): Promise<void> | undefined {
     if (this.hasRoom) return undefined;
     this.#log.writer!.watch();
     return this.#log.writer!.backlog.admit(bytes);
   }
 
+  /** Call after an append. Resolves when its producer may send more. Undefined if it may now. Never rejects. */
   backpressure(): Promise<void> | undefined {
     const { writer, offsets } = this.#log;
     if (writer?.slowsProducers !== true || !writer.backlog.isLong || !this.isPending) return undefined;
@@ -187,7 +198,7 @@ export class LogWrites implements WritePressure {
   /** Keeps no reference to `bytes`. After a refusal, nothing of them is in the log. Call `report` afterwards. */
   add(bytes: Buffer, lastOffset: Offset, maxTimestamp: Timestamp, time: WriteTime): AppendRefused | undefined {
     const { diskSpace, health, verifications, writer } = this.#log;
-    if (this.#isDiskFull(bytes)) return storageError(health.noteError(fullDisk(), 'append to the log'));
+    if (this.#lacksSpace(bytes)) return storageError(health.noteError(fullDisk(), 'append to the log'));
     // On a disk that is nearly full, only the write can tell whether the batches fit.
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'wake-up';
     let refused: AppendRefused | undefined;
@@ -280,12 +291,20 @@ export class LogWrites implements WritePressure {
     }
   }
 
+  /** Call before a roll or truncation. Throws if the log cannot be used. */
+  requireWritten(): void {
+    const { health } = this.#log;
+    health.runDeferred();
+    this.writeNow();
+    if (!health.isUsable) throw health.unusableError();
+  }
+
   #writeStaged(): AppendRefused | undefined {
     while (this.isPending) {
       const staged = this.#staged.view();
       let length: number;
       try {
-        if (this.#isDiskFull()) throw fullDisk();
+        if (this.#lacksSpace()) throw fullDisk();
         length = this.#fittingBytes(staged) || this.#rollFor(staged);
       } catch (error) {
         const refused = this.#failed(error);
@@ -360,7 +379,7 @@ export class LogWrites implements WritePressure {
   #nextJob(): QueuedJob | undefined {
     const upkeep = this.#hasUpkeepFailed ? undefined : indexJob(this.#log);
     if (upkeep !== undefined || !this.isPending) return upkeep;
-    if (this.#isDiskFull()) throw fullDisk();
+    if (this.#lacksSpace()) throw fullDisk();
     const staged = this.#staged.view();
     return this.#appendJob(this.#fittingBytes(staged) || this.#rollFor(staged));
   }
@@ -391,7 +410,7 @@ export class LogWrites implements WritePressure {
     return {
       cost: length / this.#weight,
       begin: () => {
-        isRefused = this.#isDiskFull();
+        isRefused = this.#lacksSpace();
         return isRefused ? undefined : { kind: 'write', file, bytes: bytes(), position: segment.size, isAppend: true };
       },
       finish: (result) => {
@@ -507,6 +526,11 @@ export class LogWrites implements WritePressure {
   written(): Promise<void> {
     assert(this.isPending, 'a write is pending');
     return new Promise((resolve, reject) => this.#waits.push({ end: this.end, resolve, reject }));
+  }
+
+  /** Resolves when the pending records are written or dropped. Undefined if there are none. */
+  pending(): Promise<void> | undefined {
+    return this.isPending ? this.written().catch(() => undefined) : undefined;
   }
 
   /** As Kafka's LogSegment.shouldRoll. */

@@ -63,7 +63,7 @@ export function buildRecords({ values, timestamp = FIRST_TIMESTAMP, ...rest }: R
 export function readAll(log: Log, from: Offset, upTo: Offset = log.endOffset, maxBytes = 2 ** 20): Buffer {
   const parts: Buffer[] = [];
   for (let offset = from; offset < upTo; ) {
-    const outcome = log.read(offset, { maxBytes, minOneBatch: true, upTo });
+    const outcome = log.reader.read(offset, { maxBytes, minOneBatch: true, upTo });
     assert.ok(outcome.ok, 'a read inside the log succeeds');
     if (outcome.region === undefined) break;
     const bytes = Buffer.alloc(outcome.region.length);
@@ -128,7 +128,7 @@ export class ManualClock implements Clock {
 /** Appends one batch per value. */
 export function appendEach(log: Log, values: readonly string[], spec: Omit<RecordsSpec, 'values'> = {}): void {
   for (const value of values) {
-    const outcome = log.appendAsLeader(buildRecords({ ...spec, values: [value] }), {
+    const outcome = log.appender.appendAsLeader(buildRecords({ ...spec, values: [value] }), {
       leaderEpoch: 0,
       origin: 'client',
     });

@@ -10,7 +10,7 @@ test('a read returns the bytes that were appended, with offset and epoch set', a
   await withDirectory(async (directory) => {
     const log = newLog(directory);
     const sent = buildRecords({ values: ['a', 'b', 'c'] });
-    const outcome = log.appendAsLeader(sent, { leaderEpoch: 7, origin: 'client' });
+    const outcome = log.appender.appendAsLeader(sent, { leaderEpoch: 7, origin: 'client' });
     assert.deepEqual(outcome, {
       ok: true,
       firstOffset: 0,
@@ -20,7 +20,7 @@ test('a read returns the bytes that were appended, with offset and epoch set', a
       duplicate: false,
       durable: undefined,
     });
-    log.appendAsLeader(buildRecords({ values: ['d'] }), { leaderEpoch: 7, origin: 'client' });
+    log.appender.appendAsLeader(buildRecords({ values: ['d'] }), { leaderEpoch: 7, origin: 'client' });
     const bytes = readAll(log, 0);
     assert.deepEqual(bytes.subarray(0, sent.length), sent);
     assert.equal(batch.leaderEpoch(bytes, 0), 7);
@@ -34,7 +34,7 @@ test('a log opens with the records, offsets and epochs that it was closed with',
   await withDirectory(async (directory) => {
     const log = newLog(directory, { segmentBytes: 1000, indexIntervalBytes: 100 });
     for (let index = 0; index < 50; index++) {
-      const outcome = log.appendAsLeader(buildRecords({ values: [`value ${index}`] }), {
+      const outcome = log.appender.appendAsLeader(buildRecords({ values: [`value ${index}`] }), {
         leaderEpoch: 3,
         origin: 'client',
       });
@@ -49,7 +49,7 @@ test('a log opens with the records, offsets and epochs that it was closed with',
     );
     assert.deepEqual(readAll(again, 0), before);
     assert.equal(again.endOffset, 50);
-    assert.equal(again.latestEpoch, 3);
+    assert.equal(again.epochs.latest, 3);
     assert.equal(again.recoveryPoint, 50);
     await again.close();
   });
@@ -58,11 +58,11 @@ test('a log opens with the records, offsets and epochs that it was closed with',
 test('a read outside of the log is refused and a read at its end returns nothing', async () => {
   await withDirectory(async (directory) => {
     const log = newLog(directory);
-    log.appendAsLeader(buildRecords({ values: ['a'] }), { leaderEpoch: 0, origin: 'client' });
+    log.appender.appendAsLeader(buildRecords({ values: ['a'] }), { leaderEpoch: 0, origin: 'client' });
     const options = { maxBytes: 1000, minOneBatch: true, upTo: 1 };
-    const beyond = log.read(2, options);
+    const beyond = log.reader.read(2, options);
     assert.equal(beyond.ok ? ErrorCode.NONE : beyond.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
-    const end = log.read(1, options);
+    const end = log.reader.read(1, options);
     assert.deepEqual(end, {
       ok: true,
       region: undefined,
@@ -86,7 +86,7 @@ test('everything appended before a flush is durable after it, even if a segment 
       const flushed = log.flush();
       // The sync began in the next turn of the event loop and waits for the disk.
       await new Promise((resolve) => setImmediate(resolve));
-      log.roll();
+      log.upkeep.roll();
       appendEach(log, ['c']);
       await flushed;
       assert.ok(log.recoveryPoint >= endOffset, `${log.recoveryPoint} of ${endOffset}`);

@@ -1,5 +1,5 @@
 /**
- * What a leader does with batches before it writes them: it checks their producers, applies the topic's timestamp type
+ * What a leader does with batches before it writes them: it applies the topic's timestamp type
  * and compression, and assigns offsets. Nothing here changes the log, so a refused append leaves no trace.
  */
 import { messageOf } from '../../../common/base/errors.ts';
@@ -10,14 +10,8 @@ import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import { setAppendTime } from '../../../common/records/patch-batch.ts';
 import { recompress } from '../../../common/records/recompress.ts';
 import type { RecordError, ValidationResult, ValidationRules } from '../../../common/records/validate.ts';
-import type { MissedBatches } from '../producers/missed-batches.ts';
-import { isInTransaction } from '../producers/producer-entry.ts';
-import type { ProducerRefusal, ProducerStates } from '../producers/producer-state.ts';
-import type { StagedProducers } from '../producers/staged-producers.ts';
-import type { TransactionVerifications, VerificationGuard } from '../producers/transaction-verification.ts';
+import type { VerificationGuard } from '../producers/transaction-verification.ts';
 import type { LogConfig } from './log-config.ts';
-import type { LogDurability } from './log-durability.ts';
-import type { LogOffsets } from './log-offsets.ts';
 
 export interface LeaderAppendOptions {
   readonly leaderEpoch: LeaderEpoch;
@@ -70,15 +64,6 @@ export interface AppendRefused {
 
 export type AppendOutcome = Appended | AppendRefused;
 
-interface CheckedParts {
-  readonly writes: { readonly producers: StagedProducers };
-  readonly verifications: TransactionVerifications;
-  readonly missedBatches: MissedBatches;
-  readonly offsets: LogOffsets;
-  readonly durability: LogDurability;
-}
-
-const DEFAULT_TRANSACTION_VERSION = 0;
 const unlimitedConfigs = new WeakMap<LogConfig, LogConfig>();
 
 export function refuseAppend(errorCode: ErrorCode, message: string): AppendRefused {
@@ -135,70 +120,6 @@ export function leaderRules(
   rules.compacted = config.compactPolicy;
   rules.produceVersion = options.produceVersion;
   return rules;
-}
-
-/** Returns an outcome if a batch is out of sequence or a duplicate, and undefined if the batches can be appended. */
-export function checkProducers(
-  log: CheckedParts,
-  bytes: Buffer,
-  options: LeaderAppendOptions,
-): AppendOutcome | undefined {
-  const { writes, offsets, durability } = log;
-  for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
-    const producerId = batch.producerId(bytes, at);
-    if (producerId === batch.NO_PRODUCER_ID) continue;
-    if (options.origin === 'client' && writes.producers.isContinuedBy(producerId, bytes, at)) continue;
-    const producers = writes.producers.statesFor(producerId);
-    if (options.origin === 'client') {
-      const original = producers.duplicateOf(bytes, at);
-      if (original !== undefined) {
-        return {
-          ok: true,
-          firstOffset: original.lastOffset - original.offsetDelta,
-          lastOffset: original.lastOffset,
-          // Like Kafka, return the original's timestamp whatever the topic's timestamp type is.
-          appendTimeMs: original.timestamp,
-          startOffset: offsets.start,
-          duplicate: true,
-          durable: durability.flushIfRequested(original.lastOffset),
-        };
-      }
-    }
-    const unverified = checkVerification(log, producers, bytes, at, options);
-    if (unverified !== undefined) return { ok: false, ...unverified };
-    const refusal = producers.refusalOf(bytes, at, {
-      origin: options.origin,
-      transactionVersion: options.transactionVersion ?? DEFAULT_TRANSACTION_VERSION,
-    });
-    if (refusal !== undefined) return { ok: false, ...refusal };
-    const early = log.missedBatches.refusalOf(bytes, at, producers);
-    if (early !== undefined) return { ok: false, ...early };
-  }
-  return undefined;
-}
-
-/** Why the batch at `at` may not begin a transaction. `refusalOf` reports an old producer epoch. */
-function checkVerification(
-  { verifications }: CheckedParts,
-  producers: ProducerStates,
-  bytes: Buffer,
-  at: number,
-  { origin, verification }: LeaderAppendOptions,
-): ProducerRefusal | undefined {
-  if (verification === undefined && verifications.isIdle) return undefined;
-  const attributes = batch.attributes(bytes, at);
-  if (batch.isControl(attributes)) return undefined;
-  const producerId = batch.producerId(bytes, at);
-  const entry = producers.entries.get(producerId);
-  const epoch = batch.producerEpoch(bytes, at);
-  if (entry !== undefined && epoch < entry.epoch) return undefined;
-  if (verification !== undefined && batch.isTransactional(attributes) && !isInTransaction(entry, epoch)) {
-    if (!verifications.holds(producerId, verification.guard)) {
-      const message = `the transaction coordinator knows no transaction of producer ${producerId} in this partition`;
-      return { errorCode: ErrorCode.INVALID_TXN_STATE, message };
-    }
-  }
-  return origin === 'client' ? verifications.sequenceRefusal(bytes, at, entry) : undefined;
 }
 
 export function applyTimestampType({ timestampType }: LogConfig, bytes: Buffer, nowMs: Timestamp): void {

@@ -23,21 +23,21 @@ const bootDisk = () => new SimulatedDisk({ random: seededRandom(1) }).boot();
 /** The last tiered record, at offset 99, begins a transaction. */
 function tierStart(): TierStart {
   const leader = newLog('/t-0', {}, dependenciesOf(bootDisk()));
-  assert.ok(leader.appendAsFollower(buildRecords({ ...IN_TRANSACTION, baseOffset: 99, leaderEpoch: 3 })).ok);
+  assert.ok(leader.appender.appendAsFollower(buildRecords({ ...IN_TRANSACTION, baseOffset: 99, leaderEpoch: 3 })).ok);
   const producers = [...Log.partsOf(leader).producers.entries.values()];
   return { startOffset: 10, offset: 100, epochs: [{ epoch: 1, startOffset: 5 }, EPOCHS[1]!], producers };
 }
 
 function assertStarted(log: Log, message?: string): void {
-  const { startOffset, localStartOffset, epochStarts, lastStableOffset } = log;
-  assert.deepEqual([startOffset, localStartOffset, lastStableOffset, epochStarts], [10, 100, 99, EPOCHS], message);
-  assert.ok(log.hasAppended(buildRecords(IN_TRANSACTION)), message);
+  const { startOffset, localStartOffset, epochs, lastStableOffset } = log;
+  assert.deepEqual([startOffset, localStartOffset, lastStableOffset, epochs.entries], [10, 100, 99, EPOCHS], message);
+  assert.ok(log.producers.hasAppended(buildRecords(IN_TRANSACTION)), message);
 }
 
 /** The epochs and snapshots of records that the log does not have. */
 function stateAbove(log: Log): unknown[] {
   const snapshots = Log.partsOf(log).snapshots.offsets.filter((offset) => offset > log.endOffset);
-  return [...log.epochStarts.filter(({ epoch }) => epoch > 0), ...snapshots];
+  return [...log.epochs.entries.filter(({ epoch }) => epoch > 0), ...snapshots];
 }
 
 test('after a crash at any step of a start from the tier, a log has all of its state or has skipped nothing', async () => {
@@ -75,7 +75,7 @@ test('after a crash at any step of a start from the tier, a log has all of its s
 test('a truncation keeps the state from the tier, or returns to the start of the partition', () => {
   const log = newLog('/t-0', { tier }, dependenciesOf(bootDisk()));
   log.startFromTier(tierStart());
-  assert.ok(log.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 100, leaderEpoch: 4 })).ok);
+  assert.ok(log.appender.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 100, leaderEpoch: 4 })).ok);
   log.truncateTo(100);
   assertStarted(log);
   log.truncateTo(50);
@@ -86,7 +86,7 @@ test('a copy in another directory knows the start, the epochs and the producers 
   const dependencies = dependenciesOf(bootDisk());
   const current = newLog('/t-0', { tier }, dependencies);
   current.startFromTier(tierStart());
-  assert.ok(current.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 100, leaderEpoch: 3 })).ok);
+  assert.ok(current.appender.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 100, leaderEpoch: 3 })).ok);
   const future = newLog('/t-0.future', { tier }, dependencies);
   const move = new LogMove({
     current,

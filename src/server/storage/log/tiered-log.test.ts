@@ -23,27 +23,27 @@ function withLog(run: (log: Log) => Promise<void> | void): Promise<void> {
 }
 
 function freeDisk(log: Log, upTo: number): void {
-  log.markTiered(upTo);
-  log.applyRetention(LATER);
+  log.upkeep.markTiered(upTo);
+  log.upkeep.applyRetention(LATER);
 }
 
 const startsOf = (log: Log) => [log.startOffset, log.localStartOffset];
 
 test('a tiered log deletes only the segments that are in the tier, and rolls an expired active one', () =>
   withLog((log) => {
-    assert.equal(log.applyRetention(LATER), 0);
+    assert.equal(log.upkeep.applyRetention(LATER), 0);
     assert.deepEqual(
-      log.segmentSummaries().map(({ baseOffset }) => baseOffset),
+      log.upkeep.segmentSummaries().map(({ baseOffset }) => baseOffset),
       [0, 2, 4, 6],
     );
     freeDisk(log, 3);
     assert.deepEqual(startsOf(log), [0, 2]);
-    assert.equal(log.epochOf(0), 0);
+    assert.equal(log.epochs.epochOf(0), 0);
   }));
 
 test('the start stays below the local files if the checkpoint or the leader epochs are lost', () =>
   withLog(async (log) => {
-    log.advanceStartOffset(1);
+    log.upkeep.advanceStartOffset(1);
     freeDisk(log, 4);
     await log.close();
     const reopen = async (startOffset: number | undefined) => {
@@ -80,7 +80,7 @@ test('a truncation below the local files does not move the start, and forgets wh
     freeDisk(log, 4);
     log.updateHighWatermark(0);
     log.truncateTo(3);
-    assert.deepEqual([log.startOffset, log.tieredTo], [0, 0]);
+    assert.deepEqual([log.startOffset, log.upkeep.tieredTo], [0, 0]);
   }));
 
 test('without tiered storage, the log starts with its local files', () =>
@@ -92,12 +92,12 @@ test('without tiered storage, the log starts with its local files', () =>
 
 test('a segment that is damaged or truncated is not fit for a copy', () =>
   withLog(async (log) => {
-    const [first, second] = [(await log.closedSegment(0))!, (await log.closedSegment(2))!];
+    const [first, second] = [(await log.upkeep.closedSegment(0))!, (await log.upkeep.closedSegment(2))!];
     assert.deepEqual([second.nextOffset, second.epochs], [4, [{ epoch: 0, startOffset: 2 }]]);
     const bytes = readFileSync(first.path);
     bytes[bytes.length - 2]! ^= 1;
     writeFileSync(first.path, bytes);
-    await assert.rejects(log.closedSegment(0), /corrupt batch/);
+    await assert.rejects(log.upkeep.closedSegment(0), /corrupt batch/);
     assert.ok(second.isUnchanged());
     log.updateHighWatermark(0);
     log.truncateTo(3);
@@ -111,7 +111,7 @@ test('a segment that is deleted while it is prepared for a copy breaks no invari
     context.after(() => {
       AssertionError.onCreated = undefined;
     });
-    const prepared = log.closedSegment(0);
+    const prepared = log.upkeep.closedSegment(0);
     freeDisk(log, 4);
     assert.equal(await prepared, undefined);
     assert.deepEqual(broken, []);
@@ -121,11 +121,11 @@ test('a timestamp in the future keeps an uploaded segment only for the local ret
   withLog((log) => {
     appendEach(log, ['future'], { timestamp: LATER + 1_000_000 });
     appendEach(log, ['h', 'i']);
-    log.markTiered(8);
+    log.upkeep.markTiered(8);
     const path = `${log.directory}/${'6'.padStart(20, '0')}.log`;
     utimesSync(path, LATER / 1000, LATER / 1000);
-    log.applyRetention(LATER);
+    log.upkeep.applyRetention(LATER);
     assert.deepEqual(startsOf(log), [0, 6]);
-    log.applyRetention(LATER + 2);
+    log.upkeep.applyRetention(LATER + 2);
     assert.deepEqual(startsOf(log), [0, 8]);
   }));

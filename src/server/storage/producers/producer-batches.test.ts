@@ -16,7 +16,7 @@ function send(log: Log, producerId: number, sequence: number) {
     producerEpoch: 0,
     baseSequence: sequence,
   });
-  const outcome = log.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' });
+  const outcome = log.appender.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' });
   assert.ok(outcome.ok || outcome.message.includes('does not follow'));
   return outcome.ok ? { offset: outcome.firstOffset, duplicate: outcome.duplicate } : 'out of order';
 }
@@ -41,7 +41,7 @@ for (const rolls of [false, true]) {
       const log = newLog(directory);
       for (let sequence = 0; sequence < BATCHES; sequence++) {
         for (const producerId of [7, 8]) send(log, producerId, sequence);
-        if (rolls) log.roll();
+        if (rolls) log.upkeep.roll();
       }
       const again = await reopened(directory, log);
       for (const producerId of [7, 8]) {
@@ -79,12 +79,12 @@ test('a producer that expired and started again is known by its new batches', ()
     for (const epoch of [0, 1]) {
       for (let sequence = 0; sequence < 2; sequence++) {
         const bytes = buildRecords({ values: ['v'], producerId: 7, producerEpoch: epoch, baseSequence: sequence });
-        assert.ok(log.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' }).ok);
+        assert.ok(log.appender.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' }).ok);
       }
     }
     const again = await reopened(directory, log);
     const repeated = buildRecords({ values: ['v'], producerId: 7, producerEpoch: 1, baseSequence: 0 });
-    const outcome = again.appendAsLeader(repeated, { leaderEpoch: 0, origin: 'client' });
+    const outcome = again.appender.appendAsLeader(repeated, { leaderEpoch: 0, origin: 'client' });
     assert.ok(outcome.ok && outcome.duplicate && outcome.firstOffset === 2);
     await again.close();
   }));

@@ -32,7 +32,7 @@ interface Send {
 function send(log: Log, { sequence, count = 1, epoch = 0, id = 9, transactional = false }: Send): AppendOutcome {
   const values = Array.from({ length: count }, (_, index) => `v${sequence}+${index}`);
   const bytes = buildRecords({ values, producerId: id, producerEpoch: epoch, baseSequence: sequence, transactional });
-  return log.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' });
+  return log.appender.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' });
 }
 
 function buildMarker(type: 0 | 1, { epoch = 0, id = 9, coordinatorEpoch = 0 } = {}): Buffer {
@@ -47,7 +47,7 @@ function buildMarker(type: 0 | 1, { epoch = 0, id = 9, coordinatorEpoch = 0 } = 
 
 function mark(log: Log, type: 0 | 1, { epoch = 0, id = 9, coordinatorEpoch = 0, version = 0 } = {}): AppendOutcome {
   const bytes = buildMarker(type, { epoch, id, coordinatorEpoch });
-  return log.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'coordinator', transactionVersion: version });
+  return log.appender.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'coordinator', transactionVersion: version });
 }
 
 function codeOf(outcome: AppendOutcome): ErrorCode {
@@ -130,7 +130,7 @@ test('sequence numbers wrap inside and between batches, also for duplicates', as
     const again = send(log, { sequence: MAX_SEQUENCE, count: 4 });
     assert.ok(again.ok && again.duplicate && again.firstOffset === 3);
     assert.ok(send(log, { sequence: 3 }).ok);
-    assert.equal(log.activeProducers()[0]?.lastSequence, 3);
+    assert.equal(log.producers.active()[0]?.lastSequence, 3);
     await log.close();
   });
 });
@@ -172,7 +172,7 @@ test('without a snapshot the producers are rebuilt from the batches', async () =
     rmSync(`${directory}/00000000000000000010.snapshot`);
     const options = { directory, topic: 't', partition: 0, config: log.config, producerIdExpirationMs: 2 ** 52 };
     const again = await openLog({ ...options, cleanShutdown: true }, testDependencies());
-    assert.equal(again.activeProducers()[0]?.lastSequence, 9);
+    assert.equal(again.producers.active()[0]?.lastSequence, 9);
     await again.close();
   });
 });
@@ -184,12 +184,12 @@ test('idle producers expire, except in a transaction', async () => {
     send(log, { sequence: 0, id: 1 });
     send(log, { sequence: 0, id: 2, transactional: true });
     clock.advance(86_400_000 - 1);
-    log.expireProducers(clock.wallMs());
-    assert.equal(log.activeProducers().length, 2);
+    log.producers.expire(clock.wallMs());
+    assert.equal(log.producers.active().length, 2);
     clock.advance(1);
-    log.expireProducers(clock.wallMs());
+    log.producers.expire(clock.wallMs());
     assert.deepEqual(
-      log.activeProducers().map((producer) => producer.producerId),
+      log.producers.active().map((producer) => producer.producerId),
       [2],
     );
     await log.close();
@@ -214,7 +214,7 @@ test('the last stable offset stays at the first open transaction until its marke
     log.updateHighWatermark(5);
     assert.equal(log.lastStableOffset, 5);
     assert.deepEqual(
-      log.activeProducers().map((producer) => producer.transactionStartOffset),
+      log.producers.active().map((producer) => producer.transactionStartOffset),
       [-1, -1, -1],
     );
     await log.close();
@@ -291,8 +291,8 @@ test('a follower accepts what its leader accepted, and has the same producers', 
     for (let index = 0; index < 6; index++) send(leader, { sequence: index * 2, count: 2, transactional: true });
     mark(leader, ControlType.ABORT);
     const follower = newLog(directory);
-    assert.ok(follower.appendAsFollower(readAll(leader, 0)).ok);
-    assert.deepEqual(follower.activeProducers(), leader.activeProducers());
+    assert.ok(follower.appender.appendAsFollower(readAll(leader, 0)).ok);
+    assert.deepEqual(follower.producers.active(), leader.producers.active());
     assert.equal(follower.endOffset, leader.endOffset);
     assert.deepEqual(readAll(follower, 0), readAll(leader, 0));
     await leader.close();

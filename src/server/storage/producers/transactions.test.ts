@@ -31,7 +31,7 @@ interface Data {
 /** Appends like a coordinator, without sequence numbers, so that a truncation does not cause a gap in them. */
 function write(log: Log, values: readonly string[], { producerId, producerEpoch = 0, transactional }: Data = {}): void {
   const who = producerId === undefined ? {} : { producerId, producerEpoch, transactional };
-  assert.ok(log.appendAsLeader(buildRecords({ values, ...who }), LEADER).ok);
+  assert.ok(log.appender.appendAsLeader(buildRecords({ values, ...who }), LEADER).ok);
 }
 
 interface Mark {
@@ -47,7 +47,7 @@ function mark(log: Log, { type, producerId, ...rest }: Mark): AppendOutcome {
   const value = endTransactionValue(coordinatorEpoch);
   const records = [{ key: controlKey(type), value, timestamp: FIRST_TIMESTAMP }];
   const bytes = buildBatch({ producerId, producerEpoch, transactional: true, control: true, records });
-  return log.appendAsLeader(bytes, { ...LEADER, transactionVersion });
+  return log.appender.appendAsLeader(bytes, { ...LEADER, transactionVersion });
 }
 
 async function reopen(log: Log, cleanShutdown: boolean): Promise<Log> {
@@ -90,10 +90,10 @@ test('a transaction over many segments is found from each of them, and from no o
     write(log, ['before']);
     for (const value of ['a', 'b', 'c']) {
       write(log, [value], { producerId: 1, transactional: true });
-      log.roll();
+      log.upkeep.roll();
     }
     mark(log, { type: ControlType.ABORT, producerId: 1 });
-    log.roll();
+    log.upkeep.roll();
     write(log, ['after']);
     const expected = [{ producerId: 1, firstOffset: 1, lastOffset: 4, lastStableOffset: 5 }];
     for (const from of [0, 1, 2, 3, 4])
@@ -113,7 +113,7 @@ test('a read returns the aborted transactions of the returned bytes, not all lat
       mark(log, { type: ControlType.ABORT, producerId });
     }
     const options = { maxBytes: 1500, minOneBatch: true, upTo: log.lastStableOffset };
-    const outcome = log.read(20, { ...options, collectAborted: true });
+    const outcome = log.reader.read(20, { ...options, collectAborted: true });
     assert.ok(outcome.ok && outcome.region !== undefined && outcome.aborted !== undefined);
     const bytes = Buffer.alloc(outcome.region.length);
     outcome.region.file.readSync(bytes, outcome.region.position);
@@ -122,7 +122,7 @@ test('a read returns the aborted transactions of the returned bytes, not all lat
     const returned = batchesOf(bytes).flatMap(({ id, control }) => (control ? [] : [id]));
     for (const id of returned) assert.ok(aborted.includes(id), `the transaction of producer ${id} is missing`);
     assert.ok(aborted.length <= returned.length + 1, `${aborted.length} transactions for ${returned.length} batches`);
-    const plain = log.read(20, options);
+    const plain = log.reader.read(20, options);
     assert.ok(plain.ok && plain.aborted === undefined);
     plain.region?.release();
     await log.close();
@@ -144,11 +144,11 @@ test('a corrupt transaction index is rebuilt, even if the transaction began in a
       await withDirectory(async (directory) => {
         const log = newLog(directory);
         write(log, ['a'], { producerId: 1, transactional: true });
-        log.roll();
+        log.upkeep.roll();
         write(log, ['b'], { producerId: 2, transactional: true });
         mark(log, { type: ControlType.ABORT, producerId: 1 });
         mark(log, { type: ControlType.ABORT, producerId: 2 });
-        log.roll();
+        log.upkeep.roll();
         write(log, ['c']);
         await log.flush();
         const before = Log.partsOf(log).segments.abortedTransactions(0, log.endOffset);
@@ -178,9 +178,9 @@ test('truncation and deletion remove the entries of the transaction index', asyn
     assert.equal(log.lastStableOffset, 2);
     mark(log, { type: ControlType.COMMIT, producerId: 1 });
     assert.equal(Log.partsOf(log).segments.abortedTransactions(0, 4).length, 1, 'the second transaction was committed');
-    log.roll();
-    log.advanceStartOffset(4);
-    log.applyRetention(FIRST_TIMESTAMP);
+    log.upkeep.roll();
+    log.upkeep.advanceStartOffset(4);
+    log.upkeep.applyRetention(FIRST_TIMESTAMP);
     assert.deepEqual(indexNames(log), []);
     assert.ok(existsSync(`${directory}/00000000000000000000.txnindex.deleted`));
     log.truncateFullyAndStartAt(100);
@@ -194,23 +194,23 @@ test('a transaction stays open when retention or DeleteRecords removes its recor
     await withDirectory(async (directory) => {
       let log = newLog(directory, { retentionBytes: 1 });
       write(log, ['a', 'b'], { producerId: 1, transactional: true });
-      log.roll();
+      log.upkeep.roll();
       write(log, ['c'], { producerId: 2 });
       log.updateHighWatermark(2);
-      assert.equal(log.applyRetention(FIRST_TIMESTAMP), 1);
+      assert.equal(log.upkeep.applyRetention(FIRST_TIMESTAMP), 1);
       assert.equal(log.startOffset, 2);
       log.updateHighWatermark(3);
       assert.equal(log.lastStableOffset, 2, 'the transaction is open');
       log.setConfig({ ...log.config, retentionBytes: -1 });
       write(log, ['d', 'e'], { producerId: 1, transactional: true });
       log.updateHighWatermark(5);
-      assert.equal(log.advanceStartOffset(4), ErrorCode.NONE);
+      assert.equal(log.upkeep.advanceStartOffset(4), ErrorCode.NONE);
       log = await reopen(log, cleanShutdown);
       assert.equal(log.startOffset, 4);
       assert.equal(log.lastStableOffset, 4);
-      const read = log.read(4, { maxBytes: 1000, minOneBatch: true, upTo: log.lastStableOffset });
+      const read = log.reader.read(4, { maxBytes: 1000, minOneBatch: true, upTo: log.lastStableOffset });
       assert.ok(read.ok && read.region === undefined, 'the batch at the start offset is not committed');
-      const first = log.activeProducers().find(({ producerId }) => producerId === 1)?.transactionStartOffset;
+      const first = log.producers.active().find(({ producerId }) => producerId === 1)?.transactionStartOffset;
       assert.equal(first, cleanShutdown ? 0 : 3, 'a recovery knows only the records that remain');
       mark(log, { type: ControlType.ABORT, producerId: 1 });
       assert.equal(log.lastStableOffset, 6);
@@ -229,7 +229,7 @@ test('aborted transactions stay aborted if all indexes of a stopped log are remo
       const log = newLog(directory);
       for (const producerId of [1, 2]) {
         write(log, ['a'], { producerId, transactional: true });
-        log.roll();
+        log.upkeep.roll();
         mark(log, { type: ControlType.ABORT, producerId });
       }
       const [aborted, names] = [Log.partsOf(log).segments.abortedTransactions(0, 4), indexNames(log)];
@@ -267,7 +267,7 @@ test('a marker without a transaction ends nothing, but updates the producer epoc
     assert.ok(mark(log, { type: ControlType.ABORT, producerId: 1, producerEpoch: 3, transactionVersion: 2 }).ok);
     assert.deepEqual(Log.partsOf(log).segments.abortedTransactions(0, 2), []);
     const late = buildRecords({ values: ['late'], producerId: 1, producerEpoch: 2, transactional: true });
-    const refused = log.appendAsLeader(late, LEADER);
+    const refused = log.appender.appendAsLeader(late, LEADER);
     assert.equal(refused.ok ? ErrorCode.NONE : refused.errorCode, ErrorCode.INVALID_PRODUCER_EPOCH);
     await log.close();
   });
@@ -281,12 +281,12 @@ function sendChecked(
 ): ErrorCode {
   const who = { producerId: 5, producerEpoch: epoch, baseSequence: sequence, transactional };
   const options = { leaderEpoch: 0, origin: 'client', verification: { guard } } as const;
-  const outcome = log.appendAsLeader(buildRecords({ values: ['x'], ...who }), options);
+  const outcome = log.appender.appendAsLeader(buildRecords({ values: ['x'], ...who }), options);
   return outcome.ok ? ErrorCode.NONE : outcome.errorCode;
 }
 
 function guardFor(log: Log, { sequence = 0, epoch = 0, supportsEpochBump = false } = {}): object | undefined {
-  const begun = log.beginVerification({
+  const begun = log.producers.beginVerification({
     producerId: 5,
     producerEpoch: epoch,
     baseSequence: sequence,
@@ -321,7 +321,12 @@ test('a marker that arrives during a verification invalidates its guard', async 
     const next = guardFor(log, { epoch: 1, supportsEpochBump: true });
     assert.ok(mark(log, { type: ControlType.ABORT, producerId: 5, producerEpoch: 1, transactionVersion: 2 }).ok);
     assert.equal(sendChecked(log, next, { epoch: 1 }), ErrorCode.NONE, 'the marker ended the previous transaction');
-    const late = log.beginVerification({ producerId: 5, producerEpoch: 0, baseSequence: 0, supportsEpochBump: true });
+    const late = log.producers.beginVerification({
+      producerId: 5,
+      producerEpoch: 0,
+      baseSequence: 0,
+      supportsEpochBump: true,
+    });
     assert.ok('errorCode' in late && late.errorCode === ErrorCode.INVALID_PRODUCER_EPOCH);
     await log.close();
   });
@@ -485,7 +490,7 @@ async function disturb(random: Random, log: Log, model: Model): Promise<Log> {
       return reopen(log, random.below(2) === 0);
     }
     case 3:
-      log.roll();
+      log.upkeep.roll();
       return log;
     case 4:
       await log.flush();
@@ -508,14 +513,14 @@ function deleteRecords(random: Random, log: Log, model: Model): void {
   const bound = model.highWatermark ?? model.end;
   if (random.below(2) === 0) {
     const to = model.start + random.below(bound - model.start + 1);
-    assert.equal(log.advanceStartOffset(to), ErrorCode.NONE);
+    assert.equal(log.upkeep.advanceStartOffset(to), ErrorCode.NONE);
     model.start = to;
     return;
   }
   const { config } = log;
   log.setConfig({ ...config, retentionBytes: random.below(log.size) });
   // Sometimes every record is too old.
-  log.applyRetention(FIRST_TIMESTAMP + (random.below(3) === 0 ? 2 * config.retentionMs : 0));
+  log.upkeep.applyRetention(FIRST_TIMESTAMP + (random.below(3) === 0 ? 2 * config.retentionMs : 0));
   log.setConfig(config);
   assert.ok(log.startOffset >= model.start && log.startOffset <= bound);
   model.start = log.startOffset;
@@ -532,7 +537,7 @@ function checkCommitted(random: Random, log: Log, model: Model): void {
   for (let offset = from; offset < stable; ) {
     const upTo = stable;
     const maxBytes = 100 + random.below(2000);
-    const outcome = log.read(offset, { maxBytes, minOneBatch: true, upTo, collectAborted: true });
+    const outcome = log.reader.read(offset, { maxBytes, minOneBatch: true, upTo, collectAborted: true });
     assert.ok(outcome.ok);
     if (outcome.region === undefined) break;
     const bytes = Buffer.alloc(outcome.region.length);
@@ -577,7 +582,7 @@ async function compareWithFollower(random: Random, log: Log): Promise<void> {
         let end = at;
         for (let count = 1 + random.below(5); count > 0 && end < bytes.length; count--)
           end += batch.batchBytes(bytes, end);
-        assert.ok(follower.appendAsFollower(Buffer.from(bytes.subarray(at, end))).ok);
+        assert.ok(follower.appender.appendAsFollower(Buffer.from(bytes.subarray(at, end))).ok);
         at = end;
       }
       const open = (each: Log): Map<number, number> =>

@@ -22,7 +22,7 @@ class Stored {
 
   create(offsets: readonly number[], compactPolicy = false): Log {
     const log = createLog(this.#options(compactPolicy), testDependencies(this));
-    for (const offset of offsets) assert.ok(log.appendAsFollower(batchAt(offset)).ok);
+    for (const offset of offsets) assert.ok(log.appender.appendAsFollower(batchAt(offset)).ok);
     return log;
   }
 
@@ -74,8 +74,8 @@ test('recovery keeps the records after a truncation into a gap', async () => {
   const stored = new Stored();
   const log = stored.create([0, 9]);
   log.truncateTo(5);
-  log.roll();
-  log.appendAsFollower(batchAt(5));
+  log.upkeep.roll();
+  log.appender.appendAsFollower(batchAt(5));
   assert.deepEqual(offsetsOf(await stored.recover()), [0, 5]);
 });
 
@@ -83,7 +83,7 @@ test('recovery keeps the gaps of Kafka and earlier versions if any batch shows c
   const stored = new Stored();
   stored.writeSegment(0, batchesAt(0, 1));
   stored.writeSegment(5, batchesAt(5, 8));
-  (await stored.recover()).appendAsFollower(batchAt(9));
+  (await stored.recover()).appender.appendAsFollower(batchAt(9));
   assert.deepEqual(offsetsOf(await stored.recover()), [0, 1, 5, 8, 9]);
 });
 

@@ -23,7 +23,7 @@ async function prepare(directory: string): Promise<{ bytes: Buffer; bases: strin
       producerEpoch: 0,
       baseSequence: index,
     });
-    assert.ok(log.appendAsLeader(bytes, { leaderEpoch: index < 20 ? 1 : 4, origin: 'client' }).ok);
+    assert.ok(log.appender.appendAsLeader(bytes, { leaderEpoch: index < 20 ? 1 : 4, origin: 'client' }).ok);
   }
   const bytes = readAll(log, 0);
   await log.close();
@@ -59,7 +59,7 @@ test('after a crash everything that is in the files is restored: records, indexe
     assert.deepEqual(readAll(log, 0), bytes);
     assert.equal(log.endOffset, 40);
     assert.deepEqual(log.endOffsetForEpoch(1), { epoch: 1, endOffset: 20 });
-    assert.equal(log.activeProducers()[0]?.lastSequence, 39);
+    assert.equal(log.producers.active()[0]?.lastSequence, 39);
     assert.equal(log.recoveryPoint, 40, 'the recovered log is durable');
     await log.close();
     assert.deepEqual(indexFiles(directory), indexes);
@@ -78,7 +78,7 @@ test('an incomplete batch of any length at the end is truncated, and the log con
       const log = await reopen(directory);
       assert.equal(log.endOffset, 39, `${length} of ${whole.length} bytes`);
       assert.deepEqual(readAll(log, 0), bytes.subarray(0, bytes.length - (whole.length - previousEnd)));
-      assert.equal(log.activeProducers()[0]?.lastSequence, 38);
+      assert.equal(log.producers.active()[0]?.lastSequence, 38);
       appendEach(log, ['next']);
       assert.equal(log.endOffset, 40);
       log.abandon();
@@ -116,7 +116,7 @@ test('a flipped bit in a batch truncates the log before it and removes all later
       assert.deepEqual(readAll(log, 0), bytes.subarray(0, kept), `byte ${at}`);
       assert.equal(Log.partsOf(log).segments.all.length, 2);
       assert.equal(log.endOffset, Number(bases[1]) + 1);
-      assert.equal(log.activeProducers()[0]?.lastSequence, log.endOffset - 1);
+      assert.equal(log.producers.active()[0]?.lastSequence, log.endOffset - 1);
       assert.ok(!existsSync(`${directory}/${bases[2]}.log`));
       log.abandon();
     }
@@ -154,7 +154,7 @@ test('a missing or corrupt index is rebuilt and no record is lost', async () => 
         if (damage === 'empty') writeFileSync(path, '');
         const log = await reopen(directory, { cleanShutdown: true });
         assert.deepEqual(readAll(log, 0), bytes, `${damage} ${suffix}`);
-        assert.equal((await log.offsetForTimestamp(1_700_000_000_003, 40))?.offset, 3, `${damage} ${suffix}`);
+        assert.equal((await log.reader.offsetForTimestamp(1_700_000_000_003, 40))?.offset, 3, `${damage} ${suffix}`);
         await log.close();
         if (damage !== 'empty') assert.deepEqual(readFileSync(path), content, `${damage} ${suffix}`);
       });
@@ -180,7 +180,7 @@ test('a corrupt epoch checkpoint is rebuilt from the batches', async () => {
     writeFileSync(`${directory}/leader-epoch-checkpoint`, 'x');
     const log = await reopen(directory, { cleanShutdown: true });
     assert.deepEqual(log.endOffsetForEpoch(1), { epoch: 1, endOffset: 20 });
-    assert.equal(log.latestEpoch, 4);
+    assert.equal(log.epochs.latest, 4);
     await log.close();
     assert.equal(readFileSync(`${directory}/leader-epoch-checkpoint`, 'utf8'), '0\n2\n1 0\n4 20\n');
   });
@@ -207,7 +207,7 @@ test('epochs without records are removed by recovery', async () => {
     writeFileSync(`${directory}/${bases[0]}.log`, first);
     const log = await reopen(directory);
     assert.ok(log.endOffset < 20);
-    assert.equal(log.latestEpoch, 1);
+    assert.equal(log.epochs.latest, 1);
     log.abandon();
   });
 });
@@ -238,7 +238,7 @@ test('an interrupted replacement of segments by a compacted one is completed', a
     const log = await reopen(directory, { cleanShutdown: true });
     assert.equal(Log.partsOf(log).segments.all.length, bases.length - 1);
     assert.deepEqual(readAll(log, 0).subarray(0, merged.length), merged);
-    const outcome = log.read(0, { maxBytes: 1000, minOneBatch: true, upTo: 40 });
+    const outcome = log.reader.read(0, { maxBytes: 1000, minOneBatch: true, upTo: 40 });
     assert.ok(
       outcome.ok && outcome.startOffset === 1,
       'the first record was removed, so the read returns the next one',
@@ -309,7 +309,8 @@ async function work(log: Log): Promise<Buffer[]> {
   const acknowledged: Buffer[] = [];
   const send = (value: string): void => {
     const bytes = buildRecords({ values: [value], producerId: 1, producerEpoch: 0, baseSequence: acknowledged.length });
-    if (log.appendAsLeader(bytes, { leaderEpoch: acknowledged.length, origin: 'client' }).ok) acknowledged.push(bytes);
+    if (log.appender.appendAsLeader(bytes, { leaderEpoch: acknowledged.length, origin: 'client' }).ok)
+      acknowledged.push(bytes);
   };
   for (let index = 0; index < 8; index++) send(`value ${index} ${'x'.repeat(60)}`);
   try {
@@ -380,7 +381,7 @@ test('a recovery does not check what was durable at the last clean shutdown', as
     const log = await reopen(directory, { config: defaultLogConfig, recoveryPoint: 3 });
     assert.equal(log.endOffset, 5);
     assert.deepEqual(readAll(log, 0), content);
-    assert.equal((await log.maxTimestampOffset())?.timestamp, 1_700_000_009_000);
+    assert.equal((await log.reader.maxTimestampOffset())?.timestamp, 1_700_000_009_000);
     await log.close();
     const doubted = await reopen(directory, { config: defaultLogConfig, recoveryPoint: 0 });
     assert.equal(doubted.endOffset, 0, 'with a lower recovery point everything is checked');

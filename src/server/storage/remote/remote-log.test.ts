@@ -50,7 +50,7 @@ function fill(log: Log): void {
     const bytes = aborts.has(offset)
       ? buildBatch({ ...who, control: true, records: marker })
       : buildRecords({ ...who, values: ['v'.repeat(100)], timestamp });
-    assert.ok(log.appendAsLeader(bytes, { ...LEADER, transactionVersion: 0 }).ok);
+    assert.ok(log.appender.appendAsLeader(bytes, { ...LEADER, transactionVersion: 0 }).ok);
   }
   log.updateHighWatermark(RECORDS);
 }
@@ -72,7 +72,7 @@ async function openTier(directory: string) {
   const log = newLog(directory, { segmentBytes: 10_000, indexIntervalBytes: 500 });
   fill(log);
   const state = { isAway: false, isKnown: true, freeBytes: 2 ** 40, epoch: -1, corrupt: 0, rangeReads: 0 };
-  const closed = log.segmentSummaries().slice(0, -1);
+  const closed = log.upkeep.segmentSummaries().slice(0, -1);
   const objects = closed.map(({ baseOffset }) => {
     const path = (suffix: string) => `${directory}/${String(baseOffset).padStart(20, '0')}.${suffix}`;
     const read = (suffix: string) => (existsSync(path(suffix)) ? readFileSync(path(suffix)) : Buffer.alloc(0));
@@ -120,8 +120,8 @@ async function openTier(directory: string) {
   const local = {
     startOffset: 0,
     localStartOffset,
-    latestEpoch: 0,
-    abortedTransactions: log.abortedTransactions.bind(log),
+    epochs: { latest: 0 },
+    reader: log.reader,
   };
   const owner = { log: local, onLoaded: () => undefined };
   const remote = new RemoteLog({ find, highestOffset: () => localStartOffset - 1 }, downloads, owner);

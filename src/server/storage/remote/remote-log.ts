@@ -19,7 +19,10 @@ import type { FoundSegment, SegmentSource, SegmentTraits } from './segment-sourc
 
 /** The partition. Its log is replaced when it moves to another directory. */
 export interface RemoteLogOwner {
-  readonly log: Pick<Log, 'startOffset' | 'localStartOffset' | 'latestEpoch' | 'abortedTransactions'>;
+  readonly log: Pick<Log, 'startOffset' | 'localStartOffset'> & {
+    readonly epochs: Pick<Log['epochs'], 'latest'>;
+    readonly reader: Pick<Log['reader'], 'abortedTransactions'>;
+  };
   onLoaded(): void;
 }
 
@@ -242,7 +245,7 @@ export class RemoteLog {
     const { offsets, endOffset, hasTransactions } = cached.content!;
     if (!hasTransactions) return [];
     const { log } = this.#owner;
-    const epoch = log.latestEpoch;
+    const epoch = log.epochs.latest;
     if (cached.aborts?.epoch !== epoch)
       cached.aborts = { epoch, found: [], searchedTo: offsets[0]!, isComplete: false };
     const { aborts } = cached;
@@ -270,7 +273,7 @@ export class RemoteLog {
       }
       aborts.searchedTo = to;
     }
-    const local = aborts.isComplete ? [] : log.abortedTransactions(aborts.searchedTo, endOffset);
+    const local = aborts.isComplete ? [] : log.reader.abortedTransactions(aborts.searchedTo, endOffset);
     return [...aborts.found, ...local].filter(({ lastOffset }) => lastOffset >= offset);
   }
 

@@ -6,7 +6,7 @@ import type { Log, Read } from '../log/log.ts';
 import { TailMemory } from './tail-memory.ts';
 
 function read(log: Log, offset: number, upTo = log.endOffset): Read {
-  const outcome = log.read(offset, { maxBytes: 2 ** 20, minOneBatch: true, upTo, allowsCopy: true });
+  const outcome = log.reader.read(offset, { maxBytes: 2 ** 20, minOneBatch: true, upTo, allowsCopy: true });
   assert.ok(outcome.ok);
   outcome.region?.release();
   return outcome;

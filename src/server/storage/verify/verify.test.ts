@@ -26,7 +26,7 @@ async function makeDirectory(directory: string): Promise<void> {
   const log = manager.getOrCreate(TOPIC, 'ckhF3xLEQsqTd6aJf9KTaQ', CONFIG, { isNew: true });
   let timestamp = FIRST_TIMESTAMP;
   const append = (bytes: Buffer, leaderEpoch: number): void => {
-    assert.ok(log.appendAsLeader(bytes, { leaderEpoch, origin: 'coordinator' }).ok);
+    assert.ok(log.appender.appendAsLeader(bytes, { leaderEpoch, origin: 'coordinator' }).ok);
   };
   for (let round = 0; round < 24; round++) {
     const producerId = round % 3;

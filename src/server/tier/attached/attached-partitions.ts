@@ -56,10 +56,10 @@ export class AttachedPartitions {
         return partition.log.localStartOffset;
       },
       // The records are the same in every leader epoch, but a scan can find other objects.
-      get latestEpoch() {
-        return source.scanCount;
+      get epochs() {
+        return { latest: source.scanCount };
       },
-      abortedTransactions: (_from: Offset, to: Offset) => source.openTransactions(to),
+      reader: { abortedTransactions: (_from: Offset, to: Offset) => source.openTransactions(to) },
     };
     partition.remote = new RemoteLog(source, this.#downloads, { log, onLoaded: () => partition.onLoaded() });
   }

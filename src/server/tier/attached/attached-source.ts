@@ -194,7 +194,7 @@ export class AttachedSource implements SegmentSource {
     const { log, topic, partition } = this.#partition;
     if (startOffset <= log.startOffset) return;
     this.#context.logger.info('The original has deleted attached records', { topic, partition, startOffset });
-    log.advanceStartOffset(startOffset);
+    log.upkeep.advanceStartOffset(startOffset);
   }
 }
 

@@ -109,10 +109,10 @@ export class PartitionRemoval {
     if (!this.isCurrent) return;
     const { log } = this.#partition;
     const { deletePolicy, retentionMs, retentionBytes } = log.config;
-    if (!this.#isTiered || !deletePolicy || log.retainedFrom === 0) return;
+    if (!this.#isTiered || !deletePolicy || log.upkeep.retainedFrom === 0) return;
     // Most logs are far from their limit, which this shows without reading the catalog's files.
     const mayExceed = this.#catalog.totals().bytes + log.size > retentionBytes;
-    const keepFrom = Math.min(log.highWatermark, log.retainedFrom);
+    const keepFrom = Math.min(log.highWatermark, log.upkeep.retainedFrom);
     const retention = { retentionMs, retentionBytes: mayExceed ? retentionBytes : -1, keepFrom };
     this.#advanceStart(retainedStart(this.#log(), retention, this.#context.clock.wallMs()), 'of retention');
   }
@@ -209,9 +209,9 @@ export class PartitionRemoval {
     return {
       startOffset: log.startOffset,
       localStartOffset: log.localStartOffset,
-      lineage: { epochs: [...log.epochStarts], logEndOffset: log.endOffset },
+      lineage: { epochs: [...log.epochs.entries], logEndOffset: log.endOffset },
       remoteSegments: (from) => this.#catalog.segments(from),
-      localSegments: log.segmentSummaries(),
+      localSegments: log.upkeep.segmentSummaries(),
       lostBeforeEpoch: this.#lostLog?.beforeEpoch,
     };
   }
@@ -220,7 +220,7 @@ export class PartitionRemoval {
     const { log, topic, partition } = this.#partition;
     if (offset <= log.startOffset) return;
     assert(this.isCurrent, 'only the current leader moves the start offset');
-    log.advanceStartOffset(offset);
+    log.upkeep.advanceStartOffset(offset);
     this.#context.logger.info(
       `${partitionName(topic, partition)} starts at offset ${log.startOffset} because ${reason}`,
     );
@@ -367,7 +367,7 @@ export class PartitionRemoval {
 
   async #findObstacle(startOffset: Offset): Promise<string | undefined> {
     const partition = this.#partition;
-    if (!(await partition.log.persistStartOffset())) return 'its start offset cannot be written to the disk';
+    if (!(await partition.log.upkeep.persistStartOffset())) return 'its start offset cannot be written to the disk';
     if (!this.isCurrent) return 'its leader has changed';
     const { followers, inSync } = partition.leadership!;
     const late = followers.find((each) => each.startOffset < startOffset && inSync.maximal.includes(each.brokerId));

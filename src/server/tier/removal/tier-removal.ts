@@ -48,7 +48,7 @@ export class TierRemoval {
     if (log.offline || log.config.tier === undefined || log.config.tier.isAssumed) return;
     this.#wasTiered.add(partition);
     if (isLeader) this.#deleted.watch(partition);
-    const [first] = log.epochStarts;
+    const [first] = log.epochs.entries;
     if (log.endOffset === 0) this.#originEpochs.set(partition, isLeader ? state.leaderEpoch : 0);
     else if (first?.startOffset === 0) this.#originEpochs.set(partition, first.epoch);
   }

@@ -277,9 +277,9 @@ describe('offsets of transactions', () => {
     appendMarker(broker, true);
     appendTransactional(broker, 8);
     appendMarker(broker, false);
-    broker.log.roll();
+    broker.log.upkeep.roll();
     appendTransactional(broker, 9);
-    broker.log.roll();
+    broker.log.upkeep.roll();
     const compaction = await broker.immediately(compactOnce(broker.log, broker.clock));
     assert.equal(compaction?.upTo, 5, 'only the first segment is below the open transaction');
     assert.equal(compaction.recordsKept, 3, 'one offset and two markers');
@@ -315,7 +315,7 @@ describe('loading a partition', () => {
     const append = (record: CoordinatorRecord, baseOffset: number, lastOffsetDelta: number): void => {
       const { key, value } = groupFormat().encode(record);
       const records = [{ key, value, timestamp: 1, offsetDelta: lastOffsetDelta }];
-      assert.ok(broker.log.appendAsFollower(buildBatch({ baseOffset, leaderEpoch: 0, records })).ok);
+      assert.ok(broker.log.appender.appendAsFollower(buildBatch({ baseOffset, leaderEpoch: 0, records })).ok);
     };
     append(offsetRecord(1), 5, 2);
     append(offsetRecord(2), 100, 0);
@@ -323,7 +323,7 @@ describe('loading a partition', () => {
     const { key, value } = groupFormat().encode(offsetRecord(3));
     const last = { baseOffset: 200, leaderEpoch: 0, lastOffsetDelta: 9 };
     const bytes = buildBatch({ ...last, records: [{ key, value, timestamp: 1 }] });
-    assert.ok(broker.log.appendAsFollower(bytes).ok);
+    assert.ok(broker.log.appender.appendAsFollower(bytes).ok);
     await broker.reload('kill');
     assert.equal(await committedOffset(broker), 3);
     await commit(broker, 4);

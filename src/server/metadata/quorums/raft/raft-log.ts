@@ -175,12 +175,12 @@ export class RaftLog implements RaftStorage {
   }
 
   #summary(): LogSummary {
-    const { startOffset, endOffset, recoveryPoint, epochStarts } = this.log;
+    const { startOffset, endOffset, recoveryPoint, epochs } = this.log;
     return {
       startOffset,
       endOffset,
       flushedOffset: Math.min(recoveryPoint, endOffset),
-      epochs: epochStarts.filter((entry) => entry.startOffset < endOffset),
+      epochs: epochs.entries.filter((entry) => entry.startOffset < endOffset),
       snapshots: this.snapshots(),
     };
   }
@@ -252,7 +252,7 @@ export class RaftLog implements RaftStorage {
 
   append(batches: readonly LogBatch[]): void {
     const bytes = batches.length === 1 ? batches[0]!.bytes : Buffer.concat(batches.map((each) => each.bytes));
-    const outcome = this.log.appendAsFollower(bytes);
+    const outcome = this.log.appender.appendAsFollower(bytes);
     if (!outcome.ok) {
       const error = new Error(outcome.message);
       if (this.log.offline) this.#dependencies.onFailure(error);
@@ -299,9 +299,9 @@ export class RaftLog implements RaftStorage {
     const loaded: LoadedSnapshot = decodeSnapshot(content, id, clusterId);
     const older = this.snapshots().filter(({ offset }) => offset < id.offset);
     await fileSystem.replaceFileAsync(join(directory, snapshotFileName(id)), content);
-    const { latestEpoch, endOffset, highWatermark } = this.log;
-    const hasDiverged = id.offset > highWatermark && this.log.epochOf(id.offset - 1) !== id.epoch;
-    if (id.epoch <= latestEpoch && id.offset <= endOffset && !hasDiverged) return undefined;
+    const { epochs, endOffset, highWatermark } = this.log;
+    const hasDiverged = id.offset > highWatermark && epochs.epochOf(id.offset - 1) !== id.epoch;
+    if (id.epoch <= epochs.latest && id.offset <= endOffset && !hasDiverged) return undefined;
     this.log.truncateFullyAndStartAt(id.offset);
     this.log.updateHighWatermark(id.offset);
     for (const old of older) removeSnapshot(directory, old, fileSystem);
@@ -357,7 +357,7 @@ export class RaftLog implements RaftStorage {
 
 /** Whether the last batch is from an earlier epoch. The batch decides, because the file with the epochs may be outdated. */
 async function endsBeforeEpoch(log: Log, epoch: LeaderEpoch): Promise<boolean> {
-  if (log.endOffset === log.startOffset || log.latestEpoch >= epoch) return false;
+  if (log.endOffset === log.startOffset || log.epochs.latest >= epoch) return false;
   const [last] = splitBatches(await readBatches(log, log.endOffset - 1, 1));
   return last !== undefined && last.epoch < epoch;
 }

@@ -133,7 +133,7 @@ export class GroupLags {
     try {
       await unread.find(unread.retain(positions, MAX_READS), async (position, offset) => {
         const local = broker === brokerId && replicas.find(position.topic, position.partition);
-        if (local instanceof Partition && local.log.isStalled) return undefined;
+        if (local instanceof Partition && local.log.writer?.isStalled) return undefined;
         const batches = await this.#reads.read(position, { offset, maxBytes: 1 });
         return typeof batches === 'number' ? undefined : batches;
       });

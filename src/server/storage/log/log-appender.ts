@@ -1,0 +1,129 @@
+import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/units.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { validateBatches } from '../../../common/records/validate.ts';
+import { type CostlyBatch, recordCostUs } from '../record-work/record-cost.ts';
+import type { LogProducers } from './log-producers.ts';
+import type { LogState } from './log-state.ts';
+import type { WriteTime } from './log-writes.ts';
+import {
+  type AppendOutcome,
+  type AppendRefused,
+  applyCompression,
+  applyTimestampType,
+  assignOffsets,
+  configForAppend,
+  type LeaderAppendOptions,
+  leaderRules,
+  refuseAppend,
+} from './prepare-append.ts';
+
+export interface FollowerAppendOptions {
+  /** Batches of later epochs are ignored: they come from a fetch that was sent before this replica's role changed. */
+  readonly leaderEpoch?: LeaderEpoch;
+}
+
+/** Decides appends synchronously, so a caller that checks something and then appends needs no lock. `LogWrites` writes them. */
+export class LogAppender {
+  readonly #log: LogState;
+  readonly #producers: LogProducers;
+
+  constructor(log: LogState, producers: LogProducers) {
+    this.#log = log;
+    this.#producers = producers;
+  }
+
+  /** Undefined if an append of this batch of a client needs no work on its records. */
+  costOf(records: Buffer): CostlyBatch | undefined {
+    const { config, writes, logger } = this.#log;
+    const costUs = recordCostUs(config, records, writes.wakeUp.wallMs());
+    return costUs === 0 ? undefined : { records, config, costUs, logger };
+  }
+
+  /**
+   * Appends batches that have no offsets yet; changes `sent` in place. KAFKA_STORAGE_ERROR means that nothing was
+   * written. Unless `time` is 'now', the write may be pending afterwards, also that of a duplicate's original.
+   */
+  appendAsLeader(sent: Buffer, options: LeaderAppendOptions, time: WriteTime = 'now'): AppendOutcome {
+    const { writes, health } = this.#log;
+    writes.prepare(time);
+    if (!health.isUsable) return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
+    const config = configForAppend(this.#log.config, options);
+    const nowMs = writes.wakeUp.wallMs();
+    const prepared = options.prepared?.config === config ? options.prepared : undefined;
+    const valid = prepared?.valid ?? validateBatches(sent, leaderRules(config, options, nowMs));
+    if (!valid.ok) return valid;
+    const refusedOrDuplicate = this.#producers.check(sent, options);
+    if (refusedOrDuplicate !== undefined) return refusedOrDuplicate;
+    const bytes = prepared?.stored ?? applyCompression(config, sent);
+    if (!(bytes instanceof Uint8Array)) return bytes;
+    applyTimestampType(config, bytes, nowMs);
+    const firstOffset = writes.end;
+    const lastOffset = assignOffsets(bytes, firstOffset, options.leaderEpoch);
+    const appendTimeMs = config.timestampType === 'LogAppendTime' ? nowMs : batch.NO_TIMESTAMP;
+    const maxTimestamp = appendTimeMs === batch.NO_TIMESTAMP ? valid.maxTimestamp : appendTimeMs;
+    const refused = writes.add(bytes, lastOffset, maxTimestamp, time);
+    if (refused !== undefined) this.#producers.expectRetry(bytes);
+    return this.#appended(refused, firstOffset, lastOffset, appendTimeMs);
+  }
+
+  /**
+   * Appends batches that have the offsets and epochs of their leader. Ignores an incomplete batch at the end. Returns
+   * OFFSET_OUT_OF_RANGE if they begin below this log's end. If their write is pending, `durable` waits for it.
+   */
+  appendAsFollower(fetched: Buffer, options: FollowerAppendOptions = {}, time: WriteTime = 'now'): AppendOutcome {
+    const { writes, health } = this.#log;
+    writes.prepare(time);
+    if (!health.isUsable) return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
+    const { config } = this.#log;
+    const valid = validateBatches(fetched, {
+      origin: 'replica',
+      maxMessageBytes: config.maxMessageBytes,
+      segmentBytes: config.segmentBytes,
+      timestampType: config.timestampType,
+      timestampBeforeMaxMs: config.timestampBeforeMaxMs,
+      timestampAfterMaxMs: config.timestampAfterMaxMs,
+      nowMs: writes.wakeUp.wallMs(),
+      compacted: config.compactPolicy,
+      leaderEpoch: options.leaderEpoch,
+    });
+    if (!valid.ok) return valid;
+    if (valid.batches === 0) return this.#nothingAppended();
+    const { firstOffset, lastOffset, maxTimestamp } = valid;
+    if (firstOffset < writes.end) {
+      const message = `the fetched batches begin at offset ${firstOffset}, below the log's end at ${writes.end}`;
+      return refuseAppend(ErrorCode.OFFSET_OUT_OF_RANGE, message);
+    }
+    const bytes = valid.bytes === fetched.length ? fetched : fetched.subarray(0, valid.bytes);
+    const refused = writes.add(bytes, lastOffset, maxTimestamp, time);
+    const outcome = this.#appended(refused, firstOffset, lastOffset, batch.NO_TIMESTAMP);
+    if (!outcome.ok || outcome.durable !== undefined || !writes.isPending) return outcome;
+    return { ...outcome, durable: this.#log.durability.afterWrites() };
+  }
+
+  #nothingAppended(): AppendOutcome {
+    const { start, end } = this.#log.offsets;
+    return {
+      ok: true,
+      firstOffset: end,
+      lastOffset: end - 1,
+      appendTimeMs: batch.NO_TIMESTAMP,
+      startOffset: start,
+      duplicate: false,
+      durable: undefined,
+    };
+  }
+
+  #appended(
+    refused: AppendRefused | undefined,
+    firstOffset: Offset,
+    lastOffset: Offset,
+    appendTimeMs: Timestamp,
+  ): AppendOutcome {
+    const { durability, offsets, writes, config } = this.#log;
+    const durable = refused === undefined ? durability.flushIfDue(config.flushMessages) : undefined;
+    writes.report();
+    const startOffset = offsets.start;
+    return refused ?? { ok: true, firstOffset, lastOffset, appendTimeMs, startOffset, duplicate: false, durable };
+  }
+}

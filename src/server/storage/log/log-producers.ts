@@ -1,0 +1,137 @@
+import type { Timestamp } from '../../../common/base/units.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import * as batch from '../../../common/records/batch.ts';
+import { isInTransaction } from '../producers/producer-entry.ts';
+import type { ActiveProducer, ProducerRefusal, ProducerStates } from '../producers/producer-state.ts';
+import type { VerificationGuard, VerificationRequest } from '../producers/transaction-verification.ts';
+import type { LogState } from './log-state.ts';
+import { type AppendOutcome, type AppendRefused, type LeaderAppendOptions, refuseAppend } from './prepare-append.ts';
+
+const DEFAULT_TRANSACTION_VERSION = 0;
+
+/** What a producer may append, judged by its written, staged and refused batches, and by the verification of its transaction. */
+export class LogProducers {
+  readonly #log: LogState;
+
+  constructor(log: LogState) {
+    this.#log = log;
+  }
+
+  /** Returns an outcome if a batch is out of sequence or a duplicate, and undefined if the batches can be appended. */
+  check(bytes: Buffer, options: LeaderAppendOptions): AppendOutcome | undefined {
+    const { writes, offsets, durability, missedBatches } = this.#log;
+    for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
+      const producerId = batch.producerId(bytes, at);
+      if (producerId === batch.NO_PRODUCER_ID) continue;
+      if (options.origin === 'client' && writes.producers.isContinuedBy(producerId, bytes, at)) continue;
+      const producers = writes.producers.statesFor(producerId);
+      if (options.origin === 'client') {
+        const original = producers.duplicateOf(bytes, at);
+        if (original !== undefined) {
+          return {
+            ok: true,
+            firstOffset: original.lastOffset - original.offsetDelta,
+            lastOffset: original.lastOffset,
+            // Like Kafka, return the original's timestamp whatever the topic's timestamp type is.
+            appendTimeMs: original.timestamp,
+            startOffset: offsets.start,
+            duplicate: true,
+            durable: durability.flushIfRequested(original.lastOffset),
+          };
+        }
+      }
+      const unverified = this.#checkVerification(producers, bytes, at, options);
+      if (unverified !== undefined) return { ok: false, ...unverified };
+      const refusal = producers.refusalOf(bytes, at, {
+        origin: options.origin,
+        transactionVersion: options.transactionVersion ?? DEFAULT_TRANSACTION_VERSION,
+      });
+      if (refusal !== undefined) return { ok: false, ...refusal };
+      const early = missedBatches.refusalOf(bytes, at, producers);
+      if (early !== undefined) return { ok: false, ...early };
+    }
+    return undefined;
+  }
+
+  /** Why the batch at `at` may not begin a transaction. `refusalOf` reports an old producer epoch. */
+  #checkVerification(
+    producers: ProducerStates,
+    bytes: Buffer,
+    at: number,
+    { origin, verification }: LeaderAppendOptions,
+  ): ProducerRefusal | undefined {
+    const { verifications } = this.#log;
+    if (verification === undefined && verifications.isIdle) return undefined;
+    const attributes = batch.attributes(bytes, at);
+    if (batch.isControl(attributes)) return undefined;
+    const producerId = batch.producerId(bytes, at);
+    const entry = producers.entries.get(producerId);
+    const epoch = batch.producerEpoch(bytes, at);
+    if (entry !== undefined && epoch < entry.epoch) return undefined;
+    if (verification !== undefined && batch.isTransactional(attributes) && !isInTransaction(entry, epoch)) {
+      if (!verifications.holds(producerId, verification.guard)) {
+        const message = `the transaction coordinator knows no transaction of producer ${producerId} in this partition`;
+        return { errorCode: ErrorCode.INVALID_TXN_STATE, message };
+      }
+    }
+    return origin === 'client' ? verifications.sequenceRefusal(bytes, at, entry) : undefined;
+  }
+
+  /**
+   * Call before a producer begins a transaction (KIP-890): verify it with its transaction coordinator and append with
+   * the guard. The guard is undefined if the transaction is open here already. Returns INVALID_PRODUCER_EPOCH if the
+   * producer epoch is stale.
+   */
+  beginVerification(request: VerificationRequest): { readonly guard: VerificationGuard | undefined } | AppendRefused {
+    const { producerId, producerEpoch } = request;
+    const entry = this.#log.writes.producers.statesFor(producerId).entries.get(producerId);
+    if (entry !== undefined && producerEpoch < entry.epoch) {
+      const message = `epoch ${producerEpoch} of producer ${producerId} is older than ${entry.epoch}`;
+      return refuseAppend(ErrorCode.INVALID_PRODUCER_EPOCH, message);
+    }
+    if (isInTransaction(entry, producerEpoch)) return { guard: undefined };
+    return { guard: this.#log.verifications.begin(request, this.#log.clock.wallMs()) };
+  }
+
+  /** Whether `batches`, which need not be validated yet, repeat what their producer has appended before. */
+  hasAppended(batches: Buffer): boolean {
+    if (batches.length < batch.BATCH_HEADER_BYTES) return false;
+    return this.#log.writes.producers.statesFor(batch.producerId(batches, 0)).duplicateOf(batches, 0) !== undefined;
+  }
+
+  /** `batches`, which need not be validated, were refused for now. No later ones of their producer may overtake them. */
+  expectRetry(batches: Buffer): void {
+    if (batches.length >= batch.BATCH_HEADER_BYTES) this.#log.missedBatches.add(batches, 0);
+  }
+
+  get hasForgottenRefusals(): boolean {
+    return this.#log.missedBatches.hasForgotten;
+  }
+
+  /** Including those that are being verified. */
+  get count(): number {
+    return this.#log.producers.entries.size + this.#log.verifications.size;
+  }
+
+  knows(producerId: number): boolean {
+    const { producers, writes } = this.#log;
+    return producers.entries.has(producerId) || writes.producers.has(producerId);
+  }
+
+  /** Batches whose write is pending count too. */
+  hasOpenTransaction(producerId: number): boolean {
+    const entry = this.#log.writes.producers.statesFor(producerId).entries.get(producerId);
+    return entry !== undefined && isInTransaction(entry, entry.epoch);
+  }
+
+  active(): ActiveProducer[] {
+    return this.#log.producers.describe();
+  }
+
+  /** Forgets producers and verifications that were idle for producer.id.expiration.ms. */
+  expire(nowMs: Timestamp, expirationMs = this.#log.producers.expirationMs): void {
+    this.#log.missedBatches.removeWritten();
+    this.#log.producers.expire(nowMs, expirationMs);
+    this.#log.verifications.expire(nowMs, expirationMs);
+  }
+}
