@@ -80,9 +80,9 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'server/registry': `* checker/schema-checker restore/schemas-part store/cluster-store store/schema-coordinator
     store/schema-store validation/registry-endpoint validation/schema-codecs validation/topic-schemas`,
   'server/replication': `acknowledgements busy-followers fetch-partitions isr-proposals load-batches offset-lookup
-    partition partition-fetch partition-roles tier-start replica-config replica-selector replicas replication
-    restored-batches served-partition statistics throttle fetcher/response-memory leaders/leaders
-    leaders/topic-follower stream/leader-stream`,
+    partition partition-fetch partition-roles replica-config replica-selector replicas replication restored-batches
+    served-partition statistics throttle tier-start fetcher/response-memory leaders/leaders leaders/topic-follower
+    stream/leader-stream`,
   'server/storage': `cleaner/cleaning-engine cleaner/log-cleaner cleaner/removal-limits cleaner/worker-engine
     directories/checkpoint-file directories/log-directory directories/log-directory-errors directories/log-manager
     directories/meta-properties directories/process-limits log/descriptor-shortage log/leader-epochs log/log
