@@ -21,6 +21,7 @@ const PARTS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   server: [
     ['system'],
     ['config', 'object-store'],
+    ['state'],
     ['storage', 'connections', 'zookeeper'],
     ['metadata', 'http', 'backup', 'inspect'],
     ['controller', 'replication'],

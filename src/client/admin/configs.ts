@@ -10,6 +10,7 @@ import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster, Destination } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
+import { isSluice } from '../share/broker-support.ts';
 import { type Outcome, throwIfNotController, toOutcome } from './outcome.ts';
 import type { CallSettings, ChangeSettings } from './topics.ts';
 
@@ -95,7 +96,7 @@ export async function describeConfigs(
       };
       return cluster.retrying(settings.signal, async () => {
         const connection = await connectionTo(cluster, destination);
-        return (await connection.request(describeApi, body)).results;
+        return (await connection.request(describeApi, { ...body, knowsQueues: isSluice(connection) })).results;
       });
     }),
   );

@@ -7,6 +7,7 @@ import { SluiceError } from '../../common/base/errors.ts';
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import {
   DEAD_LETTER_TOPIC_CONFIG,
+  DELAYED_DELIVERY_CONFIG as DELAYED_DELIVERY,
   isSameValue,
   QUEUE_CONFIG,
   TAKES_DEAD_LETTERS_CONFIG,
@@ -30,7 +31,6 @@ import { BROKER_TIMEOUT_MS, untilEveryBroker } from './queue-definition.ts';
 import { OFFSET_RESET, type WantedConfig, wantedConfigs } from './queue-options.ts';
 import { startAtEarliest } from './start-at-earliest.ts';
 
-const DELAYED_DELIVERY = 'sluice.delayed.delivery.enable';
 const TOPIC_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
 const DEFAULT_PREFIX = 'dlq.';
 export const PREFIX_REMEDY = `Choose a deadLetterTopic that begins with the brokers' ${TOPIC_PREFIX}.`;
@@ -73,7 +73,7 @@ export class PlainSetup {
     await this.topic();
     if (this.#options.setup === false) return this.#checkDelays();
     if (this.#hasCreatedTopic) return;
-    await this.#enable(this.#topic, DELAYED_DELIVERY).catch((error: unknown) => {
+    await this.#enable(this.#topic, DELAYED_DELIVERY, QUEUE_CONFIG).catch((error: unknown) => {
       const remedy = `Let an administrator set ${DELAYED_DELIVERY}=true for the topic, and use setup: false.`;
       throw isDenied(error) ? explained(error, 'a job for later needs a config of the topic', remedy) : error;
     });
@@ -207,9 +207,12 @@ export class PlainSetup {
     return outcome?.ok === true;
   }
 
-  async #enable(topic: string, config: string): Promise<void> {
+  /** Changes nothing if `config` or its `alternative` is on. */
+  async #enable(topic: string, config: string, alternative = config): Promise<void> {
     const resource = { type: 'topic', name: topic } as const;
-    if ((await this.#describe(resource)).get(config)?.value !== 'true') await this.#set(resource, { [config]: 'true' });
+    const configs = await this.#describe(resource);
+    const isOn = [config, alternative].some((name) => configs.get(name)?.value === 'true');
+    if (!isOn) await this.#set(resource, { [config]: 'true' });
   }
 
   async #describe(resource: ConfigResource): Promise<Map<string, ConfigEntry>> {

@@ -84,10 +84,6 @@ export function describeTopicConfigs(
   );
   return names.map((name) => {
     const option: Option = topicOptions[name];
-    // A queue turns this on when it is needed. Earlier clients would try that themselves, which needs a right and excludes tiering.
-    if (name === 'sluice.delayed.delivery.enable' && config.get('sluice.queue.enable') && !overrides.has(name)) {
-      return entry(name, option, 'true', [{ name, value: 'true', source: CONFIG_SOURCE.DEFAULT }], false, options);
-    }
     const value = isSensitive(option) ? null : config.text(name);
     const synonyms = topicSynonymList(broker, overrides, name, value);
     // MirrorMaker does not copy a config that is read-only.

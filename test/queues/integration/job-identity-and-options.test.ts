@@ -127,15 +127,6 @@ describe('the identity and options of jobs', { concurrency: true, timeout: 60_00
     assert.deepEqual(described?.ok && described.entries.map(({ value }) => value).sort(), ['', '0']);
   });
 
-  test('a queue tells earlier clients that it keeps delivery times', async () => {
-    await client.queue('timed').add(1);
-    const options = ['sluice.delayed.delivery.enable'];
-    const [described] = await client.admin().describeConfigs([{ type: 'topic', name: 'timed', options }]);
-    assert.deepEqual(described?.ok && described.entries.map(({ value, source }) => [value, source]), [
-      ['true', 'default'],
-    ]);
-  });
-
   test('pause, resume and limit refuse a group that the queue does not have', async () => {
     await queues('create mails --group senders');
     for (const line of ['pause mails', 'resume mails --group sendres', 'limit mails 5']) {

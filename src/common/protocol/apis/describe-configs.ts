@@ -1,3 +1,4 @@
+import { OWN_TAG } from '../own-tag.ts';
 import { api, array, bool, type Decoded, type Encodable, int8, int16, int32, message, string } from '../schema.ts';
 
 const request = message('DescribeConfigsRequest', '1-4', '4+', {
@@ -8,6 +9,8 @@ const request = message('DescribeConfigsRequest', '1-4', '4+', {
   }),
   includeSynonyms: bool('1+', { default: false }),
   includeDocumentation: bool('3+', { default: false }),
+  /** Tells this client from those of earlier releases, which have the same name and version. */
+  knowsQueues: bool('4+', { tag: OWN_TAG, default: false, ignorable: true }),
 });
 
 const response = message('DescribeConfigsResponse', '1-4', '4+', {

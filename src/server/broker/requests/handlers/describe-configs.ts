@@ -18,6 +18,8 @@ import {
 import { topicNameProblem } from '../../../controller/topic-names.ts';
 import { BROKER_LOGGER } from '../../../metadata/config-resource.ts';
 import { configsOf, RESOURCE_TYPE, topicConfigsOf } from '../../../metadata/image.ts';
+import { isClientBeforeQueues, withAssumedDelays } from '../../../state/earlier-releases/delayed-delivery.ts';
+import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
 import type { BrokerServices } from '../../services.ts';
 import { otherNodeProblem } from '../alter-log-levels.ts';
 import { handler } from '../handler.ts';
@@ -27,7 +29,8 @@ type Resource = DescribeConfigsRequest['resources'][number];
 type Result = DescribeConfigsResponse['results'][number];
 
 export const handleDescribeConfigs = (services: BrokerServices) =>
-  handler(describeConfigs, [onConfigs(Operation.describeConfigs)], (request): DescribeConfigsResponse => {
+  handler(describeConfigs, [onConfigs(Operation.describeConfigs)], (request, context): DescribeConfigsResponse => {
+    const assumesDelays = isClientBeforeQueues(context.connection.state.get(CLIENT_SOFTWARE), request.knowsQueues);
     const includes = { includeSynonyms: request.includeSynonyms, includeDocumentation: request.includeDocumentation };
     const described = new Set<string>();
     return {
@@ -40,7 +43,7 @@ export const handleDescribeConfigs = (services: BrokerServices) =>
         const options = { ...includes, names: resource.configurationKeys };
         switch (resource.resourceType) {
           case RESOURCE_TYPE.TOPIC:
-            return describeTopic(resource, options, services);
+            return describeTopic(resource, options, services, assumesDelays);
           case RESOURCE_TYPE.BROKER:
             return describeBroker(resource, options, services);
           case BROKER_LOGGER:
@@ -62,7 +65,7 @@ export const handleDescribeConfigs = (services: BrokerServices) =>
 
 type Options = Parameters<typeof describeTopicConfigs>[2];
 
-function describeTopic(resource: Resource, options: Options, services: BrokerServices): Result {
+function describeTopic(resource: Resource, options: Options, services: BrokerServices, assumesDelays: boolean): Result {
   const image = services.quorum.image();
   const problem = topicNameProblem(resource.resourceName);
   if (problem !== undefined) return failure(resource, ErrorCode.INVALID_TOPIC_EXCEPTION, problem);
@@ -70,7 +73,8 @@ function describeTopic(resource: Resource, options: Options, services: BrokerSer
     return failure(resource, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'the topic does not exist');
   }
   const overrides = topicConfigsOf(image, resource.resourceName);
-  return success(resource, describeTopicConfigs(services.config(), overrides, options));
+  const entries = describeTopicConfigs(services.config(), overrides, options);
+  return success(resource, assumesDelays ? withAssumedDelays(entries, overrides) : entries);
 }
 
 /** An empty name stands for the default configs of all brokers. */
