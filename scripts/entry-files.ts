@@ -83,6 +83,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     partition partition-fetch partition-roles replica-config replica-selector replicas replication restored-batches
     served-partition statistics throttle tier-start fetcher/response-memory leaders/leaders leaders/topic-follower
     stream/leader-stream`,
+  'server/state': `config-policies marked-configs own-state topic-policy earlier-releases/plain-queues
+    earlier-releases/refused-directories`,
   'server/storage': `cleaner/cleaning-engine cleaner/log-cleaner cleaner/removal-limits cleaner/worker-engine
     directories/checkpoint-file directories/log-directory directories/log-directory-errors directories/log-manager
     directories/meta-properties directories/process-limits log/descriptor-shortage log/leader-epochs log/log

@@ -52,11 +52,6 @@ export function servesQueues({ features }: { readonly features: readonly { reado
   return features.some(({ name }) => name === QUEUE_FEATURE.name);
 }
 
-/** For a broker's own last registration. Kafka and the releases before queues leave no marks in logs, and no claims in a store. */
-export function isUpgradeFrom(last: Parameters<typeof servesQueues>[0] | undefined): boolean {
-  return last !== undefined && !servesQueues(last);
-}
-
 function isTrue(value: string | undefined): boolean {
   return value?.trim().toLowerCase() === 'true';
 }

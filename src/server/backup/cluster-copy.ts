@@ -9,7 +9,7 @@ import { partitionName, type Timestamp, type TopicPartition } from '../../common
 import { ZERO_UUID } from '../../common/base/uuid.ts';
 import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import { ATTACHMENT_CONFIG } from '../config/attachment.ts';
-import { RESTORE_ID_CONFIG } from '../config/topic-policy.ts';
+import { RESTORE_ID_CONFIG } from '../state/config-policies.ts';
 import type { Commit } from './cut/commits.ts';
 import { nameOf, offsetsAt } from './cut/marker-wait.ts';
 import { type Job, MAX_PARALLEL, someOf } from './job.ts';

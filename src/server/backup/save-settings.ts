@@ -19,6 +19,7 @@ import { offsetFields } from '../../common/base/exact-values.ts';
 import { inParallel } from '../../common/base/scheduling/semaphore.ts';
 import { sluiceExportUsers } from '../../common/protocol/apis/sluice-export-users.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { configRules } from '../state/own-state.ts';
 import { type ClusterJob, inChunks, someOf } from './job.ts';
 import type { Configs, Manifest, SavedConfigs, SavedCredential, SavedGroup } from './manifest.ts';
 import type { SavingJob } from './parts.ts';
@@ -30,15 +31,7 @@ const NO_COORDINATOR = 'Some groups have no coordinator, and keep what was saved
 const MAX_RESOURCES_PER_REQUEST = 200;
 /** Commits wait while the offsets are read. */
 const MAX_PARALLEL_GROUPS = 64;
-const KEPT_BY_BROKERS = [
-  'sluice.schema.registry.highest.ids',
-  'sluice.balancer.running.copies',
-  'sluice.mirror',
-  'sluice.mirror.origin',
-];
 const SOURCES = { broker: 'all brokers', group: 'group', 'client-metrics': 'client metrics' } as const;
-/** They name the brokers, files, objects and secrets of the old cluster, or belong to a reassignment. */
-const OF_ONE_CLUSTER = /^(listeners?|advertised|ssl|sasl)\b|\.throttled\.|^sluice\.(attachment$|system\.topic\.)/;
 
 export async function saveSettings(
   job: SavingJob,
@@ -85,8 +78,8 @@ export async function describeAll(
 
 /** The configs that are set at `source` and can apply to another cluster. */
 export function ownConfigs(job: ClusterJob, { type, name, entries }: ConfigDescription, source: ConfigSource): Configs {
-  const own = entries.filter((entry) => entry.source === source && !KEPT_BY_BROKERS.includes(entry.name));
-  const saved = own.filter((entry) => entry.value !== null && !OF_ONE_CLUSTER.test(entry.name));
+  const own = entries.filter((entry) => entry.source === source && !configRules(entry.name).isKeptByBrokers);
+  const saved = own.filter((entry) => entry.value !== null && configRules(entry.name).isInBackups);
   const left = own.filter((entry) => !saved.includes(entry)).map((entry) => entry.name);
   if (left.length > 0) {
     const owner = name === '' ? 'all brokers' : `${type} ${name}`;

@@ -5,7 +5,7 @@ import { SluiceError } from '../../common/base/errors.ts';
 import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { isInternalTopic } from '../config/system-topics.ts';
-import { topicPolicy } from '../config/topic-policy.ts';
+import { topicPolicy } from '../state/topic-policy.ts';
 import { inChunks, type Job, matchesAny, someOf } from './job.ts';
 import type { Manifest } from './manifest.ts';
 import type { SavingJob } from './parts.ts';

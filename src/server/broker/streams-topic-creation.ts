@@ -2,9 +2,9 @@ import type { Clock } from '../../common/base/clock.ts';
 import { BoundedMap } from '../../common/base/collections/bounded-map.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { ErrorCode, errorName } from '../../common/protocol/error-codes.ts';
-import { needsClusterRight } from '../config/topic-policy.ts';
 import type { CreateTopics } from '../controller/internal-topics.ts';
 import type { InternalTopic } from '../coordinator/group/modern/streams/subtopology.ts';
+import { needsClusterRight } from '../state/topic-policy.ts';
 
 const MAX_REMEMBERED_FAILURES = 10_000;
 /** The controller limits the partitions of one request. Later heartbeats create the other topics. */

@@ -4,7 +4,7 @@ import { type AlterResult, alterIncrementally, alterWholly, checkNewTopicConfigs
 import { loadBrokerConfig } from './load-broker-config.ts';
 
 const broker = loadBrokerConfig({ overrides: { 'node.id': '1' } });
-const topic = { kind: 'topic', broker } as const;
+const topic = { kind: 'topic', broker, policyProblem: () => undefined } as const;
 const SET = 0;
 const DELETE = 1;
 const APPEND = 2;
@@ -106,8 +106,11 @@ test('a broker value is refused if it needs a restart or applies to a single bro
 });
 
 test('the configs of a new topic must be known, valid and unique', () => {
-  assert.deepEqual(changes(checkNewTopicConfigs(broker, [{ name: 'retention.ms', value: '1' }])), {
+  assert.deepEqual(changes(checkNewTopicConfigs(broker, [{ name: 'retention.ms', value: '1' }], topic.policyProblem)), {
     'retention.ms': '1',
   });
-  assert.match(refusal(checkNewTopicConfigs(broker, [{ name: 'retention.ms', value: null }])), /^INVALID_CONFIG/);
+  assert.match(
+    refusal(checkNewTopicConfigs(broker, [{ name: 'retention.ms', value: null }], topic.policyProblem)),
+    /^INVALID_CONFIG/,
+  );
 });

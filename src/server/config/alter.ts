@@ -18,7 +18,6 @@ import { isMirrorConfig, MIRROR_KEY_PREFIX } from './mirrors.ts';
 import { type Option, parseValue } from './option.ts';
 import { validateTopicChange, validateTopicConfigs } from './topic-config.ts';
 import { findTopicOption } from './topic-options.ts';
-import { reconfigurationProblem } from './topic-policy.ts';
 
 /** IncrementalAlterConfigs' configOperation. */
 export const ALTER_OPERATION = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
@@ -31,8 +30,13 @@ const MAX_VALUE_LENGTH = 32767;
  * undefined if the values apply to the whole cluster.
  */
 export type AlterTarget =
-  | { readonly kind: 'topic' | 'group' | 'client metrics'; readonly broker: BrokerConfig; readonly name?: string }
+  | { readonly kind: 'topic'; readonly broker: BrokerConfig; readonly policyProblem: PolicyCheck }
+  | { readonly kind: 'group' | 'client metrics'; readonly broker: BrokerConfig }
   | { readonly kind: 'broker'; readonly id: number | undefined; readonly broker: BrokerConfig };
+
+/** Why the topic's policy forbids these configs. `current` is undefined for a new topic. */
+export type PolicyCheck = (current: Values | undefined, next: Values) => string | undefined;
+type Values = ReadonlyMap<string, string>;
 
 export interface ConfigChange {
   readonly name: string;
@@ -87,11 +91,15 @@ export function alterWholly(
 }
 
 /** Checks the values of a new topic. If a name appears twice, the last value counts. */
-export function checkNewTopicConfigs(broker: BrokerConfig, given: readonly ConfigChange[], name = ''): AlterResult {
+export function checkNewTopicConfigs(
+  broker: BrokerConfig,
+  given: readonly ConfigChange[],
+  policyProblem: PolicyCheck,
+): AlterResult {
   const values = [...new Map(given.map((change) => [change.name, change])).values()];
   const absent = values.filter(({ value }) => value === null).map(({ name }) => name);
   if (absent.length > 0) return refused('INVALID_CONFIG', `no value for: ${absent.join(', ')}`);
-  return validateChanges({ kind: 'topic', broker, name }, undefined, values);
+  return validateChanges({ kind: 'topic', broker, policyProblem }, undefined, values);
 }
 
 function refused(error: AlterError, message: string): AlterResult & { ok: false } {
@@ -167,7 +175,7 @@ function validateChanges(
   } else if (target.kind !== 'broker') {
     const problem =
       target.kind === 'topic'
-        ? (reconfigurationProblem(target.name ?? '', current, next) ??
+        ? (target.policyProblem(current, next) ??
           validateTopicConfigs(target.broker, next) ??
           validateTopicChange(current ?? new Map(), next))
         : validateGroupConfigs(target.broker, next);

@@ -34,7 +34,11 @@ test('lists and maps may end with a comma, but not consist of one', () => {
 test('an element is subtracted from a list that has spaces', () => {
   const name = 'cleanup.policy';
   const change = { name, operation: ALTER_OPERATION.SUBTRACT, value: 'delete' };
-  const result = alterIncrementally({ kind: 'topic', broker: load() }, new Map([[name, 'compact, delete']]), [change]);
+  const result = alterIncrementally(
+    { kind: 'topic', broker: load(), policyProblem: () => undefined },
+    new Map([[name, 'compact, delete']]),
+    [change],
+  );
   assert.deepEqual(result, { ok: true, changes: [{ name, value: 'compact' }] });
 });
 

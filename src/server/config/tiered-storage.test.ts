@@ -14,9 +14,9 @@ const STORE = { 'sluice.remote.storage.url': 's3://bucket/prefix' };
 const TIERED = { 'remote.storage.enable': 'true' };
 const load = (overrides: Values) => loadBrokerConfig({ overrides });
 
-function topicProblem(values: Values, name = 'events', broker = load(STORE)): string {
+function topicProblem(values: Values, broker = load(STORE)): string {
   const changes = Object.entries(values).map(([key, value]) => ({ name: key, value }));
-  const result = checkNewTopicConfigs(broker, changes, name);
+  const result = checkNewTopicConfigs(broker, changes, () => undefined);
   return result.ok ? '' : result.message;
 }
 
@@ -78,8 +78,7 @@ test('a tiered topic is refused with what does not go with it', () => {
     [{ 'local.retention.ms': '5', 'remote.copy.lag.ms': '6' }, /remote.copy.lag.ms=6/],
   ];
   for (const [values, message] of cases) assert.match(topicProblem({ ...TIERED, ...values }), message);
-  assert.match(topicProblem(TIERED, '__remote_log_metadata'), /own disks/);
-  assert.match(topicProblem(TIERED, 'events', load({})), /sluice.remote.storage.url/);
+  assert.match(topicProblem(TIERED, load({})), /sluice.remote.storage.url/);
 });
 
 test('turning tiered storage off needs the consent to delete', () => {

@@ -8,6 +8,7 @@ import { type AlterResult, type AlterTarget, alterIncrementally, alterWholly } f
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
+import { policyCheck } from '../state/topic-policy.ts';
 import { type ApiError, apiError, isApiError } from './api-error.ts';
 import { findDuplicates } from './duplicates.ts';
 import { checkMinInSync, clearElrRecords } from './eligible-leaders.ts';
@@ -107,7 +108,8 @@ function targetOf(
     if (resourceName === '') return apiError(ErrorCode.INVALID_REQUEST, 'Topics have no shared configs to change.');
     const problem = topicNameProblem(resourceName);
     if (problem !== undefined) return apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, problem);
-    if (image.topics.byName.has(resourceName)) return { kind: 'topic', broker: config, name: resourceName };
+    if (image.topics.byName.has(resourceName))
+      return { kind: 'topic', broker: config, policyProblem: policyCheck(resourceName) };
     return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `The topic '${resourceName}' does not exist.`);
   }
   if (resourceType === RESOURCE_TYPE.BROKER) {

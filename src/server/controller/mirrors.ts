@@ -17,11 +17,11 @@ import {
   parseStored,
   servesMirrors,
 } from '../config/mirrors.ts';
-import { topicPolicy } from '../config/topic-policy.ts';
 import type { BrokerRegistration } from '../metadata/broker-registration.ts';
 import { type MetadataImage, RESOURCE_TYPE, topicConfigsOf } from '../metadata/image.ts';
 import { mirrorNames, mirrorOf, storedDefaults, whyNoMirrors } from '../metadata/mirrors.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
+import { topicPolicy } from '../state/topic-policy.ts';
 import { type ApiError, apiError } from './api-error.ts';
 import type { Decision } from './pending-image.ts';
 

@@ -4,7 +4,6 @@ import type { BrokerId } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
-import { needsCleanElection } from '../config/topic-policy.ts';
 import {
   configsOf,
   isActiveBroker,
@@ -14,6 +13,7 @@ import {
   topicConfigsOf,
 } from '../metadata/image.ts';
 import { ELR_FEATURE, supports } from '../metadata/metadata-version.ts';
+import { needsCleanElection } from '../state/topic-policy.ts';
 import { defaultDirectory, isOnlineDirectory } from './log-directories.ts';
 
 export { ELR_FEATURE };

@@ -7,9 +7,9 @@ import type {
   CreatePartitionsResponse,
 } from '../../common/protocol/apis/create-partitions.ts';
 import { ErrorCode, errorMessage } from '../../common/protocol/error-codes.ts';
-import { deletionProblem, growthProblem } from '../config/topic-policy.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
+import { deletionProblem, growthProblem } from '../state/topic-policy.ts';
 import { type ApiError, apiError, isApiError } from './api-error.ts';
 import { findDuplicates } from './duplicates.ts';
 import { checkAssignments, checkReplicaLimit, partitionRecords, placePartitions } from './new-partitions.ts';

@@ -1,4 +1,5 @@
 /** Defines a queue: its topic, the topic for its dead letters and the configs of its group change together or not at all. */
+
 import { pushAll } from '../../common/base/collections/push-all.ts';
 import {
   ATTEMPTS_CONFIG,
@@ -25,9 +26,10 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { describeGroupConfigs } from '../config/describe.ts';
 import { SYSTEM_TOPICS } from '../config/system-topics.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
-import { topicPolicy } from '../config/topic-policy.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE, topicConfigsOf } from '../metadata/image.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
+import { isEarlierQueue } from '../state/earlier-releases/plain-queues.ts';
+import { policyCheck, topicPolicy } from '../state/topic-policy.ts';
 import { type ApiError, apiError, isApiError } from './api-error.ts';
 import { checkPartitionQuota } from './partition-quota.ts';
 import type { Decision } from './pending-image.ts';
@@ -95,10 +97,9 @@ function whyNoQueue(image: MetadataImage, request: Request, { config, access }: 
     : 'this user may not change its configs';
 }
 
-/** Before brokers knew queues, the client gave these two configs to the topic and the group. */
 function isOfEarlierRelease(image: MetadataImage, { topic, groupId }: Request): boolean {
-  if (groupId === null || topicConfigsOf(image, topic).get(DELAYED_DELIVERY_CONFIG) !== 'true') return false;
-  return configsOf(image, RESOURCE_TYPE.GROUP, groupId).has('sluice.share.retry.backoff.ms');
+  if (groupId === null) return false;
+  return isEarlierQueue(topicConfigsOf(image, topic), configsOf(image, RESOURCE_TYPE.GROUP, groupId));
 }
 
 function isWorker({ topic, groupId }: Request, access: Access): boolean {
@@ -201,7 +202,7 @@ function recordsOf(
     if (kind === 'new topic') continue;
     const resourceType = kind === 'topic' ? RESOURCE_TYPE.TOPIC : RESOURCE_TYPE.GROUP;
     const altered = alterIncrementally(
-      { kind, name: resourceName, broker: policies.config },
+      { kind, broker: policies.config, policyProblem: policyCheck(resourceName) },
       configsOf(image, resourceType, resourceName),
       configs.map((each) => ({ ...each, operation: ALTER_OPERATION[each.value === null ? 'DELETE' : 'SET'] })),
     );

@@ -12,11 +12,11 @@ import { ATTACHMENT_CONFIG, parseAttachment } from '../config/attachment.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { describeTopicConfigs } from '../config/describe.ts';
 import { SYSTEM_TOPICS } from '../config/system-topics.ts';
-import { deletionProblem, needsClusterRight } from '../config/topic-policy.ts';
 import { coordinatorEpochsOf } from '../metadata/coordinator-epochs.ts';
 import { type MetadataImage, RESOURCE_TYPE, type TopicImage, topicConfigsOf } from '../metadata/image.ts';
 import { metricName } from '../metadata/metric-name.ts';
 import { type MetadataRecord, newRecord, RECORDS_PER_STEP } from '../metadata/records.ts';
+import { deletionProblem, needsClusterRight, policyCheck } from '../state/topic-policy.ts';
 import { runAtOnce, type Steps } from '../system/scheduling/steps.ts';
 import { type ApiError, apiError, isApiError } from './api-error.ts';
 import { withInternalSettings } from './internal-topics.ts';
@@ -127,7 +127,7 @@ function createTopic(
   if (guarded !== undefined && mayAttach !== true) {
     return apiError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, `${guarded.name} needs Alter on the cluster.`);
   }
-  const configs = checkNewTopicConfigs(config, topic.configs, topic.name);
+  const configs = checkNewTopicConfigs(config, topic.configs, policyCheck(topic.name));
   if (!configs.ok) return apiError(ErrorCode[configs.error], configs.message);
   const assignments = checkQueueSupport(image, configs.changes) ?? assignReplicas(image, topic, config, random);
   if (isApiError(assignments)) return assignments;

@@ -1,9 +1,9 @@
 /** What tells a broker from a clone of it, for the claims in the store of tiered storage. */
 import { systemErrorCode } from '../../common/base/errors.ts';
-import { isUpgradeFrom } from '../../common/config-names/queues.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
 import { isInternalTopic } from '../config/system-topics.ts';
 import type { MetadataImage } from '../metadata/image.ts';
+import { isUpgradeFrom } from '../state/earlier-releases/plain-queues.ts';
 import { offsetFileName } from '../storage/log/log-files.ts';
 import { createdAtMs, directoryIdentity } from '../system/files/directory-identity.ts';
 import type { BrokerIdentity } from '../tier/tier.ts';

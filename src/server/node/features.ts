@@ -26,13 +26,13 @@ import { LostStates } from '../queues/share/lost-states.ts';
 import { SharePartitions } from '../queues/share-partitions.ts';
 import { DelayedCopies } from '../queues/upkeep/delayed-copies.ts';
 import { IdleGroups } from '../queues/upkeep/idle-groups.ts';
-import { LostConfigs } from '../queues/upkeep/lost-configs.ts';
 import { QueueFindings } from '../queues/upkeep/queue-findings.ts';
 import { SoleReplicaFlush } from '../queues/upkeep/sole-replica-flush.ts';
 import { RegistryEndpoint } from '../registry/validation/registry-endpoint.ts';
 import { TopicSchemas } from '../registry/validation/topic-schemas.ts';
 import type { AlterPartition } from '../replication/isr-proposals.ts';
 import type { Replicas } from '../replication/replicas.ts';
+import { MarkedConfigs } from '../state/marked-configs.ts';
 import { MissingStore } from '../tier/missing-store.ts';
 import { createAutomaticBackups } from './backups/automatic-backups.ts';
 import { BrokerIdentitySource } from './broker-identity.ts';
@@ -178,7 +178,7 @@ function createQueues(node: NodeContext, core: Core) {
       delays,
       copies,
       new LostStates(core),
-      new LostConfigs(),
+      new MarkedConfigs(),
       new IdleGroups({ ...core, beginTable: (partition) => beginTable(core.services(), partition) }),
       new SoleReplicaFlush(node),
       new QueueFindings({ ...core, ledgers }),

@@ -4,7 +4,6 @@ import type { BrokerId } from '../../common/base/units.ts';
 import { ZERO_UUID } from '../../common/base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
-import { needsCleanElection, topicPolicy } from '../config/topic-policy.ts';
 import { changedPartitions, type MetadataDelta } from '../metadata/delta.ts';
 import {
   type MetadataImage,
@@ -15,6 +14,7 @@ import {
   topicConfigsOf,
   UNASSIGNED_DIRECTORY,
 } from '../metadata/image.ts';
+import { needsCleanElection, topicPolicy } from '../state/topic-policy.ts';
 import { partitionStateOf } from './partition-state.ts';
 import { replicaConfigOf } from './replica-config.ts';
 import type { ReplicaConfig, Replicas } from './replicas.ts';

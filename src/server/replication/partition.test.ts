@@ -5,7 +5,7 @@ import { seededRandom } from '../../common/base/random.ts';
 import { SimulatedClock } from '../../common/base/simulated-clock.test-support.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { buildBatch } from '../../common/records/builder.ts';
-import { topicPolicy } from '../config/topic-policy.ts';
+import { topicPolicy } from '../state/topic-policy.ts';
 import type { Appended } from '../storage/log/log.ts';
 import { defaultLogConfig } from '../storage/log/log-config.ts';
 import { createLog } from '../storage/log/open-log.ts';

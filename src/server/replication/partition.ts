@@ -11,7 +11,7 @@ import type { Int64 } from '../../common/base/bytes/int64.ts';
 import { type BrokerId, type LeaderEpoch, type Offset, partitionName } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
-import type { TopicPolicy } from '../config/topic-policy.ts';
+import type { TopicPolicy } from '../state/config-policies.ts';
 import type { EpochEnd } from '../storage/log/leader-epochs.ts';
 import type { Log } from '../storage/log/log.ts';
 import type { ReadOptions, ReadOutcome } from '../storage/log/log-reader.ts';

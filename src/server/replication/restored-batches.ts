@@ -5,7 +5,7 @@ import * as batch from '../../common/records/batch.ts';
 import { wholeBatchBytes } from '../../common/records/bounds.ts';
 import { replaceProducerId } from '../../common/records/patch-batch.ts';
 import { buildMarker } from '../../common/records/transaction-marker.ts';
-import type { TopicPolicy } from '../config/topic-policy.ts';
+import type { TopicPolicy } from '../state/config-policies.ts';
 import type { Log } from '../storage/log/log.ts';
 import { type AppendRefused, refuseAppend } from '../storage/log/prepare-append.ts';
 import type { ActiveProducer } from '../storage/producers/producer-state.ts';

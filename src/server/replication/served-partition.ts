@@ -6,7 +6,7 @@ import type { Int64 } from '../../common/base/bytes/int64.ts';
 import type { LeaderEpoch, Offset, TopicPartition } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { ErrorCode } from '../../common/protocol/error-codes.ts';
-import type { TopicPolicy } from '../config/topic-policy.ts';
+import type { TopicPolicy } from '../state/config-policies.ts';
 import type { EpochEnd } from '../storage/log/leader-epochs.ts';
 import type { WritePressure } from '../storage/log/log-writes.ts';
 import type { AppendOutcome, AppendRefused, LeaderAppendOptions } from '../storage/log/prepare-append.ts';

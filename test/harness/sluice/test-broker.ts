@@ -28,6 +28,8 @@ export interface TestBrokerOptions {
   readonly schemaRegistry?: boolean;
   readonly environment?: Readonly<Record<string, string>>;
   readonly fileSystem?: FileSystem;
+  /** The directory of the machine, for what must outlast a disk. Default: none. */
+  readonly stateDirectory?: string;
   readonly clock?: Clock;
   readonly transport?: Transport;
   readonly openObjectStore?: NodeDependencies['openObjectStore'];
@@ -82,7 +84,7 @@ export async function startTestBroker(options: TestBrokerOptions = {}): Promise<
     const read = options.onRead === undefined ? config : recordReads(config, options.onRead);
     const broker = await startNode(
       { config: read },
-      { logger: collect(lines), onServices, openObjectStore, ...replaced },
+      { logger: collect(lines), onServices, openObjectStore, stateDirectory: options.stateDirectory, ...replaced },
     );
     const { port } = broker.advertised[0]!;
     const ports = new Map(broker.advertised.map(({ listener, port: each }) => [listener, each]));

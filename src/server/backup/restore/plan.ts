@@ -7,7 +7,7 @@ import { sluiceRestoreRecords } from '../../../common/protocol/apis/sluice-resto
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { isTopicOption } from '../../config/topic-options.ts';
-import { RESTORE_ID_CONFIG } from '../../config/topic-policy.ts';
+import { RESTORE_ID_CONFIG } from '../../state/config-policies.ts';
 import { type ClusterJob, inChunks, someOf } from '../job.ts';
 import type { Configs, SavedTopic } from '../manifest.ts';
 import { BACKUP_PARTS } from '../parts/all.ts';

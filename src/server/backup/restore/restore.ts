@@ -10,7 +10,7 @@ import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import { partitionName } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { isTopicOption } from '../../config/topic-options.ts';
-import { RESTORE_ID_CONFIG } from '../../config/topic-policy.ts';
+import { RESTORE_ID_CONFIG } from '../../state/config-policies.ts';
 import { type ClusterJob, inChunks, MAX_PARALLEL, someOf } from '../job.ts';
 import { type ReadFile, type RestorePlan, restorePartition } from '../restore-partition.ts';
 import { describeAll } from '../save-settings.ts';

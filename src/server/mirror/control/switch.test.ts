@@ -4,11 +4,11 @@ import { systemClock as clock } from '../../../common/base/clock.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import { ALTER_OPERATION, alterIncrementally, alterWholly } from '../../config/alter.ts';
 import { MIRROR_CONFIG, MIRROR_FEATURE, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
-import { topicPolicy } from '../../config/topic-policy.ts';
 import { after, config, imageOf, partitionOf, TOPIC } from '../../controller/image.test-support.ts';
 import { alterMirror, checkMirroredTopic } from '../../controller/mirrors.ts';
 import { brokerConfigsOf, type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
 import { storedDefaults } from '../../metadata/mirrors.ts';
+import { policyCheck, topicPolicy } from '../../state/topic-policy.ts';
 import { readCall } from './call-bodies.ts';
 import { success } from './frames.ts';
 import type { Job } from './job.ts';
@@ -131,7 +131,7 @@ it('mirrors need brokers that know them, and new topics a mirror that is not swi
 it('the APIs for configs neither show nor change a mirror', async () => {
   const { image } = (await mirrored()).site;
   assert.doesNotMatch([...brokerConfigsOf(image, 1).clusterDefault].join(), /mirrors|hush/);
-  const topic = { kind: 'topic', name: TOPIC, broker: config } as const;
+  const topic = { kind: 'topic', broker: config, policyProblem: policyCheck(TOPIC) } as const;
   const brokers = { kind: 'broker', id: undefined, broker: config } as const;
   for (const [target, current, name] of [
     [topic, topicConfigsOf(image, TOPIC), MIRROR_CONFIG],

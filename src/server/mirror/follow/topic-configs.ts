@@ -7,6 +7,7 @@ import { MIRROR_CONFIG, type MirroredTopic, parseStored } from '../../config/mir
 import { parseValue } from '../../config/option.ts';
 import { findTopicOption } from '../../config/topic-options.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
+import { configRules } from '../../state/own-state.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { failuresOf, hasCode, isDenied, MAX_PER_REQUEST, type Problems, problemOf } from './problems.ts';
@@ -23,13 +24,6 @@ export interface WantedConfigs {
   readonly skipped: readonly string[];
 }
 
-/** They decide which records exist, so they are copied also if they are defaults of the source. */
-const EFFECTIVE =
-  /^(cleanup\.policy|retention\.(ms|bytes)|delete\.retention\.ms|(min|max)\.compaction\.lag\.ms|max\.message\.bytes|message\.timestamp\.type)$/;
-const OF_ONE_CLUSTER =
-  /\.throttled\.|^(min\.insync|unclean|remote|local\.retention)\.|^sluice\.(mirror|restore|attachment|system)\b/;
-/** An operator may set these for the local disks. */
-const OF_FILES = /^((internal\.)?segment|flush|index|file)\.|^preallocate$/;
 const KEEPS_EVERYTHING = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' };
 
 export function wantedConfigs(
@@ -41,10 +35,11 @@ export function wantedConfigs(
   const unset: string[] = [];
   const skipped: string[] = [];
   for (const { name, value, source } of entries) {
-    if (OF_ONE_CLUSTER.test(name) || (topic === SCHEMAS_TOPIC && name !== 'max.message.bytes')) continue;
+    const { isMirrored, decidesRecords, isOfFiles } = configRules(name);
+    if (!isMirrored || (topic === SCHEMAS_TOPIC && name !== 'max.message.bytes')) continue;
     const option = findTopicOption(name);
-    if (source !== 'topic' && !EFFECTIVE.test(name)) {
-      if (source !== 'unknown' && !OF_FILES.test(name) && !Object.hasOwn(overrides, name)) unset.push(name);
+    if (source !== 'topic' && !decidesRecords) {
+      if (source !== 'unknown' && !isOfFiles && !Object.hasOwn(overrides, name)) unset.push(name);
     } else if (value !== null && option !== undefined && parseValue(option, value).ok) set[name] = value;
     else skipped.push(name);
   }

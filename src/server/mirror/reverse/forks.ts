@@ -16,8 +16,8 @@ import {
   parseStored,
   type TopicOrigin,
 } from '../../config/mirrors.ts';
-import { topicPolicy } from '../../config/topic-policy.ts';
 import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
+import { topicPolicy } from '../../state/topic-policy.ts';
 import { batchesOf } from '../copy/compare-logs.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { conflict, copyAgain } from './conflicts.ts';

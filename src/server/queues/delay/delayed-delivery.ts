@@ -1,8 +1,9 @@
 import { type BrokerId, type Offset, partitionName } from '../../../common/base/units.ts';
-import { DELAYED_DELIVERY_CONFIG, isUpgradeFrom } from '../../../common/config-names/queues.ts';
+import { DELAYED_DELIVERY_CONFIG } from '../../../common/config-names/queues.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
+import { isUpgradeFrom } from '../../state/earlier-releases/plain-queues.ts';
 import type { Problem, ProblemKind } from '../../system/problem.ts';
 import {
   needsSchedule,

@@ -6,9 +6,9 @@ import type { Clock, Timer } from '../../../common/base/clock.ts';
 import { isQueue } from '../../../common/config-names/queues.ts';
 import type { NamedSharePartition } from '../../../common/protocol/apis/sluice-describe-queues.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { topicPolicy } from '../../config/topic-policy.ts';
 import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts';
 import { type MetadataImage, type TopicImage, topicConfigsOf } from '../../metadata/image.ts';
+import { topicPolicy } from '../../state/topic-policy.ts';
 
 interface Dependencies {
   readonly clock: Clock;

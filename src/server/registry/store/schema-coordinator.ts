@@ -21,13 +21,13 @@ import type {
   SluiceWriteSchemasResponse,
 } from '../../../common/protocol/apis/sluice-write-schemas.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { topicPolicy } from '../../config/topic-policy.ts';
 import { Coordinator } from '../../coordinator/runtime/coordinator.ts';
 import type { Shard, ShardOptions } from '../../coordinator/runtime/shard.ts';
 import type { ShardState } from '../../coordinator/runtime/shard-state.ts';
 import { isActiveBroker, type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
 import { type HighestId, recordedSchemaIds, unrecordedSchemaIds } from '../../metadata/schema-ids.ts';
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
+import { topicPolicy } from '../../state/topic-policy.ts';
 import type { StateLimit } from '../../system/state-limits.ts';
 import { recordsOf } from './change-records.ts';
 import { type IdRecorder, type IdRecorderContext, idRecorder } from './id-recorder.ts';

@@ -5,8 +5,8 @@ import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { resolveTopicConfig, type TopicConfig } from '../../config/topic-config.ts';
-import { topicPolicy } from '../../config/topic-policy.ts';
 import { type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
+import { topicPolicy } from '../../state/topic-policy.ts';
 
 export function schemasTopicConfig(image: MetadataImage, config: BrokerConfig): TopicConfig {
   return resolveTopicConfig(config, topicConfigsOf(image, SCHEMAS_TOPIC));

@@ -7,6 +7,7 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import { type Uuid, uuidToBytes } from '../../../common/base/uuid.ts';
+import { MIRROR_KEY, MIRROR_MARK, TIER_KEY, TIER_MARK } from '../../state/earlier-releases/refused-directories.ts';
 import { copiedDirectory, foreignDirectory } from './log-directory-errors.ts';
 
 export const META_PROPERTIES_FILE = 'meta.properties';
@@ -14,20 +15,6 @@ const VERSION = 1;
 /** Kafka ignores these keys. See `LogDirectory.replaceId`. */
 const REPLICA_DIRECTORY_KEY = 'sluice.replica.directory.id';
 const FORMER_IDS_KEY = 'sluice.former.directory.ids';
-const TIER_KEY = 'sluice.tiered.storage';
-const TIER_REFUSAL = 'do not change this file: its logs may be tiered, which needs a newer version of Sluice';
-/**
- * A version without tiered storage takes the first local offset of a log for its start, and the older records then leave the
- * store. Such versions do not join continued lines, so they refuse these ids and print them. Kafka sees one unknown property.
- */
-const TIER_MARK = `${TIER_KEY}=\\\nnode.id=${TIER_REFUSAL} \\\nbroker.id=${TIER_REFUSAL}\n`;
-const MIRROR_KEY = 'sluice.mirrors';
-const MIRROR_REFUSAL = 'do not change this file: the cluster has mirrors, which need a newer version of Sluice';
-/**
- * A version without mirrors would let producers write to mirrored topics. It does not know that three backslashes continue a line,
- * so it refuses these ids too.
- */
-const MIRROR_MARK = `${MIRROR_KEY}=\\\\\\\nnode.id=${MIRROR_REFUSAL} \\\\\\\nbroker.id=${MIRROR_REFUSAL}\n`;
 const KNOWN_KEYS = ['version', 'cluster.id', 'node.id', 'broker.id', 'directory.id'];
 
 export interface MetaProperties {

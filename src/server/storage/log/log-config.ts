@@ -1,7 +1,7 @@
 /** The topic configuration that a log needs. See Kafka's topic options of the same names. */
 
 import type { Attachment } from '../../config/attachment.ts';
-import type { TopicPolicy } from '../../config/topic-policy.ts';
+import type { TopicPolicy } from '../../state/config-policies.ts';
 
 export interface LogConfig {
   /** Maximum size of a segment. */

@@ -7,7 +7,7 @@ import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { CODECS } from '../../../common/records/compression/codec-numbers.ts';
 import { readRecords } from '../../../common/records/reader.ts';
-import { topicPolicy } from '../../config/topic-policy.ts';
+import { topicPolicy } from '../../state/topic-policy.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import {
   appendEach,

@@ -3,7 +3,8 @@ import { CODECS } from '../../../common/records/compression/codecs.ts';
 import { parseAttachment } from '../../config/attachment.ts';
 import { MAX_RECORD_BYTES } from '../../config/options/log.ts';
 import type { TopicConfig } from '../../config/topic-config.ts';
-import { type TopicPolicy, topicPolicy } from '../../config/topic-policy.ts';
+import type { TopicPolicy } from '../../state/config-policies.ts';
+import { topicPolicy } from '../../state/topic-policy.ts';
 import type { LogConfig, QueueConfig, TierConfig } from './log-config.ts';
 
 /** The default of max.message.bytes. */

@@ -11,10 +11,10 @@ import { type ErrorCode as Code, ErrorCode } from '../../../../common/protocol/e
 import type { Access } from '../../../../common/security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../../common/security/acl-types.ts';
 import { Operation } from '../../../../common/security/operations.ts';
-import { topicPolicy } from '../../../config/topic-policy.ts';
 import { partitionsByTopic } from '../../../coordinator/transaction/partitions-by-topic.ts';
 import { EPOCH_BUMP_VERSION, type ProducerEpoch } from '../../../coordinator/transaction/transaction.ts';
 import { topicConfigsOf } from '../../../metadata/image.ts';
+import { topicPolicy } from '../../../state/topic-policy.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { errorForVersion } from '../producer-errors.ts';

@@ -4,7 +4,7 @@ import { type CreateTopicsResponse, createTopics } from '../../../../common/prot
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../../common/security/acl-types.ts';
 import { Operation } from '../../../../common/security/operations.ts';
-import { needsClusterRight } from '../../../config/topic-policy.ts';
+import { needsClusterRight } from '../../../state/topic-policy.ts';
 import { withMutationQuota } from '../../quotas/partition-changes.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';

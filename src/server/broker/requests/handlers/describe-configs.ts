@@ -18,7 +18,7 @@ import {
 import { topicNameProblem } from '../../../controller/topic-names.ts';
 import { BROKER_LOGGER } from '../../../metadata/config-resource.ts';
 import { configsOf, RESOURCE_TYPE, topicConfigsOf } from '../../../metadata/image.ts';
-import { isClientBeforeQueues, withAssumedDelays } from '../../../state/earlier-releases/delayed-delivery.ts';
+import { isClientBeforeQueues, withAssumedDelays } from '../../../state/earlier-releases/plain-queues.ts';
 import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
 import type { BrokerServices } from '../../services.ts';
 import { otherNodeProblem } from '../alter-log-levels.ts';

@@ -1,0 +1,200 @@
+/**
+ * Everything that Sluice stores beyond Kafka's formats, and the rules that follow for configs. docs/internals/formats.md is
+ * generated from this table and explains its columns. test/integration/own-state does each accident to a node.
+ */
+import type { ProblemKind } from '../system/problem.ts';
+import {
+  attachedPolicy,
+  deadLetterPolicy,
+  holdPolicy,
+  mirroredPolicy,
+  restorePolicy,
+  type TopicPolicy,
+} from './config-policies.ts';
+
+export type Outcome = 'repaired' | 'reported' | 'refused' | 'accepted' | 'never';
+type CopiedBy = 'both' | 'backups' | 'mirrors' | 'neither';
+
+/** A `*` in the name stands for any text. */
+export type StateRow = readonly [
+  name: string,
+  owner: string,
+  codec: string,
+  since: '786f72c' | '78167f8' | 'a6113bd7' | '2df36557' | 'next',
+  copiedBy: CopiedBy,
+  lost: Outcome,
+  older: Outcome,
+  copied: Outcome,
+  inKafka: 'kept' | 'dropped',
+  rules?: Rules,
+];
+
+interface Rules {
+  /** What the config adds to the policy of its topic. */
+  readonly policy?: (value: string) => TopicPolicy;
+  /** If `true`, it would stop the writer of a system topic, add other records to it, or take its records from the disks. */
+  readonly isFeatureSwitch?: boolean;
+  /** No person has set it, so a backup leaves it out without a note. */
+  readonly isKeptByBrokers?: boolean;
+  /** It decides which records exist, so a mirror copies it also if it is a default of the source. */
+  readonly decidesRecords?: boolean;
+  /** An operator may set it for the local disks, so a mirror does not remove it. */
+  readonly isOfFiles?: boolean;
+  /** Otherwise its owner marks the log, after it has asked whether the config is new there. */
+  readonly isMarkedAtOnce?: boolean;
+  /** The finding if a log has had the config, and no longer has the retention hold of its `policy`. */
+  readonly whenLost?: Omit<ProblemKind, 'severity'>;
+}
+
+const SWITCH: Rules = { isFeatureSwitch: true };
+const INTERNAL: Rules = { isKeptByBrokers: true };
+const QUEUE: Rules = {
+  ...SWITCH,
+  policy: holdPolicy('jobs'),
+  isMarkedAtOnce: true,
+  whenLost: {
+    check: 'queue-config-lost',
+    summary: 'Queues have become plain topics: retention deletes unfinished jobs, and finished jobs can run again',
+    remedy: 'Run "sluice queues create" with the options of the queue.',
+  },
+};
+const DELAYS: Rules = {
+  ...SWITCH,
+  policy: holdPolicy('delays'),
+  whenLost: {
+    check: 'delay-config-lost',
+    summary: 'Topics have lost delayed delivery: waiting records are not delivered, and new ones are delivered at once',
+    remedy: 'Set sluice.delayed.delivery.enable=true for these topics.',
+  },
+};
+
+// biome-ignore format: a row is a line
+export const OWN_STATE = {
+  // name, owner, codec, since, copied by, if lost, if older, if copied, after Kafka, rules
+  file: [
+    ['sluice-incarnations', 'storage', 'JSON', '78167f8', 'neither', 'repaired', 'reported', 'reported', 'kept'],
+    ['sluice-aborts-checkpoint', 'storage', 'text', '2df36557', 'neither', 'repaired', 'repaired', 'repaired', 'kept'],
+    ['.sluice-reserve', 'storage', 'filler', '78167f8', 'neither', 'repaired', 'never', 'never', 'kept'],
+    ['.lock.owner', 'system', 'text', '786f72c', 'neither', 'never', 'repaired', 'repaired', 'kept'],
+    ['sluice-min-insync-replicas', 'node', 'text', 'a6113bd7', 'neither', 'accepted', 'repaired', 'repaired', 'kept'],
+    ['sluice-moved', 'node', 'empty', '2df36557', 'neither', 'accepted', 'never', 'accepted', 'kept'],
+    ['sluice-mirror-switches', 'mirror', 'text', '2df36557', 'neither', 'repaired', 'repaired', 'repaired', 'kept'],
+    ['remote-segments-*.catalog', 'tier', 'binary', 'a6113bd7', 'neither', 'repaired', 'repaired', 'repaired', 'kept'],
+    ['console-history.*', 'console', 'binary', '78167f8', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
+    ['*/sluice-has-*', 'storage', 'empty', '2df36557', 'neither', 'repaired', 'never', 'reported', 'kept'],
+    ['*/sluice-gaps-below-*', 'storage', 'empty', '2df36557', 'neither', 'repaired', 'repaired', 'accepted', 'kept'],
+    ['__cluster_metadata-0/directory-id', 'metadata', 'text', 'a6113bd7', 'neither', 'repaired', 'never', 'refused', 'kept'],
+    ['__cluster_metadata-0/restoring', 'metadata', 'empty', '78167f8', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
+    ['__cluster_metadata-0/joining', 'metadata', 'empty', '78167f8', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
+  ],
+  property: [
+    ['sluice.replica.directory.id', 'storage', 'id', 'a6113bd7', 'neither', 'reported', 'never', 'reported', 'kept'],
+    ['sluice.former.directory.ids', 'storage', 'list', 'a6113bd7', 'neither', 'accepted', 'never', 'accepted', 'kept'],
+    ['sluice.tiered.storage', 'storage', 'text', 'a6113bd7', 'neither', 'repaired', 'never', 'never', 'kept'],
+    ['sluice.mirrors', 'storage', 'text', '2df36557', 'neither', 'repaired', 'never', 'never', 'kept'],
+  ],
+  machine: [['volumes/*', 'node', 'text', '2df36557', 'neither', 'repaired', 'never', 'accepted', 'kept']],
+  topicConfig: [
+    ['sluice.delayed.delivery.enable', 'queues', 'option', 'a6113bd7', 'both', 'reported', 'never', 'accepted', 'dropped', DELAYS],
+    ['sluice.queue.enable', 'queues', 'option', '2df36557', 'both', 'reported', 'never', 'accepted', 'dropped', QUEUE],
+    ['sluice.queue.*', 'queues', 'option', '2df36557', 'both', 'accepted', 'accepted', 'accepted', 'dropped'],
+    ['sluice.restore.id', 'backup', 'id', 'a6113bd7', 'backups', 'accepted', 'accepted', 'accepted', 'dropped', { policy: restorePolicy }],
+    ['sluice.mirror', 'mirror', 'JSON', '2df36557', 'neither', 'accepted', 'accepted', 'accepted', 'dropped', { ...INTERNAL, policy: mirroredPolicy }],
+    ['sluice.mirror.origin', 'mirror', 'JSON', '2df36557', 'neither', 'accepted', 'accepted', 'accepted', 'dropped', INTERNAL],
+    ['sluice.attachment', 'tier', 'JSON', 'a6113bd7', 'neither', 'accepted', 'never', 'accepted', 'dropped', { policy: attachedPolicy }],
+    ['sluice.system.topic.protection.enable', 'state', 'option', '2df36557', 'neither', 'accepted', 'accepted', 'accepted', 'dropped'],
+    ['sluice.system.topic.replica.growth.enable', 'controller', 'option', 'next', 'neither', 'accepted', 'accepted', 'accepted', 'dropped'],
+    ['sluice.record.validation.enable', 'storage', 'option', 'a6113bd7', 'both', 'accepted', 'accepted', 'accepted', 'dropped'],
+    ['sluice.*.schema.payload.validation', 'registry', 'option', 'a6113bd7', 'both', 'accepted', 'accepted', 'accepted', 'dropped', SWITCH],
+  ],
+  groupConfig: [
+    ['sluice.share.*', 'queues', 'option', 'a6113bd7', 'both', 'accepted', 'accepted', 'accepted', 'dropped'],
+    ['sluice.queue.*', 'queues', 'option', '2df36557', 'both', 'accepted', 'accepted', 'accepted', 'dropped'],
+  ],
+  brokerConfig: [
+    ['sluice.mirrors.*', 'mirror', 'JSON', '2df36557', 'neither', 'reported', 'reported', 'reported', 'dropped'],
+    ['sluice.schema.registry.highest.ids', 'registry', 'list', '2df36557', 'neither', 'repaired', 'repaired', 'repaired', 'dropped', INTERNAL],
+    ['sluice.balancer.running.copies', 'balancer', 'list', 'a6113bd7', 'neither', 'accepted', 'accepted', 'accepted', 'dropped', INTERNAL],
+  ],
+  metadata: [
+    ['sluice.queues', 'queues', 'feature', '2df36557', 'neither', 'repaired', 'never', 'never', 'dropped'],
+    ['sluice.mirrors', 'mirror', 'feature', '2df36557', 'neither', 'repaired', 'never', 'never', 'dropped'],
+    ['sluice.tiered.storage', 'tier', 'feature', 'a6113bd7', 'neither', 'repaired', 'never', 'never', 'dropped'],
+    ['sluice.one.replica.per.host', 'controller', 'feature', '78167f8', 'neither', 'repaired', 'never', 'never', 'dropped'],
+    ['sluice.volume:*', 'node', 'feature', '2df36557', 'neither', 'repaired', 'never', 'never', 'dropped'],
+    ['coordinator epochs', 'metadata', 'tagged field', '2df36557', 'neither', 'accepted', 'never', 'never', 'dropped'],
+    ['own incarnation', 'storage', 'special value', 'a6113bd7', 'neither', 'never', 'never', 'never', 'dropped'],
+    ['repaired epoch', 'repair', 'special value', 'a6113bd7', 'neither', 'never', 'never', 'never', 'kept'],
+  ],
+  record: [
+    ['job facts', 'queues', 'control batch', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
+    ['schedule owner', 'queues', 'tagged field', 'next', 'both', 'accepted', 'never', 'never', 'kept'],
+    ['scheduled job', 'queues', 'special value', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
+    ['job options', 'queues', 'headers', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
+    ['delayed copy', 'queues', 'special value', 'a6113bd7', 'both', 'never', 'never', 'never', 'kept'],
+    ['dead letter', 'queues', 'headers', 'a6113bd7', 'both', 'never', 'never', 'never', 'kept'],
+    ['redrive progress', 'client', 'text', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
+    ['end of a pause', 'coordinator', 'tagged field', 'a6113bd7', 'backups', 'accepted', 'never', 'never', 'dropped'],
+    ['copied progress', 'queues', 'special value', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
+    ['local commit', 'mirror', 'special value', '2df36557', 'neither', 'never', 'never', 'never', 'kept'],
+    ['conditional deletion', 'tier', 'special value', 'a6113bd7', 'neither', 'never', 'never', 'never', 'kept'],
+    ['reserved schema ids', 'registry', 'subjects', 'a6113bd7', 'both', 'never', 'never', 'never', 'kept'],
+  ],
+  object: [
+    ['sluice-owners/*', 'tier', 'JSON', '2df36557', 'neither', 'repaired', 'repaired', 'reported', 'kept'],
+    ['sluice-sole-cluster', 'tier', 'empty', 'a6113bd7', 'neither', 'accepted', 'never', 'reported', 'kept'],
+    ['sluice-store-of-*', 'tier', 'empty', 'a6113bd7', 'neither', 'accepted', 'never', 'accepted', 'kept'],
+    ['sluice-purges/*', 'tier', 'empty', '2df36557', 'neither', 'accepted', 'never', 'accepted', 'kept'],
+    ['sluice-attachments/*', 'tier', 'empty', '2df36557', 'neither', 'accepted', 'never', 'accepted', 'kept'],
+    ['sluice-restores/*', 'backup', 'empty', '2df36557', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
+    ['sluice-backups/*', 'backup', 'backup', '2df36557', 'neither', 'repaired', 'repaired', 'accepted', 'kept'],
+    ['*/sluice-partition.json', 'tier', 'JSON', 'a6113bd7', 'neither', 'repaired', 'repaired', 'accepted', 'kept'],
+    ['*/sluice-end-*', 'tier', 'empty', '2df36557', 'neither', 'accepted', 'never', 'accepted', 'kept'],
+    ['.sluice-store', 'object-store', 'empty', 'a6113bd7', 'neither', 'repaired', 'never', 'never', 'kept'],
+    ['segment checksums', 'storage', 'JSON fields', 'a6113bd7', 'neither', 'never', 'never', 'never', 'kept'],
+  ],
+  znode: [
+    ['/sluice/brokers', 'metadata', 'JSON', '786f72c', 'neither', 'repaired', 'never', 'never', 'kept'],
+    ['/sluice/commit', 'metadata', 'JSON', '786f72c', 'neither', 'repaired', 'refused', 'never', 'kept'],
+    ['/sluice/features', 'metadata', 'JSON', '78167f8', 'neither', 'repaired', 'never', 'never', 'kept'],
+    ['/sluice/carried', 'metadata', 'records', '786f72c', 'backups', 'repaired', 'never', 'never', 'kept'],
+    ['further fields', 'metadata', 'JSON fields', '786f72c', 'neither', 'accepted', 'never', 'never', 'dropped'],
+  ],
+} as const satisfies Record<string, readonly StateRow[]>;
+
+/** The configs of Kafka and Confluent that are not simply copied. Names are separated by spaces. */
+export const FOREIGN_CONFIGS: readonly (readonly [names: string, copiedBy: CopiedBy, rules?: Rules])[] = [
+  ['listeners listener.* advertised.* ssl.* sasl.* *.throttled.*', 'neither'],
+  ['remote.storage.enable', 'backups', SWITCH],
+  ['min.insync.* unclean.* remote.* local.retention.*', 'backups'],
+  ['errors.deadletterqueue.group.enable', 'both', { ...SWITCH, policy: deadLetterPolicy }],
+  ['*.schema.validation', 'both', SWITCH],
+  ['cleanup.policy retention.ms retention.bytes delete.retention.ms', 'both', { decidesRecords: true }],
+  ['*.compaction.lag.ms max.message.bytes message.timestamp.type', 'both', { decidesRecords: true }],
+  ['segment.* internal.segment.* flush.* index.* file.* preallocate', 'both', { isOfFiles: true }],
+];
+
+const CONFIGS = [...OWN_STATE.topicConfig, ...OWN_STATE.groupConfig, ...OWN_STATE.brokerConfig]
+  .map(([name, , , , copiedBy, , , , , rules]: StateRow) => configRow(name, copiedBy, rules))
+  .concat(FOREIGN_CONFIGS.flatMap(([names, ...rest]) => names.split(' ').map((name) => configRow(name, ...rest))));
+const PLAIN_CONFIG = configRow('*', 'both')[1];
+
+/** The rows without a `*`. Later policies override earlier ones. */
+export const NAMED_CONFIGS = new Map(CONFIGS.filter(([name]) => !name.includes('*')));
+const PATTERNS = CONFIGS.filter(([name]) => name.includes('*')).map(([name, row]) => ({
+  pattern: patternOf(name),
+  row,
+}));
+
+export function configRules(name: string): typeof PLAIN_CONFIG {
+  return NAMED_CONFIGS.get(name) ?? PATTERNS.find(({ pattern }) => pattern.test(name))?.row ?? PLAIN_CONFIG;
+}
+
+export function patternOf(name: string): RegExp {
+  return new RegExp(`^${name.replaceAll('.', '\\.').replaceAll('*', '.*')}$`);
+}
+
+function configRow(name: string, copiedBy: CopiedBy, rules: Rules = {}) {
+  const isCopiedBy = (copier: CopiedBy): boolean => copiedBy === copier || copiedBy === 'both';
+  return [name, { ...rules, isInBackups: isCopiedBy('backups'), isMirrored: isCopiedBy('mirrors') }] as const;
+}
