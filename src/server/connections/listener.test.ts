@@ -194,6 +194,18 @@ test('before authentication, requests are small and served one at a time', async
   assert.match(String(logger.warnings()[0]!.fields['reason']), /over the limit of 65536/);
 });
 
+test('a listener that closes gives a client a moment to finish its login', async () => {
+  const clock = new ManualClock();
+  const { listener } = await start(echo, { clock, authenticated: false });
+  const client = new RawClient(listener.port);
+  await until(() => listener.connections() === 1, 'the client is connected');
+  const closing = listener.close({ graceMs: 5000 });
+  client.socket.write(request(1));
+  await until(() => client.frames().length === 1, 'the step of the login gets its response');
+  clock.advance(500);
+  await closing;
+});
+
 test('a client that sends many requests without authentication is disconnected', async () => {
   const { listener, logger } = await start(echo, { authenticated: false, limits: { maxUnauthenticatedRequests: 3 } });
   const client = new RawClient(listener.port);

@@ -93,6 +93,8 @@ export interface ConnectionUse {
 const DEFAULT_BACKLOG = 50;
 /** The memory for the unfinished logins of a listener, unless a few requests need more. */
 const LOGIN_MEMORY_BYTES = 8 * 2 ** 20;
+/** How long a listener that closes lets clients finish their logins. */
+const LAST_LOGINS_MS = 500;
 const MAX_SWEEP_MS = 1000;
 const MIN_SWEEP_MS = 10;
 /** Interval at which the same warning can be logged. */
@@ -257,11 +259,16 @@ class SocketAcceptor implements Listener {
       const empty = new Promise<void>((resolve) => {
         this.#whenEmpty = resolve;
       });
-      for (const connection of this.#open) connection.close();
+      // KafkaJS takes a connection that closes during its login for a wrong password, and does not retry.
+      for (const connection of this.#open) if (connection.authenticated) connection.close();
+      const logins = this.#deps.clock.after(LAST_LOGINS_MS, () => {
+        for (const connection of this.#open) connection.close();
+      });
       const grace = this.#deps.clock.after(graceMs, () => {
         for (const connection of this.#open) connection.destroy();
       });
       await empty;
+      logins.cancel();
       grace.cancel();
     }
     this.#sweeper?.cancel();
