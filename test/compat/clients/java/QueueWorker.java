@@ -1,5 +1,6 @@
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -55,11 +56,14 @@ public class QueueWorker {
     try (KafkaShareConsumer<String, String> consumer = new KafkaShareConsumer<>(properties(options))) {
       consumer.subscribe(List.of(options.get("topic").asText()));
       while (!isClosing.get()) {
+        List<ConsumerRecord<String, String>> others = new ArrayList<>();
         for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(200))) {
-          if (record.value().startsWith("slow") && renewed.add(record.value())) {
-            consumer.acknowledge(record, AcknowledgeType.RENEW);
-            continue;
-          }
+          if (record.value().startsWith("slow") && renewed.add(record.value())) consumer.acknowledge(record, AcknowledgeType.RENEW);
+          else others.add(record);
+        }
+        // The client can lose a renewal that shares a commitSync with other acknowledgements: see java-renewals.test.ts.
+        consumer.commitSync();
+        for (ConsumerRecord<String, String> record : others) {
           int deliveryCount = record.deliveryCount().orElseThrow();
           AcknowledgeType type = decide(record.value(), deliveryCount);
           System.out.println(record.value() + " " + deliveryCount + " " + type.name().toLowerCase(Locale.ROOT));

@@ -6,6 +6,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.StreamSupport;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
@@ -30,15 +32,25 @@ public class ShareWorker {
     while (true) {
       ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(200));
       long receivedMs = System.currentTimeMillis();
-      for (ConsumerRecord<String, String> record : records) consumer.acknowledge(record, typeOf(record, renewed));
-      Map<TopicIdPartition, Optional<KafkaException>> results = consumer.commitSync(Duration.ofSeconds(5));
-      for (ConsumerRecord<String, String> record : records) {
-        boolean isConfirmed = results.entrySet().stream()
-            .anyMatch(each -> each.getKey().partition() == record.partition() && each.getValue().isEmpty());
-        System.out.printf("{\"value\":\"%s\",\"count\":%d,\"type\":\"%s\",\"receivedMs\":%d,\"isConfirmed\":%b}%n",
-            record.value(), record.deliveryCount().get(), typeOf(record, renewed), receivedMs, isConfirmed);
-        if (record.value().endsWith("slow")) renewed.add(record.value());
-      }
+      // The client can lose a renewal that shares a commitSync with other acknowledgements: see java-renewals.test.ts.
+      var byRenewal = StreamSupport.stream(records.spliterator(), false)
+          .collect(Collectors.partitioningBy(record -> typeOf(record, renewed) == AcknowledgeType.RENEW));
+      commit(consumer, byRenewal.get(true), renewed, receivedMs);
+      commit(consumer, byRenewal.get(false), renewed, receivedMs);
+    }
+  }
+
+  private static void commit(KafkaShareConsumer<String, String> consumer, List<ConsumerRecord<String, String>> records,
+      Set<String> renewed, long receivedMs) {
+    if (records.isEmpty()) return;
+    for (ConsumerRecord<String, String> record : records) consumer.acknowledge(record, typeOf(record, renewed));
+    Map<TopicIdPartition, Optional<KafkaException>> results = consumer.commitSync(Duration.ofSeconds(5));
+    for (ConsumerRecord<String, String> record : records) {
+      boolean isConfirmed = results.entrySet().stream()
+          .anyMatch(each -> each.getKey().partition() == record.partition() && each.getValue().isEmpty());
+      System.out.printf("{\"value\":\"%s\",\"count\":%d,\"type\":\"%s\",\"receivedMs\":%d,\"isConfirmed\":%b}%n",
+          record.value(), record.deliveryCount().get(), typeOf(record, renewed), receivedMs, isConfirmed);
+      if (record.value().endsWith("slow")) renewed.add(record.value());
     }
   }
 
