@@ -167,6 +167,9 @@ export const PROBES: Readonly<Record<string, Probe>> = {
     // Groups without offsets may be deleted as soon as they are empty.
     const sent = commit(name, 1);
     for (const groupId of [classic, consumer]) await client.require({ ...sent, body: { ...sent.body, groupId } });
+    // The first member causes a write to the share state after its response. If a replica died during that write, it would
+    // stay uncommitted, and Sluice's reads for the new sessions of other probes would wait for it.
+    await client.require(joinQueue(share, name), isAssigned);
     return {
       startTimer: () =>
         Promise.all([
@@ -322,6 +325,10 @@ function joinQueue(groupId: string, topic: string) {
   );
 }
 
+function isAssigned({ assignment }: { assignment: { topicPartitions: unknown[] } | null }): boolean {
+  return assignment?.topicPartitions.length === 1;
+}
+
 function hasAcquired({ responses }: { responses: { partitions: { acquiredRecords: unknown[] }[] }[] }): boolean {
   return (responses[0]?.partitions[0]?.acquiredRecords.length ?? 0) > 0;
 }
@@ -350,7 +357,7 @@ async function startQueue(client: Observer, groupId: string) {
     },
   };
   await client.require(configure('group', groupId, 'share.auto.offset.reset', 'earliest'));
-  await client.require(joinQueue(groupId, groupId), ({ assignment }) => assignment?.topicPartitions.length === 1);
+  await client.require(joinQueue(groupId, groupId), isAssigned);
   await client.require(queue.acquire('first'), hasAcquired);
   await client.require(queue.accept('first', 0));
   await client.require(write(groupId, 'job'));
