@@ -37,13 +37,14 @@ finish() { # finish MESSAGE : prints the summary, and the message only if every 
   echo "=== $1"
 }
 
-test_counts() { # test_counts LOG : what all test runners of a step counted, why tests failed, and which were skipped
+test_counts() { # test_counts LOG : what all test runners of a step counted, why tests failed, and which did not run
   awk '/^ℹ (tests|pass|fail|cancelled|skipped) [0-9]+$/ { counts[$2] += $3; found = 1 }
     END { if (found) for (i = split("tests pass fail cancelled skipped", names); i > 0; i--)
       line = ", " counts[names[i]] + 0 " " names[i] line; printf "%s", line }' "$1"
   awk '/^▶|^ℹ/ { failing = 0 } /^✖ failing tests:/ { failing = 1 } failing && /^✖ .*ms\)/ { print ""; left = 12 }
     left-- > 0 { print "  " substr($0, 1, 400) }' "$1"
   awk '/^ *﹣ / { sub(/^ *﹣ /, ""); printf "\n  skipped: %s", substr($0, 1, 200) }' "$1"
+  awk '/^run-tests: (not (run|finished) for lack of time|[^ ]+ failed in)/ { sub(/^run-tests: /, ""); printf "\n  %s", $0 }' "$1"
   # Why a process of tests has failed, if none of its tests has.
   grep -E -m 3 -A 12 '^Uncaught error while|^The tests are done, but|^✖ .*/process-[0-9]+\.mjs' "$1"
 }

@@ -24,6 +24,12 @@ test('the summary adds up the counts of a step and names each skipped test', { s
   assert.match(stdout, /3 tests, 2 pass, 0 fail, 0 cancelled, 1 skipped\n {2}skipped: reads \(1ms\) # no namespaces\n/);
 });
 
+test('the summary names the files for which there was no time', { skip }, () => {
+  const { status, stdout } = runSteps(`step only echo 'run-tests: not run for lack of time: a.test.ts'`);
+  assert.equal(status, 0);
+  assert.match(stdout, /only: ok, \d+ s\n {2}not run for lack of time: a.test.ts\n/);
+});
+
 test('a step fails if a test skips for lack of a program or of data', { skip }, () => {
   const { status, stdout } = runSteps(`step only echo '﹣ reads namespaces (1ms) # no kcat'`);
   assert.equal(status, 1);

@@ -10,15 +10,22 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { builtPath, cacheDirectory, codePath, isSource, projectRoot } from '../test/harness/system/paths.ts';
 import { runCommand, runInSandbox } from '../test/harness/system/sandbox.ts';
+import { GRACE_SECONDS, runInTime, type TimedFile } from './run-in-time.ts';
 import type { SharedProcessOptions } from './shared-process.ts';
+import { chooseTests, nameOf, readHistory, secondsOfAll } from './slow-test-choice.ts';
+import { FILES_AT_ONCE, SHORT_FORMS, SLOW_SUITES, slowTestRules } from './slow-tests.ts';
 import { SLOW_FILES } from './test-lists.ts';
 import { needsBuild, SUITES, type Suite, selectTests, type TestFile, UsageError } from './test-selection.ts';
 
-const USAGE = `usage: npm test -- [SUITE | FOLDER | FILE]... [OPTION]...
+const USAGE = `usage: npm test -- [SUITE | FEATURE | FOLDER | FILE]... [OPTION]...
 
 Suites: ${Object.keys(SUITES).join(', ')}.
+Features are the other folders of test/, such as queues and mirrors.
 Default: unit, golden and the quick files of integration.
 
+  --changed        the slow files that .ci/run chooses for this commit; implies --short
+  --short          run slow files as .ci/run does: short forms, fixed seeds, with their durations
+  --within SECONDS with --short, start no file that would end later, and name those
   --name PATTERN   only the tests whose title matches this regular expression
   --exclude PATH   leave out a suite, folder or file; may be repeated
   --list           print the files instead of running them
@@ -27,6 +34,9 @@ Default: unit, golden and the quick files of integration.
   --inspect        wait for a debugger; takes a single file`;
 
 const OPTIONS = {
+  changed: { type: 'boolean' },
+  short: { type: 'boolean' },
+  within: { type: 'string' },
   name: { type: 'string', multiple: true },
   exclude: { type: 'string', multiple: true },
   list: { type: 'boolean' },
@@ -49,6 +59,9 @@ const GARBAGE_COLLECTION = [
 /** Most code of short tests is done before optimizing it pays. This saves a ninth of the CPU time; only Node 20 has the option. */
 const LATE_OPTIMIZATION = process.versions.node.startsWith('20.') ? ['--interrupt-budget=1000000'] : [];
 
+/** A test that fails can leave a connection open, which would keep its process alive. */
+const FORCE_EXIT = '--test-force-exit';
+
 interface Run {
   /** Arguments for Node's test runner. */
   readonly flags: readonly string[];
@@ -66,7 +79,8 @@ async function main(): Promise<number> {
   }
   // npm runs scripts in the root of the repository, and passes the directory of its caller.
   const cwd = process.env['INIT_CWD'] ?? process.cwd();
-  const files = selectTests({ include: positionals, exclude: values.exclude, root: projectRoot, cwd });
+  const choice = values.changed ? chooseSlowFiles() : undefined;
+  const files = selectTests({ include: choice?.paths ?? positionals, exclude: values.exclude, root: projectRoot, cwd });
   if (values.list) {
     console.log(files.map(({ path }) => path).join('\n'));
     return 0;
@@ -77,7 +91,26 @@ async function main(): Promise<number> {
   if (isSource) prepareSources(values.coverage === true);
   const pattern = values.name?.[0];
   if (values.inspect) return inspect(files[0]!, pattern);
-  return values.coverage ? withCoverage(() => runFiles(files, pattern)) : runFiles(files, pattern);
+  if (choice !== undefined) console.log(choice.description);
+  const withinSeconds = values.changed || values.short ? Number(values.within ?? Infinity) : undefined;
+  const run = () => runFiles(files, pattern, withinSeconds);
+  return values.coverage ? withCoverage(run) : run();
+}
+
+/** Long files start first, so that no core idles at the end. If time is short, the extra ones are the first to be left out. */
+function chooseSlowFiles(): { paths: string[]; description: string } {
+  const rules = slowTestRules();
+  const names = selectTests({ include: SLOW_SUITES, root: projectRoot }).map(({ path }) => nameOf(path));
+  const { always, changed, round, extra, tooLong } = chooseTests(names, readHistory(projectRoot), rules);
+  const chosen = [always, [...changed, ...round], extra].flatMap((group) =>
+    group.toSorted((one, other) => rules.secondsOf(other) - rules.secondsOf(one)),
+  );
+  const groups = { always, 'for recent changes': changed, 'by rotation': [...round, ...extra], 'too long': tooLong };
+  const description = [
+    `run-tests: ${chosen.length} of ${names.length} slow files, about ${secondsOfAll(chosen, rules) / FILES_AT_ONCE} s`,
+    ...Object.entries(groups).map(([reason, group]) => `  ${reason}: ${group.join(' ') || 'none'}`),
+  ].join('\n');
+  return { paths: chosen.map((name) => join(projectRoot, 'test', `${name}.test.ts`)), description };
 }
 
 async function buildAndRun(): Promise<number> {
@@ -126,6 +159,10 @@ function parseArguments() {
     const [pattern = '', ...more] = parsed.values.name ?? [];
     if (more.length > 0) throw new Error('--name takes one pattern: join several with |');
     RegExp(pattern);
+    const { changed, short, within } = parsed.values;
+    if (changed && parsed.positionals.length > 0) throw new Error('--changed chooses the files itself');
+    if (within !== undefined && !((changed || short) && /^-?\d+$/.test(within)))
+      throw new Error('--within takes seconds, and needs --changed or --short');
     return parsed;
   } catch (error) {
     throw new UsageError(`${(error as Error).message}\n\n${USAGE}`);
@@ -133,7 +170,11 @@ function parseArguments() {
 }
 
 /** Runs the groups of files one after the other, also after a failure. Returns the last exit code that is not 0. */
-async function runFiles(files: readonly TestFile[], pattern: string | undefined): Promise<number> {
+async function runFiles(
+  files: readonly TestFile[],
+  pattern: string | undefined,
+  withinSeconds: number | undefined,
+): Promise<number> {
   const stop = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort());
   const directory = mkdtempSync(join(tmpdir(), 'sluice-run-tests-'));
@@ -144,14 +185,16 @@ async function runFiles(files: readonly TestFile[], pattern: string | undefined)
       ? ['--test-reporter=spec']
       : [`--test-reporter=${moduleUrl('name-reporter')}`, `--test-name-pattern=${pattern}`];
   try {
-    let exitCode = 0;
-    for (const group of groupsOf(files)) {
+    const run = { flags, directory, signal: stop.signal };
+    const short = withinSeconds === undefined ? [] : files.filter(({ suite }) => SLOW_SUITES.includes(suite));
+    let exitCode = withinSeconds === undefined ? 0 : await runShortForms(short, withinSeconds, run);
+    for (const group of groupsOf(files.filter((file) => !short.includes(file)))) {
       if (stop.signal.aborted) return exitCode || 1;
       const suites = [...new Set(group.map(({ suite }) => suite))];
       const noun = group.length === 1 ? 'file' : 'files';
       console.log(`run-tests: ${suites.join(', ')}: ${group.length} ${isSource ? 'source' : 'compiled'} ${noun}`);
       const paths = group.map(({ path }) => path);
-      exitCode = (await runGroup(paths, SUITES[suites[0]!], { flags, directory, signal: stop.signal })) || exitCode;
+      exitCode = (await runGroup(paths, SUITES[suites[0]!], run)) || exitCode;
     }
     if (exitCode === 0 && pattern !== undefined && !existsSync(matched))
       throw new UsageError(`no test in the selected files matches --name ${pattern}`);
@@ -161,6 +204,33 @@ async function runFiles(files: readonly TestFile[], pattern: string | undefined)
   }
 }
 
+function runShortForms(files: readonly TestFile[], withinSeconds: number, { flags, signal }: Run): Promise<number> {
+  const rules = slowTestRules();
+  const timed = ({ path, suite }: TestFile): TimedFile => ({
+    path,
+    expectedSeconds: rules.secondsOf(nameOf(path)),
+    async run(stop) {
+      const { isolation } = SUITES[suite];
+      const command = [...testRunner(flags), FORCE_EXIT, codePath(path)];
+      const env = { ...SHORT_FORMS, ...environmentFor(isolation) };
+      let output = '';
+      const onOutput = (held: string) => {
+        output = held;
+      };
+      const start = isolation === 'sandbox' ? runInSandbox : runCommand;
+      const exitCode = await start(command, { cwd: projectRoot, env, holdsOutput: true, onOutput, stop });
+      return { exitCode, output };
+    },
+  });
+  const print = (line: string) => console.log(`run-tests: ${line}`);
+  const limit = { filesAtOnce: FILES_AT_ONCE, withinSeconds, graceSeconds: GRACE_SECONDS, signal, print };
+  return runInTime(files.map(timed), limit);
+}
+
+function testRunner(flags: readonly string[]): string[] {
+  return [process.execPath, ...GARBAGE_COLLECTION, '--enable-source-maps', '--test', ...flags];
+}
+
 /** Suites that run in the same way form one group, so that no core idles between them. */
 function groupsOf(files: readonly TestFile[]): TestFile[][] {
   const kindOf = ({ suite }: TestFile) => `${SUITES[suite].isolation} ${SUITES[suite].concurrency}`;
@@ -168,7 +238,7 @@ function groupsOf(files: readonly TestFile[]): TestFile[][] {
 }
 
 async function runGroup(paths: readonly string[], { isolation, concurrency }: Suite, run: Run): Promise<number> {
-  const node = [process.execPath, ...GARBAGE_COLLECTION, '--enable-source-maps', '--test', ...run.flags];
+  const node = testRunner(run.flags);
   const options = { cwd: projectRoot, env: environmentFor(isolation) };
   const parallel = `--test-concurrency=${concurrency}`;
   if (isolation === 'shared')
@@ -176,8 +246,7 @@ async function runGroup(paths: readonly string[], { isolation, concurrency }: Su
       [...node, ...LATE_OPTIMIZATION, parallel, ...writeEntries(paths, concurrency, run.directory)],
       options,
     );
-  // A test that fails can leave a connection open, which would keep its process alive.
-  node.push('--test-force-exit');
+  node.push(FORCE_EXIT);
   if (isolation === 'process') return runCommand([...node, parallel, ...paths.map(codePath)], options);
   const waiting = [...paths];
   let exitCode = 0;

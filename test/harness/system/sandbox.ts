@@ -50,6 +50,10 @@ export interface CommandOptions {
   readonly env?: NodeJS.ProcessEnv;
   /** Print the output in one piece when the command has ended, because several commands run at the same time. */
   readonly holdsOutput?: boolean;
+  /** Gets the output that was held. */
+  readonly onOutput?: (output: string) => void;
+  /** Kills the command and the processes that it has started. */
+  readonly stop?: AbortSignal;
 }
 
 /** Runs a command in a sandbox if the machine permits one, otherwise directly. */
@@ -61,25 +65,34 @@ export function runInSandbox(command: readonly string[], options: CommandOptions
 /** Runs a command with this process's input and output, and forwards signals to it. Resolves to its exit code. */
 export function runCommand(
   command: readonly string[],
-  { cwd, env, holdsOutput = false }: CommandOptions = {},
+  { cwd, env, holdsOutput = false, onOutput, stop }: CommandOptions = {},
 ): Promise<number> {
   const [program, ...parameters] = command;
   // A file, because processes that the command leaves behind would keep a pipe open.
   const file = holdsOutput ? join(mkdtempSync(join(tmpdir(), 'sluice-output-')), 'output') : undefined;
   const output = file === undefined ? 'inherit' : openSync(file, 'w');
-  const child = spawn(program!, parameters, { stdio: ['inherit', output, output], cwd, env });
+  // A detached process leads a group, which a signal can reach as a whole.
+  const detached = stop !== undefined && process.platform !== 'win32';
+  const child = spawn(program!, parameters, { stdio: ['inherit', output, output], cwd, env, detached });
   const forward = (signal: NodeJS.Signals): void => {
-    child.kill(signal);
+    if (detached) process.kill(-child.pid!, signal);
+    else child.kill(signal);
   };
+  const kill = (): void => forward('SIGKILL');
+  if (stop?.aborted) kill();
+  stop?.addEventListener('abort', kill);
   process.on('SIGINT', forward);
   process.on('SIGTERM', forward);
   return new Promise((resolve, reject) => {
     child.on('error', reject);
     child.on('exit', (code, signal) => {
       if (file !== undefined) {
-        process.stdout.write(readFileSync(file));
+        const held = readFileSync(file);
+        process.stdout.write(held);
+        onOutput?.(String(held));
         rmSync(dirname(file), { recursive: true });
       }
+      stop?.removeEventListener('abort', kill);
       process.off('SIGINT', forward);
       process.off('SIGTERM', forward);
       resolve(code ?? 128 + constants.signals[signal!]);

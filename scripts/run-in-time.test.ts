@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runCommand } from '../test/harness/system/sandbox.ts';
+import { runInTime, type TimedFile } from './run-in-time.ts';
+
+const HOUR = 3600;
+
+async function run(files: readonly TimedFile[], graceSeconds = 0) {
+  const lines: string[] = [];
+  const print = (line: string) => lines.push(line.replace(/ (in|after) \d+ s.*/, ''));
+  const { signal } = new AbortController();
+  const exitCode = await runInTime(files, { filesAtOnce: 1, withinSeconds: HOUR, graceSeconds, signal, print });
+  return [exitCode, ...lines.filter((line) => !line.endsWith('starts'))];
+}
+
+const ending = (path: string, exitCode: number, expectedSeconds = 1): TimedFile => ({
+  path,
+  expectedSeconds,
+  run: async () => ({ exitCode, output: '' }),
+});
+
+const endless = (output: string): TimedFile => ({
+  path: 'endless',
+  expectedSeconds: 1,
+  run: async (stop) => ({
+    exitCode: await runCommand([process.execPath, '-e', 'setInterval(() => {}, 1000)'], { stop }),
+    output,
+  }),
+});
+
+test('a file that would end too late is named, and a shorter one runs instead', async () => {
+  assert.deepEqual(await run([ending('long', 1, 2 * HOUR), ending('short', 0)]), [
+    0,
+    'short passed',
+    'not run for lack of time: long',
+  ]);
+});
+
+test('a failure fails the run, and the other files still run', async () => {
+  assert.deepEqual(await run([ending('a', 3), ending('b', 0)]), [3, 'a failed', 'b passed']);
+});
+
+test('a file that overruns is stopped and named, and fails only if one of its tests has', {
+  skip: process.platform === 'win32' && 'Windows has no process groups',
+}, async () => {
+  assert.deepEqual(await run([endless('✔ one\n')], -HOUR), [0, 'not finished for lack of time: endless']);
+  assert.deepEqual(await run([endless('✔ one\n  ✖ two\n')], -HOUR), [137, 'endless failed']);
+});

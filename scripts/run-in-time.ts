@@ -1,0 +1,56 @@
+/** Runs test files side by side within a time limit. A file for which the time does not suffice is named, and does not fail. */
+
+/** A file that was expected to end in time gets this much longer. */
+export const GRACE_SECONDS = 120;
+
+export interface TimedFile {
+  readonly path: string;
+  readonly expectedSeconds: number;
+  /** Ends at once when `stop` aborts. */
+  run(stop: AbortSignal): Promise<{ readonly exitCode: number; readonly output: string }>;
+}
+
+export interface TimeLimit {
+  readonly filesAtOnce: number;
+  /** No file starts that is expected to end later. */
+  readonly withinSeconds: number;
+  readonly graceSeconds: number;
+  /** No file starts after it has aborted. */
+  readonly signal: AbortSignal;
+  print(line: string): void;
+}
+
+/** Starts the files in their order. Returns the last exit code that is not 0. */
+export async function runInTime(files: readonly TimedFile[], limit: TimeLimit): Promise<number> {
+  const { filesAtOnce, withinSeconds, graceSeconds, signal, print } = limit;
+  const startedMs = performance.now();
+  const seconds = () => (performance.now() - startedMs) / 1000;
+  const stop = Number.isFinite(withinSeconds)
+    ? AbortSignal.timeout(Math.max(0, Math.ceil((withinSeconds + graceSeconds) * 1000)))
+    : new AbortController().signal;
+  const waiting = [...files];
+  const incomplete: string[] = [];
+  let result = 0;
+  const runWaiting = async (): Promise<void> => {
+    for (let file = waiting.shift(); file !== undefined && !signal.aborted; file = waiting.shift()) {
+      const start = seconds();
+      if (start + file.expectedSeconds > withinSeconds) {
+        incomplete.push(`not run for lack of time: ${file.path}`);
+        continue;
+      }
+      print(`${file.path} starts`);
+      const { exitCode, output } = await file.run(stop);
+      const took = `${Math.ceil(seconds() - start)} s, expected ${file.expectedSeconds} s`;
+      if (exitCode === 0) print(`${file.path} passed in ${took}`);
+      else if (stop.aborted && !/^ *✖ /m.test(output))
+        incomplete.push(`not finished for lack of time: ${file.path} after ${took}`);
+      else {
+        print(`${file.path} failed in ${took}`);
+        result = exitCode;
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: filesAtOnce }, runWaiting));
+  for (const line of incomplete) print(line);
+  return signal.aborted ? result || 1 : result;
+}
