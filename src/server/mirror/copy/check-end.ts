@@ -2,7 +2,7 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { compareLogs } from './compare-logs.ts';
-import { type LeaderLog, NO_BATCHES } from './leader-log.ts';
+import { type LeaderLog, NO_BATCHES } from '../../backup/leader-log.ts';
 
 const MAX_COMPARED_BYTES = 2 * 2 ** 20;
 const WINDOW_GROWTH = 4;

@@ -6,7 +6,7 @@ import { replaceProducerId } from '../../../common/records/patch-batch.ts';
 import { readRecords } from '../../../common/records/reader.ts';
 import { movedProducerId } from '../../replication/restored-batches.ts';
 import type { BatchesOf, CompareLogs, ReadBatches } from '../parts.ts';
-import { LeaderLog } from './leader-log.ts';
+import { LeaderLog } from '../../backup/leader-log.ts';
 
 /** `onMatch` gets each batch of the source that the local log has too. */
 export async function compareLogs(

@@ -11,7 +11,7 @@ import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { ResponseMemory } from '../../replication/fetcher/response-memory.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { MirrorContext } from '../parts.ts';
-import { LeaderLog } from './leader-log.ts';
+import { LeaderLog } from '../../backup/leader-log.ts';
 import type { PartitionCopy } from './partition-copy.ts';
 
 const WAIT_MS = 500;

@@ -21,7 +21,7 @@ import type { CutLog, MirrorContext, PartitionReport } from '../parts.ts';
 import { type Continuation, checkEnd, type SourceLog } from './check-end.ts';
 import { GAPS, LAGGING, STOPPED, STOPS, WAITING } from './findings.ts';
 import { Lag, type SourceSample } from './lag.ts';
-import { NO_BATCHES, usableBatches } from './leader-log.ts';
+import { NO_BATCHES, usableBatches } from '../../backup/leader-log.ts';
 import { abortOpenTransactions, appendRuns, openTransactions, readLocal } from './local-log.ts';
 import { PhaseWork } from './phase-work.ts';
 

@@ -1,15 +1,15 @@
 /** Asks one leader about one partition, as a consumer. Each request names the leader epoch, and none is retried. */
-import type { BrokerConnection } from '../../../client/broker-connection.ts';
-import { brokerError, permanentBrokerError } from '../../../client/errors.ts';
-import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
-import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
-import { fetch } from '../../../common/protocol/apis/fetch.ts';
-import { listOffsets } from '../../../common/protocol/apis/list-offsets.ts';
-import { offsetForLeaderEpoch } from '../../../common/protocol/apis/offset-for-leader-epoch.ts';
-import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import * as batch from '../../../common/records/batch.ts';
-import { BROKEN, PARTIAL, wholeBatchBytes } from '../../../common/records/bounds.ts';
-import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
+import type { BrokerConnection } from '../../client/broker-connection.ts';
+import { brokerError, permanentBrokerError } from '../../client/errors.ts';
+import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
+import { fetch } from '../../common/protocol/apis/fetch.ts';
+import { listOffsets } from '../../common/protocol/apis/list-offsets.ts';
+import { offsetForLeaderEpoch } from '../../common/protocol/apis/offset-for-leader-epoch.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import * as batch from '../../common/records/batch.ts';
+import { BROKEN, PARTIAL, wholeBatchBytes } from '../../common/records/bounds.ts';
+import { ListOffsetsTimestamp } from '../replication/offset-lookup.ts';
 
 const READ_BYTES = 2 ** 20;
 /** For records that the leader must download first. */
