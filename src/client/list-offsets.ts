@@ -13,7 +13,7 @@ import type { FoundOffset, OffsetQuery, OffsetSpec } from './offset-request.ts';
 export const ISOLATION_LEVELS = { read_uncommitted: 0, read_committed: 1 } as const;
 export type Isolation = keyof typeof ISOLATION_LEVELS;
 
-const SPECIAL_TIMESTAMPS = { latest: -1, earliest: -2, 'max-timestamp': -3 } as const;
+export const SPECIAL_TIMESTAMPS = { latest: -1, earliest: -2, 'max-timestamp': -3 } as const;
 const TIER_IS_AWAY = 'the search needs records in object storage, and the broker cannot read them at the moment';
 
 export interface ListOffsetsSettings {

@@ -1,4 +1,5 @@
 /** The copies of all partitions of a backup. They advance together, to ends that the caller has read. */
+
 import { listTopics } from '../../client/admin/topics.ts';
 import { isUnknownTopic } from '../../client/errors.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
@@ -11,8 +12,8 @@ import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import { ATTACHMENT_CONFIG } from '../config/attachment.ts';
 import { RESTORE_ID_CONFIG } from '../state/config-policies.ts';
 import type { Commit } from './cut/commits.ts';
-import { nameOf, offsetsAt } from './cut/marker-wait.ts';
-import { type Job, MAX_PARALLEL, someOf } from './job.ts';
+import { offsetsAt } from './cut/marker-wait.ts';
+import { type Job, MAX_PARALLEL, nameOf, someOf } from './job.ts';
 import { EFFECTIVE_CONFIGS, isJobQueue, type Manifest, type SavedPartition, type SavedTopic } from './manifest.ts';
 import { type CopyPlan, PartitionCopy } from './partition-copy.ts';
 import type { SavingJob } from './parts.ts';

@@ -1,5 +1,7 @@
 /** What all steps of a backup or restore share. */
+
 import type { Cluster } from '../../client/cluster.ts';
+import { partitionName, type TopicPartition } from '../../common/base/units.ts';
 import type { BackupStore } from './store.ts';
 
 export interface Job extends ClusterJob {
@@ -8,10 +10,13 @@ export interface Job extends ClusterJob {
   readonly throttle?: (bytes: number, signal: AbortSignal) => Promise<void> | undefined;
 }
 
-/** For the steps that do not care where the records are kept. */
-export interface ClusterJob {
+export interface ClusterAccess {
   readonly cluster: Cluster;
   readonly signal: AbortSignal;
+}
+
+/** For the steps that do not care where the records are kept. */
+export interface ClusterJob extends ClusterAccess {
   /** Tells the user of something that is left out or changed. */
   note(text: string): void;
   readonly onProgress: ProgressListener;
@@ -30,6 +35,16 @@ export const MAX_PARALLEL = 4;
 
 export function inChunks<T>(items: readonly T[], size: number): T[][] {
   return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
+}
+
+export function nameOf({ topic, partition }: TopicPartition): string {
+  return partitionName(topic, partition);
+}
+
+export function partitionsOf(topics: readonly { name: string; partitions: number }[]): TopicPartition[] {
+  return topics.flatMap(({ name: topic, partitions: length }) =>
+    Array.from({ length }, (_, partition) => ({ topic, partition })),
+  );
 }
 
 const MAX_NAMES = 10;

@@ -1,7 +1,11 @@
-/** Asks one leader about one partition, as a consumer. Each request names the leader epoch, and none is retried. */
+/** How backups and mirrors read a log: like a `read_uncommitted` consumer, which gets the markers too. */
+
 import type { BrokerConnection } from '../../client/broker-connection.ts';
+import type { PartitionResponse } from '../../client/consumer/fetch-request.ts';
 import { brokerError, permanentBrokerError } from '../../client/errors.ts';
-import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import { listOffsetsAt, SPECIAL_TIMESTAMPS } from '../../client/list-offsets.ts';
+import { sleep } from '../../common/base/scheduling/waiting.ts';
+import type { LeaderEpoch, Offset, TopicPartition } from '../../common/base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
 import { fetch } from '../../common/protocol/apis/fetch.ts';
 import { listOffsets } from '../../common/protocol/apis/list-offsets.ts';
@@ -9,18 +13,92 @@ import { offsetForLeaderEpoch } from '../../common/protocol/apis/offset-for-lead
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import * as batch from '../../common/records/batch.ts';
 import { BROKEN, PARTIAL, wholeBatchBytes } from '../../common/records/bounds.ts';
-import { ListOffsetsTimestamp } from '../replication/offset-lookup.ts';
+import type { TopicIdPartition } from '../storage/remote/remote-segment.ts';
+import { type ClusterAccess, nameOf } from './job.ts';
 
 const READ_BYTES = 2 ** 20;
 /** For records that the leader must download first. */
-const TIER_WAIT_MS = 500;
+const WAIT_MS = 500;
+/** From this version on, the leader compares the epoch of the last fetched batch with its log (KIP-595). */
+const DIVERGENCE_VERSION = 12;
+export const FETCH_BYTES = 4 * 2 ** 20;
 export const NO_BATCHES: Buffer = Buffer.alloc(0);
 
-interface Target extends TopicPartition {
-  readonly topicId: Uuid;
+/** Whole batches from the one that has `offset`, or from the next one. Empty at the end of the log. */
+export type ReadBatches = (offset: Offset, maxBytes?: number) => Promise<Buffer>;
+
+/** A log with the bounds that it had at one moment. */
+export interface LogView {
+  readonly start: Offset;
+  readonly end: Offset;
+  readonly read: ReadBatches;
+}
+
+export interface FetchPosition {
+  readonly fetchOffset: Offset;
+  readonly maxBytes: number;
+  /** Of the batch before `fetchOffset`. The leader then says if its log diverges. */
+  readonly lastEpoch?: LeaderEpoch | undefined;
+}
+
+/** The starts are read first, so none lies after its end. */
+export async function viewsOf(
+  job: ClusterAccess,
+  partitions: readonly TopicPartition[],
+  timeoutMs?: number,
+): Promise<LogView[]> {
+  const settings = { signal: job.signal, timeoutMs };
+  const starts = await listOffsetsAt(job.cluster, partitions, 'earliest', settings);
+  const ends = await listOffsetsAt(job.cluster, partitions, 'latest', settings);
+  return partitions.map((each, at) => ({
+    start: starts[at]!.offset,
+    end: ends[at]!.offset,
+    read: readerOf(job, each),
+  }));
+}
+
+export function readerOf(job: ClusterAccess, { topic, partition }: TopicPartition): ReadBatches {
+  return (offset, maxBytes) => withLeader(job, { topic, partition }, (leader) => leader.read(offset, maxBytes));
+}
+
+/** The leader's response as it is, also for an offset out of range. Below `endOffset`, it retries one without records. */
+export function fetchBatches(
+  job: ClusterAccess,
+  log: TopicIdPartition & { readonly endOffset: Offset },
+  position: FetchPosition,
+): Promise<PartitionResponse> {
+  const expectsRecords = position.fetchOffset < log.endOffset;
+  return withLeader(job, log, async (leader) => {
+    const { found, throttleTimeMs } = await leader.fetch(position, expectsRecords ? WAIT_MS : 0);
+    if (throttleTimeMs > 0) await sleep(job.cluster.dependencies.clock, throttleTimeMs, { signals: [job.signal] });
+    if (found === undefined) throw leader.noRecords(position.fetchOffset);
+    if (found.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return found;
+    if (found.errorCode !== ErrorCode.NONE) throw brokerError(found.errorCode, nameOf(log));
+    const hasBatch = found.records !== null && wholeBatchBytes(found.records, 0) !== PARTIAL;
+    if (hasBatch || !expectsRecords || found.divergingEpoch.endOffset >= 0) return found;
+    throw leader.noRecords(position.fetchOffset);
+  });
+}
+
+/** Asks whichever broker leads the partition, with retries. With `topicId`, another topic of that name counts as unknown. */
+function withLeader<Result>(
+  { cluster, signal }: ClusterAccess,
+  { topic, partition, topicId }: TopicPartition & { readonly topicId?: Uuid },
+  ask: (leader: LeaderLog) => Promise<Result>,
+): Promise<Result> {
+  return cluster.retrying({ signal, onFailure: () => cluster.forgetTopic(topic) }, async () => {
+    const { id } = await cluster.topic(topic, { signal });
+    if (id !== (topicId ?? id)) throw permanentBrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${topic}`);
+    const { leader, leaderEpoch } = await cluster.leader(topic, partition, signal);
+    return ask(new LeaderLog(await cluster.connection(leader), { topic, topicId: id, partition, leaderEpoch }));
+  });
+}
+
+interface Target extends TopicIdPartition {
   readonly leaderEpoch: LeaderEpoch;
 }
 
+/** Asks one leader about one partition. Each request names the leader epoch, and none is retried. */
 export class LeaderLog {
   readonly leaderEpoch: LeaderEpoch;
   readonly #connection: BrokerConnection;
@@ -31,45 +109,49 @@ export class LeaderLog {
     this.leaderEpoch = target.leaderEpoch;
     this.#connection = connection;
     this.#target = target;
-    this.#name = partitionName(target.topic, target.partition);
+    this.#name = nameOf(target);
   }
 
-  /** Whole batches from the one that has `offset`, or from the next one. Empty at the end of the log. */
+  /** See `ReadBatches`. */
   async read(offset: Offset, maxBytes = READ_BYTES): Promise<Buffer> {
-    const found = await this.#fetch(offset, maxBytes, 0);
+    const found = await this.#batchesAt(offset, maxBytes, 0);
     if (found !== undefined) return found;
     const from = Math.max(offset, await this.offset('earliest'));
     if (from >= (await this.offset('latest'))) return NO_BATCHES;
-    const later = await this.#fetch(from, maxBytes, TIER_WAIT_MS);
+    const later = await this.#batchesAt(from, maxBytes, WAIT_MS);
     if (later !== undefined) return later;
-    throw brokerError(ErrorCode.OFFSET_NOT_AVAILABLE, this.#name, `the leader returns no records at offset ${from}`);
+    throw this.noRecords(from);
   }
 
-  async #fetch(fetchOffset: Offset, maxBytes: number, maxWaitMs: number): Promise<Buffer | undefined> {
-    const { topic, topicId, partition, leaderEpoch: currentLeaderEpoch } = this.#target;
-    const partitions = [{ partition, currentLeaderEpoch, fetchOffset, partitionMaxBytes: maxBytes }];
-    const body = {
-      maxWaitMs,
-      minBytes: 1,
-      maxBytes,
-      topics: [{ topic, topicId, partitions }],
-      forgottenTopicsData: [],
-    };
-    const atMostVersion = topicId === ZERO_UUID ? fetch.before.topicIds : Infinity;
-    const response = this.#require(await this.#connection.request(fetch, body, { atMostVersion }));
-    const found = response.responses[0]?.partitions[0];
+  async #batchesAt(fetchOffset: Offset, maxBytes: number, maxWaitMs: number): Promise<Buffer | undefined> {
+    const { found } = await this.fetch({ fetchOffset, maxBytes }, maxWaitMs);
     if (found === undefined || found.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return undefined;
     const batches = usableBatches(this.#require(found).records, this.#name);
     return batches.length > 0 ? batches : undefined;
   }
 
+  /** `found` may have an error of the partition. */
+  async fetch({ fetchOffset, maxBytes, lastEpoch = -1 }: FetchPosition, maxWaitMs: number) {
+    const { topic, topicId, partition, leaderEpoch: currentLeaderEpoch } = this.#target;
+    const atMostVersion = topicId === ZERO_UUID ? fetch.before.topicIds : Infinity;
+    const compares = lastEpoch >= 0 && this.#connection.versions.choose(fetch, atMostVersion) >= DIVERGENCE_VERSION;
+    const lastFetchedEpoch = compares ? lastEpoch : -1;
+    const partitions = [{ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes: maxBytes }];
+    const topics = [{ topic, topicId, partitions }];
+    const body = { maxWaitMs, minBytes: 1, maxBytes, topics, forgottenTopicsData: [] };
+    const { responses, throttleTimeMs } = this.#require(await this.#connection.request(fetch, body, { atMostVersion }));
+    return { found: responses[0]?.partitions[0], throttleTimeMs };
+  }
+
+  noRecords(offset: Offset): Error {
+    return brokerError(ErrorCode.OFFSET_NOT_AVAILABLE, this.#name, `the leader returns no records at offset ${offset}`);
+  }
+
   /** A new leader refuses `latest` until it knows its high watermark (KIP-207). */
   async offset(at: 'earliest' | 'latest'): Promise<Offset> {
     const { topic: name, partition: partitionIndex, leaderEpoch: currentLeaderEpoch } = this.#target;
-    const topics = [
-      { name, partitions: [{ partitionIndex, currentLeaderEpoch, timestamp: ListOffsetsTimestamp[at] }] },
-    ];
-    const body = { replicaId: -1, isolationLevel: 0, topics, timeoutMs: TIER_WAIT_MS };
+    const topics = [{ name, partitions: [{ partitionIndex, currentLeaderEpoch, timestamp: SPECIAL_TIMESTAMPS[at] }] }];
+    const body = { replicaId: -1, isolationLevel: 0, topics, timeoutMs: WAIT_MS };
     const response = await this.#connection.request(listOffsets, body);
     return this.#require(response.topics[0]?.partitions[0]).offset;
   }

@@ -1,15 +1,9 @@
 /** Copies the batches of one partition into files, after those that earlier backups have. */
+
 import type { PartitionResponse } from '../../client/consumer/fetch-request.ts';
-import { listOffsets } from '../../client/list-offsets.ts';
 import type { FoundOffset } from '../../client/offset-request.ts';
 import { SluiceError } from '../../common/base/errors.ts';
-import {
-  type LeaderEpoch,
-  type Offset,
-  partitionName,
-  type Timestamp,
-  type TopicPartition,
-} from '../../common/base/units.ts';
+import type { LeaderEpoch, Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import * as batch from '../../common/records/batch.ts';
@@ -17,8 +11,8 @@ import { BROKEN, matchesChecksum, PARTIAL, wholeBatchBytes } from '../../common/
 import { crc32c } from '../../common/records/crc32c.ts';
 import { headerTimestamp } from '../../common/records/max-timestamp.ts';
 import { type Commit, CommitFinder } from './cut/commits.ts';
-import { FETCH_BYTES, type FetchPosition, fetchBatches } from './fetch-batches.ts';
-import type { Job } from './job.ts';
+import { type Job, nameOf } from './job.ts';
+import { FETCH_BYTES, type FetchPosition, fetchBatches, viewsOf } from './leader-log.ts';
 import { type RecordFile, recordFileName, type SavedPartition, sha256Of } from './manifest.ts';
 import { withSegments } from './tier-references.ts';
 import { readRecordFile } from './verify.ts';
@@ -75,7 +69,7 @@ export class PartitionCopy {
   constructor(job: Job, plan: CopyPlan) {
     this.#job = job;
     this.#plan = plan;
-    this.#name = partitionName(plan.topic, plan.partition);
+    this.#name = nameOf(plan);
     this.#startOffset = plan.startOffset;
     this.#endOffset = plan.startOffset;
     this.#files = (plan.earlier?.files ?? []).map(({ undoneCommits: _, ...file }) => file);
@@ -193,7 +187,7 @@ export class PartitionCopy {
   }
 
   async #batchAt(fetchOffset: Offset, signal: AbortSignal): Promise<Buffer | undefined> {
-    const { records } = await this.#fetch({ fetchOffset, lastEpoch: -1, maxBytes: 1 }, signal);
+    const { records } = await this.#fetch({ fetchOffset, maxBytes: 1 }, signal);
     const size = records === null ? 0 : wholeBatchBytes(records, 0);
     return size > 0 ? records!.subarray(0, size) : undefined;
   }
@@ -205,7 +199,7 @@ export class PartitionCopy {
     for (let restarts = 0; !isChecked || this.#position < this.#endOffset; ) {
       const { remainingOffsets, copiedBytes } = this;
       const response = await this.#fetch(
-        { fetchOffset: this.#position, lastEpoch: this.#last?.leaderEpoch ?? -1, maxBytes: FETCH_BYTES },
+        { fetchOffset: this.#position, lastEpoch: this.#last?.leaderEpoch, maxBytes: FETCH_BYTES },
         signal,
       );
       isChecked =
@@ -267,22 +261,20 @@ export class PartitionCopy {
 
   /** The log has lost records: at its start by retention, or at its end by an unclean election. */
   async #restart(divergingOffset: Offset, signal: AbortSignal): Promise<void> {
-    const { topic, partition } = this.#plan;
     const position = this.#position;
-    const requests = (['earliest', 'latest'] as const).map((at) => ({ topic, partition, at }));
-    const [start, end] = await listOffsets(this.#job.cluster, requests, { signal });
+    const { start, end } = (await viewsOf({ ...this.#job, signal }, [this.#plan]))[0]!;
     this.#dropPending();
-    this.#startOffset = start!.offset;
+    this.#startOffset = start;
     // The earlier facts may need a snapshot that is deleted now.
     this.factsEndOffset = undefined;
-    if (start!.offset > position) {
+    if (start > position) {
       this.#dropDeleted(position);
       return;
     }
     this.#noteLoss();
     this.#isExact = false;
-    this.#files = this.#files.filter(({ endOffset }) => endOffset <= divergingOffset && endOffset > start!.offset);
-    this.#endOffset = end!.offset;
+    this.#files = this.#files.filter(({ endOffset }) => endOffset <= divergingOffset && endOffset > start);
+    this.#endOffset = end;
   }
 
   #noteLoss(): void {

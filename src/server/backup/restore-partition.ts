@@ -7,7 +7,7 @@ import { sluiceRestoreRecords } from '../../common/protocol/apis/sluice-restore-
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { batchesFrom, emptyBatches, joinBatches } from '../../common/records/batch-runs.ts';
 import { wholeBatches } from '../../common/records/bounds.ts';
-import type { ClusterJob } from './job.ts';
+import type { ClusterAccess } from './job.ts';
 import { withoutLaterProgress } from './later-facts.ts';
 import type { RecordFile } from './manifest.ts';
 import { releaseRecordBuffer } from './record-buffers.ts';
@@ -25,7 +25,7 @@ export type ReadFile = (plan: RestorePlan, file: RecordFile, signal: AbortSignal
 
 /** `onFile` gets the size of each file that is done, and how much of it was sent. Resolves with whether transactions were aborted. */
 export async function restorePartition(
-  job: ClusterJob,
+  job: ClusterAccess,
   plan: RestorePlan,
   read: ReadFile,
   onFile: (bytes: number, sentBytes: number) => void,
@@ -63,7 +63,7 @@ function requireWhole(content: Buffer, { topic, partition }: RestorePlan): void 
 
 /** Resolves with the end of the log. */
 function send(
-  { cluster, signal }: ClusterJob,
+  { cluster, signal }: ClusterAccess,
   { topic, topicId, partition, restoreId }: RestorePlan,
   part: { previousEndOffset: Offset; records?: Buffer; isLast?: boolean; startOffset?: Offset },
 ): Promise<Offset> {

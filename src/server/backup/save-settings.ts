@@ -20,7 +20,7 @@ import { inParallel } from '../../common/base/scheduling/semaphore.ts';
 import { sluiceExportUsers } from '../../common/protocol/apis/sluice-export-users.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { configRules } from '../state/own-state.ts';
-import { type ClusterJob, inChunks, someOf } from './job.ts';
+import { type ClusterAccess, type ClusterJob, inChunks, someOf } from './job.ts';
 import type { Configs, Manifest, SavedConfigs, SavedCredential, SavedGroup } from './manifest.ts';
 import type { SavingJob } from './parts.ts';
 
@@ -64,7 +64,7 @@ async function unlessRefused<T>(job: SavingJob, what: string, read: () => Promis
 }
 
 export async function describeAll(
-  { cluster, signal }: ClusterJob,
+  { cluster, signal }: ClusterAccess,
   type: ConfigResource['type'],
   named: readonly { name: string }[],
 ) {
@@ -160,7 +160,11 @@ export function savedCredentials(
 }
 
 /** No broker lists the groups whose coordinator is down, so this waits for all coordinators. */
-export function listAllGroups({ cluster, signal, outages }: SavingJob): Promise<ListedGroup[]> {
+export function listAllGroups({
+  cluster,
+  signal,
+  outages,
+}: ClusterAccess & Partial<SavingJob>): Promise<ListedGroup[]> {
   return cluster.retrying(signal, async () => {
     const { results, errors, uncoordinated } = await listAvailableGroups(cluster);
     if (uncoordinated !== undefined && outages !== undefined) outages.add(NO_COORDINATOR);

@@ -9,7 +9,7 @@ import type {
 import type { Cluster } from '../../client/cluster.ts';
 import type { Clock } from '../../common/base/clock.ts';
 import type { Logger } from '../../common/base/logging/logger.ts';
-import type { Offset, TopicPartition } from '../../common/base/units.ts';
+import type { Offset } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { MirrorDefinition, MirroredTopic, MirrorList, TopicOrigin, TopicPhase } from '../config/mirrors.ts';
 import type { MetadataImage } from '../metadata/image.ts';
@@ -88,15 +88,6 @@ export interface Copier {
 /** Makes the log of a leader end at `offset`, durably. A tiered log can end earlier, but not below `lowest`. It can be repeated. */
 export type CutLog = (partition: Partition, offset: Offset, signal: AbortSignal, lowest?: Offset) => Promise<void>;
 export type CreateCopier = (context: MirrorContext, cutLog: CutLog) => Copier;
-
-/** Whole batches from the one that has `offset`, or from the next one. Empty at the end of the log. */
-export type ReadBatches = (offset: Offset) => Promise<Buffer>;
-export type BatchesOf = (cluster: Cluster, partition: TopicPartition, signal: AbortSignal) => ReadBatches;
-/** Compares what both logs still have from `from` to before `to`. It ends early, at `next`, after `maxBytes`. */
-export type CompareLogs = (
-  logs: { readonly source: ReadBatches; readonly local: ReadBatches },
-  range: { readonly from: Offset; readonly to: Offset; readonly maxBytes: number },
-) => Promise<{ readonly differsAt: Offset | undefined; readonly batches: number; readonly next: Offset }>;
 
 /** The coordinator's work on one revision of a mirror. A plan has the revision 0, and only reads. */
 export interface MirrorJob extends MirrorContext {

@@ -3,17 +3,18 @@
  * copied before, so compaction has little time to replace a record before the cut by one after it. If it does, or the cut
  * is in doubt, a later one is taken.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import type { ClusterCopy, LogEnds } from '../cluster-copy.ts';
-import { someOf } from '../job.ts';
+import { nameOf, someOf } from '../job.ts';
 import type { SavedGroup } from '../manifest.ts';
 import type { SavingJob } from '../parts.ts';
 import { saveGroups } from '../save-settings.ts';
 import { CommitSorter } from './commit-sorter.ts';
 import type { Commit } from './commits.ts';
 import { whileCommitsWait } from './hold-commits.ts';
-import { MarkerWait, nameOf, offsetsAt } from './marker-wait.ts';
+import { MarkerWait, offsetsAt } from './marker-wait.ts';
 import { findOffsetsPartitions, readOffsetsCommits, withCommittedOffsets } from './offsets-log.ts';
 
 export interface Cut {

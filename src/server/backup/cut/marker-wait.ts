@@ -1,10 +1,11 @@
 /** A commit is acknowledged before its markers are written. This waits for them with the requests that Kafka has. */
+
 import { listAvailableTransactions } from '../../../client/admin/transactions.ts';
 import { type Isolation, listOffsetsAt } from '../../../client/list-offsets.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
-import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
-import { type ClusterJob, inChunks, someOf } from '../job.ts';
+import type { TopicPartition } from '../../../common/base/units.ts';
+import { type ClusterJob, inChunks, nameOf, someOf } from '../job.ts';
 
 const MAX_PARTITIONS_PER_REQUEST = 1000;
 const MAX_WAIT_MS = 5000;
@@ -66,10 +67,6 @@ export class MarkerWait {
 /** Kafka lists transactions since 3.0. */
 function isUnsupported(error: unknown): boolean {
   return error instanceof SluiceError && error.code === 'UNSUPPORTED_VERSION';
-}
-
-export function nameOf({ topic, partition }: TopicPartition): string {
-  return partitionName(topic, partition);
 }
 
 export async function offsetsAt(

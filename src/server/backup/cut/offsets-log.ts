@@ -2,7 +2,7 @@
 
 import { listTopics } from '../../../client/admin/topics.ts';
 import { getOrCreate } from '../../../common/base/collections/maps.ts';
-import { SluiceError } from '../../../common/base/errors.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
 import { offsetFields } from '../../../common/base/exact-values.ts';
 import type { Offset, ProducerId } from '../../../common/base/units.ts';
 import { OFFSETS_TOPIC } from '../../../common/config-names/system-topics.ts';
@@ -12,12 +12,12 @@ import * as batch from '../../../common/records/batch.ts';
 import { wholeBatchBytes } from '../../../common/records/bounds.ts';
 import { readRecords } from '../../../common/records/reader.ts';
 import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
-import { FETCH_BYTES, fetchBatches } from '../fetch-batches.ts';
-import type { ClusterJob } from '../job.ts';
+import { type ClusterJob, nameOf } from '../job.ts';
+import { FETCH_BYTES, fetchBatches } from '../leader-log.ts';
 import type { SavedGroup, SavedOffset } from '../manifest.ts';
 import type { Ends } from './commit-sorter.ts';
 import { type Commit, CommitFinder } from './commits.ts';
-import { nameOf, offsetsAt } from './marker-wait.ts';
+import { offsetsAt } from './marker-wait.ts';
 
 /** `offset` is the last stable offset, and `end` the high watermark. */
 export type OffsetsPartition = TopicIdPartition & { readonly offset: Offset; readonly end: Offset };
@@ -51,8 +51,8 @@ export async function readOffsetsCommits(
     const log = { ...partition, endOffset: ends.get(name)!.offset };
     const [finder, open] = [new CommitFinder(), new Map<ProducerId, GroupOffset[]>()];
     for (let fetchOffset = log.offset; fetchOffset < log.endOffset; ) {
-      const response = await fetchBatches(job, log, { fetchOffset, lastEpoch: -1, maxBytes: FETCH_BYTES }).catch(
-        unlessDenied,
+      const response = await fetchBatches(job, log, { fetchOffset, maxBytes: FETCH_BYTES }).catch(
+        recoverWith(undefined, 'TOPIC_AUTHORIZATION_FAILED'),
       );
       const records = response?.records;
       if (!records || wholeBatchBytes(records, 0) <= 0 || bytes > MAX_BYTES) return undefined;
@@ -92,8 +92,4 @@ function* offsetsIn(records: Buffer, at: number): Generator<GroupOffset> {
     const { offset, metadata } = decodeWhole(offsetCommitValue, value.readInt16BE(0), value.subarray(2));
     yield { group, topic, partition, ...offsetFields(offset), metadata };
   }
-}
-
-function unlessDenied(error: unknown): undefined {
-  if (!(error instanceof SluiceError && error.code === 'TOPIC_AUTHORIZATION_FAILED')) throw error;
 }

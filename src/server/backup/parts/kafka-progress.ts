@@ -1,4 +1,5 @@
 /** Reads the progress of a share group with Kafka's own requests, from brokers that lack SluiceExportProgress. */
+
 import { storedPositions } from '../../../client/admin/queue-counts.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { brokerError } from '../../../client/errors.ts';
@@ -10,11 +11,11 @@ import { readShareGroupState } from '../../../common/protocol/apis/read-share-gr
 import { readShareGroupStateSummary } from '../../../common/protocol/apis/read-share-group-state-summary.ts';
 import type { ShareProgress } from '../../../common/protocol/apis/sluice-export-progress.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { type ClusterJob, MAX_PARALLEL } from '../job.ts';
+import { type ClusterAccess, MAX_PARALLEL } from '../job.ts';
 
 /** The whole state needs ClusterAction. Other users get only the start offsets, which can lag behind the finished jobs. */
 export async function readKafkaProgress(
-  { cluster, signal }: Pick<ClusterJob, 'cluster' | 'signal'>,
+  { cluster, signal }: ClusterAccess,
   groupId: string,
   wanted: readonly TopicPartition[],
 ): Promise<{ readonly progress: readonly ShareProgress[]; readonly isExact: boolean }> {

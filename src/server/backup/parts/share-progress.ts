@@ -1,4 +1,5 @@
 /** Copies the progress of a share group out of one cluster, and into another that has the same records at the same offsets. */
+
 import { withCoordinator } from '../../../client/admin/groups.ts';
 import { brokerError } from '../../../client/errors.ts';
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
@@ -9,13 +10,11 @@ import {
 } from '../../../common/protocol/apis/sluice-export-progress.ts';
 import { sluiceImportProgress } from '../../../common/protocol/apis/sluice-import-progress.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { type ClusterJob, inChunks } from '../job.ts';
+import { type ClusterAccess, inChunks } from '../job.ts';
 import { readKafkaProgress } from './kafka-progress.ts';
 
-type Calls = Pick<ClusterJob, 'cluster' | 'signal'>;
-
 export async function exportProgress(
-  { cluster, signal }: Calls,
+  { cluster, signal }: ClusterAccess,
   groupId: string,
   wanted: readonly TopicPartition[],
 ): Promise<{ readonly progress: readonly ShareProgress[]; readonly isExact: boolean }> {
@@ -35,7 +34,7 @@ export async function exportProgress(
 
 /** Replaces the progress in these partitions. The group must have no members, and the logs must have the records already. */
 export async function importProgress(
-  { cluster, signal }: Calls,
+  { cluster, signal }: ClusterAccess,
   groupId: string,
   all: readonly ShareProgress[],
 ): Promise<void> {

@@ -1,4 +1,5 @@
 /** Restores what belongs to no topic: configs, users, quotas and ACLs. */
+
 import { createAcls, describeAcls } from '../../../client/admin/acls.ts';
 import { alterConfigs, type ConfigChange } from '../../../client/admin/configs.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
@@ -7,7 +8,7 @@ import { brokerError } from '../../../client/errors.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { sluiceImportUsers } from '../../../common/protocol/apis/sluice-import-users.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { type ClusterJob, inChunks, someOf } from '../job.ts';
+import { type ClusterAccess, type ClusterJob, inChunks, someOf } from '../job.ts';
 import type { Configs, SavedConfigs } from '../manifest.ts';
 import { describeAll, NO_SETTINGS, type Settings } from '../save-settings.ts';
 import { cannotRestore, type PlanningJob, type RestoreScope } from './scope.ts';
@@ -91,7 +92,7 @@ async function checkAccessControl({ cluster, signal }: ClusterJob): Promise<void
   });
 }
 
-export async function alterAll({ cluster, signal }: ClusterJob, changes: readonly ConfigChange[]): Promise<void> {
+export async function alterAll({ cluster, signal }: ClusterAccess, changes: readonly ConfigChange[]): Promise<void> {
   for (const chunk of inChunks(changes, MAX_CHANGES_PER_REQUEST)) {
     await cluster.retrying(signal, async () => allOrThrow(await alterConfigs(cluster, chunk, { signal })));
   }

@@ -1,4 +1,5 @@
 /** A mirror only reads its source, so it cannot keep producers away after a switch. It reports their records instead. */
+
 import { describeConfigs } from '../../../client/admin/configs.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { listOffsetsAt } from '../../../client/list-offsets.ts';
@@ -6,13 +7,13 @@ import type { FoundOffset } from '../../../client/offset-request.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
+import { nameOf, partitionsOf } from '../../backup/job.ts';
 import { MIRROR_CONFIG, type MirroredTopic, ORIGIN_CONFIG, parseStored } from '../../config/mirrors.ts';
 import { attemptEach, type Problems } from '../follow/problems.ts';
 import { isSameTopic, readSourceTopics } from '../follow/source-topics.ts';
 import type { LocalTopic } from '../parts.ts';
 import type { Job } from './job.ts';
 import { hasOnlyOwnWrites } from './promotion.ts';
-import { nameOf, partitionsOf } from './switch-topics.ts';
 
 export class LateWrites {
   readonly #job: Job;

@@ -13,15 +13,16 @@ import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { batchBytes, lastOffset } from '../../../common/records/batch.ts';
 import { holdsCopies, holdsScheduledJobs } from '../../../common/records/delivery-time.ts';
 import { factsIn } from '../../../common/records/fact-batch.ts';
+import { nameOf, partitionsOf } from '../../backup/job.ts';
+import { readerOf } from '../../backup/leader-log.ts';
 import type { Switch } from '../../config/mirrors.ts';
 import { resourceOfConfigKey } from '../../metadata/config-resource.ts';
-import { batchesOf } from '../copy/compare-logs.ts';
 import { titleOf } from '../follow/group-scope.ts';
 import { attemptEach, hasCode, isDenied } from '../follow/problems.ts';
 import { selectsTopic } from '../follow/source-topics.ts';
 import type { LocalTopic, PartitionReport } from '../parts.ts';
 import type { Job } from './job.ts';
-import { isInSwitch, nameOf, partitionsOf, Refusal, reportsWhen, topicsOfSwitch } from './switch-topics.ts';
+import { isInSwitch, Refusal, reportsWhen, topicsOfSwitch } from './switch-topics.ts';
 import { textOfProblems } from './views.ts';
 
 /** How long the source must not grow. */
@@ -194,7 +195,7 @@ export async function hasOnlyOwnWrites(
   from: Offset,
   to: Offset,
 ): Promise<boolean> {
-  const read = batchesOf(job.source, partition, job.signal);
+  const read = readerOf({ cluster: job.source, signal: job.signal }, partition);
   for (let next = from; next < to; ) {
     const offset = next;
     const bytes = await read(offset);

@@ -1,9 +1,10 @@
 /** The topics of a promotion or failover, and what their leaders say. */
+
 import { SluiceError } from '../../../common/base/errors.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
-import { type BrokerId, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { type BrokerId, partitionName } from '../../../common/base/units.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
-import { matchesAny } from '../../backup/job.ts';
+import { matchesAny, nameOf, partitionsOf } from '../../backup/job.ts';
 import { isRunning, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
 import { NO_LEADER } from '../../metadata/image.ts';
 import { whyNoMirrors } from '../../metadata/mirrors.ts';
@@ -40,14 +41,6 @@ export function topicsOfSwitch(
   const selected = others.filter(({ name, state }) => isInSwitch(change, name) || state?.phase === 'sealing');
   return selected.length === others.length ? all : selected;
 }
-
-export function partitionsOf(topics: readonly LocalTopic[]): TopicPartition[] {
-  return topics.flatMap(({ name: topic, partitions: length }) =>
-    Array.from({ length }, (_, partition) => ({ topic, partition })),
-  );
-}
-
-export const nameOf = ({ topic, partition }: TopicPartition): string => partitionName(topic, partition);
 
 export function byPartition(reports: readonly PartitionReport[]): ReadonlyMap<string, PartitionReport> {
   return new Map(reports.map((report) => [nameOf(report), report]));

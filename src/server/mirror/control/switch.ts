@@ -1,22 +1,14 @@
 /** The steps of a promotion or failover. Each can be repeated, and ends by storing the next one. */
+
 import { SluiceError } from '../../../common/base/errors.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
-import { someOf } from '../../backup/job.ts';
+import { nameOf, partitionsOf, someOf } from '../../backup/job.ts';
 import type { Switch, TopicOrigin, TopicPhase } from '../../config/mirrors.ts';
 import type { LocalTopic, PartitionReport, TopicChange } from '../parts.ts';
 import type { Job } from './job.ts';
 import { confirmPromotion, drain } from './promotion.ts';
-import {
-  byPartition,
-  nameOf,
-  partitionsOf,
-  pauseAfter,
-  Refusal,
-  silentBroker,
-  topicsOfSwitch,
-  whyNotNow,
-} from './switch-topics.ts';
+import { byPartition, pauseAfter, Refusal, silentBroker, topicsOfSwitch, whyNotNow } from './switch-topics.ts';
 import { outcomeOf } from './views.ts';
 
 const MAX_REFUSAL_LENGTH = 1000;

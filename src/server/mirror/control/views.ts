@@ -1,4 +1,5 @@
 /** What clients see of a mirror. Nothing here reads its secret. */
+
 import type {
   MirrorDescription,
   MirrorPartition,
@@ -7,10 +8,11 @@ import type {
   MirrorSummary,
   MirrorSwitch,
 } from '../../../client/admin/mirror-types.ts';
+import { nameOf, partitionsOf } from '../../backup/job.ts';
 import { isRunning, MAX_LISTED, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
 import type { LocalTopic, PartitionReport } from '../parts.ts';
 import type { Control } from './job.ts';
-import { idsOf, nameOf, partitionsOf, topicsOfSwitch } from './switch-topics.ts';
+import { idsOf, topicsOfSwitch } from './switch-topics.ts';
 
 type Reports = ReadonlyMap<string, PartitionReport>;
 

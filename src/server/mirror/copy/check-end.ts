@@ -1,18 +1,15 @@
 /** Finds out whether the source's log still continues the local one. Records decide, and without them leader epochs. */
+
 import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
-import { compareLogs } from './compare-logs.ts';
-import { type LeaderLog, NO_BATCHES } from '../../backup/leader-log.ts';
+import { type LeaderLog, type LogView, NO_BATCHES } from '../../backup/leader-log.ts';
+import { commonEnd } from './compare-logs.ts';
 
-const MAX_COMPARED_BYTES = 2 * 2 ** 20;
-const WINDOW_GROWTH = 4;
+/** The last batch nearly always decides, and any difference stops the copy. */
+const SEARCH = { firstWidth: 1, growth: 4, maxBytes: 2 * 2 ** 20, stopsAtDifference: true };
 
-export type SourceLog = Pick<LeaderLog, 'leaderEpoch' | 'offset' | 'read' | 'endOfEpoch'>;
-
-export interface LocalEnd extends Pick<LeaderLog, 'read'> {
-  /** Equals `end` if the log has no records. */
-  readonly start: Offset;
-  readonly end: Offset;
+/** `start` equals `end` if the log has no records. */
+export interface LocalEnd extends LogView {
   /** Of the source's leader, at the last check that passed. */
   readonly checkedEpoch?: LeaderEpoch | undefined;
   /** The source's epoch of the batch before `end`. */
@@ -36,15 +33,17 @@ export interface Continuation {
 
 export type Check = Continuation | { readonly verdict: 'diverged' | 'unverified'; readonly detail: string };
 
-export async function checkEnd(source: SourceLog, local: LocalEnd): Promise<Check> {
+export async function checkEnd(source: LeaderLog, local: LocalEnd): Promise<Check> {
   const [start, end] = await Promise.all([source.offset('earliest'), source.offset('latest')]);
   if (end < local.end) return diverged(`the source ends at offset ${end}, and the copy at ${local.end}`);
   const next = Math.max(start, local.end);
   const following = next < end ? await source.read(next, 1) : NO_BATCHES;
   if (following.length > 0 && batch.baseOffset(following, 0) < local.end)
     return diverged(`the copy ends at offset ${local.end}, inside a batch of the source`);
-  const { differsAt, match } = await findLastMatch(source, local, Math.max(start, local.start));
-  if (differsAt !== undefined) return diverged(`the batches at offset ${differsAt} differ`);
+  const common = await commonEnd({ source, local }, { ...SEARCH, from: Math.max(start, local.start), to: local.end });
+  if (common.end < local.end) return diverged(`the batches at offset ${common.end} differ`);
+  const { lastMatch } = common;
+  const match = lastMatch && { end: batch.lastOffset(lastMatch, 0) + 1, epoch: batch.leaderEpoch(lastMatch, 0) };
   const continues: Continuation = { verdict: 'continues', start, end, following, batchEpoch: local.batchEpoch };
   if (match?.end === local.end) return { ...continues, batchEpoch: match.epoch };
   const hadNoElection = source.leaderEpoch >= 0 && source.leaderEpoch === (local.checkedEpoch ?? 0);
@@ -63,7 +62,7 @@ export async function checkEnd(source: SourceLog, local: LocalEnd): Promise<Chec
 }
 
 /** Whether the local log is empty, and would be so with the present records of the source too. */
-async function hasExpired(source: SourceLog, local: LocalEnd): Promise<boolean> {
+async function hasExpired(source: LeaderLog, local: LocalEnd): Promise<boolean> {
   if (local.start < local.end) return false;
   const last = await source.read(local.end - 1, 1);
   return last.length === 0 || batch.maxTimestamp(last, 0) < local.expiredBefore;
@@ -71,29 +70,4 @@ async function hasExpired(source: SourceLog, local: LocalEnd): Promise<boolean> 
 
 function diverged(detail: string): Check {
   return { verdict: 'diverged', detail };
-}
-
-interface Match {
-  readonly end: Offset;
-  readonly epoch: LeaderEpoch;
-}
-
-/** Goes back from the local end in growing windows. */
-async function findLastMatch(
-  source: SourceLog,
-  local: LocalEnd,
-  start: Offset,
-): Promise<{ differsAt?: Offset | undefined; match?: Match | undefined }> {
-  let match: Match | undefined;
-  const onMatch = (bytes: Buffer): void => {
-    match = { end: batch.lastOffset(bytes, 0) + 1, epoch: batch.leaderEpoch(bytes, 0) };
-  };
-  for (let to = local.end, width = 1; to > start; to -= width, width *= WINDOW_GROWTH) {
-    const bytes = width === 1 ? 1 : undefined;
-    const logs = { source: (at: Offset) => source.read(at, bytes), local: (at: Offset) => local.read(at, bytes) };
-    const range = { from: Math.max(start, to - width), to, maxBytes: MAX_COMPARED_BYTES };
-    const { differsAt } = await compareLogs(logs, range, onMatch);
-    if (differsAt !== undefined || match !== undefined) return { differsAt, match };
-  }
-  return {};
 }

@@ -1,27 +1,70 @@
 /** Compares a log with its copy. Each side compacts and deletes by itself, so only what both still have can differ. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Offset } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { replaceProducerId } from '../../../common/records/patch-batch.ts';
 import { readRecords } from '../../../common/records/reader.ts';
+import type { LogView, ReadBatches } from '../../backup/leader-log.ts';
 import { movedProducerId } from '../../replication/restored-batches.ts';
-import type { BatchesOf, CompareLogs, ReadBatches } from '../parts.ts';
-import { LeaderLog } from '../../backup/leader-log.ts';
 
-/** `onMatch` gets each batch of the source that the local log has too. */
+/** A read returns one batch, however small its limit is. */
+const ONE_BATCH = 1;
+
+export interface LogPair {
+  readonly source: Pick<LogView, 'read'>;
+  readonly local: Pick<LogView, 'read'>;
+}
+
+/** From `from` to before `to`. A comparison ends early after `maxBytes`. */
+interface Window {
+  readonly from: Offset;
+  readonly to: Offset;
+  readonly maxBytes?: number | undefined;
+}
+
+/** How `commonEnd` goes back. `maxBytes` applies to each window. */
+export interface Search extends Window {
+  readonly firstWidth: number;
+  readonly growth: number;
+  /** Whether any difference is enough. The end that is returned may then lie after other differences. */
+  readonly stopsAtDifference?: boolean;
+}
+
+/**
+ * Where the logs part: the start of the first local batch that differs, or `to` if none does. It goes back in growing windows,
+ * until one has equal batches and no difference, because logs never meet again after they have parted. `lastMatch` is the source's
+ * last equal batch in that window. Without it, `to` only means that no difference was seen.
+ */
+export async function commonEnd(logs: LogPair, search: Search): Promise<{ end: Offset; lastMatch?: Buffer }> {
+  let end = search.to;
+  for (let to = end, width = search.firstWidth; to > search.from; width *= search.growth) {
+    const from = Math.max(search.from, to - width);
+    const window = { from, to, maxBytes: search.maxBytes };
+    const { differsAt, lastMatch } = await compareLogs(logs, window, width === 1 ? ONE_BATCH : undefined);
+    if (differsAt === undefined && lastMatch !== undefined) return { end, lastMatch };
+    end = Math.min(end, differsAt ?? end);
+    if (differsAt !== undefined && search.stopsAtDifference === true) break;
+    to = Math.min(from, end);
+  }
+  return { end };
+}
+
+/** Goes forward to the first difference. `batches` counts the equal ones, and `next` is the first offset that was not compared. */
 export async function compareLogs(
-  logs: Parameters<CompareLogs>[0],
-  { from, to, maxBytes }: Parameters<CompareLogs>[1],
-  onMatch?: (sourceBatch: Buffer) => void,
-): ReturnType<CompareLogs> {
-  const source = new Cursor(logs.source);
-  const local = new Cursor(logs.local);
+  logs: LogPair,
+  { from, to, maxBytes = Infinity }: Window,
+  readBytes?: number,
+): Promise<{ differsAt?: Offset; batches: number; next: Offset; lastMatch?: Buffer | undefined }> {
+  const source = new Cursor((offset) => logs.source.read(offset, readBytes));
+  const local = new Cursor((offset) => logs.local.read(offset, readBytes));
   let batches = 0;
+  let lastMatch: Buffer | undefined;
   let next = from;
   for (let bytes = 0; next < to && bytes < maxBytes; ) {
     const ours = await local.seek(next);
     const theirs = ours && (await source.seek(next));
-    if (ours === undefined || theirs === undefined) return { differsAt: undefined, batches, next: to };
+    if (ours === undefined || theirs === undefined) return { batches, next: to, lastMatch };
     bytes += Math.max(ours.length, theirs.length);
     const first = Math.max(batch.baseOffset(ours, 0), batch.baseOffset(theirs, 0));
     const last = Math.min(batch.lastOffset(ours, 0), batch.lastOffset(theirs, 0));
@@ -29,22 +72,12 @@ export async function compareLogs(
     if (result === 'different') return { differsAt: batch.baseOffset(ours, 0), batches, next };
     if (result === 'equal') {
       batches++;
-      onMatch?.(theirs);
+      lastMatch = theirs;
     }
     next = first > last ? first : Math.max(last + 1, emptyTo(ours), emptyTo(theirs));
   }
-  return { differsAt: undefined, batches, next: Math.min(next, to) };
+  return { batches, next: Math.min(next, to), lastMatch };
 }
-
-/** Reads from whichever broker leads the partition, with retries. */
-export const batchesOf: BatchesOf =
-  (cluster, { topic, partition }, signal) =>
-  (offset) =>
-    cluster.retrying({ signal, onFailure: () => cluster.forgetTopic(topic) }, async () => {
-      const { leader, leaderEpoch } = await cluster.leader(topic, partition, signal);
-      const { id: topicId } = await cluster.topic(topic, { signal });
-      return new LeaderLog(await cluster.connection(leader), { topic, topicId, partition, leaderEpoch }).read(offset);
-    });
 
 function emptyTo(bytes: Buffer): Offset {
   return batch.recordCount(bytes, 0) === 0 ? batch.lastOffset(bytes, 0) + 1 : 0;

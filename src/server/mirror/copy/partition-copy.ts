@@ -2,6 +2,7 @@
  * A mirrored partition while this broker leads it. The end of its log is the position. Records are appended only after a check
  * has shown that the source continues the log, and until something puts that in doubt.
  */
+
 import type { MirrorState } from '../../../client/admin/mirror-types.ts';
 import type { PartitionResponse } from '../../../client/consumer/fetch-request.ts';
 import { brokerError } from '../../../client/errors.ts';
@@ -13,15 +14,15 @@ import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { emptyBatches, runsFrom } from '../../../common/records/batch-runs.ts';
+import { type LeaderLog, NO_BATCHES, usableBatches } from '../../backup/leader-log.ts';
 import { MAX_LISTED, type MirroredTopic, type StopReason } from '../../config/mirrors.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { originalProducerId } from '../../replication/restored-batches.ts';
 import { type Failure, failureOf, type Problem, type ProblemKind } from '../../system/problem.ts';
 import type { CutLog, MirrorContext, PartitionReport } from '../parts.ts';
-import { type Continuation, checkEnd, type SourceLog } from './check-end.ts';
+import { type Continuation, checkEnd } from './check-end.ts';
 import { GAPS, LAGGING, STOPPED, STOPS, WAITING } from './findings.ts';
 import { Lag, type SourceSample } from './lag.ts';
-import { NO_BATCHES, usableBatches } from '../../backup/leader-log.ts';
 import { abortOpenTransactions, appendRuns, openTransactions, readLocal } from './local-log.ts';
 import { PhaseWork } from './phase-work.ts';
 
@@ -182,7 +183,7 @@ export class PartitionCopy {
   }
 
   /** The caller sets `isBusy`, and passes a rejection to `fail`. */
-  async check(source: SourceLog): Promise<void> {
+  async check(source: LeaderLog): Promise<void> {
     const { partition, generation } = this;
     await partition.log.writes.pending();
     const at = this.#context.clock.wallMs();

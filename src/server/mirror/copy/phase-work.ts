@@ -19,13 +19,13 @@ export class PhaseWork {
   }
 
   isSettled(state: MirroredTopic): boolean {
-    return this.#doneKey === this.#keyOf(state) && this.#partition.isSettled;
+    return this.#doneKey === this.#nameOf(state) && this.#partition.isSettled;
   }
 
   /** Begins the work, unless it is done or running. A paused mirror cuts nothing: its metadata may be older than the log. */
   advance(state: MirroredTopic, isPaused: boolean): void {
     const hasNoWork = state.phase === 'mirroring' || (state.phase === 'cutting' && isPaused);
-    const key = hasNoWork || this.#isClosed ? undefined : this.#keyOf(state);
+    const key = hasNoWork || this.#isClosed ? undefined : this.#nameOf(state);
     if (this.#running?.key !== key) this.#running?.stop.abort();
     if (key !== this.#doneKey) this.#doneKey = undefined;
     if (key === undefined) this.failure = undefined;
@@ -37,7 +37,7 @@ export class PhaseWork {
     this.#running?.stop.abort();
   }
 
-  #keyOf({ phase, switchId, cutAt }: MirroredTopic): string {
+  #nameOf({ phase, switchId, cutAt }: MirroredTopic): string {
     return `${phase}/${switchId}/${cutAt?.[this.#partition.partition]}/${this.#partition.state.leaderEpoch}`;
   }
 

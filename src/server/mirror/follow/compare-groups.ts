@@ -1,4 +1,5 @@
 /** Compares the groups of both clusters, for promotions and for `verify`. It only reads. */
+
 import { describeGroup } from '../../../client/admin/describe-groups.ts';
 import type { ListedGroup } from '../../../client/admin/groups.ts';
 import type { Cluster } from '../../../client/cluster.ts';
@@ -6,6 +7,7 @@ import { sleep } from '../../../common/base/scheduling/waiting.ts';
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import { isQueue } from '../../../common/config-names/queues.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
+import { nameOf } from '../../backup/job.ts';
 import { progressBelow } from '../../backup/parts/share-progress.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
 import { readCommits } from './consumer-groups.ts';
@@ -15,7 +17,6 @@ import {
   groupsOf,
   isLocal,
   isShareGroup,
-  keyOf,
   mayHaveMembers,
   titleOf,
 } from './group-scope.ts';
@@ -60,7 +61,7 @@ async function whyInexact(scope: GroupScope, group: ListedGroup): Promise<Proble
   if (progress.length === 0) return [];
   if (incomplete === undefined)
     return (await readGroupConfigs(scope.job, group.id)) === undefined ? hiddenConfigs(scope.job, group.id) : [];
-  const message = `the source hides which records of ${keyOf(incomplete)} it has finished, so it would repeat them`;
+  const message = `the source hides which records of ${nameOf(incomplete)} it has finished, so it would repeat them`;
   const remedy = 'Let its workers finish all records at the source, or allow the mirror ClusterAction there.';
   return [{ subject: titleOf(group), message, remedy }];
 }
@@ -108,12 +109,12 @@ async function differencesOf(scope: GroupScope, group: ListedGroup): Promise<Dif
   const { job, ends } = scope;
   const isInLog = (topic: string): boolean => isShareGroup(group) && isQueue(topicConfigsOf(job.image(), topic));
   const wanted = (await positionsOf(scope, job.source, group)).filter(
-    (each) => each.offset >= 0 && ends.has(keyOf(each)) && !isInLog(each.topic),
+    (each) => each.offset >= 0 && ends.has(nameOf(each)) && !isInLog(each.topic),
   );
   if (wanted.length === 0) return [];
-  const own = new Map((await positionsOf(scope, job.local, group)).map((each) => [keyOf(each), each.offset]));
+  const own = new Map((await positionsOf(scope, job.local, group)).map((each) => [nameOf(each), each.offset]));
   return wanted.flatMap((each) => {
-    const key = keyOf(each);
+    const key = nameOf(each);
     const [source, local] = [Math.min(each.offset, ends.get(key)!), own.get(key)];
     return local === source || local === each.offset ? [] : [{ key, source, local }];
   });
@@ -128,7 +129,7 @@ export async function positionsOf(
   const { progress } = await readProgress(scope, cluster, group.id);
   return progress.map((each) => ({
     ...each,
-    offset: finishedCount(progressBelow(each, scope.ends.get(keyOf(each)) ?? Infinity), 0),
+    offset: finishedCount(progressBelow(each, scope.ends.get(nameOf(each)) ?? Infinity), 0),
   }));
 }
 

@@ -11,7 +11,8 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { type Committed, exactOffsetOf, offsetFields } from '../../../common/base/exact-values.ts';
 import type { TopicPartition } from '../../../common/base/units.ts';
-import { type CopyResult, type GroupScope, keyOf, mayHaveMembers } from './group-scope.ts';
+import { nameOf } from '../../backup/job.ts';
+import { type CopyResult, type GroupScope, mayHaveMembers } from './group-scope.ts';
 import { hasCode } from './problems.ts';
 import type { WrittenPositions } from './written-positions.ts';
 
@@ -39,7 +40,7 @@ export async function readCommits(
 /** After a failover, new records get the offsets from the local end on, and a group must not skip them. */
 export function capped(commits: readonly Commit[], ends: GroupScope['ends']): Commit[] {
   return commits.flatMap((each) => {
-    const end = ends.get(keyOf(each));
+    const end = ends.get(nameOf(each));
     if (end === undefined) return [];
     // An offset beyond 2^53 is outside of the log in both clusters.
     return [
@@ -63,8 +64,8 @@ export async function copyCommits(
   if (mayHaveMembers(own)) return ifUsedHere;
   const present = await readCommits(scope, local, id);
   if (present.some(isOfClient) || written.hasMoved(present, commits, ({ offset }) => offset)) return ifUsedHere;
-  const kept = new Set(commits.map(keyOf));
-  const deleted = copiesAmong(scope, present, written).filter((each) => !kept.has(keyOf(each)));
+  const kept = new Set(commits.map(nameOf));
+  const deleted = copiesAmong(scope, present, written).filter((each) => !kept.has(nameOf(each)));
   if (deleted.length > 0) allOrThrow(await deleteGroupOffsets(local, id, deleted, { signal }));
   // The last round commits everything, so that no offset expires right after the promotion.
   const changed = isLast ? wanted : lacking(wanted, present);
@@ -87,7 +88,7 @@ export function copiesAmong(
   written: WrittenPositions<Commit> | undefined,
 ): Commit[] {
   if (present.some(isOfClient)) return [];
-  return present.filter((each) => ends.has(keyOf(each)) && (!job.mirror.reverse || written?.hasCopied(each)));
+  return present.filter((each) => ends.has(nameOf(each)) && (!job.mirror.reverse || written?.hasCopied(each)));
 }
 
 /** Reads the source again too, because consumers with assigned partitions commit without being members. */
@@ -95,15 +96,15 @@ async function confirm(scope: GroupScope, id: string): Promise<void> {
   const wanted = capped(await readCommits(scope, scope.job.source, id), scope.ends);
   const [other] = lacking(wanted, await readCommits(scope, scope.job.local, id));
   if (other === undefined) return;
-  throw new SluiceError('POLICY_VIOLATION', `its offset of ${keyOf(other)} still changes`, {
+  throw new SluiceError('POLICY_VIOLATION', `its offset of ${nameOf(other)} still changes`, {
     remedy: 'Stop its consumers, and promote again.',
   });
 }
 
 function lacking(wanted: readonly Commit[], present: readonly Commit[]): Commit[] {
-  const byKey = new Map(present.map((each) => [keyOf(each), each]));
+  const byKey = new Map(present.map((each) => [nameOf(each), each]));
   return wanted.filter((each) => {
-    const own = byKey.get(keyOf(each));
+    const own = byKey.get(nameOf(each));
     return (
       own === undefined ||
       exactOffsetOf(own) !== exactOffsetOf(each) ||

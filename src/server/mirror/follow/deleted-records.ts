@@ -1,9 +1,10 @@
 /** A mirror never removes a record because its source has, since it may hold the only copy. It names such records instead. */
+
 import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
 import { listOffsetsAt } from '../../../client/list-offsets.ts';
 import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import { partitionName } from '../../../common/base/units.ts';
-import { MAX_PARALLEL } from '../../backup/job.ts';
+import { MAX_PARALLEL, partitionsOf } from '../../backup/job.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import type { Problems } from './problems.ts';
@@ -24,7 +25,7 @@ export async function deletedAtSource(job: MirrorJob, topics: readonly LocalTopi
 
 async function deletedIn(job: MirrorJob, { name, state, origin }: LocalTopic, count: number): Promise<MirrorProblem[]> {
   const settings = { signal: job.signal, timeoutMs: TIMEOUT_MS };
-  const partitions = Array.from({ length: count }, (_, partition) => ({ topic: name, partition }));
+  const partitions = partitionsOf([{ name, partitions: count }]);
   const trimmed = (await listOffsetsAt(job.source, partitions, 'earliest', settings)).filter(
     ({ offset }) => offset > 0,
   );

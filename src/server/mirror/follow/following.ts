@@ -1,10 +1,12 @@
 /** Makes everything but records follow the source: topics, configs, groups, schemas and ACLs. */
+
 import type { MirrorCalls, MirrorPlan } from '../../../client/admin/mirror-types.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
+import { nameOf } from '../../backup/job.ts';
 import type { Following, MirrorJob } from '../parts.ts';
 import { followAcls } from './acls.ts';
 import { groupObstacles } from './compare-groups.ts';
-import { type GroupScope, groupScope, keyOf } from './group-scope.ts';
+import { type GroupScope, groupScope } from './group-scope.ts';
 import { GroupCopier } from './groups.ts';
 import { Planner } from './plan.ts';
 import { attempt, type Problems } from './problems.ts';
@@ -121,7 +123,7 @@ function whyIncomplete({ topics, ends }: GroupScope, topic: string): Problems {
       { subject: topic, message: 'the source has deleted, recreated or hidden it', remedy: 'Fail this topic over.' },
     ];
   for (let partition = 0; partition < count; partition++) {
-    const key = keyOf({ topic, partition });
+    const key = nameOf({ topic, partition });
     if (!ends.has(key))
       throw new SluiceError('LEADER_NOT_AVAILABLE', `no leader reports the end of ${key}`, { retriable: true });
   }

@@ -1,15 +1,17 @@
 /** What one round knows about the groups and partitions of both clusters. */
+
 import { unlessAborted } from '../../../client/abort.ts';
 import { type ListedGroup, listAvailableGroups } from '../../../client/admin/groups.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { nameOf } from '../../backup/job.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { hashOf, problemOf } from './problems.ts';
 
 export interface GroupScope {
   readonly job: MirrorJob;
   readonly topics: ReadonlyMap<string, LocalTopic>;
-  /** The local high watermarks by `keyOf`, without the partitions that have failed or have no leader. */
+  /** The local high watermarks by `nameOf`, without the partitions that have failed or have no leader. */
   readonly ends: ReadonlyMap<string, Offset>;
   /** The round before a promotion. */
   readonly isLast: boolean;
@@ -24,13 +26,9 @@ export async function groupScope(job: MirrorJob, followed: readonly LocalTopic[]
   for (const report of await job.reports()) {
     if (report.state === 'failed' || report.endOffset === null) continue;
     if (report.phase !== 'mirroring' && report.phase !== 'stopping') continue;
-    if (topics.get(report.topic)?.id === report.topicId) ends.set(keyOf(report), report.endOffset);
+    if (topics.get(report.topic)?.id === report.topicId) ends.set(nameOf(report), report.endOffset);
   }
   return { job, topics, ends, isLast };
-}
-
-export function keyOf({ topic, partition }: TopicPartition): string {
-  return partitionName(topic, partition);
 }
 
 /** The list may be incomplete if there are problems. */

@@ -1,23 +1,23 @@
 /** What a new mirror would copy, and what prevents it. It changes nothing in either cluster. */
+
 import { describeAcls } from '../../../client/admin/acls.ts';
 import { fromBrokers } from '../../../client/admin/availability.ts';
 import { describeLogDirectories } from '../../../client/admin/brokers.ts';
 import { groupOffsets } from '../../../client/admin/groups.ts';
 import type { MirrorPlan, MirrorProblem } from '../../../client/admin/mirror-types.ts';
 import { createTopics } from '../../../client/admin/topics.ts';
-import { listOffsetsAt } from '../../../client/list-offsets.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { wholeBatchBytes } from '../../../common/records/bounds.ts';
-import { fetchBatches } from '../../backup/fetch-batches.ts';
-import { matchesAny, someOf } from '../../backup/job.ts';
+import { matchesAny, nameOf, someOf } from '../../backup/job.ts';
+import { fetchBatches, viewsOf } from '../../backup/leader-log.ts';
 import { mirrorNames } from '../../metadata/mirrors.ts';
 import type { MirrorJob } from '../parts.ts';
 import { readAcls } from './acls.ts';
-import { groupsOf, isShareGroup, keyOf, mayHaveMembers, titleOf } from './group-scope.ts';
+import { groupsOf, isShareGroup, mayHaveMembers, titleOf } from './group-scope.ts';
 import { attempt, attemptEach, failuresOf, hasCode, isDenied, type Problems, problemOf } from './problems.ts';
 import { type OpenRegistry, planSchemas, schemaConflicts } from './schemas.ts';
 import { readGroupConfigs, readProgress } from './share-groups.ts';
@@ -245,7 +245,7 @@ async function partitionSizes(job: MirrorJob): Promise<Map<string, number>> {
       (id, signal) => describeLogDirectories(source, { brokers: [id], signal }),
     );
     for (const each of results.flatMap(({ replicas }) => replicas))
-      sizes.set(keyOf(each), Math.max(each.bytes, sizes.get(keyOf(each)) ?? 0));
+      sizes.set(nameOf(each), Math.max(each.bytes, sizes.get(nameOf(each)) ?? 0));
     return [];
   });
   return sizes;
@@ -258,18 +258,17 @@ async function measureTopic(
   sizes: ReadonlyMap<string, number>,
 ) {
   const all = partitions.map(({ partition }) => ({ topic, partition }));
-  const starts = await listOffsetsAt(source, all, 'earliest', { signal, timeoutMs: MEASURE_TIMEOUT_MS });
-  const ends = await listOffsetsAt(source, all, 'latest', { signal, timeoutMs: MEASURE_TIMEOUT_MS });
-  const counts = ends.map(({ offset }, at) => Math.max(0, offset - starts[at]!.offset));
+  const logs = await viewsOf({ cluster: source, signal }, all, MEASURE_TIMEOUT_MS);
+  const counts = logs.map(({ start, end }) => Math.max(0, end - start));
   const records = counts.reduce((sum, count) => sum + count, 0);
   const largest = counts.indexOf(Math.max(...counts));
-  const fetchOffset = ends[largest]!.offset - Math.min(counts[largest]!, SAMPLE_RECORDS);
+  const fetchOffset = logs[largest]!.end - Math.min(counts[largest]!, SAMPLE_RECORDS);
   const { records: sample } = await fetchBatches(
     { cluster: source, signal },
     { ...all[largest]!, topicId: id, endOffset: 0 },
-    { fetchOffset, lastEpoch: -1, maxBytes: SAMPLE_BYTES },
+    { fetchOffset, maxBytes: SAMPLE_BYTES },
   );
-  const stored = all.reduce((sum, each) => sum + (sizes.get(keyOf(each)) ?? Number.NaN), 0);
+  const stored = all.reduce((sum, each) => sum + (sizes.get(nameOf(each)) ?? Number.NaN), 0);
   if (records === 0 || stored > 0) return { records, estimatedBytes: records === 0 ? 0 : stored };
   const estimate = Math.round(records * bytesPerOffset(sample ?? Buffer.alloc(0)));
   return { records, estimatedBytes: Number.isFinite(estimate) ? estimate : null };

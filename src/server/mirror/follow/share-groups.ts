@@ -1,4 +1,5 @@
 /** Copies the progress and the configs of share groups. The job tables of queues are records, and need nothing here. */
+
 import { alterConfigs, type ConfigEntry, describeConfigs } from '../../../client/admin/configs.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { sharePartitionsOf, storedPositions } from '../../../client/admin/queue-counts.ts';
@@ -9,11 +10,12 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import { isQueue, isSameValue } from '../../../common/config-names/queues.ts';
 import type { ShareProgress } from '../../../common/protocol/apis/sluice-export-progress.ts';
+import { nameOf } from '../../backup/job.ts';
 import { exportProgress, importProgress, progressBelow } from '../../backup/parts/share-progress.ts';
 import { groupOptionNames } from '../../config/group-config.ts';
 import { configsOf, RESOURCE_TYPE, topicConfigsOf } from '../../metadata/image.ts';
 import type { MirrorJob } from '../parts.ts';
-import { type CopyResult, type GroupScope, keyOf } from './group-scope.ts';
+import type { CopyResult, GroupScope } from './group-scope.ts';
 import { hasCode, isDenied, type Problems } from './problems.ts';
 import type { WrittenPositions } from './written-positions.ts';
 
@@ -56,11 +58,11 @@ async function readByLag(
   const positions = await storedPositions(cluster, id, partitions);
   const progress = positions.map(({ topic, partition, startOffset, lag, error }) => {
     if (error !== undefined) throw error;
-    const finishedTo = lag === 0 && startOffset >= 0 ? ends.get(keyOf({ topic, partition }))! : -1;
+    const finishedTo = lag === 0 && startOffset >= 0 ? ends.get(nameOf({ topic, partition }))! : -1;
     return { topic, partition, startOffset: Math.max(startOffset, finishedTo), stateBatches: [] };
   });
   const incomplete = progress.find(
-    (each, at) => each.startOffset >= 0 && each.startOffset + Math.max(0, positions[at]!.lag) < ends.get(keyOf(each))!,
+    (each, at) => each.startOffset >= 0 && each.startOffset + Math.max(0, positions[at]!.lag) < ends.get(nameOf(each))!,
   );
   return { progress, isExact: false, incomplete };
 }
@@ -74,15 +76,15 @@ export async function copyProgress(
   const { job, ends } = scope;
   const { local: cluster, signal } = job;
   const wanted = progress.flatMap((each) =>
-    ends.has(keyOf(each)) ? [progressBelow(each, ends.get(keyOf(each))!)] : [],
+    ends.has(nameOf(each)) ? [progressBelow(each, ends.get(nameOf(each))!)] : [],
   );
   const { progress: present } = await readProgress(scope, cluster, id);
   // A partition has no start offset before its first fetch, and no worker gets jobs from a mirrored queue.
   const movable = present.filter(
-    (each) => each.startOffset >= 0 && ends.has(keyOf(each)) && !isQueue(topicConfigsOf(job.image(), each.topic)),
+    (each) => each.startOffset >= 0 && ends.has(nameOf(each)) && !isQueue(topicConfigsOf(job.image(), each.topic)),
   );
   const starts = await offsetsAt(cluster, movable, 'earliest', signal);
-  if (written.hasMoved(movable, progress, (each) => finishedCount(each, starts.get(keyOf(each)) ?? 0))) return 'local';
+  if (written.hasMoved(movable, progress, (each) => finishedCount(each, starts.get(nameOf(each)) ?? 0))) return 'local';
   const changed = lacking(wanted, present);
   await written.replace(wanted, signal, async () => {
     if (changed.length > 0) await importProgress({ cluster, signal }, id, changed);
@@ -108,7 +110,7 @@ export async function followDeletedProgress(
   const deleted = present.filter((each) => written.hasCopied(each));
   if (deleted.length === 0) return;
   const starts = await offsetsAt(local, deleted, 'earliest', signal);
-  if (written.hasMoved(deleted, [], (each) => finishedCount(each, starts.get(keyOf(each)) ?? 0))) return;
+  if (written.hasMoved(deleted, [], (each) => finishedCount(each, starts.get(nameOf(each)) ?? 0))) return;
   allOrThrow(await deleteShareGroupOffsets(local, id, [...new Set(deleted.map(({ topic }) => topic))], { signal }));
 }
 
@@ -118,7 +120,7 @@ async function offsetsAt(
   at: 'earliest' | 'latest',
   signal: AbortSignal,
 ): Promise<Map<string, Offset>> {
-  return new Map((await listOffsetsAt(cluster, partitions, at, { signal })).map((each) => [keyOf(each), each.offset]));
+  return new Map((await listOffsetsAt(cluster, partitions, at, { signal })).map((each) => [nameOf(each), each.offset]));
 }
 
 /** Includes deleted records, because a leader passes over them without any worker. */

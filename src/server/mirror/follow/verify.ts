@@ -1,16 +1,16 @@
 /** Compares a mirror with its source, a few seconds in each call: first the records, then everything else. */
+
 import type { MirrorCalls, MirrorProblem } from '../../../client/admin/mirror-types.ts';
-import type { Cluster } from '../../../client/cluster.ts';
-import { listOffsets } from '../../../client/list-offsets.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
-import { matchesAny } from '../../backup/job.ts';
-import { batchesOf, compareLogs } from '../copy/compare-logs.ts';
+import { matchesAny, nameOf } from '../../backup/job.ts';
+import { viewsOf } from '../../backup/leader-log.ts';
+import { compareLogs } from '../copy/compare-logs.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { aclDifferences } from './acls.ts';
 import { groupDifferences } from './compare-groups.ts';
 import { deletedAtSource } from './deleted-records.ts';
-import { groupScope, keyOf } from './group-scope.ts';
+import { groupScope } from './group-scope.ts';
 import { attempt, type Problems } from './problems.ts';
 import { type OpenRegistry, planSchemas, schemaConflicts } from './schemas.ts';
 import {
@@ -64,7 +64,7 @@ export class Verification {
       const count = Math.min(topic.partitions, source.get(name)!.partitions.length);
       let rest = name === start.topic ? start.rest : undefined;
       for (let partition = name === start.topic ? start.partition : 0; partition < count; ) {
-        found.push(await attempt(job, keyOf({ topic: name, partition }), () => this.#step(topic, partition, rest)));
+        found.push(await attempt(job, nameOf({ topic: name, partition }), () => this.#step(topic, partition, rest)));
         rest = this.#rest;
         if (rest === undefined) {
           partition++;
@@ -109,33 +109,29 @@ export class Verification {
   async #step({ name, state, origin }: LocalTopic, partition: number, rest: Range | undefined): Promise<Problems> {
     const { source, local, signal } = this.#job;
     const place = { topic: name, partition };
-    const subject = keyOf(place);
+    const subject = nameOf(place);
     this.#rest = undefined;
     // In this order, the copy of a growing log is never ahead.
-    const own = await boundsOf(local, place, signal);
-    const theirs = await boundsOf(source, place, signal);
-    const end = state === undefined || state.phase === 'sealing' ? (origin?.ends[partition] ?? 0) : own.to;
+    const own = (await viewsOf({ cluster: local, signal }, [place], CALL_MS))[0]!;
+    const theirs = (await viewsOf({ cluster: source, signal }, [place], CALL_MS))[0]!;
+    const end = state === undefined || state.phase === 'sealing' ? (origin?.ends[partition] ?? 0) : own.end;
     const problems: MirrorProblem[] = [];
-    if (rest === undefined && theirs.to < end)
+    if (rest === undefined && theirs.end < end)
       problems.push({
         subject,
-        message: `the source ends at offset ${theirs.to}, but the copy at ${end}`,
+        message: `the source ends at offset ${theirs.end}, but the copy at ${end}`,
         remedy: null,
       });
-    if (rest === undefined && state === undefined && theirs.to > end) {
-      const message = `the source has the offsets ${end} to ${theirs.to - 1}, which were not copied before the switch`;
+    if (rest === undefined && state === undefined && theirs.end > end) {
+      const message = `the source has the offsets ${end} to ${theirs.end - 1}, which were not copied before the switch`;
       problems.push({ subject, message, remedy: 'Check whether a producer still writes there.' });
     }
-    const from = Math.max(own.from, theirs.from, rest?.from ?? 0);
-    const to = Math.min(end, theirs.to, rest?.to ?? end);
+    const from = Math.max(own.start, theirs.start, rest?.from ?? 0);
+    const to = Math.min(end, theirs.end, rest?.to ?? end);
     if (from >= to) return problems;
-    const logs = { source: batchesOf(source, place, signal), local: batchesOf(local, place, signal) };
     const { full } = this.#request;
-    const { differsAt, batches, next } = await compareLogs(logs, {
-      from,
-      to,
-      maxBytes: full ? STEP_BYTES : SAMPLE_BYTES,
-    });
+    const window = { from, to, maxBytes: full ? STEP_BYTES : SAMPLE_BYTES };
+    const { differsAt, batches, next } = await compareLogs({ source: theirs, local: own }, window);
     this.#batches += batches;
     if (differsAt !== undefined)
       problems.push({
@@ -209,10 +205,4 @@ function topicDifferences(topic: LocalTopic, source: SourceTopics): Problems {
   if (!isComparable(topic, source))
     return [{ subject, message: 'the source has deleted, recreated or hidden it', remedy: null }];
   return partitionDifference(topic, source);
-}
-
-async function boundsOf(cluster: Cluster, place: TopicPartition, signal: AbortSignal): Promise<Range> {
-  const requests = (['earliest', 'latest'] as const).map((at) => ({ ...place, at }));
-  const [start, end] = await listOffsets(cluster, requests, { signal, timeoutMs: CALL_MS });
-  return { from: start!.offset, to: end!.offset };
 }

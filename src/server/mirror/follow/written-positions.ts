@@ -1,7 +1,8 @@
 /** Tells the positions of a group that the mirror has written from those of consumers in this cluster. */
+
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { TopicPartition } from '../../../common/base/units.ts';
-import { keyOf } from './group-scope.ts';
+import { nameOf } from '../../backup/job.ts';
 
 /** Writes that have failed, and may still take effect. */
 const MAX_UNCONFIRMED = 8;
@@ -24,10 +25,10 @@ export class WrittenPositions<Position extends TopicPartition> {
    * read on here, or the source may have gone back. A wrong guess would repeat or skip records.
    */
   hasMoved(present: readonly Position[], source: readonly Position[], progressOf: (each: Position) => number): boolean {
-    const wanted = new Map(source.map((each) => [keyOf(each), progressOf(each)]));
+    const wanted = new Map(source.map((each) => [nameOf(each), progressOf(each)]));
     let ahead: string | undefined;
     for (const each of present) {
-      const [key, progress] = [keyOf(each), progressOf(each)];
+      const [key, progress] = [nameOf(each), progressOf(each)];
       const [expected, goal] = [this.#expected.get(key), wanted.get(key)];
       if (progress !== goal && expected?.every((one) => progressOf(one) !== progress)) return true;
       if (expected === undefined) this.#expected.set(key, [each]);
@@ -43,21 +44,21 @@ export class WrittenPositions<Position extends TopicPartition> {
   }
 
   hasCopied(partition: TopicPartition): boolean {
-    return this.#copied.has(keyOf(partition));
+    return this.#copied.has(nameOf(partition));
   }
 
   /** `write` makes these the positions of the group. */
   async replace(positions: readonly Position[], signal: AbortSignal, write: () => Promise<void>): Promise<void> {
     signal.throwIfAborted();
     for (const each of positions) {
-      const [first = each, ...later] = this.#expected.get(keyOf(each)) ?? [];
-      this.#expected.set(keyOf(each), [first, ...[...later, each].slice(-MAX_UNCONFIRMED)]);
-      this.#held.delete(keyOf(each));
-      this.#copied.add(keyOf(each));
+      const [first = each, ...later] = this.#expected.get(nameOf(each)) ?? [];
+      this.#expected.set(nameOf(each), [first, ...[...later, each].slice(-MAX_UNCONFIRMED)]);
+      this.#held.delete(nameOf(each));
+      this.#copied.add(nameOf(each));
     }
     await write();
     // The round of the next revision may have read the former positions already.
     signal.throwIfAborted();
-    for (const each of positions) this.#expected.set(keyOf(each), [each]);
+    for (const each of positions) this.#expected.set(nameOf(each), [each]);
   }
 }

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildBatch } from '../../../common/records/builder.ts';
-import { type ForkedLogs, findCut, type LogRange } from './find-cut.ts';
+import type { LogView } from '../../backup/leader-log.ts';
+import { type ForkedLogs, findCut } from './find-cut.ts';
 
 /** Each batch has ten records. Those from `ownFrom` on are only in this log. */
-function log(start: number, end: number, ownFrom = end): LogRange {
+function log(start: number, end: number, ownFrom = end): LogView {
   const read = async (offset: number): Promise<Buffer> => {
     assert.ok(offset >= start && offset < end, `${offset} is in the log`);
     const record = { key: null, value: Buffer.from(offset < ownFrom ? 'common' : 'own'), timestamp: 1 };

@@ -1,21 +1,16 @@
 /** Finds the offset up to which a local log can stay, because the source has continued it from there. */
+
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
-import { compareLogs } from '../copy/compare-logs.ts';
-import type { ReadBatches } from '../parts.ts';
+import type { LogView } from '../../backup/leader-log.ts';
+import { commonEnd } from '../copy/compare-logs.ts';
 import { tieredTail } from './conflicts.ts';
 
-const FIRST_COMPARED_OFFSETS = 256;
-
-export interface LogRange {
-  readonly start: Offset;
-  readonly end: Offset;
-  readonly read: ReadBatches;
-}
+const SEARCH = { firstWidth: 256, growth: 2 };
 
 export interface ForkedLogs extends TopicPartition {
-  readonly local: LogRange;
-  readonly source: LogRange;
+  readonly local: LogView;
+  readonly source: LogView;
   /** The first offset that the source did not copy from this cluster. */
   readonly switchedAt: Offset;
   /** The first offset on the disk of the local leader. */
@@ -35,7 +30,7 @@ export interface Cut {
 /** Rejects with a conflict if the log cannot be cut safely. */
 export async function findCut(logs: ForkedLogs): Promise<Cut> {
   const { local, source } = logs;
-  const forkAt = await commonEnd(logs);
+  const forkAt = await findForkOffset(logs);
   if (forkAt === local.end) return { forkAt, cutAt: forkAt, lowest: 0 };
   const cutAt = Math.min(forkAt, await intactTo(logs));
   const lowest = Math.min(source.start, cutAt);
@@ -52,22 +47,14 @@ async function intactTo({ local, source, isCompacted, isQueue }: ForkedLogs): Pr
 }
 
 /** Either side may have lost records around the switch, and given their offsets to others. */
-async function commonEnd({ local, source, switchedAt }: ForkedLogs): Promise<Offset> {
-  const floor = Math.max(local.start, source.start);
-  let end = Math.min(switchedAt, local.end, source.end);
-  for (let to = end, step = FIRST_COMPARED_OFFSETS; to > floor; step *= 2) {
-    const from = Math.max(floor, to - step);
-    const range = { from, to, maxBytes: Number.POSITIVE_INFINITY };
-    const { differsAt, batches } = await compareLogs({ source: source.read, local: local.read }, range);
-    if (differsAt === undefined && batches > 0) break;
-    end = Math.min(end, differsAt ?? end);
-    to = Math.min(from, end);
-  }
+async function findForkOffset({ local, source, switchedAt }: ForkedLogs): Promise<Offset> {
+  const range = { from: Math.max(local.start, source.start), to: Math.min(switchedAt, local.end, source.end) };
+  const { end } = await commonEnd({ source, local }, { ...SEARCH, ...range });
   return end === local.end || end < local.start ? end : batchStart(local, end);
 }
 
 /** Batches are copied whole, also one in which the log starts. */
-async function batchStart({ read }: LogRange, offset: Offset): Promise<Offset> {
+async function batchStart({ read }: LogView, offset: Offset): Promise<Offset> {
   const first = await read(offset);
   return first.length === 0 ? offset : Math.min(offset, batch.baseOffset(first, 0));
 }

@@ -1,4 +1,5 @@
 /** Decides whether a topic of the source continues the local one with its name, and where their partitions part. */
+
 import type { MirrorRange } from '../../../client/admin/mirror-types.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { listOffsetsAt } from '../../../client/list-offsets.ts';
@@ -7,7 +8,8 @@ import type { Offset } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { isQueue } from '../../../common/config-names/queues.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
-import { type ClusterJob, MAX_PARALLEL } from '../../backup/job.ts';
+import { MAX_PARALLEL, partitionsOf } from '../../backup/job.ts';
+import { type LogView, viewsOf } from '../../backup/leader-log.ts';
 import { describeAll } from '../../backup/save-settings.ts';
 import {
   MAX_MIRRORED_PARTITIONS,
@@ -18,10 +20,9 @@ import {
 } from '../../config/mirrors.ts';
 import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
 import { topicPolicy } from '../../state/topic-policy.ts';
-import { batchesOf } from '../copy/compare-logs.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { conflict, copyAgain } from './conflicts.ts';
-import { type Cut, findCut, type LogRange } from './find-cut.ts';
+import { type Cut, findCut } from './find-cut.ts';
 
 export interface Fork {
   readonly sourceTopicId: Uuid;
@@ -57,7 +58,7 @@ export async function findFork(job: MirrorJob, topic: LocalTopic): Promise<Fork>
   const origin = isUnused ? undefined : originAtSource(job, topic, sourceTopicId, theirs);
   if (name !== SCHEMAS_TOPIC) checkRetention(job, configs, theirs);
   const source = await logsOf(job.source, topic, signal);
-  const onDisk = await listOffsetsAt(job.local, partitionsOf(topic), ListOffsetsTimestamp.earliestLocal, { signal });
+  const onDisk = await listOffsetsAt(job.local, partitionsOf([topic]), ListOffsetsTimestamp.earliestLocal, { signal });
   const isCompacted = name === SCHEMAS_TOPIC || /compact/i.test(configs.get('cleanup.policy') ?? '');
   const cuts = await inParallel(onDisk, { limit: MAX_PARALLEL, signal }, ({ partition, offset: diskStart }) => {
     const logs = { local: local[partition]!, source: source[partition]! };
@@ -125,7 +126,7 @@ function originAtSource(job: MirrorJob, topic: LocalTopic, sourceTopicId: Uuid, 
 /** Once the cut is chosen, no marker is written: a producer could commit records that are gone. */
 export async function requireEndedTransactions({ local, signal }: MirrorJob, topic: LocalTopic): Promise<void> {
   const logs = await logsOf(local, topic, signal);
-  const stable = await listOffsetsAt(local, partitionsOf(topic), 'latest', { signal, isolation: 'read_committed' });
+  const stable = await listOffsetsAt(local, partitionsOf([topic]), 'latest', { signal, isolation: 'read_committed' });
   if (stable.every(({ offset }, at) => offset >= logs[at]!.end)) return;
   throw conflict(
     'it has an open transaction on this cluster',
@@ -133,32 +134,17 @@ export async function requireEndedTransactions({ local, signal }: MirrorJob, top
   );
 }
 
-export function tailsOf(topic: string, logs: readonly LogRange[], cutAt: readonly Offset[]): MirrorRange[] {
+export function tailsOf(topic: string, logs: readonly LogView[], cutAt: readonly Offset[]): MirrorRange[] {
   return logs
     .map(({ start, end }, partition) => ({ topic, partition, from: Math.max(start, cutAt[partition] ?? 0), to: end }))
     .filter(({ from, to }) => from < to);
 }
 
-export async function logsOf(cluster: Cluster, topic: Partitions, signal: AbortSignal): Promise<LogRange[]> {
-  const partitions = partitionsOf(topic);
-  const starts = await listOffsetsAt(cluster, partitions, 'earliest', { signal });
-  const ends = await listOffsetsAt(cluster, partitions, 'latest', { signal, isolation: 'read_uncommitted' });
-  return partitions.map((each, at) => ({
-    start: starts[at]!.offset,
-    end: ends[at]!.offset,
-    read: batchesOf(cluster, each, signal),
-  }));
-}
-
-function partitionsOf({ name, partitions }: Partitions) {
-  return Array.from({ length: partitions }, (_, partition) => ({ topic: name, partition }));
+export function logsOf(cluster: Cluster, topic: Partitions, signal: AbortSignal): Promise<LogView[]> {
+  return viewsOf({ cluster, signal }, partitionsOf([topic]));
 }
 
 export async function configsOf(cluster: Cluster, name: string, signal: AbortSignal): Promise<Map<string, string>> {
-  const [described] = await cluster.retrying(signal, () => describeAll(quietJob(cluster, signal), 'topic', [{ name }]));
+  const [described] = await cluster.retrying(signal, () => describeAll({ cluster, signal }, 'topic', [{ name }]));
   return new Map(described!.entries.map((entry) => [entry.name, entry.value ?? '']));
-}
-
-export function quietJob(cluster: Cluster, signal: AbortSignal): ClusterJob {
-  return { cluster, signal, note: () => undefined, onProgress: () => undefined };
 }

@@ -1,12 +1,7 @@
 /** The groups of this cluster that have read the topics of a way back. */
 
 import { describeGroup } from '../../../client/admin/describe-groups.ts';
-import {
-  commitGroupOffsets,
-  type GroupOffset,
-  groupOffsets,
-  listAvailableGroups,
-} from '../../../client/admin/groups.ts';
+import { commitGroupOffsets, type GroupOffset, groupOffsets } from '../../../client/admin/groups.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { sharePartitionsOf } from '../../../client/admin/queue-counts.ts';
 import type { Cluster } from '../../../client/cluster.ts';
@@ -16,6 +11,7 @@ import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import { MAX_PARALLEL } from '../../backup/job.ts';
 import { endOfProgress, exportProgress, importProgress, progressBelow } from '../../backup/parts/share-progress.ts';
+import { listAllGroups } from '../../backup/save-settings.ts';
 import { isOfClient } from '../follow/consumer-groups.ts';
 import { groupsOf, isShareGroup } from '../follow/group-scope.ts';
 import type { MirrorJob } from '../parts.ts';
@@ -96,12 +92,6 @@ export async function rewindGroups(job: MirrorJob, cuts: ReadonlyMap<string, rea
 }
 
 /** Rejects if the list may lack a group. */
-function allGroups({ local, signal }: MirrorJob) {
-  return local.retrying(signal, async () => {
-    const { results, errors, uncoordinated } = await listAvailableGroups(local);
-    if (uncoordinated !== undefined)
-      throw new SluiceError('COORDINATOR_NOT_AVAILABLE', uncoordinated, { retriable: true });
-    if (errors.length > 0) throw errors[0];
-    return results;
-  });
+function allGroups({ local: cluster, signal }: MirrorJob) {
+  return listAllGroups({ cluster, signal });
 }

@@ -1,4 +1,5 @@
 /** Copies the records that the way back cuts into another topic, at their offsets. It continues after an interruption. */
+
 import type { MirrorRange } from '../../../client/admin/mirror-types.ts';
 import { createTopics } from '../../../client/admin/topics.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
@@ -7,6 +8,7 @@ import { type Offset, partitionName } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { MAX_PARALLEL } from '../../backup/job.ts';
+import type { LogView, ReadBatches } from '../../backup/leader-log.ts';
 import { alterAll } from '../../backup/restore/settings.ts';
 import { restorePartition } from '../../backup/restore-partition.ts';
 import type { TopicOrigin } from '../../config/mirrors.ts';
@@ -14,10 +16,9 @@ import { isActiveBroker } from '../../metadata/image.ts';
 import { originalProducerId } from '../../replication/restored-batches.ts';
 import { RESTORE_ID_CONFIG } from '../../state/config-policies.ts';
 import { compareLogs } from '../copy/compare-logs.ts';
-import type { LocalTopic, MirrorJob, ReadBatches } from '../parts.ts';
+import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { conflict } from './conflicts.ts';
-import type { LogRange } from './find-cut.ts';
-import { configsOf, logsOf, quietJob, tailsOf } from './forks.ts';
+import { configsOf, logsOf, tailsOf } from './forks.ts';
 
 const MAX_NAME_LENGTH = 249;
 const ID_LENGTH = 8;
@@ -61,9 +62,9 @@ export async function saveTails(job: MirrorJob, topic: LocalTopic): Promise<stri
       const plan = { topic: name, topicId, partition, restoreId, isCompacted: false, saved };
       const rest = batchesBetween(logs[partition]!.read, Math.max(from, begun[partition]!.end), to);
       const read = () => withoutCommon(rest, cutAt[partition]!, abortedIn(partition));
-      return restorePartition(quietJob(local, stop), plan, read, () => undefined);
+      return restorePartition({ cluster: local, signal: stop }, plan, read, () => undefined);
     });
-    await alterAll(quietJob(local, signal), [{ type: 'topic', name, remove: [RESTORE_ID_CONFIG] }]);
+    await alterAll({ cluster: local, signal }, [{ type: 'topic', name, remove: [RESTORE_ID_CONFIG] }]);
   }
   const copies = await logsOf(local, { name, partitions }, signal);
   await inParallel(tails, limits, async (tail) => {
@@ -128,8 +129,7 @@ async function* withoutCommon(
   }
 }
 
-async function hasTail(copy: LogRange, original: LogRange, { from, to }: MirrorRange): Promise<boolean> {
+async function hasTail(copy: LogView, original: LogView, { from, to }: MirrorRange): Promise<boolean> {
   if (copy.start > from || copy.end < to) return false;
-  const range = { from, to, maxBytes: Number.POSITIVE_INFINITY };
-  return (await compareLogs({ source: original.read, local: copy.read }, range)).differsAt === undefined;
+  return (await compareLogs({ source: original, local: copy }, { from, to })).differsAt === undefined;
 }
