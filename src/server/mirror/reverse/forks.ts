@@ -20,8 +20,8 @@ import {
 } from '../../config/mirrors.ts';
 import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
 import { topicPolicy } from '../../state/topic-policy.ts';
+import { conflict, copyAgain } from '../conflicts.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
-import { conflict, copyAgain } from './conflicts.ts';
 import { type Cut, findCut } from './find-cut.ts';
 
 export interface Fork {

@@ -15,9 +15,9 @@ import type { TopicOrigin } from '../../config/mirrors.ts';
 import { isActiveBroker } from '../../metadata/image.ts';
 import { originalProducerId } from '../../replication/restored-batches.ts';
 import { RESTORE_ID_CONFIG } from '../../state/config-policies.ts';
+import { conflict } from '../conflicts.ts';
 import { compareLogs } from '../copy/compare-logs.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
-import { conflict } from './conflicts.ts';
 import { configsOf, logsOf, tailsOf } from './forks.ts';
 
 const MAX_NAME_LENGTH = 249;

@@ -1,6 +1,6 @@
 /** Why the way back leaves a topic as it is. */
-import { SluiceError } from '../../../common/base/errors.ts';
-import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
 
 export function conflict(message: string, remedy: string): SluiceError {
   return new SluiceError('POLICY_VIOLATION', message, { remedy });

@@ -3,9 +3,9 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import { type Offset, partitionName } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { readLocal } from '../copy/local-log.ts';
+import { conflict, tieredTail } from '../conflicts.ts';
 import type { CutLog } from '../parts.ts';
-import { conflict, tieredTail } from './conflicts.ts';
+import { readLocal } from './local-log.ts';
 
 interface Cut {
   readonly end: Offset;
