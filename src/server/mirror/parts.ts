@@ -1,20 +1,14 @@
-/** How the parts of mirroring see each other. */
-import type {
-  MirrorCalls,
-  MirrorLogin,
-  MirrorPartition,
-  MirrorPlan,
-  MirrorProblem,
-} from '../../client/admin/mirror-types.ts';
+/** The types that the parts of mirroring share. */
+
+import type { MirrorLogin, MirrorPartition } from '../../client/admin/mirror-types.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { Clock } from '../../common/base/clock.ts';
 import type { Logger } from '../../common/base/logging/logger.ts';
+import type { Semaphore } from '../../common/base/scheduling/semaphore.ts';
 import type { Offset } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { MirrorDefinition, MirroredTopic, MirrorList, TopicOrigin, TopicPhase } from '../config/mirrors.ts';
 import type { MetadataImage } from '../metadata/image.ts';
-import type { Partition } from '../replication/partition.ts';
-import type { Problem } from '../system/problem.ts';
 
 export interface LocalTopic {
   readonly name: string;
@@ -74,21 +68,6 @@ export interface PartitionReport extends MirrorPartition {
   readonly isThrottled: boolean;
 }
 
-/** Runs on each broker, for the partitions that it leads. */
-export interface Copier {
-  onPartitionChanged(partition: Partition): void;
-  onPartitionRemoved(partition: Partition): void;
-  onMetadataUpdate(): void;
-  reports(mirror: string): Iterable<PartitionReport>;
-  setRateShares(mirror: string, shares: number): void;
-  problems(): Iterable<Problem>;
-  close(): Promise<void>;
-}
-
-/** Makes the log of a leader end at `offset`, durably. A tiered log can end earlier, but not below `lowest`. It can be repeated. */
-export type CutLog = (partition: Partition, offset: Offset, signal: AbortSignal, lowest?: Offset) => Promise<void>;
-export type CreateCopier = (context: MirrorContext, cutLog: CutLog) => Copier;
-
 /** The coordinator's work on one revision of a mirror. A plan has the revision 0, and only reads. */
 export interface MirrorJob extends MirrorContext {
   readonly mirror: MirrorDefinition;
@@ -97,30 +76,8 @@ export interface MirrorJob extends MirrorContext {
   /** This cluster, with all rights. Brokers refuse it once the mirror has another revision. */
   readonly local: Cluster;
   readonly signal: AbortSignal;
+  /** A promotion runs rounds too, and one round would take the commits of another for those of local consumers. */
+  readonly oneRound: Semaphore;
   /** Asks the leaders now. Partitions without a response of their present leader are missing. */
   reports(): Promise<readonly PartitionReport[]>;
-}
-
-/** Everything but records. One serves all mirrors of a broker. */
-export interface Following {
-  plan(job: MirrorJob): Promise<MirrorPlan>;
-  /** One round. */
-  follow(job: MirrorJob): Promise<readonly MirrorProblem[]>;
-  /** Groups that would lose or repeat records if these topics were promoted now. */
-  obstacles(job: MirrorJob, topics: readonly string[]): Promise<readonly MirrorProblem[]>;
-  /** The last round, which skips nothing and reads its writes back. Any problem refuses the promotion. */
-  finish(job: MirrorJob, topics: readonly string[]): Promise<readonly MirrorProblem[]>;
-  /** Before the last topics open: lets the registry take schemas again. It needs no source, and can be repeated. */
-  release(job: MirrorJob): Promise<void>;
-  verify(job: MirrorJob, request: MirrorCalls['verify'][0]): Promise<MirrorCalls['verify'][1]>;
-}
-
-/** With `reverse`, it is responsible for each selected topic that both clusters have, until the phase `mirroring`. */
-export interface WayBack {
-  plan(
-    job: MirrorJob,
-    options: { readonly replaceSchemas?: boolean },
-  ): Promise<Pick<MirrorPlan, 'tails' | 'conflicts' | 'notes'>>;
-  /** Takes each topic as far as it can go now. */
-  advance(job: MirrorJob): Promise<readonly MirrorProblem[]>;
 }

@@ -1,13 +1,13 @@
 /** Connects mirrors with the registry of this broker. Only a mirror that imports schemas loads its code. */
+
 import { SluiceError } from '../../common/base/errors.ts';
 import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import type { BrokerServices } from '../broker/services.ts';
-import { SourceFollower } from '../mirror/follow/following.ts';
-import type { Following } from '../mirror/parts.ts';
+import { Following } from '../mirror/follow/following.ts';
 import type { NodeContext } from './node-context.ts';
 
 export function createFollowing(node: NodeContext, core: { readonly services: () => BrokerServices }): Following {
-  return new SourceFollower({
+  return new Following({
     defaultReplicas: () => node.config().get('default.replication.factor'),
     openRegistry: async (beforeWrite) => {
       // Without the option, the first write would create an ordinary topic.

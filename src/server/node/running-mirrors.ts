@@ -1,4 +1,5 @@
 /** Puts the parts of mirroring together. */
+
 import { Cluster } from '../../client/cluster.ts';
 import { type ClientDependencies, connectorOf } from '../../client/dependencies.ts';
 import { formatEndpoint } from '../../common/base/endpoint.ts';
@@ -17,11 +18,9 @@ import { Coordinator } from '../mirror/control/coordinator.ts';
 import { Peers } from '../mirror/control/peers.ts';
 import { type AskController, Store } from '../mirror/control/store.ts';
 import { SwitchNotes } from '../mirror/control/switch-notes.ts';
-import { createCopier } from '../mirror/copy/copier.ts';
-import { cutLog } from '../mirror/copy/cut-log.ts';
+import { Copier } from '../mirror/copy/copier.ts';
 import { openSource } from '../mirror/login/open-source.ts';
 import type { MirrorContext, PartitionReport } from '../mirror/parts.ts';
-import { wayBack } from '../mirror/reverse/way-back.ts';
 import { TurnBudget } from '../system/scheduling/turn-budget.ts';
 import { ownTransport } from './backups/own-transport.ts';
 import { mirrorFamilies } from './http/metrics/mirror-metrics.ts';
@@ -57,7 +56,7 @@ export function runMirrors(node: NodeContext, core: MirrorCore) {
     store,
     openSource: (from, login) => openSource(from, login, outward, { tokenEndpoints }),
   };
-  const copier = createCopier(context, cutLog);
+  const copier = new Copier(context);
   const { endpoints } = image().brokers.get(brokerId)!;
   const own = endpoints.find(({ name }) => name === interBrokerListener(node.config())) ?? endpoints[0]!;
   const handleOwn = (frame: Buffer) => core.handleOwn(frame, { ...internalConnection(), listenerName: own.name });
@@ -72,7 +71,7 @@ export function runMirrors(node: NodeContext, core: MirrorCore) {
           connect(to, { clock, transport: ownTransport((frame) => peers.send(mirror, to, Buffer.from(frame))) }),
       },
     );
-  const control = { ...context, ...shared, store, peers, openLocal, wayBack, following: createFollowing(node, core) };
+  const control = { ...context, ...shared, store, peers, openLocal, following: createFollowing(node, core) };
   const coordinator = new Coordinator(control);
   const onMetadataUpdate = (): void => {
     for (const mirror of mirrorNames(image()).flatMap((name) => store.definition(name) ?? [])) switches.note(mirror);

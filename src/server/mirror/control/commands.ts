@@ -1,4 +1,5 @@
 /** The actions of SluiceMirrors. A client may repeat each of them, also at another coordinator. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type {
   MirrorCalls,
@@ -16,6 +17,7 @@ import { hasSecret, isRunning, type MirrorDefinition, type Switch } from '../../
 import { mirrorNames, whyNoMirrors } from '../../metadata/mirrors.ts';
 import { failureOf } from '../../system/problem.ts';
 import { deletedAtSource } from '../follow/deleted-records.ts';
+import { planWayBack } from '../reverse/way-back.ts';
 import { type Call, readCall } from './call-bodies.ts';
 import type { Coordinator } from './coordinator.ts';
 import { failure, success } from './frames.ts';
@@ -180,7 +182,7 @@ export class Commands {
   }
 
   async #plan(wanted: NewMirror, id: string): Promise<MirrorPlan> {
-    const { store, image, following, wayBack } = this.#control;
+    const { store, image, following } = this.#control;
     const { name, login = {} } = wanted;
     if ((store.definition(name)?.id ?? id) !== id)
       throw new SluiceError('DUPLICATE_RESOURCE', `the mirror ${name} exists already`);
@@ -191,7 +193,7 @@ export class Commands {
     const sourceClusterId = await this.#clusterIdOf(draft, login);
     return this.#withJob({ ...draft, sourceClusterId }, login, async (job) => {
       const plan = await following.plan(job);
-      const back = draft.reverse ? await wayBack.plan(job, wanted) : { tails: [], conflicts: [], notes: [] };
+      const back = draft.reverse ? await planWayBack(job, wanted) : { tails: [], conflicts: [], notes: [] };
       const notes = [...plan.notes, ...back.notes, ...(hasSecret(login) ? this.#loginNotes : [])];
       return { ...plan, sourceClusterId, tails: back.tails, conflicts: [...plan.conflicts, ...back.conflicts], notes };
     });

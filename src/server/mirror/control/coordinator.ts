@@ -1,13 +1,14 @@
 /** One broker does for all mirrors what the leaders of partitions do not do. Another one can continue at any moment. */
+
 import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
-import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
 import type { BrokerId, Timestamp } from '../../../common/base/units.ts';
 import { isRunning, type MirrorDefinition } from '../../config/mirrors.ts';
 import { mirrorNames, whyNoMirrors } from '../../metadata/mirrors.ts';
 import { failureOf, type Problem, type ProblemKind } from '../../system/problem.ts';
-import type { Following, LocalTopic } from '../parts.ts';
+import type { LocalTopic } from '../parts.ts';
+import { advanceWayBack } from '../reverse/way-back.ts';
 import { type Control, type Job, openJob } from './job.ts';
 import { LateWrites } from './late-writes.ts';
 import { mirroringBrokers } from './peers.ts';
@@ -87,7 +88,7 @@ export class Coordinator {
       if (mirror === undefined) continue;
       const followedAt = former?.followedAt ?? null;
       const run: Run = {
-        job: openJob({ ...this.#control, following: oneRoundAtATime(this.#control.following) }, mirror),
+        job: openJob(this.#control, mirror),
         beganMs: clock.monotonicMs(),
         problems: new Map(),
         followedAt,
@@ -137,19 +138,6 @@ function problemsOf({ job: { mirror, image, clock }, beganMs, problems }: Run): 
     );
 }
 
-/** A promotion runs rounds too, and one round would take the commits of another for those of local consumers. */
-function oneRoundAtATime(following: Following): Following {
-  const turn = new Semaphore(1);
-  return {
-    follow: (job) => turn.run(() => following.follow(job)),
-    finish: (job, topics) => turn.run(() => following.finish(job, topics)),
-    plan: following.plan.bind(following),
-    obstacles: following.obstacles.bind(following),
-    release: following.release.bind(following),
-    verify: following.verify.bind(following),
-  };
-}
-
 function* tasksOf(run: Run): Generator<Task> {
   const { job } = run;
   const { mirror, store } = job;
@@ -179,7 +167,7 @@ function* tasksOf(run: Run): Generator<Task> {
   yield {
     kind: NOT_FOLLOWING,
     pauseMs: () => (store.topicsOf(mirror).every(isMirroring) ? FOLLOW_MS : RETRY_MS),
-    work: async () => (mayCopy() ? job.wayBack.advance(job) : []),
+    work: async () => (mayCopy() ? advanceWayBack(job) : []),
   };
 }
 

@@ -1,10 +1,13 @@
 /** The connections with which the coordinator works on one revision of a mirror. */
+
 import type { MirrorLogin } from '../../../client/admin/mirror-types.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
 import { onAbort } from '../../../common/base/scheduling/waiting.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import type { MirrorDefinition } from '../../config/mirrors.ts';
-import type { Following, MirrorContext, MirrorJob, WayBack } from '../parts.ts';
+import type { Following } from '../follow/following.ts';
+import type { MirrorContext, MirrorJob } from '../parts.ts';
 import type { Peers } from './peers.ts';
 import type { Store } from './store.ts';
 
@@ -13,7 +16,6 @@ export interface Control extends MirrorContext {
   readonly store: Store;
   readonly peers: Pick<Peers, 'reports' | 'askAll'>;
   readonly following: Following;
-  readonly wayBack: WayBack;
   readonly openLocal: (mirror: MirrorDefinition) => Cluster;
   /** Fires when the broker stops. */
   readonly stopping: AbortSignal;
@@ -41,6 +43,7 @@ export function openJob(
     login,
     signal,
     end,
+    oneRound: new Semaphore(1),
     local: untilEnd(control.openLocal(mirror)),
     // A failover must work even if the login has become invalid.
     get source() {

@@ -15,7 +15,8 @@ import type { Nodes } from '../../connections/nodes/node-client.ts';
 import type { Address } from '../../connections/nodes/node-connector.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
-import type { Copier, PartitionReport } from '../parts.ts';
+import type { Copier } from '../copy/copier.ts';
+import type { PartitionReport } from '../parts.ts';
 import { failure, isForController, respondToFrame, success } from './frames.ts';
 import { type AskController, fenceOf, type Store } from './store.ts';
 

@@ -9,8 +9,8 @@ import { Partition } from '../../replication/partition.ts';
 import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
 import { buildRecords, newLog, withDirectory } from '../../storage/log/log.test-support.ts';
 import type { LogConfig, QueueConfig } from '../../storage/log/log-config.ts';
-import type { Copier, MirrorContext, PartitionReport, TopicChange } from '../parts.ts';
-import { createCopier } from './copier.ts';
+import type { MirrorContext, PartitionReport, TopicChange } from '../parts.ts';
+import { Copier } from './copier.ts';
 import { FakeSource } from './fake-source.test-support.ts';
 import { readLocal, sealAgain } from './local-log.ts';
 
@@ -56,7 +56,7 @@ class Site {
       image: () => ({ brokers: new Map() }),
       openSource: () => this.source.open(clock),
     };
-    this.copier = createCopier(context as unknown as MirrorContext, () => assert.fail('nothing is cut'));
+    this.copier = new Copier(context as unknown as MirrorContext);
     this.copier.onPartitionChanged(this.partition);
   }
 

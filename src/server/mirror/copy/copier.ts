@@ -9,16 +9,14 @@ import type { Partition } from '../../replication/partition.ts';
 import { abandonedTransactions } from '../../replication/restored-batches.ts';
 import type { Problem } from '../../system/problem.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
-import type { Copier, CreateCopier, CutLog, MirrorContext, PartitionReport } from '../parts.ts';
+import type { MirrorContext, PartitionReport } from '../parts.ts';
 import { sealAgain } from './local-log.ts';
 import { type CopyContext, PartitionCopy, type StateChange } from './partition-copy.ts';
 import { type LinkContext, SourceLink } from './source-link.ts';
 
 const MAINTAIN_MS = 200;
 
-export const createCopier: CreateCopier = (context, cutLog) => new LeaderCopier(context, cutLog);
-
-class LeaderCopier implements Copier {
+export class Copier {
   readonly #context: LinkContext & CopyContext;
   readonly #led = new Set<Partition>();
   readonly #copies = new Map<Partition, PartitionCopy>();
@@ -35,10 +33,9 @@ class LeaderCopier implements Copier {
   #isBlocked: boolean;
   #isClosed = false;
 
-  constructor(context: MirrorContext, cutLog: CutLog) {
+  constructor(context: MirrorContext) {
     this.#context = {
       ...context,
-      cutLog,
       changeState: (partition, change) => this.#stateChanges.run(() => this.#changeState(partition, change)),
       loopCount: () => [...this.#links.values()].reduce((sum, link) => sum + link.loopCount, 0),
       rateShares: (mirror) => getOrCreate(this.#shares, mirror.name, () => this.#countLeaders(mirror)),

@@ -4,7 +4,6 @@ import { type Offset, partitionName } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { conflict, tieredTail } from '../conflicts.ts';
-import type { CutLog } from '../parts.ts';
 import { readLocal } from './local-log.ts';
 
 interface Cut {
@@ -12,7 +11,8 @@ interface Cut {
   readonly truncate: () => void;
 }
 
-export const cutLog: CutLog = async (partition, offset, signal, lowest = 0) => {
+/** Makes the log of a leader end at `offset`, durably. A tiered log can end earlier, but not below `lowest`. It can be repeated. */
+export async function cutLog(partition: Partition, offset: Offset, signal: AbortSignal, lowest = 0): Promise<void> {
   const { log, leadership, topic } = partition;
   const { startOffset } = log;
   const name = partitionName(topic, partition.partition);
@@ -46,7 +46,7 @@ export const cutLog: CutLog = async (partition, offset, signal, lowest = 0) => {
   }
   partition.cut(cut.truncate);
   await log.flush();
-};
+}
 
 /** The local files of a tiered log must begin after a whole remote segment, or no follower could start there. */
 async function prepareCut(partition: Partition, end: Offset, signal: AbortSignal): Promise<Cut> {

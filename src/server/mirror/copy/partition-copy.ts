@@ -19,7 +19,7 @@ import { MAX_LISTED, type MirroredTopic, type StopReason } from '../../config/mi
 import type { Partition } from '../../replication/partition.ts';
 import { originalProducerId } from '../../replication/restored-batches.ts';
 import { type Failure, failureOf, type Problem, type ProblemKind } from '../../system/problem.ts';
-import type { CutLog, MirrorContext, PartitionReport } from '../parts.ts';
+import type { MirrorContext, PartitionReport } from '../parts.ts';
 import { type Continuation, checkEnd } from './check-end.ts';
 import { GAPS, LAGGING, STOPPED, STOPS, WAITING } from './findings.ts';
 import { Lag, type SourceSample } from './lag.ts';
@@ -45,7 +45,6 @@ const NEEDS_OPERATOR: ReadonlySet<string> = new Set([
 export type StateChange = (state: MirroredTopic) => MirroredTopic;
 
 export interface CopyContext extends Pick<MirrorContext, 'clock'> {
-  readonly cutLog: CutLog;
   changeState(partition: Partition, change: StateChange): Promise<void>;
 }
 
@@ -86,7 +85,7 @@ export class PartitionCopy {
     this.#state = state;
     this.#context = context;
     this.#name = partitionName(partition.topic, partition.partition);
-    this.#work = new PhaseWork(partition, context.cutLog);
+    this.#work = new PhaseWork(partition);
   }
 
   get state(): MirroredTopic {

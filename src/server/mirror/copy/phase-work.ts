@@ -1,21 +1,21 @@
 import type { MirroredTopic } from '../../config/mirrors.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type Failure, failureOf } from '../../system/problem.ts';
-import type { CutLog } from '../parts.ts';
+import { cutLog } from './cut-log.ts';
 import { abortOpenTransactions, openTransactions } from './local-log.ts';
 
 /** What a leader does once in each phase in which nothing is copied. A new leader epoch repeats it. */
 export class PhaseWork {
   failure: Failure | undefined;
   readonly #partition: Partition;
-  readonly #cutLog: CutLog;
+  readonly #cutLog: typeof cutLog;
   #running: { readonly key: string; readonly stop: AbortController } | undefined;
   #doneKey: string | undefined;
   #isClosed = false;
 
-  constructor(partition: Partition, cutLog: CutLog) {
+  constructor(partition: Partition, cut = cutLog) {
     this.#partition = partition;
-    this.#cutLog = cutLog;
+    this.#cutLog = cut;
   }
 
   isSettled(state: MirroredTopic): boolean {

@@ -1,11 +1,13 @@
 /** Copies ACLs, and removes only those that it has copied. */
+
 import { type Acl, createAcls, deleteAcls, describeAcls, encodeAcl } from '../../../client/admin/acls.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
 import { inChunks, someOf } from '../../backup/job.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { MirrorJob } from '../parts.ts';
-import { hasCode, hashOf, MAX_PER_REQUEST, type Problems } from './problems.ts';
+import { hashOf, MAX_PER_REQUEST, type Problems } from './problems.ts';
 import { selectsTopic } from './source-topics.ts';
 
 export async function followAcls(job: MirrorJob): Promise<Problems> {
@@ -56,13 +58,8 @@ async function compareAcls(job: MirrorJob) {
 }
 
 /** Empty without an authorizer. */
-export async function readAcls(cluster: Cluster, signal: AbortSignal): Promise<Acl[]> {
-  try {
-    return await describeAcls(cluster, {}, { signal });
-  } catch (error) {
-    if (hasCode(error, 'SECURITY_DISABLED')) return [];
-    throw error;
-  }
+export function readAcls(cluster: Cluster, signal: AbortSignal): Promise<Acl[]> {
+  return describeAcls(cluster, {}, { signal }).catch(recoverWith([], 'SECURITY_DISABLED'));
 }
 
 /** Vendors have resource types and operations of their own. */

@@ -3,6 +3,7 @@
 import { describeGroup } from '../../../client/admin/describe-groups.ts';
 import type { ListedGroup } from '../../../client/admin/groups.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import { isQueue } from '../../../common/config-names/queues.ts';
@@ -20,7 +21,7 @@ import {
   mayHaveMembers,
   titleOf,
 } from './group-scope.ts';
-import { attemptEach, hasCode, type Problems } from './problems.ts';
+import { attemptEach, type Problems } from './problems.ts';
 import { finishedCount, hiddenConfigs, readGroupConfigs, readProgress } from './share-groups.ts';
 
 interface Difference {
@@ -93,10 +94,9 @@ export async function groupDifferences(scope: GroupScope): Promise<Problems> {
 
 async function topicInUse(scope: GroupScope, group: ListedGroup): Promise<string | undefined> {
   const { source, signal } = scope.job;
-  const described = await describeGroup(source, group.id, { signal }).catch((error: unknown) => {
-    if (hasCode(error, 'GROUP_ID_NOT_FOUND')) return undefined;
-    throw error;
-  });
+  const described = await describeGroup(source, group.id, { signal }).catch(
+    recoverWith(undefined, 'GROUP_ID_NOT_FOUND'),
+  );
   if (described === undefined || described.members.length === 0) return undefined;
   const assigned = described.members.flatMap(({ assignment }) => assignment);
   // Assignments are incomplete during a rebalance, and some services hide them.

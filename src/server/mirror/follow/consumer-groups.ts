@@ -8,12 +8,11 @@ import {
 } from '../../../client/admin/groups.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { SluiceError } from '../../../common/base/errors.ts';
+import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { type Committed, exactOffsetOf, offsetFields } from '../../../common/base/exact-values.ts';
 import type { TopicPartition } from '../../../common/base/units.ts';
 import { nameOf } from '../../backup/job.ts';
 import { type CopyResult, type GroupScope, mayHaveMembers } from './group-scope.ts';
-import { hasCode } from './problems.ts';
 import type { WrittenPositions } from './written-positions.ts';
 
 export interface Commit extends TopicPartition, Committed {
@@ -26,15 +25,11 @@ export async function readCommits(
   cluster: Cluster,
   id: string,
 ): Promise<Commit[]> {
-  try {
-    const all = await allGroupOffsets(cluster, id, { signal: job.signal, requireStable: isLast });
-    return all
-      .filter(({ topic, offset }) => offset >= 0 && topics.has(topic))
-      .map((each) => ({ ...each, ...offsetFields(each.offset) }));
-  } catch (error) {
-    if (hasCode(error, 'GROUP_ID_NOT_FOUND')) return [];
-    throw error;
-  }
+  const settings = { signal: job.signal, requireStable: isLast };
+  const all = await allGroupOffsets(cluster, id, settings).catch(recoverWith([], 'GROUP_ID_NOT_FOUND'));
+  return all
+    .filter(({ topic, offset }) => offset >= 0 && topics.has(topic))
+    .map((each) => ({ ...each, ...offsetFields(each.offset) }));
 }
 
 /** After a failover, new records get the offsets from the local end on, and a group must not skip them. */

@@ -3,7 +3,7 @@
 import type { MirrorCalls, MirrorPlan } from '../../../client/admin/mirror-types.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { nameOf } from '../../backup/job.ts';
-import type { Following, MirrorJob } from '../parts.ts';
+import type { MirrorJob } from '../parts.ts';
 import { followAcls } from './acls.ts';
 import { groupObstacles } from './compare-groups.ts';
 import { type GroupScope, groupScope } from './group-scope.ts';
@@ -32,7 +32,8 @@ interface Rounds {
 
 const SETTINGS_INTERVAL_MS = 30_000;
 
-export class SourceFollower implements Following {
+/** One serves all mirrors of a broker. */
+export class Following {
   readonly #dependencies: Dependencies;
   readonly #rounds = new Map<string, Rounds>();
 
@@ -44,8 +45,12 @@ export class SourceFollower implements Following {
     return new Planner(job).plan(this.#dependencies.openRegistry, this.#dependencies.defaultReplicas());
   }
 
-  /** Rejects if the source is away or another cluster. */
-  async follow(job: MirrorJob): Promise<Problems> {
+  /** One round. Rejects if the source is away or another cluster. */
+  follow(job: MirrorJob): Promise<Problems> {
+    return job.oneRound.run(() => this.#round(job));
+  }
+
+  async #round(job: MirrorJob): Promise<Problems> {
     if (job.mirror.isFinished) return [];
     const rounds = this.#roundsOf(job);
     const source = await readSourceTopics(job);
@@ -61,6 +66,7 @@ export class SourceFollower implements Following {
     return [...ofTopics, ...ofGroups, ...rounds.settingsProblems];
   }
 
+  /** Groups that would lose or repeat records if these topics were promoted now. */
   async obstacles(job: MirrorJob, names: readonly string[]): Promise<Problems> {
     const source = await readSourceTopics(job);
     const scope = await scopeOf(job, source, names, false);
@@ -68,7 +74,12 @@ export class SourceFollower implements Following {
     return [...ofTopics, ...(await attempt(job, 'groups', () => groupObstacles(scope)))];
   }
 
-  async finish(job: MirrorJob, names: readonly string[]): Promise<Problems> {
+  /** The last round, which skips nothing and reads its writes back. Any problem refuses the promotion. */
+  finish(job: MirrorJob, names: readonly string[]): Promise<Problems> {
+    return job.oneRound.run(() => this.#lastRound(job, names));
+  }
+
+  async #lastRound(job: MirrorJob, names: readonly string[]): Promise<Problems> {
     const scope = await scopeOf(job, await readSourceTopics(job), names, true);
     const incomplete = names.flatMap((name) => whyIncomplete(scope, name));
     if (incomplete.length > 0) return incomplete;
@@ -76,6 +87,7 @@ export class SourceFollower implements Following {
     return [...ofSettings, ...(await attempt(job, 'groups', () => this.#roundsOf(job).groups.copy(scope)))];
   }
 
+  /** Before the last topics open: lets the registry take schemas again. It needs no source, and can be repeated. */
   release(job: MirrorJob): Promise<void> {
     this.#rounds.delete(job.mirror.name);
     return releaseSchemas(job, this.#dependencies.openRegistry);

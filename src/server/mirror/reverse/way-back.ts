@@ -13,7 +13,7 @@ import { conflict, copyAgain } from '../conflicts.ts';
 import { attempt } from '../follow/problems.ts';
 import { readSourceTopics } from '../follow/source-topics.ts';
 import { sortTopics } from '../follow/topics.ts';
-import type { LocalTopic, MirrorJob, TopicChange, WayBack } from '../parts.ts';
+import type { LocalTopic, MirrorJob, TopicChange } from '../parts.ts';
 import { type Fork, findFork, requireEndedTransactions } from './forks.ts';
 import { activeReaders, groupsOnlyHere, rewindGroups } from './local-groups.ts';
 import { saveTails } from './save-tails.ts';
@@ -23,32 +23,32 @@ import { lostSchemaIds } from './schema-ids.ts';
 const SETTLE_POLLS = 20;
 const POLL_MS = 100;
 
-export const wayBack: WayBack = {
-  async plan(job, { replaceSchemas }) {
-    const conflicts: MirrorProblem[] = [];
-    const forks = job.mirror.reverse ? await newForks(job, conflicts) : [];
-    const cut = forks.filter(({ tails }) => tails.length > 0);
-    const schemas = replaceSchemas ? undefined : cut.find(({ topic }) => topic.name === SCHEMAS_TOPIC);
-    if (schemas !== undefined) conflicts.push(...(await lostSchemaIds(job, schemas.cuts[0]!.forkAt)));
-    const notes = notesOn(cut);
-    const groups = await groupsOnlyHere(job, new Set(cut.map(({ topic }) => topic.name)));
-    if (groups.length > 0)
-      notes.push(
-        `The source has no offsets of these groups. They go back to the cut, and may repeat records: ${groups.join(', ')}`,
-      );
-    return { tails: cut.flatMap(({ tails }) => tails), conflicts, notes };
-  },
+/** With `reverse`, the way back is responsible for each selected topic that both clusters have, until the phase `mirroring`. */
+export async function planWayBack(job: MirrorJob, { replaceSchemas }: { readonly replaceSchemas?: boolean }) {
+  const conflicts: MirrorProblem[] = [];
+  const forks = job.mirror.reverse ? await newForks(job, conflicts) : [];
+  const cut = forks.filter(({ tails }) => tails.length > 0);
+  const schemas = replaceSchemas ? undefined : cut.find(({ topic }) => topic.name === SCHEMAS_TOPIC);
+  if (schemas !== undefined) conflicts.push(...(await lostSchemaIds(job, schemas.cuts[0]!.forkAt)));
+  const notes = notesOn(cut);
+  const groups = await groupsOnlyHere(job, new Set(cut.map(({ topic }) => topic.name)));
+  if (groups.length > 0)
+    notes.push(
+      `The source has no offsets of these groups. They go back to the cut, and may repeat records: ${groups.join(', ')}`,
+    );
+  return { tails: cut.flatMap(({ tails }) => tails), conflicts, notes };
+}
 
-  async advance(job) {
-    const problems: MirrorProblem[] = [];
-    if (!job.mirror.reverse || job.mirror.isFinished) return problems;
-    // The last two need no source.
-    for (const step of [stopWrites, chooseCuts, save, beginMirroring]) {
-      problems.push(...(await attempt(job, 'the way back', () => step(job, problems).then(() => []))));
-    }
-    return problems;
-  },
-};
+/** Takes each topic as far as it can go now. */
+export async function advanceWayBack(job: MirrorJob): Promise<MirrorProblem[]> {
+  const problems: MirrorProblem[] = [];
+  if (!job.mirror.reverse || job.mirror.isFinished) return problems;
+  // The last two need no source.
+  for (const step of [stopWrites, chooseCuts, save, beginMirroring]) {
+    problems.push(...(await attempt(job, 'the way back', () => step(job, problems).then(() => []))));
+  }
+  return problems;
+}
 
 function notesOn(forks: readonly (Fork & { readonly topic: LocalTopic })[]): string[] {
   const names = (applies: (fork: (typeof forks)[number]) => boolean): string[] =>
