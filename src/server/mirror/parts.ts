@@ -60,7 +60,7 @@ export interface PartitionReport extends MirrorPartition {
   readonly switchId: string | null;
   /** The work of the phase is done and committed, and each in-sync follower has confirmed this end to this leader. */
   readonly isSettled: boolean;
-  /** The records at the end were compared with the source, and nothing has put that in doubt since. */
+  /** The records at the end were compared with the source, and nothing has called for another check since. */
   readonly isChecked: boolean;
   /** With the ids of the source. */
   readonly openTransactions: readonly { readonly producerId: number; readonly firstOffset: Offset }[];

@@ -8,10 +8,10 @@ import { backoffMs, Sleeper } from '../../../common/base/scheduling/waiting.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import { fetch } from '../../../common/protocol/apis/fetch.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { LeaderLog } from '../../backup/leader-log.ts';
 import { ResponseMemory } from '../../replication/fetcher/response-memory.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { MirrorContext } from '../parts.ts';
-import { LeaderLog } from '../../backup/leader-log.ts';
 import type { PartitionCopy } from './partition-copy.ts';
 
 const WAIT_MS = 500;
@@ -108,7 +108,7 @@ export class FetchLoop {
   async #connect(): Promise<void> {
     this.#connection = await this.#context.connect(this.#broker, 'copy');
     this.#session.onFailure();
-    for (const copy of this.copies) copy.doubt();
+    for (const copy of this.copies) copy.requireCheck();
   }
 
   async #check(copy: PartitionCopy): Promise<void> {

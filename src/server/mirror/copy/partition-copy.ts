@@ -1,12 +1,13 @@
 /**
  * A mirrored partition while this broker leads it. The end of its log is the position. Records are appended only after a check
- * has shown that the source continues the log, and until something puts that in doubt.
+ * has shown that the source continues the log, and until an election, a new connection or a failure calls for the next check.
  */
 
 import type { MirrorState } from '../../../client/admin/mirror-types.ts';
 import type { PartitionResponse } from '../../../client/consumer/fetch-request.ts';
 import { brokerError } from '../../../client/errors.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
+import { assert } from '../../../common/base/assert.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { backoffMs } from '../../../common/base/scheduling/waiting.ts';
 import { type LeaderEpoch, type Offset, partitionName, type Timestamp } from '../../../common/base/units.ts';
@@ -42,6 +43,18 @@ const NEEDS_OPERATOR: ReadonlySet<string> = new Set([
   'UNSUPPORTED_VERSION',
 ]);
 
+/** A partition is `halting` until the reason is stored with its topic, and `halted` until `resume` removes it there. */
+type Stage =
+  | { readonly name: 'unchecked' | 'checked'; readonly reason?: undefined; readonly detail?: undefined }
+  | { readonly name: 'halting' | 'halted'; readonly reason: StopReason; readonly detail?: string | undefined };
+
+const NEXT_STAGES: Readonly<Record<Stage['name'], readonly Stage['name'][]>> = {
+  unchecked: ['checked', 'halting', 'halted'],
+  checked: ['unchecked', 'halting', 'halted'],
+  halting: ['halted'],
+  halted: ['halted', 'unchecked'],
+};
+
 export type StateChange = (state: MirroredTopic) => MirroredTopic;
 
 export interface CopyContext extends Pick<MirrorContext, 'clock'> {
@@ -53,7 +66,7 @@ export class PartitionCopy {
   readonly lag = new Lag();
   /** Undefined after a failure, until new metadata confirms the topic and names a leader. */
   source: TopicInfo | undefined;
-  /** Rises with each doubt. A response to an earlier request is then ignored. */
+  /** Rises with each `requireCheck`. A response to an earlier request is then ignored. */
   generation = 0;
   /** A check or a change of the topic's state is running. */
   isBusy = false;
@@ -63,7 +76,7 @@ export class PartitionCopy {
   readonly #work: PhaseWork;
   #state: MirroredTopic;
   #isPaused = false;
-  #isChecked = false;
+  #stage: Stage = { name: 'unchecked' };
   #checkedEpoch: LeaderEpoch | undefined;
   /** The last one that was taken while a check held. */
   #checkedSample: SourceSample | undefined;
@@ -73,11 +86,10 @@ export class PartitionCopy {
   /** Stands in for the time at which the copy was last complete, until that is known. */
   #assumedCompleteAt: Timestamp | undefined;
   #wantedStart: Offset = 0;
-  #stop: { readonly reason: StopReason; readonly detail?: string; isStored: boolean } | undefined;
-  #trouble: { failure: Failure; isFailed: boolean; sinceMs: number; count: number; retryAtMs: number } | undefined;
+  #retry: { failure: Failure; isFailed: boolean; sinceMs: number; count: number; retryAtMs: number } | undefined;
   #copiedBytes = 0;
-  #committedBytes = 0;
-  readonly #uncommitted: { readonly end: Offset; readonly copiedBytes: number }[] = [];
+  /** Appends above the high watermark, each with the bytes that were copied before it. */
+  readonly #uncommitted: { readonly end: Offset; readonly bytesBefore: number }[] = [];
 
   constructor(partition: Partition, state: MirroredTopic, context: CopyContext) {
     this.partition = partition;
@@ -100,7 +112,7 @@ export class PartitionCopy {
       state: { leaderEpoch },
     } = this.partition;
     if (leaderEpoch !== this.leaderEpoch || state.phase !== this.#state.phase || (this.#isPaused && !isPaused))
-      this.doubt();
+      this.requireCheck();
     // The way back has compared the logs before the cut.
     if (this.#state.phase === 'cutting') this.#acceptedEnd = log.nextOffset;
     this.leaderEpoch = leaderEpoch;
@@ -108,23 +120,33 @@ export class PartitionCopy {
     this.#isPaused = isPaused;
     const reason = STOP_REASONS.find((each) => state.stopped?.[each]?.includes(partition));
     if (reason !== undefined) {
-      this.#stop = { ...this.#stop, reason, isStored: true };
-      this.doubt();
-    } else if (this.#stop?.isStored === true) {
-      if (this.#stop.reason === 'unverified') this.#acceptedEnd = log.nextOffset;
-      this.#stop = undefined;
+      this.#enter({ name: 'halted', reason, detail: this.#stage.detail });
+      this.requireCheck();
+    } else if (this.#stage.name === 'halted') {
+      if (this.#stage.reason === 'unverified') this.#acceptedEnd = log.nextOffset;
+      this.#enter({ name: 'unchecked' });
     }
     this.#work.advance(state, isPaused);
   }
 
+  #enter(stage: Stage): void {
+    const { name } = this.#stage;
+    assert(NEXT_STAGES[name].includes(stage.name), `a copy that is ${name} does not become ${stage.name}`);
+    this.#stage = stage;
+  }
+
+  get #isChecked(): boolean {
+    return this.#stage.name === 'checked';
+  }
+
   close(): void {
-    this.doubt();
+    this.requireCheck();
     this.source = undefined;
     this.#work.close();
   }
 
   get usesSource(): boolean {
-    return this.#stop === undefined && (this.#state.phase === 'mirroring' || this.#state.phase === 'stopping');
+    return this.#stage.reason === undefined && (this.#state.phase === 'mirroring' || this.#state.phase === 'stopping');
   }
 
   get needsMetadata(): boolean {
@@ -132,7 +154,7 @@ export class PartitionCopy {
   }
 
   get #isRetryDue(): boolean {
-    return this.#trouble === undefined || this.#context.clock.monotonicMs() >= this.#trouble.retryAtMs;
+    return this.#retry === undefined || this.#context.clock.monotonicMs() >= this.#retry.retryAtMs;
   }
 
   get #mayAppend(): boolean {
@@ -148,37 +170,38 @@ export class PartitionCopy {
     if (!this.#mayAppend) return 'none';
     this.#noteCommitted();
     const { pressure, log } = this.partition;
-    const hasRoom = this.#copiedBytes - this.#committedBytes < MAX_UNCOMMITTED_BYTES;
-    return hasRoom && pressure.hasRoom && !log.writer?.isFull ? 'fetch' : 'wait';
+    const uncommittedBytes = this.#copiedBytes - (this.#uncommitted[0]?.bytesBefore ?? this.#copiedBytes);
+    return uncommittedBytes < MAX_UNCOMMITTED_BYTES && pressure.hasRoom && !log.writer?.isFull ? 'fetch' : 'wait';
   }
 
   assign(source: TopicInfo): void {
     const before = this.source?.partitions[this.partition.partition];
     const { leader, leaderEpoch } = source.partitions[this.partition.partition]!;
-    if (before?.leader !== leader || before.leaderEpoch !== leaderEpoch) this.doubt();
+    if (before?.leader !== leader || before.leaderEpoch !== leaderEpoch) this.requireCheck();
     this.source = source;
-    if (this.#isPaused) this.#trouble = undefined;
+    if (this.#isPaused) this.#retry = undefined;
   }
 
-  doubt(): void {
+  /** Ends the last check, because the source may no longer continue the log. */
+  requireCheck(): void {
     this.generation++;
-    this.#isChecked = false;
+    if (this.#isChecked) this.#enter({ name: 'unchecked' });
     this.lag.commit(this.partition.highWatermark);
     this.lag.forgetPending();
   }
 
   fail(error: unknown, isFailed = error instanceof SluiceError && NEEDS_OPERATOR.has(error.code)): void {
     const nowMs = this.#context.clock.monotonicMs();
-    const { sinceMs = nowMs, count = 0 } = this.#trouble ?? {};
+    const { sinceMs = nowMs, count = 0 } = this.#retry ?? {};
     const retryAtMs = nowMs + backoffMs(RETRY, count + 1);
-    this.#trouble = { failure: failureOf(error), isFailed, sinceMs, count: count + 1, retryAtMs };
+    this.#retry = { failure: failureOf(error), isFailed, sinceMs, count: count + 1, retryAtMs };
     this.source = undefined;
-    this.doubt();
+    this.requireCheck();
   }
 
   /** Whether the partition has had failures for longer than an election takes. */
   get hasWaitedLong(): boolean {
-    return this.#trouble !== undefined && this.#context.clock.monotonicMs() - this.#trouble.sinceMs >= QUIET_WAIT_MS;
+    return this.#retry !== undefined && this.#context.clock.monotonicMs() - this.#retry.sinceMs >= QUIET_WAIT_MS;
   }
 
   /** The caller sets `isBusy`, and passes a rejection to `fail`. */
@@ -208,10 +231,11 @@ export class PartitionCopy {
     this.#assumedCompleteAt ??= Math.max(Math.min(this.lag.lastTimestamp ?? at, at), this.#state.createdAt ?? 0);
     this.#lastBatch = { end, epoch: found.batchEpoch };
     if (found.start > end && !(await this.#skipDeleted(found, isCurrent))) return;
+    if (generation !== this.generation) return;
     this.#checkedEpoch = source.leaderEpoch;
-    this.#isChecked = true;
-    // Otherwise only the next fetch shows that the trouble is over.
-    if (!this.#mayAppend) this.#trouble = undefined;
+    this.#enter({ name: 'checked' });
+    // Otherwise only the next fetch shows that the failures are over.
+    if (!this.#mayAppend) this.#retry = undefined;
     this.#noteSource({ at, start: found.start, stable: -1, end: found.end });
   }
 
@@ -244,7 +268,7 @@ export class PartitionCopy {
     const { at } = sent;
     if (response === undefined) {
       const { latest } = this.lag;
-      this.#trouble = undefined;
+      this.#retry = undefined;
       if (latest !== undefined) this.#noteSource({ at, start: latest.start, stable: latest.stable, end: latest.end });
       return;
     }
@@ -261,7 +285,7 @@ export class PartitionCopy {
       if (this.#mayHaveMissedTombstones(batches, at)) this.#store((state) => ({ ...state, mayLackTombstones: true }));
       else this.#append(batches);
     }
-    this.#trouble = undefined;
+    this.#retry = undefined;
   }
 
   #noteSource(sample: SourceSample): void {
@@ -287,8 +311,8 @@ export class PartitionCopy {
     appendRuns(this.partition, this.#state.mirrorId, runsFrom(batches, log.nextOffset, log.config.compactPolicy));
     this.#lastBatch = { end: batch.lastOffset(batches, lastAt) + 1, epoch };
     this.#noteTimestamp(batches, lastAt);
+    this.#uncommitted.push({ end: log.nextOffset, bytesBefore: this.#copiedBytes });
     this.#copiedBytes += batches.length;
-    this.#uncommitted.push({ end: log.nextOffset, copiedBytes: this.#copiedBytes });
   }
 
   #noteTimestamp(batches: Buffer, at: number): void {
@@ -311,8 +335,7 @@ export class PartitionCopy {
     const { log, highWatermark } = this.partition;
     // The ends of dropped writes are not reached.
     const committed = highWatermark === log.nextOffset ? Infinity : highWatermark;
-    while (this.#uncommitted.length > 0 && this.#uncommitted[0]!.end <= committed)
-      this.#committedBytes = this.#uncommitted.shift()!.copiedBytes;
+    while (this.#uncommitted.length > 0 && this.#uncommitted[0]!.end <= committed) this.#uncommitted.shift();
     this.lag.commit(highWatermark);
     if (this.#wantedStart > log.startOffset && this.#wantedStart <= highWatermark)
       log.upkeep.advanceStartOffset(this.#wantedStart);
@@ -323,8 +346,8 @@ export class PartitionCopy {
     const { partition } = this;
     this.#noteCommitted();
     this.#work.advance(this.#state, this.#isPaused);
-    if (this.#stop?.isStored === false && !this.isBusy && this.#isRetryDue)
-      this.#store(withStop(this.#stop.reason, partition.partition));
+    if (this.#stage.name === 'halting' && !this.isBusy && this.#isRetryDue)
+      this.#store(withStop(this.#stage.reason, partition.partition));
     if (!this.#isChecked || !this.usesSource || this.lag.complete === undefined) return;
     const { start, stable } = this.lag.complete;
     // A mirrored queue has no ledger, but the source deletes only what its ledger no longer needs.
@@ -336,9 +359,9 @@ export class PartitionCopy {
   }
 
   #halt(reason: StopReason, detail: string): void {
-    this.#stop = { reason, detail, isStored: false };
-    this.#trouble = undefined;
-    this.doubt();
+    this.#enter({ name: 'halting', reason, detail });
+    this.#retry = undefined;
+    this.requireCheck();
   }
 
   #store(change: StateChange): void {
@@ -355,15 +378,15 @@ export class PartitionCopy {
     const { phase } = this.#state;
     if (phase === 'saving' || phase === 'cutting') return { state: 'aligning', failure: this.#work.failure };
     if (phase === 'sealing') return { state: 'switching', failure: this.#work.failure };
-    if (this.#stop !== undefined) {
-      const { reason, detail, isStored } = this.#stop;
+    const { name, reason, detail } = this.#stage;
+    if (reason !== undefined) {
       const { message, remedy } = STOPS[reason];
       const failure = { message: detail === undefined ? message : `${message} (${detail})`, remedy };
       // `resume` can end a stop only after it is stored.
-      return { state: isStored ? 'failed' : 'waiting', failure };
+      return { state: name === 'halted' ? 'failed' : 'waiting', failure };
     }
-    const failure = this.#trouble?.failure ?? this.#work.failure;
-    if (this.#trouble?.isFailed === true) return { state: 'failed', failure };
+    const failure = this.#retry?.failure ?? this.#work.failure;
+    if (this.#retry?.isFailed === true) return { state: 'failed', failure };
     if (phase === 'stopping') return { state: 'switching', failure };
     if (this.#isPaused) return { state: 'paused' };
     if (failure !== undefined) return { state: 'waiting', failure };

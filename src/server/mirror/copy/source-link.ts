@@ -88,7 +88,7 @@ export class SourceLink implements LoopContext {
     this.#copies.get(copy)?.copies.delete(copy);
     this.#copies.delete(copy);
     copy.source = undefined;
-    copy.doubt();
+    copy.requireCheck();
   }
 
   async close(): Promise<void> {

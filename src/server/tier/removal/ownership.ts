@@ -38,13 +38,19 @@ interface Listing {
   readonly sinceMs: Timestamp;
 }
 
+/**
+ * `waiting`: its claim is missing or new, and a running original may still object. Each new claim leads back here.
+ * `blocked`: the wait is over, but a clone was seen, or this broker may be one. `owner`: it may remove objects.
+ * Each check decides anew from what the store has, so any of them can follow any other.
+ */
+type Standing = 'waiting' | 'blocked' | 'owner';
+
 export class Ownership {
   readonly #context: OwnershipContext;
   #claim: Claim | undefined;
   /** By the monotonic clock. */
   #objectionsEndMs = 0;
-  #hasWaited = false;
-  #isSettled = false;
+  #standing: Standing = 'waiting';
   #rivalKey: string | undefined;
   /** Why the last check has failed. */
   #error: unknown;
@@ -65,12 +71,12 @@ export class Ownership {
   /** Whether this cluster may remove and overwrite objects. Throws the store's error if that is unknown. */
   mayRemove(): boolean {
     if (this.#error !== undefined) throw this.#error;
-    return this.#isSettled;
+    return this.#standing === 'owner';
   }
 
   /** Defined while this broker may be a clone whose original is stopped. No wait ends that. */
   movedAtMs(): Timestamp | undefined {
-    return this.#hasWaited ? this.#claim?.movedAtMs : undefined;
+    return this.#standing === 'blocked' ? this.#claim?.movedAtMs : undefined;
   }
 
   *problems(): Iterable<Problem> {
@@ -126,15 +132,16 @@ export class Ownership {
     const disputeKey = this.#disputeKey();
     const rival = await this.#findRival(valid);
     const isDisputed = valid.includes(disputeKey);
-    this.#hasWaited = isNew ? this.#objectionsEndMs === 0 : hasWaited;
-    this.#isSettled = rival === undefined && !isDisputed && this.#hasWaited && this.#claim!.movedAtMs === undefined;
+    const isAlone = rival === undefined && !isDisputed && this.#claim!.movedAtMs === undefined;
+    if (isNew ? this.#objectionsEndMs !== 0 : !hasWaited) this.#standing = 'waiting';
+    else this.#standing = isAlone ? 'owner' : 'blocked';
     if (rival !== undefined && !isDisputed) {
       // A broker that has hung and was replaced sees its successor.
       if (!(await controller.isRegistered())) return;
       await store.put(disputeKey, Buffer.from(JSON.stringify([ownKey, rival])), { signal });
     }
     this.#rivalKey = rival ?? (isDisputed ? disputeKey : undefined);
-    if (!this.#isSettled) return;
+    if (this.#standing !== 'owner') return;
     const isObsolete = (key: string) => key !== ownKey && (this.#keys().includes(key) || !valid.includes(key));
     for (const key of all) if (this.#isOfThisId(key) && isObsolete(key)) await store.delete(key, signal);
   }
@@ -154,8 +161,7 @@ export class Ownership {
     const { valid, all } = listing;
     // The clock of the store may differ from this broker's, so an ended claim of this start counts too.
     this.#isChosen ||= all.includes(this.#keys()[0]!) && !valid.includes(this.#keys()[0]!);
-    this.#isSettled = false;
-    this.#hasWaited = false;
+    this.#standing = 'waiting';
     this.#claim = undefined;
     const lastKey = this.#keys().find((key) => all.includes(key));
     const last = lastKey === undefined ? undefined : await this.#read(lastKey);
