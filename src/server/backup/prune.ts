@@ -1,5 +1,6 @@
 /** Removes old backups, and the files that no other backup needs. */
 
+import { assert } from '../../common/base/assert.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { TEMPORARY_SUFFIX } from '../system/files/directory-store.ts';
 import { foldedPath } from '../system/files/file-names.ts';
@@ -57,6 +58,7 @@ export async function pruneBackups(
       !used.has(foldedPath(name)) &&
       isRecordFileName(name.endsWith(TEMPORARY_SUFFIX) ? name.slice(0, -TEMPORARY_SUFFIX.length) : name),
   );
+  assert(kept.has(ids.at(-1)!), 'the newest backup is never removed');
   // Manifests go first, so that an interruption leaves no backup without its files.
   if (!dryRun)
     for (const name of [...backups.map(manifestName), ...files.map(([file]) => file)]) await store.remove(name);

@@ -2,8 +2,10 @@
  * Gives a node a new metadata log that consists of one snapshot, in which the node is the only voter. The log is written under
  * another name first, and then takes the place of the former one, which is set aside.
  */
+
 import { hostname } from 'node:os';
 import { basename, join } from 'node:path';
+import { assert } from '../../common/base/assert.ts';
 import type { FileSystem } from '../../common/base/files/file-system.ts';
 import type { LeaderEpoch, Offset } from '../../common/base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
@@ -69,6 +71,10 @@ export async function replaceMetadataLog(
 ): Promise<string | undefined> {
   const { fileSystem, clock } = dependencies;
   const directory = node.metadataDirectory;
+  assert(
+    position.offset > image.offset + 1 && position.epoch > image.epoch,
+    'a new metadata log begins after its image',
+  );
   const directoryId = claimMetadataDirectory(node, clusterId, dependencies);
   const unfinished = join(directory, UNFINISHED);
   if (fileSystem.exists(unfinished)) {

@@ -2,7 +2,9 @@
  * Brings logs back that a node has renamed to `-stray`, for example because it started without its metadata. Such a start has also
  * created a second metadata log, so the plan first finds the one that knows the logs.
  */
+
 import { dirname } from 'node:path';
+import { assert } from '../../common/base/assert.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import type { FileSystem } from '../../common/base/files/file-system.ts';
 import { formatBytes } from '../../common/base/text/quantities.ts';
@@ -160,13 +162,16 @@ export async function restoreStrays(
 ): Promise<void> {
   const { fileSystem } = dependencies;
   const restorations = plan.steps.filter((step) => step.action !== 'leave');
+  const names = new Set(restorations.map(({ target }) => partitionName(target.topic, target.partition)));
+  assert(names.size === restorations.length, 'a partition gets one stray log at most');
+  const staysInPlace = plan.metadata === undefined || dirname(plan.metadata.path) === node.metadataDirectory;
+  assert(staysInPlace || plan.newMetadata !== undefined, 'the chosen metadata is set aside only after it was copied');
   checkSpace(restorations, fileSystem);
   if (plan.newMetadata !== undefined) await replaceMetadataLog(node, plan.newMetadata, dependencies);
   for (const log of [plan.metadata, ...plan.otherMetadata]) {
     const directory = log === undefined ? node.metadataDirectory : dirname(log.path);
     if (directory !== node.metadataDirectory) setMetadataLogAside(directory, dependencies);
   }
-  const names = new Set(restorations.map(({ target }) => partitionName(target.topic, target.partition)));
   const touched = new Set(
     restorations.flatMap(({ stray, displaced }) => [stray, ...displaced].map((log) => log.directory)),
   );

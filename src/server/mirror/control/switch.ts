@@ -1,5 +1,6 @@
 /** The steps of a promotion or failover. Each can be repeated, and ends by storing the next one. */
 
+import { assert } from '../../../common/base/assert.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
@@ -118,6 +119,7 @@ function beginSealing(
   change: Switch,
   reports: ReadonlyMap<string, PartitionReport>,
 ): TopicChange {
+  assert(topic.state!.phase === 'stopping', 'transactions are aborted only in a topic that is no longer copied');
   const origin: TopicOrigin = {
     topicId: topic.id,
     mirrorId: mirror.id,

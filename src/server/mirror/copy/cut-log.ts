@@ -1,4 +1,5 @@
 /** A leader's part of the way back: it removes the records that the coordinator has saved. */
+import { assert } from '../../../common/base/assert.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { type Offset, partitionName } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
@@ -37,6 +38,7 @@ export async function cutLog(partition: Partition, offset: Offset, signal: Abort
     );
   }
   if (cut === undefined) return;
+  assert(cut.end <= offset, 'a cut leaves no record from its offset on');
   if (cut.end < lowest) throw tieredTail(partition, offset);
   if (
     leadership.epochStartOffset !== log.nextOffset ||

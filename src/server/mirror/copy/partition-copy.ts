@@ -295,6 +295,7 @@ export class PartitionCopy {
   }
 
   #append(batches: Buffer): void {
+    assert(this.#mayAppend && this.usesSource, 'only the leader of a partition that is being mirrored appends');
     const { log } = this.partition;
     let lastAt = 0;
     for (let at = 0; at < batches.length; at += batch.batchBytes(batches, at)) {

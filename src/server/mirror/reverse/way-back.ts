@@ -2,7 +2,9 @@
  * Lets this cluster follow the one that has taken over from it. A topic stops taking writes (`saving`), the records that only
  * this cluster has go to another topic, and the leaders remove them (`cutting`). Each step is stored and can be repeated.
  */
+
 import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import { assert } from '../../../common/base/assert.ts';
 import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
 import { type Offset, partitionName } from '../../../common/base/units.ts';
@@ -117,6 +119,11 @@ async function chooseCuts(job: MirrorJob, problems: MirrorProblem[]): Promise<vo
     const { cuts, sourceTopicId, isTiered, origin } = await findFork(job, topic);
     if (sourceTopicId !== topic.state!.sourceTopicId)
       throw conflict('the source has another topic with this name now', copyAgain(topic.name));
+    assert(cuts.length === topic.partitions, 'each partition gets a cut');
+    assert(
+      cuts.every(({ lowest, cutAt, forkAt }) => lowest <= cutAt && cutAt <= forkAt),
+      'a cut removes all records that the source lacks',
+    );
     const state = {
       ...topic.state!,
       cutAt: cuts.map(({ cutAt }) => cutAt),

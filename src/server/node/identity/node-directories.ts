@@ -1,5 +1,6 @@
 /** The directories of a node: reads what they say about it, locks them, and writes the identity of the node to them. */
 
+import { assert } from '../../../common/base/assert.ts';
 import { SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
 import type { DirectoryLock, FileSystem } from '../../../common/base/files/file-system.ts';
 import type { Random } from '../../../common/base/random.ts';
@@ -74,6 +75,7 @@ export class NodeDirectories {
   readonly #nodeId: BrokerId;
   readonly #dependencies: NodeDirectoriesDependencies;
   #lock: DirectoryLock | undefined;
+  #assignedClusterId: string | undefined;
 
   constructor(config: BrokerConfig, nodeId: BrokerId, dependencies: NodeDirectoriesDependencies) {
     this.metadataPath = metadataDirectory(config);
@@ -108,11 +110,13 @@ export class NodeDirectories {
   assignLogs(clusterId: string): Uuid | undefined {
     const { logs } = this.#dependencies;
     logs.assignIdentity(clusterId);
+    this.#assignedClusterId = clusterId;
     return logs.directories()[0]?.id;
   }
 
-  /** Does the same for the directory of the metadata log, and returns its id. Call `assignLogs` before. */
+  /** Does the same for the directory of the metadata log, and returns its id. */
   assignMetadata(clusterId: string): Uuid {
+    assert(this.#assignedClusterId === clusterId, 'the log directories have accepted the cluster id first');
     const { logs, fileSystem, random } = this.#dependencies;
     const path = this.metadataPath;
     const failure = logs.directories().find((directory) => directory.path === path)?.failure;

@@ -1,5 +1,7 @@
 /** Joins a KRaft quorum: as its only voter, as one of several, or as an observer. */
+
 import { join } from 'node:path';
+import { assert } from '../../../common/base/assert.ts';
 import { formatEndpoint } from '../../../common/base/endpoint.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { newUuid, type Uuid } from '../../../common/base/uuid.ts';
@@ -236,6 +238,7 @@ function prepareDirectories(
     }
     // A single node needs no such order: until its broker has started, it has nothing to lose.
     if (isSingle) return;
+    assert(metadataLog?.hasRecords !== true, 'a new quorum state never replaces the vote of a log with records');
     const epoch = isRestoring ? identity.epoch : 0;
     createStoredLog(directory, { epoch, voters: voters.map(({ id }) => id), isRestoring, isJoining }, fileSystem);
   });
