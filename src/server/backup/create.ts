@@ -173,8 +173,8 @@ async function earlierTopics(
   const topics = new Map(manifests.flatMap((each) => each?.topics ?? []).map((topic) => [topic.name, topic]));
   const files = recordFilesOf([...topics.values()]).filter(([, { segment }]) => segment === undefined);
   const sizes = await recordSizes(store, files);
-  const doubted = options.verify ? files : files.filter(([name, { bytes }]) => sizes.get(name) !== bytes);
-  const damaged = new Set((await verifyFiles(job, doubted, readRecordFile)).problems.map(({ file }) => file));
+  const unconfirmed = options.verify ? files : files.filter(([name, { bytes }]) => sizes.get(name) !== bytes);
+  const damaged = new Set((await verifyFiles(job, unconfirmed, readRecordFile)).problems.map(({ file }) => file));
   if (damaged.size === 0) return topics;
   job.note(
     `Files of the last backup are missing or damaged, so their records are copied again: ${someOf([...damaged])}`,

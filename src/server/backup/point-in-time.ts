@@ -32,7 +32,7 @@ export interface TimeOptions {
 
 type Reading = Pick<Job, 'store' | 'signal' | 'note'>;
 
-interface CutLog {
+interface LogAtTime {
   readonly saved: SavedPartition;
   /** Those after the earlier backup, also beyond the new end. Undefined if the later backup does not continue the log. */
   readonly commits: readonly Commit[] | undefined;
@@ -62,7 +62,7 @@ export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeO
     });
   }
   const cutting = { timeMs, latestMs: timeOfCut(after) + MAX_AHEAD_MS, commits: MAX_COMMITS, missing: [] };
-  const logs: CutLog[][] = [];
+  const logs: LogAtTime[][] = [];
   for (const topic of topics) logs.push(await cutTopic(job, earlier!.get(topic.name), later!.get(topic.name), cutting));
 
   const undone = chooseUndone(job, logs.flat(), before, hasOffsets);
@@ -125,14 +125,14 @@ async function cutTopic(
   earlier: SavedTopic | undefined,
   later: SavedTopic | undefined,
   cutting: Cutting,
-): Promise<CutLog[]> {
+): Promise<LogAtTime[]> {
   if (later === undefined || (earlier !== undefined && earlier.id !== later.id)) {
     job.note(`Topic ${earlier!.name} ends with the backup before the time, because the next one does not have it.`);
     return earlier!.partitions.map((saved) => ({ saved, commits: undefined }));
   }
   return inParallel([...later.partitions.keys()], { limit: MAX_PARALLEL, signal: job.signal }, async (partition) => {
     const known = earlier?.partitions[partition];
-    const log = await cutLog(job, later, partition, known, cutting);
+    const log = await logAtTime(job, later, partition, known, cutting);
     if (log !== undefined) return log;
     cutting.missing.push(
       `${partitionName(later.name, partition)} ends with the backup before the time, because it has lost records since.`,
@@ -142,13 +142,13 @@ async function cutTopic(
 }
 
 /** The log ends before its first batch with a later timestamp. Undefined if it does not continue `known`. */
-async function cutLog(
+async function logAtTime(
   job: Reading,
   topic: SavedTopic,
   partition: number,
   known: SavedPartition | undefined,
   cutting: Cutting,
-): Promise<CutLog | undefined> {
+): Promise<LogAtTime | undefined> {
   const later = topic.partitions[partition]!;
   const from = known?.endOffset ?? later.startOffset;
   if (later.startOffset > from || later.endOffset < from) return undefined;
@@ -224,7 +224,7 @@ function haveGroupsMoved(before: Manifest | undefined, after: Manifest, topics: 
 /** Only a backup knows the offsets that transactions have committed, so with offsets, transactions end at a backup too. */
 function chooseUndone(
   job: Reading,
-  logs: readonly CutLog[],
+  logs: readonly LogAtTime[],
   before: Manifest | undefined,
   hasOffsets: boolean,
 ): Set<Commit> {

@@ -21,7 +21,7 @@ import type { Voter } from '../../server/metadata/quorums/raft/voters.ts';
 import { encodeSnapshot, snapshotFileName } from '../../server/metadata/quorums/snapshot-file.ts';
 import { makeDurableDirectory } from '../../server/system/files/durable-directory.ts';
 import { readMetadataLog, type StoredMetadata } from './read-metadata-log.ts';
-import { claimMetadataDirectory, type RepairDependencies, type StoppedNode, setAside } from './stopped-node.ts';
+import { assignMetadataDirectory, type RepairDependencies, type StoppedNode, setAside } from './stopped-node.ts';
 
 /**
  * Other nodes may have seen later offsets and epochs than this one. The new log begins far beyond those, so that no offset, and
@@ -75,7 +75,7 @@ export async function replaceMetadataLog(
     position.offset > image.offset + 1 && position.epoch > image.epoch,
     'a new metadata log begins after its image',
   );
-  const directoryId = claimMetadataDirectory(node, clusterId, dependencies);
+  const directoryId = assignMetadataDirectory(node, clusterId, dependencies);
   const unfinished = join(directory, UNFINISHED);
   if (fileSystem.exists(unfinished)) {
     // It may be the source of `image`, which must survive another crash.

@@ -85,7 +85,7 @@ function identityIn(
 }
 
 /** Returns the id of the directory of the metadata. A new directory becomes part of the cluster. */
-export function claimMetadataDirectory(
+export function assignMetadataDirectory(
   { metadataDirectory, nodeId }: StoppedNode,
   clusterId: string,
   { fileSystem, random }: RepairDependencies,

@@ -63,8 +63,12 @@ export function planRestorations(
     taken.add(name);
     const displaced = current.get(name) ?? [];
     // A log of another topic with this name would be set aside by the next start anyway.
-    const rivals = displaced.filter(({ topicId = stray.topicId }) => image === undefined || topicId === stray.topicId);
-    const isOccupied = stray.isBlank ? rivals.length > 0 : !choices.replace && rivals.some(({ isBlank }) => !isBlank);
+    const competing = displaced.filter(
+      ({ topicId = stray.topicId }) => image === undefined || topicId === stray.topicId,
+    );
+    const isOccupied = stray.isBlank
+      ? competing.length > 0
+      : !choices.replace && competing.some(({ isBlank }) => !isBlank);
     if (isOccupied) return { action: 'leave', stray, reason: 'has-records' };
     // A follower truncates records that its leader lacks, so the stray log must stay if there may be other replicas.
     const isOnlyReplica = image?.topics.byName.get(target.topic)?.partitions[target.partition]?.replicas.length === 1;

@@ -1,7 +1,7 @@
 /**
  * Ends a backup at a cut: group offsets and ends of logs that have all of a transaction or nothing of it. Most records are
  * copied before, so compaction has little time to replace a record before the cut by one after it. If it does, or the cut
- * is in doubt, a later one is taken.
+ * is uncertain, a later one is taken.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -28,13 +28,13 @@ interface Attempt extends Cut {
   /** What is known to be wrong. */
   readonly faults: readonly string[];
   /** What these brokers do not let this user find out. */
-  readonly doubts?: readonly string[];
+  readonly warnings?: readonly string[];
 }
 
 const MAX_CUTS = 10;
 /** Each may have delayed commits by seconds. */
 const MAX_FAILED_HOLDS = 2;
-const MAX_CUTS_IN_DOUBT = 3;
+const MAX_UNCERTAIN_CUTS = 3;
 const OLD_PROTOCOL =
   'Producers use the transaction protocol from before Kafka 4.0, so only the times of markers show that their last transactions are whole.';
 const UNREAD_OFFSETS =
@@ -66,17 +66,17 @@ export class Cutter {
       await this.#copy.fixJobProgress();
       const held = failedHolds < MAX_FAILED_HOLDS ? await this.#cutWithHold() : undefined;
       if (held === undefined) failedHolds++;
-      const { faults, doubts = [], ...cut } = held ?? (await this.#cutByMarkers());
+      const { faults, warnings = [], ...cut } = held ?? (await this.#cutByMarkers());
       // Transactions cannot end while one of their partitions has no leader.
       const { outages } = this.#job;
       const isFinal = outages !== undefined && outages.size > 0;
-      if (!isFinal && ((faults.length > 0 && cuts < MAX_CUTS) || (doubts.length > 0 && cuts < MAX_CUTS_IN_DOUBT)))
+      if (!isFinal && ((faults.length > 0 && cuts < MAX_CUTS) || (warnings.length > 0 && cuts < MAX_UNCERTAIN_CUTS)))
         continue;
       for (const fault of faults) {
         if (isFinal) outages.add(fault);
         else this.#job.missing(fault);
       }
-      for (const doubt of doubts) this.#job.note(`${doubt} ${NO_HOLD}`);
+      for (const warning of warnings) this.#job.note(`${warning} ${NO_HOLD}`);
       return cut;
     }
   }
@@ -119,10 +119,10 @@ export class Cutter {
     if (!hasAllMarkers)
       faults.push('A committed transaction lacks its markers in some partitions, or has no coordinator.');
     const { undone, isCertain } = sorter.sort();
-    const doubts = isCertain ? [] : [OLD_PROTOCOL];
-    if (mayLackOffsets && sorter.hasCommits) doubts.push(UNREAD_OFFSETS);
+    const warnings = isCertain ? [] : [OLD_PROTOCOL];
+    if (mayLackOffsets && sorter.hasCommits) warnings.push(UNREAD_OFFSETS);
     const counted = (commits ?? []).filter(({ name, offset }) => !undone.get(name)?.includes(offset));
-    return { cutAt: cut.readAt, groups: withCommittedOffsets(groups, counted), undone, faults, doubts };
+    return { cutAt: cut.readAt, groups: withCommittedOffsets(groups, counted), undone, faults, warnings };
   }
 
   async #copyTo(ends: LogEnds, onCommit = (_name: string, _commit: Commit): void => undefined): Promise<string[]> {

@@ -7,7 +7,7 @@ import type { Partition } from '../../replication/partition.ts';
 import { conflict, tieredTail } from '../conflicts.ts';
 import { readLocal } from './local-log.ts';
 
-interface Cut {
+interface Truncation {
   readonly end: Offset;
   readonly truncate: () => void;
 }
@@ -17,7 +17,7 @@ export async function cutLog(partition: Partition, offset: Offset, signal: Abort
   const { log, leadership, topic } = partition;
   const { startOffset } = log;
   const name = partitionName(topic, partition.partition);
-  const cut = offset < log.nextOffset ? await prepareCut(partition, offset, signal) : undefined;
+  const cut = offset < log.nextOffset ? await prepareTruncation(partition, offset, signal) : undefined;
   await log.flush();
   signal.throwIfAborted();
   const isUnchanged = partition.leadership === leadership && partition.log === log && log.startOffset === startOffset;
@@ -51,7 +51,7 @@ export async function cutLog(partition: Partition, offset: Offset, signal: Abort
 }
 
 /** The local files of a tiered log must begin after a whole remote segment, or no follower could start there. */
-async function prepareCut(partition: Partition, end: Offset, signal: AbortSignal): Promise<Cut> {
+async function prepareTruncation(partition: Partition, end: Offset, signal: AbortSignal): Promise<Truncation> {
   const { log, findTierCut } = partition;
   const { startOffset, localStartOffset } = log;
   const emptied = { end, truncate: () => log.truncateFullyAndStartAt(end) };
@@ -69,7 +69,7 @@ async function prepareCut(partition: Partition, end: Offset, signal: AbortSignal
 }
 
 /** The tier would take a log without any of its epochs for one whose disks were lost. */
-async function afterFirstBatch(partition: Partition): Promise<Cut> {
+async function afterFirstBatch(partition: Partition): Promise<Truncation> {
   const { log, startOffset } = partition;
   const batches = await readLocal(partition, startOffset, 1);
   const first = batches.subarray(0, batch.batchBytes(batches, 0));

@@ -71,19 +71,19 @@ async function whyInexact(scope: GroupScope, group: ListedGroup): Promise<Proble
 export async function groupDifferences(scope: GroupScope): Promise<Problems> {
   const { job } = scope;
   const { groups, problems } = await groupsOf(job, job.source);
-  const suspects = new Map<ListedGroup, Set<string>>();
+  const differing = new Map<ListedGroup, Set<string>>();
   const placeOf = ({ key, local }: Difference): string => `${key} ${local}`;
   const failures = await attemptEach(job, [...groups.values()], titleOf, async (group) => {
     if (isLocal(job, group.id)) return whyBehind(scope, group);
     const found = await differencesOf(scope, group);
-    if (found.length > 0) suspects.set(group, new Set(found.map(placeOf)));
+    if (found.length > 0) differing.set(group, new Set(found.map(placeOf)));
     return [];
   });
-  if (suspects.size === 0) return [...problems, ...failures];
+  if (differing.size === 0) return [...problems, ...failures];
   await sleep(job.clock, NEXT_ROUND_MS, { signals: [job.signal] });
   const later = await groupScope(job, [...scope.topics.values()]);
-  const lasting = await attemptEach(job, [...suspects.keys()], titleOf, async (group) => {
-    const found = (await differencesOf(later, group)).find((each) => suspects.get(group)!.has(placeOf(each)));
+  const lasting = await attemptEach(job, [...differing.keys()], titleOf, async (group) => {
+    const found = (await differencesOf(later, group)).find((each) => differing.get(group)!.has(placeOf(each)));
     if (found === undefined || isLocal(job, group.id)) return [];
     return [
       { subject: titleOf(group), message: textOf(found), remedy: `See sluice mirrors describe ${job.mirror.name}.` },
