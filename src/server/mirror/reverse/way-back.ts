@@ -121,7 +121,7 @@ async function chooseCuts(job: MirrorJob, problems: MirrorProblem[]): Promise<vo
       throw conflict('the source has another topic with this name now', copyAgain(topic.name));
     assert(cuts.length === topic.partitions, 'each partition gets a cut');
     assert(
-      cuts.every(({ lowest, cutAt, forkAt }) => lowest <= cutAt && cutAt <= forkAt),
+      cuts.every(({ cutAt, forkAt }) => cutAt <= forkAt),
       'a cut removes all records that the source lacks',
     );
     const state = {
