@@ -69,7 +69,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     quorums/raft/stored-log quorums/raft/voters quorums/snapshot-file quorums/zookeeper/ensemble-health
     quorums/zookeeper/quorum-options quorums/zookeeper/zookeeper-quorum`,
   'server/mirror': `parts control/commands control/coordinator control/frames control/peers control/store
-    control/switch-notes copy/copier follow/following login/open-source reverse/cut-log reverse/way-back`,
+    control/switch-notes copy/copier follow/following login/open-source`,
   'server/node': `check-start live-config node http/broker-status http/http-address http/node-http http/routes
     identity/node-directories identity/node-settings identity/older-metadata`,
   'server/object-store': `object-store open-object-store operations store-url credentials/msk-tokens`,

@@ -1,11 +1,11 @@
 /** What a mirror does with the log of a partition that this broker leads. */
 import { brokerError } from '../../../client/errors.ts';
 import { type Offset, partitionName } from '../../../common/base/units.ts';
+import { NO_BATCHES } from '../../backup/leader-log.ts';
 import { LOAD_BYTES, loadBatches } from '../../replication/load-batches.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { abandonedTransactions, abortMarkers, movedProducerId } from '../../replication/restored-batches.ts';
 import type { ActiveProducer } from '../../storage/producers/producer-state.ts';
-import { NO_BATCHES } from '../../backup/leader-log.ts';
 
 /** Whole batches, also uncommitted and tiered ones. */
 export async function readLocal(partition: Partition, offset: Offset, maxBytes = LOAD_BYTES): Promise<Buffer> {
