@@ -1,9 +1,9 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { type ApiError, asApiError } from '../browser/api.ts';
 import { copy } from '../browser/clipboard.ts';
 import { notify } from '../browser/notices.ts';
 import { reloadAll } from '../browser/resource.ts';
+import { useSubmit } from '../browser/submit.ts';
 import { visibleText } from '../model/visible-text.ts';
 import { Button, TextField } from './controls.tsx';
 import { ErrorMessage } from './messages.tsx';
@@ -94,27 +94,17 @@ export interface ChangeDialogProps<Result> {
 /** Every change goes through this dialog, which shows the equivalent command before the change is made. */
 export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
   const { title, action, command, isDangerous = false, isWide, typedName, onApply, done, onClose, children } = props;
-  const [error, setError] = useState<ApiError>();
-  const [isBusy, setBusy] = useState(false);
   const [typed, setTyped] = useState('');
-  const apply = async (event: Event): Promise<void> => {
-    event.preventDefault();
-    setBusy(true);
-    setError(undefined);
-    try {
-      const result = await onApply();
-      onClose();
-      notify(typeof done === 'string' ? done : done(result));
-      await reloadAll();
-    } catch (reason) {
-      setError(asApiError(reason));
-      setBusy(false);
-    }
-  };
+  const { error, isBusy, onSubmit } = useSubmit(async () => {
+    const result = await onApply();
+    onClose();
+    notify(typeof done === 'string' ? done : done(result));
+    await reloadAll();
+  });
   const isReady = command !== undefined && (typedName === undefined || typed === typedName);
   return (
     <Dialog label={title} isWide={isWide} onClose={onClose}>
-      <form onSubmit={(event) => void apply(event)}>
+      <form onSubmit={onSubmit}>
         <h2>{visibleText(title)}</h2>
         {children}
         {typedName !== undefined && (

@@ -1,16 +1,16 @@
 import type { ComponentChildren, ComponentType } from 'preact';
 import { useState } from 'preact/hooks';
-import { location, setQuery } from '../browser/location.ts';
+import { location } from '../browser/location.ts';
 import { useResource } from '../browser/resource.ts';
 import { allowsChanges } from '../browser/session.ts';
-import { formatCount, plural } from '../model/format.ts';
 import { matchesFilter } from '../model/rows.ts';
 import { visibleLine } from '../model/visible-text.ts';
-import { Button, SearchInput } from './controls.tsx';
+import { Button } from './controls.tsx';
 import { Feature, type FeatureName, hasFeature } from './feature.tsx';
+import { FilterBar } from './filter-bar.tsx';
 import { Empty, Loaded } from './messages.tsx';
-import { Page, Toolbar } from './page.tsx';
-import { type Column, Table } from './table.tsx';
+import { Page } from './page.tsx';
+import { actionColumn, type Column, Table } from './table.tsx';
 import { Name } from './text.tsx';
 
 export interface FormProps<Row> {
@@ -67,15 +67,12 @@ interface RowsProps<Row> extends EditableListProps<Row> {
   readonly onOpen: (open: Open<Row>) => void;
 }
 
-/** Rows of longer tables have one height, so their text cannot wrap. */
-const MAX_WRAPPED_ROWS = 200;
-
-function columnsOf<Row>({ first, others, noun, onOpen }: RowsProps<Row>, count: number): Column<Row>[] {
+function columnsOf<Row>({ first, others, noun, onOpen }: RowsProps<Row>): Column<Row>[] {
   return [
     {
       id: 'name',
       title: first.title,
-      wraps: count < MAX_WRAPPED_ROWS,
+      wraps: true,
       sortBy: first.text,
       render: (row) =>
         allowsChanges() ? (
@@ -86,23 +83,13 @@ function columnsOf<Row>({ first, others, noun, onOpen }: RowsProps<Row>, count: 
           <Name>{first.text(row)}</Name>
         ),
     },
-    ...others.map((column) => ({ ...column, wraps: column.wraps && count < MAX_WRAPPED_ROWS })),
-    {
-      id: 'delete',
-      isForChanges: true,
-      title: '',
-      width: '4.5rem',
-      render: (row) => (
-        <button
-          type="button"
-          class="text-button"
-          aria-label={`Delete ${noun} ${visibleLine(first.text(row))}`}
-          onClick={() => onOpen({ kind: 'delete', row })}
-        >
-          Delete
-        </button>
-      ),
-    },
+    ...others,
+    actionColumn<Row>(
+      'Delete',
+      '4.5rem',
+      (row) => onOpen({ kind: 'delete', row }),
+      (row) => `Delete ${noun} ${visibleLine(first.text(row))}`,
+    ),
   ];
 }
 
@@ -123,25 +110,15 @@ function LoadedRows<Row extends object>(props: RowsProps<Row>) {
         const shown = rows.filter((row) => filter === '' || matchesFilter(Object.values(row).join(' '), filter));
         return (
           <>
-            <Toolbar>
-              <SearchInput label="Filter" value={filter} onInput={(value) => setQuery({ filter: value })} />
-              <span class="end quiet" role="status">
-                {shown.length === rows.length
-                  ? plural(rows.length, noun)
-                  : `${formatCount(shown.length)} of ${plural(rows.length, noun)}`}
-              </span>
-            </Toolbar>
-            {shown.length === 0 ? (
-              <Empty title={`No ${noun} matches`} />
-            ) : (
-              <Table
-                label={title}
-                rows={shown}
-                columns={columnsOf(props, shown.length)}
-                rowKey={rowKey}
-                defaultSort="name"
-              />
-            )}
+            <FilterBar label="Filter" noun={noun} shown={shown.length} total={rows.length} />
+            <Table
+              label={title}
+              rows={shown}
+              columns={columnsOf(props)}
+              rowKey={rowKey}
+              defaultSort="name"
+              empty={<Empty title={`No ${noun} matches`} />}
+            />
           </>
         );
       }}

@@ -35,30 +35,6 @@ export function Page({ title, parent, actions, children }: PageProps) {
   );
 }
 
-export interface Tab {
-  readonly title: string;
-  readonly href: string;
-  readonly isCurrent: boolean;
-}
-
-/** Views of one thing. Each has its own URL. */
-export function Tabs({ label, tabs }: { label: string; tabs: readonly Tab[] }) {
-  const element = useRef<HTMLElement>(null);
-  const current = tabs.find(({ isCurrent }) => isCurrent)?.href;
-  useEffect(() => {
-    element.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'nearest' });
-  }, [current]);
-  return (
-    <nav ref={element} class="tabs" aria-label={label}>
-      {tabs.map(({ title, href, isCurrent }) => (
-        <Link key={href} href={href} isCurrent={isCurrent}>
-          {title}
-        </Link>
-      ))}
-    </nav>
-  );
-}
-
 interface SectionProps {
   readonly title: string;
   readonly aside?: ComponentChildren;

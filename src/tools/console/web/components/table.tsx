@@ -28,7 +28,7 @@ export interface Column<Row> {
   readonly width?: string;
   /** Hidden on smaller screens. */
   readonly from?: 'tablet' | 'desktop';
-  /** Long text continues on the next line. Only for tables with fewer than 200 rows. */
+  /** Long text continues on the next line. It does not in tables with `MAX_RENDERED_ROWS` or more. */
   readonly wraps?: boolean;
 }
 
@@ -62,7 +62,22 @@ export function numberColumn<Field extends string>(
   };
 }
 
-interface TableProps<Row> {
+/** A column with a button that changes its row. `labelOf` names the row for screen readers. */
+export function actionColumn<Row>(
+  text: string,
+  width: string,
+  onClick: (row: Row) => void,
+  labelOf?: (row: Row) => string,
+): Column<Row> {
+  const render = (row: Row) => (
+    <button type="button" class="text-button" aria-label={labelOf?.(row)} onClick={() => onClick(row)}>
+      {text}
+    </button>
+  );
+  return { id: text.toLowerCase(), isForChanges: true, title: '', width, render };
+}
+
+export interface TableProps<Row> {
   /** Describes the table to screen readers. */
   readonly label: string;
   readonly rows: readonly Row[];
@@ -75,10 +90,12 @@ interface TableProps<Row> {
   /** Opens the row beside the table. The first column needs a button for the keyboard. */
   readonly onOpen?: (row: Row) => void;
   readonly openRow?: string;
+  /** Stands in place of a table without rows. */
+  readonly empty?: ComponentChildren;
 }
 
-/** Tables with more rows render only those that are visible. */
-const MAX_RENDERED_ROWS = 200;
+/** Tables with more rows render only those that are visible. Their rows have one height, so text cannot wrap. */
+export const MAX_RENDERED_ROWS = 200;
 const ASSUMED_ROW_HEIGHT = 36;
 /** A new table has only the rows that fill the window, so that it appears sooner. Those for scrolling follow after this time. */
 const EXTRA_ROWS_DELAY_MS = 200;
@@ -88,8 +105,14 @@ function columnClass<Row>({ isNumber, from, wraps }: Column<Row>): string {
 }
 
 export function Table<Row>(props: TableProps<Row>) {
+  return props.rows.length === 0 && props.empty !== undefined ? props.empty : <SortedTable {...props} />;
+}
+
+function SortedTable<Row>(props: TableProps<Row>) {
   const { label, rows, rowKey, defaultSort, sortParameter = 'sort', onOpen, openRow } = props;
-  const columns = allowsChanges() ? props.columns : props.columns.filter(({ isForChanges }) => !isForChanges);
+  const columns = props.columns
+    .filter(({ isForChanges }) => !isForChanges || allowsChanges())
+    .map((column) => (rows.length < MAX_RENDERED_ROWS ? column : { ...column, wraps: false }));
   const sortText = location.value.query[sortParameter] ?? defaultSort;
   const sort = parseSort(sortText);
   const sorted = useMemo(() => {

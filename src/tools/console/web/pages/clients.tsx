@@ -66,19 +66,13 @@ const CONSUMER_COLUMNS: Columns = [
 
 /** Producers and consumers that send their metrics, the slowest first. */
 export function ClientsPage() {
-  return (
-    <Page title="Clients">
-      <Clients />
-    </Page>
-  );
-}
-
-function Clients() {
   const clients = useResource<ClientList>('/api/clients');
   return (
-    <Loaded resource={clients}>
-      {(list) => (list.clients === null ? <NotReturned /> : <ClientTables {...list} clients={list.clients} />)}
-    </Loaded>
+    <Page title="Clients">
+      <Loaded resource={clients}>
+        {(list) => (list.clients === null ? <NotReturned /> : <ClientTables {...list} clients={list.clients} />)}
+      </Loaded>
+    </Page>
   );
 }
 
@@ -110,18 +104,14 @@ interface ClientTableProps {
   readonly defaultSort: string;
 }
 
-/** Rows of longer tables have one height, so their text cannot wrap. */
-const MAX_WRAPPED_ROWS = 200;
-
 function ClientTable({ title, clients, columns, defaultSort }: ClientTableProps) {
   if (clients.length === 0) return null;
-  const canWrap = clients.length < MAX_WRAPPED_ROWS;
   return (
     <Section title={title}>
       <Table
         label={title}
         rows={clients}
-        columns={columns.map((column) => ({ ...column, wraps: column.wraps && canWrap }))}
+        columns={columns}
         rowKey={({ instanceId }) => instanceId}
         defaultSort={defaultSort}
         sortParameter={`sort-${title.toLowerCase()}`}

@@ -1,14 +1,12 @@
 import { useState } from 'preact/hooks';
 import type { ConfigEntry, ConfigResourceType } from '../../api/api-types.ts';
-import { location, setQuery } from '../browser/location.ts';
+import { location } from '../browser/location.ts';
 import { useResource } from '../browser/resource.ts';
-import { Check, SearchInput } from '../components/controls.tsx';
+import { FilterBar } from '../components/filter-bar.tsx';
 import { Empty, Loaded } from '../components/messages.tsx';
-import { Toolbar } from '../components/page.tsx';
 import { type Column, fieldColumn, Table } from '../components/table.tsx';
 import { Name, Tag } from '../components/text.tsx';
 import { meaningOf } from '../model/config-meaning.ts';
-import { plural } from '../model/format.ts';
 import { matchesFilter } from '../model/rows.ts';
 import { buildUrl } from '../model/url.ts';
 import { ConfigDialog } from './config-dialog.tsx';
@@ -54,22 +52,20 @@ function ConfigTable({ entries, onOpen }: ConfigTableProps) {
   shown.sort((left, right) => Number(left.isDefault) - Number(right.isDefault));
   return (
     <>
-      <Toolbar>
-        <SearchInput label="Filter" value={filter} onInput={(value) => setQuery({ filter: value })} />
-        <Check
-          label="Only changed"
-          isChecked={changed === '1'}
-          onChange={(isChecked) => setQuery({ changed: isChecked ? '1' : undefined })}
-        />
-        <span class="end quiet" role="status">
-          {plural(shown.length, 'config')}
-        </span>
-      </Toolbar>
-      {shown.length === 0 ? (
-        <Empty title="No config matches" />
-      ) : (
-        <Table label="Configuration" rows={shown} columns={COLUMNS} rowKey={({ name }) => name} onOpen={onOpen} />
-      )}
+      <FilterBar
+        label="Filter"
+        check={{ label: 'Only changed', parameter: 'changed' }}
+        noun="config"
+        shown={shown.length}
+      />
+      <Table
+        label="Configuration"
+        rows={shown}
+        columns={COLUMNS}
+        rowKey={({ name }) => name}
+        onOpen={onOpen}
+        empty={<Empty title="No config matches" />}
+      />
     </>
   );
 }

@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks';
 import type { Session } from '../../api/api-types.ts';
-import { type ApiError, asApiError } from '../browser/api.ts';
 import { fullPath } from '../browser/base-path.ts';
 import { logIn, logInWithProvider } from '../browser/session.ts';
+import { useSubmit } from '../browser/submit.ts';
 import { Button, Select, TextField } from '../components/controls.tsx';
 import { ErrorMessage } from '../components/messages.tsx';
 import { firstAddress, Name } from '../components/text.tsx';
@@ -28,14 +28,9 @@ export function LoginPage({ session }: { session: Session }) {
 }
 
 function ProviderForm() {
-  const [error, setError] = useState<ApiError>();
-  const submit = (event: Event): void => {
-    event.preventDefault();
-    setError(undefined);
-    logInWithProvider().catch((reason) => setError(asApiError(reason)));
-  };
+  const { error, onSubmit } = useSubmit(logInWithProvider);
   return (
-    <form onSubmit={submit}>
+    <form onSubmit={onSubmit}>
       {error !== undefined && <ErrorMessage error={error} />}
       <Button type="submit" kind="primary">
         Log in with single sign-on
@@ -48,21 +43,11 @@ function PasswordForm({ session }: { session: Session }) {
   const [user, setUser] = useState('');
   const [password, setPassword] = useState('');
   const [mechanism, setMechanism] = useState(AUTOMATIC);
-  const [error, setError] = useState<ApiError>();
-  const [isBusy, setBusy] = useState(false);
-  const submit = async (event: Event): Promise<void> => {
-    event.preventDefault();
-    setBusy(true);
-    setError(undefined);
-    try {
-      await logIn({ user, password, mechanism: mechanism === AUTOMATIC ? undefined : mechanism });
-    } catch (reason) {
-      setError(asApiError(reason));
-      setBusy(false);
-    }
-  };
+  const { error, isBusy, onSubmit } = useSubmit(() =>
+    logIn({ user, password, mechanism: mechanism === AUTOMATIC ? undefined : mechanism }),
+  );
   return (
-    <form onSubmit={(event) => void submit(event)}>
+    <form onSubmit={onSubmit}>
       <TextField label="User" value={user} onInput={setUser} autocomplete="username" isRequired hasFocus />
       <TextField
         label="Password"

@@ -1,11 +1,11 @@
-import type { Broker, Overview, Problem, Quorum, Voter } from '../../api/api-types.ts';
+import type { Overview, Problem, Quorum, Voter } from '../../api/api-types.ts';
 import { LIVE_REFRESH_MS, useResource } from '../browser/resource.ts';
 import { CopyBox } from '../components/dialog.tsx';
 import { HistoryChart, HistoryCharts } from '../components/history-chart.tsx';
-import { Loaded, Message, Progress } from '../components/messages.tsx';
+import { Loaded, Message } from '../components/messages.tsx';
 import { Figures, Page, Section } from '../components/page.tsx';
 import { type Column, Table } from '../components/table.tsx';
-import { Badge, Link, Name, type Tone } from '../components/text.tsx';
+import { Badge, Name, type Tone } from '../components/text.tsx';
 import {
   formatByteRate,
   formatBytes,
@@ -15,12 +15,18 @@ import {
   formatShort,
   plural,
 } from '../model/format.ts';
-import { buildUrl } from '../model/url.ts';
 import { visibleText } from '../model/visible-text.ts';
+import { BROKER_COLUMNS } from './brokers/columns.tsx';
 
 /** The checks ask all brokers, so they run less often. */
 const PROBLEMS_REFRESH_MS = 30_000;
 const TONES: Readonly<Record<Problem['severity'], Tone>> = { error: 'bad', warning: 'warning', note: 'quiet' };
+
+/** Here the address shows on small screens too. */
+const UNSORTED_BROKERS = BROKER_COLUMNS.map(({ sortBy: _, from, ...column }) => ({
+  ...column,
+  from: column.id === 'address' ? undefined : from,
+}));
 
 export function OverviewPage() {
   const overview = useResource<Overview>('/api/overview', LIVE_REFRESH_MS);
@@ -40,7 +46,12 @@ export function OverviewPage() {
               <HistoryChart title="Longest lag in time" series="lagSeconds" format={formatDuration} />
             </HistoryCharts>
             <Section title="Brokers" aside={<Bootstrap addresses={cluster.bootstrap} />}>
-              <Table label="Brokers" rows={cluster.brokers} columns={BROKER_COLUMNS} rowKey={({ id }) => String(id)} />
+              <Table
+                label="Brokers"
+                rows={cluster.brokers}
+                columns={UNSORTED_BROKERS}
+                rowKey={({ id }) => String(id)}
+              />
             </Section>
             <Loaded resource={quorum}>{(found) => <Controllers quorum={found} />}</Loaded>
           </>
@@ -166,74 +177,3 @@ function Bootstrap({ addresses }: { addresses: string }) {
     </span>
   );
 }
-
-function usedShare({ disks }: Broker): number | null {
-  const shares = disks.map(({ totalBytes, usableBytes }) =>
-    totalBytes === null || usableBytes === null || totalBytes === 0 ? null : 1 - usableBytes / totalBytes,
-  );
-  const known = shares.filter((share) => share !== null);
-  return known.length === 0 ? null : Math.max(...known);
-}
-
-/** How full the fullest disk of a broker is. */
-export function DiskUse({ broker }: { broker: Broker }) {
-  if (broker.disks.some(({ error }) => error !== null)) return <Badge tone="bad">Failed</Badge>;
-  const share = usedShare(broker);
-  if (share === null) return <>{formatBytes(null)}</>;
-  return (
-    <span class="meter">
-      <Progress
-        label={`Disk of broker ${broker.id}`}
-        value={share}
-        tone={share > 0.9 ? 'bad' : share > 0.8 ? 'warning' : 'good'}
-      />
-      {Math.round(share * 100)} %
-    </span>
-  );
-}
-
-const BROKER_COLUMNS: readonly Column<Broker>[] = [
-  {
-    id: 'id',
-    title: 'Broker',
-    width: '10rem',
-    render: ({ id, isController, isFenced, isSilent }) => (
-      <>
-        <Link href={buildUrl(['brokers', String(id)])}>{id}</Link> {isController && <span class="tag">Controller</span>}
-        {isFenced && <Badge tone="bad">Not serving</Badge>}
-        {isSilent && <Badge tone="bad">No response</Badge>}
-      </>
-    ),
-  },
-  {
-    id: 'address',
-    title: 'Advertised address',
-    render: ({ host, port }) => <Name>{`${host}:${port}`}</Name>,
-  },
-  { id: 'rack', title: 'Rack', width: '8rem', from: 'desktop', render: ({ rack }) => rack && <Name>{rack}</Name> },
-  {
-    id: 'leaders',
-    title: 'Leads',
-    width: '7rem',
-    isNumber: true,
-    from: 'tablet',
-    render: ({ leaders }) => formatCount(leaders),
-  },
-  {
-    id: 'replicas',
-    title: 'Replicas',
-    width: '7rem',
-    isNumber: true,
-    from: 'tablet',
-    render: ({ replicas }) => formatCount(replicas),
-  },
-  {
-    id: 'bytes',
-    title: 'Size',
-    width: '7rem',
-    isNumber: true,
-    from: 'tablet',
-    render: ({ bytes }) => formatBytes(bytes),
-  },
-  { id: 'disk', title: 'Disk', width: '8rem', render: (broker) => <DiskUse broker={broker} /> },
-];

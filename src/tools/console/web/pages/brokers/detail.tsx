@@ -1,21 +1,21 @@
 import type { BrokerDetails, BrokerDisk } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
-import { Empty, Loaded } from '../../components/messages.tsx';
-import { type Fact, Facts, Figures, Page, Section, Tabs } from '../../components/page.tsx';
+import { type Fact, Facts, Figures, Page, Section } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
+import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Badge, Name } from '../../components/text.tsx';
 import { formatBytes, formatCount } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 import { ConfigView } from '../config-view.tsx';
-import { DiskUse } from '../overview.tsx';
+import { DiskUse } from './columns.tsx';
 import { BrokerPartitions } from './partitions.tsx';
 
-const TABS = [
-  ['', 'Overview'],
-  ['partitions', 'Partitions'],
-  ['config', 'Configuration'],
-] as const;
+const TABS: readonly Tab<BrokerDetails>[] = [
+  ['', 'Overview', (broker) => <BrokerOverview broker={broker} />],
+  ['partitions', 'Partitions', (broker) => <BrokerPartitions broker={broker} />],
+  ['config', 'Configuration', (broker) => <ConfigView type="broker" name={String(broker.id)} />],
+];
 
 /** The response has every replica of the broker. */
 const REFRESH_MS = 30_000;
@@ -25,30 +25,9 @@ export function BrokerPage({ params }: { params: Query }) {
   const broker = useResource<BrokerDetails>(buildUrl(['api', 'brokers', id]), REFRESH_MS);
   return (
     <Page title={`Broker ${id}`} parent={{ title: 'Brokers', href: '/brokers' }}>
-      <Tabs
-        label="Broker"
-        tabs={TABS.map(([name, title]) => ({
-          title,
-          href: buildUrl(name === '' ? ['brokers', id] : ['brokers', id, name]),
-          isCurrent: name === tab,
-        }))}
-      />
-      <Loaded resource={broker}>{(details) => <TabContent broker={details} tab={tab} />}</Loaded>
+      <Tabs label="Broker" tabs={TABS} current={tab} path={['brokers', id]} resource={broker} />
     </Page>
   );
-}
-
-function TabContent({ broker, tab }: { broker: BrokerDetails; tab: string }) {
-  switch (tab) {
-    case '':
-      return <BrokerOverview broker={broker} />;
-    case 'partitions':
-      return <BrokerPartitions broker={broker} />;
-    case 'config':
-      return <ConfigView type="broker" name={String(broker.id)} />;
-    default:
-      return <Empty title="There is no such view" />;
-  }
 }
 
 function BrokerOverview({ broker }: { broker: BrokerDetails }) {
@@ -70,11 +49,13 @@ function BrokerOverview({ broker }: { broker: BrokerDetails }) {
       />
       <Facts facts={factsOf(broker)} />
       <Section title="Disks">
-        {broker.disks.length === 0 ? (
-          <p class="quiet">The broker does not tell about its disks.</p>
-        ) : (
-          <Table label="Disks" rows={broker.disks} columns={diskColumns(broker)} rowKey={({ path }) => path} />
-        )}
+        <Table
+          label="Disks"
+          rows={broker.disks}
+          columns={diskColumns(broker)}
+          rowKey={({ path }) => path}
+          empty={<p class="quiet">The broker does not tell about its disks.</p>}
+        />
       </Section>
     </>
   );

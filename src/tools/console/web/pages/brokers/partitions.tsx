@@ -1,13 +1,12 @@
 import { useState } from 'preact/hooks';
 import type { BrokerDetails, BrokerReplica } from '../../../api/api-types.ts';
-import { location, setQuery } from '../../browser/location.ts';
-import { Check, SearchInput } from '../../components/controls.tsx';
+import { location } from '../../browser/location.ts';
+import { FilterBar } from '../../components/filter-bar.tsx';
 import { Empty } from '../../components/messages.tsx';
-import { Toolbar } from '../../components/page.tsx';
-import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
-import { type Column, numberColumn, Table } from '../../components/table.tsx';
+import { PARTITION_COLUMN, partitionKey, topicColumn } from '../../components/partition-columns.tsx';
+import { actionColumn, type Column, numberColumn, Table } from '../../components/table.tsx';
 import { Badge } from '../../components/text.tsx';
-import { formatBytes, formatCount, plural } from '../../model/format.ts';
+import { formatBytes } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { ReassignDialog } from './reassign.tsx';
 
@@ -33,17 +32,7 @@ function columnsWith(onMove: (replica: BrokerReplica) => void): Column<BrokerRep
         isInSync ? <Badge tone="good">In sync</Badge> : <Badge tone="warning">Not in sync</Badge>,
     },
     numberColumn('bytes', 'Size', { width: '6rem' }, formatBytes),
-    {
-      id: 'move',
-      isForChanges: true,
-      title: '',
-      width: '3.5rem',
-      render: (replica) => (
-        <button type="button" class="text-button" onClick={() => onMove(replica)}>
-          Move
-        </button>
-      ),
-    },
+    actionColumn('Move', '3.5rem', onMove),
   ];
 }
 
@@ -59,29 +48,20 @@ export function BrokerPartitions({ broker: { id, partitionList } }: { broker: Br
   shown.sort((left, right) => Number(left.topic.startsWith('_')) - Number(right.topic.startsWith('_')));
   return (
     <>
-      <Toolbar>
-        <SearchInput label="Filter by topic" value={filter} onInput={(value) => setQuery({ filter: value })} />
-        <Check
-          label="Only leaders"
-          isChecked={leads === '1'}
-          onChange={(isChecked) => setQuery({ leads: isChecked ? '1' : undefined })}
-        />
-        <span class="end quiet" role="status">
-          {shown.length === partitionList.length
-            ? plural(shown.length, 'partition')
-            : `${formatCount(shown.length)} of ${plural(partitionList.length, 'partition')}`}
-        </span>
-      </Toolbar>
-      {shown.length === 0 ? (
-        <Empty title="No partition matches" />
-      ) : (
-        <Table
-          label="Partitions"
-          rows={shown}
-          columns={columnsWith(setMoved)}
-          rowKey={({ topic, partition }) => `${partition} ${topic}`}
-        />
-      )}
+      <FilterBar
+        label="Filter by topic"
+        check={{ label: 'Only leaders', parameter: 'leads' }}
+        noun="partition"
+        shown={shown.length}
+        total={partitionList.length}
+      />
+      <Table
+        label="Partitions"
+        rows={shown}
+        columns={columnsWith(setMoved)}
+        rowKey={partitionKey}
+        empty={<Empty title="No partition matches" />}
+      />
       {moved !== undefined && (
         <ReassignDialog topic={moved.topic} partition={moved.partition} from={id} onClose={() => setMoved(undefined)} />
       )}

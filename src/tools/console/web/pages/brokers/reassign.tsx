@@ -6,7 +6,8 @@ import { commands } from '../../browser/session.ts';
 import { Check, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { Loaded } from '../../components/messages.tsx';
-import { type Column, Table } from '../../components/table.tsx';
+import { PreviewTable } from '../../components/partition-columns.tsx';
+import type { Column } from '../../components/table.tsx';
 import { formatBytes, plural } from '../../model/format.ts';
 import { formatNumbers, parseNumbers } from '../../model/partitions.ts';
 import { buildUrl } from '../../model/url.ts';
@@ -162,9 +163,6 @@ function ReassignFields({ topic, brokers, draft, onChange }: ReassignFieldsProps
   );
 }
 
-/** The summary covers all partitions; the table is there to check some. */
-const MAX_ROWS = 50;
-
 const COLUMNS: readonly Column<PlannedMove>[] = [
   { id: 'move-partition', title: 'Partition', width: '6rem', render: ({ partition }) => partition },
   { id: 'move-from', title: 'Replicas now', render: ({ replicas }) => replicas.join(', ') },
@@ -188,17 +186,12 @@ function MovePreview({ moves }: { moves: readonly PlannedMove[] }) {
         {plural(moves.length, 'partition')} will change.{' '}
         {bytes === 0 ? 'No data is copied.' : `The brokers copy ${formatBytes(bytes)}.`}
       </p>
-      <Table
+      <PreviewTable
         label="Replicas before and after"
-        rows={moves.slice(0, MAX_ROWS)}
+        rows={moves}
         columns={COLUMNS}
         rowKey={({ partition }) => String(partition)}
       />
-      {moves.length > MAX_ROWS && (
-        <p class="quiet">
-          These are {MAX_ROWS} of {plural(moves.length, 'partition')}.
-        </p>
-      )}
     </>
   );
 }

@@ -7,8 +7,8 @@ import { Button } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { Loaded, Progress } from '../../components/messages.tsx';
 import { Section } from '../../components/page.tsx';
-import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
-import { type Column, numberColumn, Table } from '../../components/table.tsx';
+import { PARTITION_COLUMN, partitionKey, topicColumn } from '../../components/partition-columns.tsx';
+import { actionColumn, type Column, numberColumn, Table } from '../../components/table.tsx';
 import { formatBytes, plural } from '../../model/format.ts';
 
 /** So that the progress is seen to move. */
@@ -25,19 +25,16 @@ export function Reassignments() {
       aside={allowsChanges() && all.length > 1 && <Button onClick={() => setCancelled(all)}>Cancel all</Button>}
     >
       <Loaded resource={reassignments}>
-        {(rows) =>
-          rows.length === 0 ? (
-            <p class="quiet">No replica is moving to another broker.</p>
-          ) : (
-            <Table
-              label="Moving replicas"
-              rows={rows}
-              columns={columnsWith((row) => setCancelled([row]))}
-              rowKey={({ topic, partition }) => `${partition} ${topic}`}
-              sortParameter="moving"
-            />
-          )
-        }
+        {(rows) => (
+          <Table
+            label="Moving replicas"
+            rows={rows}
+            columns={columnsWith((row) => setCancelled([row]))}
+            rowKey={partitionKey}
+            sortParameter="moving"
+            empty={<p class="quiet">No replica is moving to another broker.</p>}
+          />
+        )}
       </Loaded>
       {cancelled !== undefined && (
         <CancelDialog
@@ -90,17 +87,7 @@ function columnsWith(onCancel: (row: Reassignment) => void): Column<Reassignment
       sortBy: progressOf,
       render: (row) => <CopyProgress row={row} />,
     },
-    {
-      id: 'cancel',
-      isForChanges: true,
-      title: '',
-      width: '4rem',
-      render: (row) => (
-        <button type="button" class="text-button" onClick={() => onCancel(row)}>
-          Cancel
-        </button>
-      ),
-    },
+    actionColumn('Cancel', '4rem', onCancel),
   ];
 }
 

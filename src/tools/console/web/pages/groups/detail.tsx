@@ -1,9 +1,10 @@
 import type { GroupDetails } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx';
-import { Empty, Loaded, Message } from '../../components/messages.tsx';
+import { Message } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
-import { type Fact, Facts, Figures, Page, Section, Tabs } from '../../components/page.tsx';
+import { type Fact, Facts, Figures, Page, Section } from '../../components/page.tsx';
+import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Link, Name } from '../../components/text.tsx';
 import { formatCount, formatDuration, formatShort, plural } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
@@ -14,11 +15,11 @@ import { Members } from './members.tsx';
 import { GroupPartitions } from './partitions.tsx';
 import { StuckPartitions } from './stuck.tsx';
 
-const TABS = [
-  ['', 'Overview'],
-  ['members', 'Members'],
-  ['config', 'Configuration'],
-] as const;
+const TABS: readonly Tab<GroupDetails>[] = [
+  ['', 'Overview', (group) => <GroupOverview group={group} />],
+  ['members', 'Members', (group) => <Members group={group} />],
+  ['config', 'Configuration', (group) => <ConfigView type="group" name={group.id} />],
+];
 
 export function GroupPage({ params }: { params: Query }) {
   const { id = '', tab = '' } = params;
@@ -29,30 +30,9 @@ export function GroupPage({ params }: { params: Query }) {
       parent={{ title: 'Groups', href: '/groups' }}
       actions={group.data && <GroupActions group={group.data} />}
     >
-      <Tabs
-        label="Group"
-        tabs={TABS.map(([name, title]) => ({
-          title,
-          href: buildUrl(name === '' ? ['groups', id] : ['groups', id, name]),
-          isCurrent: name === tab,
-        }))}
-      />
-      <Loaded resource={group}>{(details) => <TabContent group={details} tab={tab} />}</Loaded>
+      <Tabs label="Group" tabs={TABS} current={tab} path={['groups', id]} resource={group} />
     </Page>
   );
-}
-
-function TabContent({ group, tab }: { group: GroupDetails; tab: string }) {
-  switch (tab) {
-    case '':
-      return <GroupOverview group={group} />;
-    case 'members':
-      return <Members group={group} />;
-    case 'config':
-      return <ConfigView type="group" name={group.id} />;
-    default:
-      return <Empty title="There is no such view" />;
-  }
 }
 
 function GroupOverview({ group }: { group: GroupDetails }) {

@@ -1,13 +1,13 @@
 import type { GroupSummary } from '../../../api/api-types.ts';
-import { location, setQuery } from '../../browser/location.ts';
+import { location } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
-import { Check, SearchInput } from '../../components/controls.tsx';
+import { FilterBar } from '../../components/filter-bar.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { IncompleteList } from '../../components/outage.tsx';
-import { Page, Toolbar } from '../../components/page.tsx';
+import { Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
 import { Name, NameLink } from '../../components/text.tsx';
-import { formatCount, plural } from '../../model/format.ts';
+import { formatCount } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN } from './columns.tsx';
 
@@ -55,7 +55,7 @@ function GroupList({ groups }: { groups: readonly GroupSummary[] }) {
   const shown = groups.filter(
     ({ id, topics, lag }) =>
       (!isBehind || (lag ?? 0) > 0) &&
-      (filter === '' || matchesFilter(id, filter) || topics.some((topic) => matchesFilter(topic, filter))),
+      (matchesFilter(id, filter) || topics.some((topic) => matchesFilter(topic, filter))),
   );
   if (groups.length === 0) {
     return (
@@ -66,24 +66,21 @@ function GroupList({ groups }: { groups: readonly GroupSummary[] }) {
   }
   return (
     <>
-      <Toolbar>
-        <SearchInput label="Filter by group or topic" value={filter} onInput={(value) => setQuery({ filter: value })} />
-        <Check
-          label="Only with lag"
-          isChecked={isBehind}
-          onChange={(isChecked) => setQuery({ behind: isChecked ? '1' : undefined })}
-        />
-        <span class="end quiet" role="status">
-          {shown.length === groups.length
-            ? plural(shown.length, 'group')
-            : `${formatCount(shown.length)} of ${plural(groups.length, 'group')}`}
-        </span>
-      </Toolbar>
-      {shown.length === 0 ? (
-        <Empty title="No group matches" />
-      ) : (
-        <Table label="Groups" rows={shown} columns={COLUMNS} rowKey={({ id }) => id} defaultSort="id" />
-      )}
+      <FilterBar
+        label="Filter by group or topic"
+        check={{ label: 'Only with lag', parameter: 'behind' }}
+        noun="group"
+        shown={shown.length}
+        total={groups.length}
+      />
+      <Table
+        label="Groups"
+        rows={shown}
+        columns={COLUMNS}
+        rowKey={({ id }) => id}
+        defaultSort="id"
+        empty={<Empty title="No group matches" />}
+      />
     </>
   );
 }

@@ -1,12 +1,10 @@
 import type { GroupDetails, GroupMember, TopicPartition } from '../../../api/api-types.ts';
 import { Empty } from '../../components/messages.tsx';
-import { type Column, fieldColumn, Table } from '../../components/table.tsx';
+import { type Column, fieldColumn, MAX_RENDERED_ROWS, Table } from '../../components/table.tsx';
 import { Name, NameLink } from '../../components/text.tsx';
 import { formatCount } from '../../model/format.ts';
 import { byTopic, formatNumbers } from '../../model/partitions.ts';
 
-/** Rows of longer tables have one height, so their text cannot wrap. */
-const MAX_WRAPPED_ROWS = 200;
 const MAX_TOPICS = 10;
 
 /** The partitions of a member, by topic. */
@@ -40,7 +38,7 @@ function Member({ member: { id, clientId, instanceId } }: { member: GroupMember 
 function columnsOf({ memberList, partitionList }: GroupDetails): Column<GroupMember>[] {
   const lags = new Map<string | null, number>();
   for (const { member, lag } of partitionList) lags.set(member, (lags.get(member) ?? 0) + (lag ?? 0));
-  const wraps = memberList.length < MAX_WRAPPED_ROWS;
+  const wraps = memberList.length < MAX_RENDERED_ROWS;
   return [
     {
       id: 'member',

@@ -1,9 +1,8 @@
 import type { GroupDetails, GroupPartition } from '../../../api/api-types.ts';
-import { location, setQuery } from '../../browser/location.ts';
-import { SearchInput } from '../../components/controls.tsx';
+import { location } from '../../browser/location.ts';
+import { FilterBar } from '../../components/filter-bar.tsx';
 import { Empty, Message } from '../../components/messages.tsx';
-import { Toolbar } from '../../components/page.tsx';
-import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
+import { PARTITION_COLUMN, partitionKey, topicColumn } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Badge, Link, Name } from '../../components/text.tsx';
 import { formatCount, plural, UNKNOWN } from '../../model/format.ts';
@@ -84,24 +83,16 @@ export function GroupPartitions({ group: { memberList, partitionList } }: { grou
         </Message>
       )}
       {partitionList.length >= MIN_ROWS_FOR_FILTER && (
-        <Toolbar>
-          <SearchInput label="Filter by topic" value={filter} onInput={(value) => setQuery({ filter: value })} />
-          <span class="end quiet" role="status">
-            {plural(shown.length, 'partition')}
-          </span>
-        </Toolbar>
+        <FilterBar label="Filter by topic" noun="partition" shown={shown.length} />
       )}
-      {shown.length === 0 ? (
-        <Empty title="No topic matches" />
-      ) : (
-        <Table
-          label="Partitions"
-          rows={shown}
-          columns={memberList.length === 0 ? COLUMNS : [...COLUMNS, member]}
-          rowKey={({ topic, partition }) => `${partition} ${topic}`}
-          defaultSort="-lag"
-        />
-      )}
+      <Table
+        label="Partitions"
+        rows={shown}
+        columns={memberList.length === 0 ? COLUMNS : [...COLUMNS, member]}
+        rowKey={partitionKey}
+        defaultSort="-lag"
+        empty={<Empty title="No topic matches" />}
+      />
     </>
   );
 }

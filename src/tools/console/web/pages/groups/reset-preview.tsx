@@ -1,11 +1,9 @@
 import type { OffsetReset } from '../../../api/api-types.ts';
-import { type Column, Table } from '../../components/table.tsx';
+import { PreviewTable, partitionKey } from '../../components/partition-columns.tsx';
+import type { Column } from '../../components/table.tsx';
 import { Name } from '../../components/text.tsx';
 import { formatCount, plural } from '../../model/format.ts';
 import { formatOffset } from './partitions.tsx';
-
-/** The summary covers all partitions; the table is there to check some. */
-const MAX_ROWS = 50;
 
 /** How many records further the group continues; null if it had no offset. */
 function distance({ from, to }: OffsetReset): number | null {
@@ -57,17 +55,7 @@ export function ResetPreview({ offsets }: { offsets: readonly OffsetReset[] }) {
   return (
     <>
       <p role="status">{summary(offsets)}</p>
-      <Table
-        label="Offsets before and after"
-        rows={offsets.slice(0, MAX_ROWS)}
-        columns={COLUMNS}
-        rowKey={({ topic, partition }) => `${partition} ${topic}`}
-      />
-      {offsets.length > MAX_ROWS && (
-        <p class="quiet">
-          These are {MAX_ROWS} of {plural(offsets.length, 'partition')}.
-        </p>
-      )}
+      <PreviewTable label="Offsets before and after" rows={offsets} columns={COLUMNS} rowKey={partitionKey} />
     </>
   );
 }

@@ -5,10 +5,10 @@ import { commands } from '../../browser/session.ts';
 import { Select, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { ErrorMessage, Loading } from '../../components/messages.tsx';
+import { PositionField } from '../../components/position-field.tsx';
 import { plural } from '../../model/format.ts';
 import { formatNumbers, parseNumbers } from '../../model/partitions.ts';
 import { buildUrl } from '../../model/url.ts';
-import { fromInputTime, toInputTime } from '../records/query.ts';
 import { ResetPreview } from './reset-preview.tsx';
 
 /** What the user has entered. */
@@ -131,7 +131,7 @@ function ResetFields({ group, draft, onChange }: ResetFieldsProps) {
           ]}
           onChange={(value) => onChange({ target: value, position: '' })}
         />
-        <Position draft={draft} onChange={onChange} />
+        <PositionField kind={target} value={draft.position} onInput={(position) => onChange({ position })} />
       </div>
       <div class="form-row">
         <Select
@@ -152,37 +152,4 @@ function ResetFields({ group, draft, onChange }: ResetFieldsProps) {
       </div>
     </>
   );
-}
-
-function Position({ draft: { target, position }, onChange }: Omit<ResetFieldsProps, 'group'>) {
-  const onInput = (text: string): void => onChange({ position: text });
-  switch (target) {
-    case 'time':
-      return (
-        <TextField
-          label="Time"
-          type="datetime-local"
-          value={toInputTime(position)}
-          onInput={(text) => onInput(fromInputTime(text))}
-          isRequired
-          hasFocus
-        />
-      );
-    case 'offset':
-      return <TextField label="Offset" type="number" min={0} value={position} onInput={onInput} isRequired hasFocus />;
-    case 'shift':
-      return (
-        <TextField
-          label="Records"
-          type="number"
-          value={position}
-          onInput={onInput}
-          hint="A negative number goes back"
-          isRequired
-          hasFocus
-        />
-      );
-    default:
-      return null;
-  }
 }

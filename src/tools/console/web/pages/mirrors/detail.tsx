@@ -2,7 +2,7 @@ import type { MirrorDetails, MirrorPartition } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { Empty, Loaded, Message } from '../../components/messages.tsx';
 import { Facts, Page, Section } from '../../components/page.tsx';
-import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
+import { PARTITION_COLUMN, partitionKey, topicColumn } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Name } from '../../components/text.tsx';
 import { formatByteRate, formatCount, formatDuration } from '../../model/format.ts';
@@ -60,17 +60,14 @@ function Details({ mirror }: { mirror: MirrorDetails }) {
         ]}
       />
       <Section title="Partitions">
-        {partitions.length === 0 ? (
-          <Empty title="No topic is mirrored" />
-        ) : (
-          <Table
-            label="Partitions"
-            rows={partitions}
-            columns={COLUMNS}
-            rowKey={({ topic, partition }) => `${topic} ${partition}`}
-            defaultSort="topic"
-          />
-        )}
+        <Table
+          label="Partitions"
+          rows={partitions}
+          columns={COLUMNS}
+          rowKey={partitionKey}
+          defaultSort="topic"
+          empty={<Empty title="No topic is mirrored" />}
+        />
       </Section>
     </>
   );

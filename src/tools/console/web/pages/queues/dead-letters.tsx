@@ -1,11 +1,12 @@
 import { useState } from 'preact/hooks';
 import type { DeadLetters, QueueDetails, RedriveRequest, RedriveResponse } from '../../../api/api-types.ts';
 import { ApiError, request } from '../../browser/api.ts';
-import { location, setQuery } from '../../browser/location.ts';
+import { location } from '../../browser/location.ts';
 import { reloadAll, useResource } from '../../browser/resource.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
-import { Button, Check } from '../../components/controls.tsx';
+import { Button } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
+import { QueryCheck } from '../../components/filter-bar.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
 import { Toolbar } from '../../components/page.tsx';
@@ -64,26 +65,19 @@ export function DeadLetterList({ id }: { id: string }) {
   return (
     <>
       <Toolbar>
-        <Check
-          label="Also handled ones"
-          isChecked={all === '1'}
-          onChange={(isOn) => setQuery({ all: isOn ? '1' : undefined })}
-        />
+        <QueryCheck label="Also handled ones" parameter="all" />
       </Toolbar>
       <Loaded resource={list}>
         {({ topic, letters, hasMore, unavailablePartitions }) => (
           <>
             <UnavailablePartitions count={unavailablePartitions} />
-            {letters.length === 0 ? (
-              <Empty title="There are no dead letters to show" />
-            ) : (
-              <Table
-                label="Dead letters"
-                rows={letters}
-                columns={columnsOf(topic, choose)}
-                rowKey={({ partition, offset }) => `${partition}:${offset}`}
-              />
-            )}
+            <Table
+              label="Dead letters"
+              rows={letters}
+              columns={columnsOf(topic, choose)}
+              rowKey={({ partition, offset }) => `${partition}:${offset}`}
+              empty={<Empty title="There are no dead letters to show" />}
+            />
             {hasMore && (
               <p class="quiet">
                 These are the newest. <Link href={buildUrl(['topics', topic, 'records'])}>Search the topic</Link>

@@ -2,10 +2,12 @@ import type { QueueDetails } from '../../../api/api-types.ts';
 import { location, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { Select } from '../../components/controls.tsx';
-import { Empty, Loaded, Message } from '../../components/messages.tsx';
+import { Message } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
-import { type Figure, Figures, Page, Section, Tabs } from '../../components/page.tsx';
+import { type Figure, Figures, Page, Section } from '../../components/page.tsx';
+import { partitionKey } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
+import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Badge, Link, Name } from '../../components/text.tsx';
 import { formatCount, formatTime } from '../../model/format.ts';
 import { buildUrl, type Query, recordUrl } from '../../model/url.ts';
@@ -21,13 +23,13 @@ type Failure = QueueDetails['failures'][number];
 type Partition = QueueDetails['partitionList'][number];
 type Worker = QueueDetails['workerList'][number];
 
-const TABS = [
-  ['', 'Overview'],
-  ['jobs', 'Jobs'],
-  ['schedules', 'Schedules'],
-  ['dead-letters', 'Dead letters'],
-  ['config', 'Configuration'],
-] as const;
+const TABS: readonly Tab<QueueDetails>[] = [
+  ['', 'Overview', (queue) => <QueueOverview queue={queue} />],
+  ['jobs', 'Jobs', (queue) => <OfTopic queue={queue} view={Jobs} />],
+  ['schedules', 'Schedules', (queue) => <OfTopic queue={queue} view={Schedules} />],
+  ['dead-letters', 'Dead letters', (queue) => <DeadLetterList id={queue.id} />],
+  ['config', 'Configuration', (queue) => <ConfigView type="group" name={queue.id} />],
+];
 
 export function QueuePage({ params }: { params: Query }) {
   const { id = '', tab = '' } = params;
@@ -45,34 +47,9 @@ export function QueuePage({ params }: { params: Query }) {
         )
       }
     >
-      <Tabs
-        label="Queue"
-        tabs={TABS.map(([name, title]) => ({
-          title,
-          href: buildUrl(name === '' ? ['queues', id] : ['queues', id, name]),
-          isCurrent: name === tab,
-        }))}
-      />
-      <Loaded resource={queue}>{(details) => <TabContent queue={details} tab={tab} />}</Loaded>
+      <Tabs label="Queue" tabs={TABS} current={tab} path={['queues', id]} resource={queue} />
     </Page>
   );
-}
-
-function TabContent({ queue, tab }: { queue: QueueDetails; tab: string }) {
-  switch (tab) {
-    case '':
-      return <QueueOverview queue={queue} />;
-    case 'jobs':
-      return <OfTopic queue={queue} view={Jobs} />;
-    case 'schedules':
-      return <OfTopic queue={queue} view={Schedules} />;
-    case 'dead-letters':
-      return <DeadLetterList id={queue.id} />;
-    case 'config':
-      return <ConfigView type="group" name={queue.id} />;
-    default:
-      return <Empty title="There is no such view" />;
-  }
 }
 
 function OfTopic({ queue, view: View }: { queue: QueueDetails; view: typeof Jobs }) {
@@ -180,15 +157,17 @@ function QueueOverview({ queue }: { queue: QueueDetails }) {
           label="Partitions"
           rows={partitionList}
           columns={[PARTITION_COLUMN, ...countColumns(partitionList)]}
-          rowKey={({ topic, partition }) => `${topic} ${partition}`}
+          rowKey={partitionKey}
         />
       </Section>
       <Section title="Workers">
-        {workerList.length === 0 ? (
-          <p class="quiet">No worker is running.</p>
-        ) : (
-          <Table label="Workers" rows={workerList} columns={WORKER_COLUMNS} rowKey={(worker) => worker.id} />
-        )}
+        <Table
+          label="Workers"
+          rows={workerList}
+          columns={WORKER_COLUMNS}
+          rowKey={(worker) => worker.id}
+          empty={<p class="quiet">No worker is running.</p>}
+        />
       </Section>
     </>
   );

@@ -46,16 +46,13 @@ export function Jobs({ target }: { target: QueueTarget }) {
       <Loaded resource={list}>
         {({ jobs, cursor: next }) => (
           <>
-            {jobs.length === 0 ? (
-              <Empty title={job ? 'No job has this ID' : 'No job is in this state'} />
-            ) : (
-              <Table
-                label="Jobs"
-                rows={jobs}
-                columns={columnsOf(target, cancel)}
-                rowKey={({ partition, offset }) => `${partition}-${offset}`}
-              />
-            )}
+            <Table
+              label="Jobs"
+              rows={jobs}
+              columns={columnsOf(target, cancel)}
+              rowKey={({ partition, offset }) => `${partition}-${offset}`}
+              empty={<Empty title={job ? 'No job has this ID' : 'No job is in this state'} />}
+            />
             {job && jobs[0]?.result && <CopyBox label="Result" text={jobs[0].result} />}
             <Toolbar>
               {cursor && <Button onClick={() => setQuery({ cursor: undefined })}>First page</Button>}

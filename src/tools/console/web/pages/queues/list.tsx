@@ -1,12 +1,12 @@
 import type { QueueList, QueueSummary } from '../../../api/api-types.ts';
-import { location, setQuery } from '../../browser/location.ts';
+import { location } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
-import { SearchInput } from '../../components/controls.tsx';
+import { FilterBar } from '../../components/filter-bar.tsx';
 import { Empty, Loaded, Message } from '../../components/messages.tsx';
-import { Page, Toolbar } from '../../components/page.tsx';
+import { Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
 import { Badge, Link, NameLink } from '../../components/text.tsx';
-import { formatCount, plural } from '../../model/format.ts';
+import { formatCount } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { buildUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
@@ -62,17 +62,15 @@ function Queues({ queues }: { queues: readonly QueueSummary[] }) {
   const columns = [NAME_COLUMN, ...countColumns(queues), ...LAST_COLUMNS];
   return (
     <>
-      <Toolbar>
-        <SearchInput label="Filter by queue" value={filter} onInput={(value) => setQuery({ filter: value })} />
-        <span class="end quiet" role="status">
-          {plural(shown.length, 'queue')}
-        </span>
-      </Toolbar>
-      {shown.length === 0 ? (
-        <Empty title="No queue matches" />
-      ) : (
-        <Table<QueueSummary> label="Queues" rows={shown} columns={columns} rowKey={({ id }) => id} defaultSort="id" />
-      )}
+      <FilterBar label="Filter by queue" noun="queue" shown={shown.length} />
+      <Table<QueueSummary>
+        label="Queues"
+        rows={shown}
+        columns={columns}
+        rowKey={({ id }) => id}
+        defaultSort="id"
+        empty={<Empty title="No queue matches" />}
+      />
       {queues.some(hasOnlyLag) && <p class="quiet">Apache Kafka reports only how many jobs are unfinished.</p>}
     </>
   );

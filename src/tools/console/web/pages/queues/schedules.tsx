@@ -47,13 +47,15 @@ export function Schedules({ target }: { target: QueueTarget }) {
         </Toolbar>
       )}
       <Loaded resource={list}>
-        {(rows) =>
-          rows.length === 0 ? (
-            <Empty title="There are no schedules" />
-          ) : (
-            <Table label="Schedules" rows={rows} columns={columns} rowKey={({ name }) => name} />
-          )
-        }
+        {(rows) => (
+          <Table
+            label="Schedules"
+            rows={rows}
+            columns={columns}
+            rowKey={({ name }) => name}
+            empty={<Empty title="There are no schedules" />}
+          />
+        )}
       </Loaded>
       {isAdding && <ScheduleDialog target={target} onClose={() => setAdding(false)} />}
       {removed !== undefined && (

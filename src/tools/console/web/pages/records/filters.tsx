@@ -1,13 +1,21 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { setQuery } from '../../browser/location.ts';
 import { Button, Check, Select, TextField } from '../../components/controls.tsx';
+import { PositionField } from '../../components/position-field.tsx';
 import type { Query } from '../../model/url.ts';
-import { formatStart, fromInputTime, type Start, startOf, toInputTime } from './query.ts';
+import { formatStart, type Start, startOf } from './query.ts';
 
 interface FiltersProps {
   readonly query: Query;
   readonly partitions: number;
 }
+
+const STARTS = [
+  ['newest', 'Newest'],
+  ['oldest', 'Oldest'],
+  ['time', 'Time'],
+  ['offset', 'Offset'],
+] as const;
 
 /** The label, the parameter of the URL, and its value while the box is checked. */
 const SWITCHES = [
@@ -41,12 +49,10 @@ export function Filters({ query, partitions }: FiltersProps) {
   return (
     <form class="filters" onSubmit={search}>
       {query['live'] !== '1' && (
-        <StartFields
-          start={start}
-          position={position}
-          onStart={choose}
-          onPosition={(to) => setStart({ start, position: to })}
-        />
+        <>
+          <Select label="From" value={start} options={STARTS} onChange={choose} />
+          <PositionField kind={start} value={position} onInput={(to) => setStart({ start, position: to })} />
+        </>
       )}
       <Select
         label="Partition"
@@ -89,43 +95,5 @@ export function Filters({ query, partitions }: FiltersProps) {
         ))}
       </div>
     </form>
-  );
-}
-
-interface StartFieldsProps {
-  readonly start: Start;
-  readonly position: string;
-  readonly onStart: (start: Start) => void;
-  readonly onPosition: (position: string) => void;
-}
-
-function StartFields({ start, position, onStart, onPosition }: StartFieldsProps) {
-  return (
-    <>
-      <Select
-        label="From"
-        value={start}
-        options={[
-          ['newest', 'Newest'],
-          ['oldest', 'Oldest'],
-          ['time', 'Time'],
-          ['offset', 'Offset'],
-        ]}
-        onChange={onStart}
-      />
-      {start === 'time' && (
-        <TextField
-          label="Time"
-          type="datetime-local"
-          value={toInputTime(position)}
-          onInput={(text) => onPosition(fromInputTime(text))}
-          isRequired
-          hasFocus
-        />
-      )}
-      {start === 'offset' && (
-        <TextField label="Offset" type="number" min={0} value={position} onInput={onPosition} isRequired hasFocus />
-      )}
-    </>
   );
 }

@@ -4,8 +4,9 @@ import { useResource } from '../../browser/resource.ts';
 import { ChangedLines, JsonText, PlainText } from '../../components/code.tsx';
 import { Select } from '../../components/controls.tsx';
 import { Empty, Loaded, Message } from '../../components/messages.tsx';
-import { type Fact, Facts, Page, Tabs } from '../../components/page.tsx';
+import { type Fact, Facts, Page } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
+import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Link, Name, Tag } from '../../components/text.tsx';
 import { formatCount, UNKNOWN } from '../../model/format.ts';
 import { typeName } from '../../model/schema-text.ts';
@@ -13,11 +14,11 @@ import { buildUrl, type Query } from '../../model/url.ts';
 import { SubjectActions } from './actions.tsx';
 import { SubjectLink } from './link.tsx';
 
-const TABS = [
-  ['', 'Schema'],
-  ['versions', 'Versions'],
-  ['differences', 'Differences'],
-] as const;
+const TABS: readonly Tab<SubjectDetails>[] = [
+  ['', 'Schema', (subject) => <Schema subject={subject} />],
+  ['versions', 'Versions', (subject) => <Versions subject={subject} />],
+  ['differences', 'Differences', (subject) => <Differences subject={subject} />],
+];
 
 const REFRESH_MS = 15_000;
 /** A choice has the versions around the chosen one. The list of versions leads to all others. */
@@ -33,15 +34,7 @@ export function SubjectPage({ params }: { params: Query }) {
       parent={{ title: 'Schemas', href: '/schemas' }}
       actions={subject.data && <SubjectActions subject={subject.data} version={shownVersion(subject.data)} />}
     >
-      <Tabs
-        label="Subject"
-        tabs={TABS.map(([id, title]) => ({
-          title,
-          href: buildUrl(id === '' ? ['schemas', name] : ['schemas', name, id], { version }),
-          isCurrent: id === tab,
-        }))}
-      />
-      <Loaded resource={subject}>{(details) => <TabContent subject={details} tab={tab} />}</Loaded>
+      <Tabs label="Subject" tabs={TABS} current={tab} path={['schemas', name]} query={{ version }} resource={subject} />
     </Page>
   );
 }
@@ -52,12 +45,6 @@ function shownVersion({ versions, deletedVersions }: SubjectDetails): number {
 
 function allVersions({ versions, deletedVersions }: SubjectDetails): number[] {
   return [...versions, ...deletedVersions].sort((left, right) => right - left);
-}
-
-function TabContent({ subject, tab }: { subject: SubjectDetails; tab: string }) {
-  if (tab === '') return <Schema subject={subject} />;
-  if (tab === 'versions') return <Versions subject={subject} />;
-  return tab === 'differences' ? <Differences subject={subject} /> : <Empty title="There is no such view" />;
 }
 
 function settingText(setting: SubjectSetting | null): string {

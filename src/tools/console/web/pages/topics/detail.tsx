@@ -1,10 +1,11 @@
 import type { PartitionDetails, TopicConsumer, TopicDetails } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx';
-import { Empty, Loaded } from '../../components/messages.tsx';
+import { Empty } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
-import { Facts, Figures, Page, Tabs } from '../../components/page.tsx';
+import { Facts, Figures, Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
+import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Badge, Link, NameLink } from '../../components/text.tsx';
 import { retentionText } from '../../model/config-meaning.ts';
 import { formatByteRate, formatBytes, formatCount, formatRate, UNKNOWN } from '../../model/format.ts';
@@ -16,13 +17,13 @@ import { TopicActions } from './actions.tsx';
 import { useSchemaFacts } from './schemas.tsx';
 import { tierFacts } from './tier.tsx';
 
-const TABS = [
-  ['', 'Overview'],
-  ['records', 'Records'],
-  ['partitions', 'Partitions'],
-  ['consumers', 'Consumers'],
-  ['config', 'Configuration'],
-] as const;
+const TABS: readonly Tab<TopicDetails>[] = [
+  ['', 'Overview', (topic) => <TopicOverview topic={topic} />],
+  ['records', 'Records', (topic) => <RecordBrowser topic={topic.name} partitions={topic.partitionList} />],
+  ['partitions', 'Partitions', (topic) => <Partitions topic={topic} />],
+  ['consumers', 'Consumers', (topic) => <Consumers consumers={topic.consumers} />],
+  ['config', 'Configuration', (topic) => <ConfigView type="topic" name={topic.name} />],
+];
 
 export function TopicPage({ params }: { params: Query }) {
   const { name = '', tab = '' } = params;
@@ -33,35 +34,11 @@ export function TopicPage({ params }: { params: Query }) {
       parent={{ title: 'Topics', href: '/topics' }}
       actions={topic.data && <TopicActions topic={topic.data} />}
     >
-      <Tabs
-        label="Topic"
-        tabs={TABS.map(([id, title]) => ({
-          title,
-          href: buildUrl(id === '' ? ['topics', name] : ['topics', name, id]),
-          isCurrent: id === tab,
-        }))}
-      />
-      {tab !== 'records' && <UnavailablePartitions count={topic.data?.unavailable} />}
-      <Loaded resource={topic}>{(details) => <TabContent topic={details} tab={tab} />}</Loaded>
+      <Tabs label="Topic" tabs={TABS} current={tab} path={['topics', name]} resource={topic}>
+        {tab !== 'records' && <UnavailablePartitions count={topic.data?.unavailable} />}
+      </Tabs>
     </Page>
   );
-}
-
-function TabContent({ topic, tab }: { topic: TopicDetails; tab: string }) {
-  switch (tab) {
-    case '':
-      return <TopicOverview topic={topic} />;
-    case 'records':
-      return <RecordBrowser topic={topic.name} partitions={topic.partitionList} />;
-    case 'partitions':
-      return <Partitions topic={topic} />;
-    case 'consumers':
-      return <Consumers consumers={topic.consumers} />;
-    case 'config':
-      return <ConfigView type="topic" name={topic.name} />;
-    default:
-      return <Empty title="There is no such view" />;
-  }
 }
 
 function TopicOverview({ topic }: { topic: TopicDetails }) {

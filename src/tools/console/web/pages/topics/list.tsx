@@ -1,14 +1,15 @@
 import { useState } from 'preact/hooks';
 import type { TopicSummary } from '../../../api/api-types.ts';
-import { location, setQuery } from '../../browser/location.ts';
+import { location } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { allowsChanges } from '../../browser/session.ts';
-import { Button, Check, SearchInput } from '../../components/controls.tsx';
+import { Button } from '../../components/controls.tsx';
+import { FilterBar } from '../../components/filter-bar.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
-import { Page, Toolbar } from '../../components/page.tsx';
+import { Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
 import { Age, Badge, NameLink } from '../../components/text.tsx';
-import { formatByteRate, formatBytes, formatCount, formatRate, plural } from '../../model/format.ts';
+import { formatByteRate, formatBytes, formatCount, formatRate } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { CreateTopicDialog } from './create.tsx';
 
@@ -77,19 +78,13 @@ function TopicList({ topics }: { topics: readonly TopicSummary[] }) {
   );
   return (
     <>
-      <Toolbar>
-        <SearchInput label="Filter by name" value={filter} onInput={(value) => setQuery({ filter: value })} />
-        <Check
-          label="Internal topics"
-          isChecked={hasInternal}
-          onChange={(isChecked) => setQuery({ internal: isChecked ? '1' : undefined })}
-        />
-        <span class="end quiet" role="status">
-          {shown.length === topics.length
-            ? plural(shown.length, 'topic')
-            : `${formatCount(shown.length)} of ${plural(topics.length, 'topic')}`}
-        </span>
-      </Toolbar>
+      <FilterBar
+        label="Filter by name"
+        check={{ label: 'Internal topics', parameter: 'internal' }}
+        noun="topic"
+        shown={shown.length}
+        total={topics.length}
+      />
       {shown.length > 0 ? (
         <Table label="Topics" rows={shown} columns={COLUMNS} rowKey={({ name }) => name} defaultSort="name" />
       ) : (

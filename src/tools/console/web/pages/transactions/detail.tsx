@@ -8,7 +8,7 @@ import { ChangeDialog } from '../../components/dialog.tsx';
 import { Feature, hasFeature } from '../../components/feature.tsx';
 import { Empty, Loaded, Message } from '../../components/messages.tsx';
 import { Facts, Page, Section } from '../../components/page.tsx';
-import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
+import { PARTITION_COLUMN, partitionKey, topicColumn } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Link } from '../../components/text.tsx';
 import { formatDuration } from '../../model/format.ts';
@@ -75,17 +75,14 @@ function Details({ transaction }: { transaction: TransactionDetails }) {
         ]}
       />
       <Section title="Partitions">
-        {partitions.length === 0 ? (
-          <Empty title="No transaction is open" />
-        ) : (
-          <Table
-            label="Partitions"
-            rows={partitions}
-            columns={COLUMNS}
-            rowKey={({ topic, partition }) => `${topic} ${partition}`}
-            defaultSort="topic"
-          />
-        )}
+        <Table
+          label="Partitions"
+          rows={partitions}
+          columns={COLUMNS}
+          rowKey={partitionKey}
+          defaultSort="topic"
+          empty={<Empty title="No transaction is open" />}
+        />
       </Section>
     </>
   );

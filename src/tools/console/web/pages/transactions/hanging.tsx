@@ -7,7 +7,7 @@ import { ChangeDialog } from '../../components/dialog.tsx';
 import { Message } from '../../components/messages.tsx';
 import { Section } from '../../components/page.tsx';
 import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
-import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
+import { actionColumn, type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
 import { Age } from '../../components/text.tsx';
 import { visibleLine, visibleText } from '../../model/visible-text.ts';
 
@@ -69,22 +69,12 @@ function columnsOf(onAbort: (transaction: HangingTransaction) => void): Column<H
       { id: 'last', width: '9rem', isNumber: true, from: 'tablet' },
       ({ lastRecordAt }) => <Age time={lastRecordAt} />,
     ),
-    {
-      id: 'abort',
-      isForChanges: true,
-      title: '',
-      width: '4.5rem',
-      render: (transaction) => (
-        <button
-          type="button"
-          class="text-button"
-          aria-label={`Abort the transaction in ${visibleLine(transaction.topic)}, partition ${transaction.partition}`}
-          onClick={() => onAbort(transaction)}
-        >
-          Abort
-        </button>
-      ),
-    },
+    actionColumn(
+      'Abort',
+      '4.5rem',
+      onAbort,
+      ({ topic, partition }) => `Abort the transaction in ${visibleLine(topic)}, partition ${partition}`,
+    ),
   ];
 }
 

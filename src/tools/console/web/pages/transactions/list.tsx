@@ -1,14 +1,13 @@
 import type { TransactionSummary } from '../../../api/api-types.ts';
-import { location, setQuery } from '../../browser/location.ts';
+import { location } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
-import { Check, SearchInput } from '../../components/controls.tsx';
 import { Feature } from '../../components/feature.tsx';
+import { FilterBar } from '../../components/filter-bar.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { IncompleteList } from '../../components/outage.tsx';
-import { Page, Toolbar } from '../../components/page.tsx';
+import { Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
 import { Link, NameLink } from '../../components/text.tsx';
-import { formatCount, plural } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { buildUrl } from '../../model/url.ts';
 import { HangingTransactions } from './hanging.tsx';
@@ -61,30 +60,21 @@ function TransactionList({ transactions }: { transactions: readonly TransactionS
   );
   return (
     <>
-      <Toolbar>
-        <SearchInput label="Filter by id" value={filter} onInput={(value) => setQuery({ filter: value })} />
-        <Check
-          label="Only open"
-          isChecked={open === '1'}
-          onChange={(isChecked) => setQuery({ open: isChecked ? '1' : undefined })}
-        />
-        <span class="end quiet" role="status">
-          {shown.length === transactions.length
-            ? plural(shown.length, 'transactional id')
-            : `${formatCount(shown.length)} of ${plural(transactions.length, 'transactional id')}`}
-        </span>
-      </Toolbar>
-      {shown.length === 0 ? (
-        <Empty title="No transaction matches" />
-      ) : (
-        <Table
-          label="Transactions"
-          rows={shown}
-          columns={COLUMNS}
-          rowKey={({ transactionalId }) => transactionalId}
-          defaultSort="id"
-        />
-      )}
+      <FilterBar
+        label="Filter by id"
+        check={{ label: 'Only open', parameter: 'open' }}
+        noun="transactional id"
+        shown={shown.length}
+        total={transactions.length}
+      />
+      <Table
+        label="Transactions"
+        rows={shown}
+        columns={COLUMNS}
+        rowKey={({ transactionalId }) => transactionalId}
+        defaultSort="id"
+        empty={<Empty title="No transaction matches" />}
+      />
     </>
   );
 }
