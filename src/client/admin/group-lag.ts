@@ -2,7 +2,7 @@
 
 import { SluiceError } from '../../common/base/errors.ts';
 import type { TopicPartition } from '../../common/base/units.ts';
-import { partitionName } from '../../common/base/units.ts';
+import { lagInRecords, partitionName } from '../../common/base/units.ts';
 import { unlessAborted } from '../abort.ts';
 import type { Cluster } from '../cluster.ts';
 import { listOffsets } from '../list-offsets.ts';
@@ -60,7 +60,7 @@ export async function groupLag(
       const member = readers.get(name);
       if (end instanceof SluiceError)
         return { topic, partition, current, end: undefined, lag: undefined, member, error: end };
-      const lag = current === undefined || end === undefined ? undefined : Math.max(0, Number(end - current));
+      const lag = current === undefined || end === undefined ? undefined : lagInRecords(Number(current), Number(end));
       return { topic, partition, current, end, lag: committed.get(name)?.lag ?? lag, member };
     })
     .sort(compareTopicPartitions);

@@ -19,6 +19,11 @@ export interface TopicPartition {
   readonly partition: number;
 }
 
+/** The lag of a group in records. Its offset can be beyond the end, after a truncation or if the end was read first. */
+export function lagInRecords(committed: Offset, end: Offset): number {
+  return Math.max(0, end - committed);
+}
+
 /** The name of a partition in logs, and of its directory: `<topic>-<partition>`. */
 export function partitionName(topic: string, partition: number): string {
   return `${topic}-${partition}`;

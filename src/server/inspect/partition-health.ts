@@ -2,6 +2,7 @@
 
 import { ongoingReassignments } from '../../client/admin/reassignments.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { silentBrokers } from '../../client/silent-brokers.ts';
 import { recoverWith } from '../../common/base/errors.ts';
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../../common/base/units.ts';
@@ -41,6 +42,15 @@ export function partitionHealth(
     isUnderMinIsr: inSyncCount < required,
     isAtMinIsr: inSyncCount === required,
   };
+}
+
+/** The in-sync replicas of these partitions that are down or hang. */
+export function silentReplicas(
+  cluster: Cluster,
+  partitions: readonly (PartitionReplicas & { readonly leader: BrokerId })[],
+): Promise<Set<BrokerId>> {
+  const brokers = partitions.flatMap(({ leader, inSync }) => (leader < 0 ? [] : inSync));
+  return silentBrokers(cluster, brokers);
 }
 
 /** Returns a partition of a topic with its `adding`. */

@@ -2,14 +2,18 @@
  * Finds the partitions in which a group has a member and a record to read, but has not moved its offset for a long time. The age
  * of the record alone says nothing, because a group that works through a backlog also reads old records.
  */
-import { fromBrokers } from '../../../client/admin/availability.ts';
-import type { GroupDescription } from '../../../client/admin/describe-groups.ts';
-import type { PartitionLag } from '../../../client/admin/group-lag.ts';
+
 import type { Cluster } from '../../../client/cluster.ts';
 import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
-import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../../common/base/units.ts';
-import { type GroupOverview, timedOffsets } from '../cluster/all-groups.ts';
+import {
+  lagInRecords,
+  type Offset,
+  partitionName,
+  type Timestamp,
+  type TopicPartition,
+} from '../../../common/base/units.ts';
+import type { GroupOverview } from '../cluster/all-groups.ts';
 import { type AbortedRecords, type NextRecord, nextRecords } from '../cluster/next-record.ts';
 import { lagSeconds } from './lag.ts';
 
@@ -83,21 +87,6 @@ export async function stuckPartitions(
   return stuck;
 }
 
-/** Like `stuckPartitions`, for one group whose lag is known. */
-export async function stuckPartitionsOf(
-  cluster: Cluster,
-  group: GroupDescription,
-  lags: readonly PartitionLag[],
-  stuckAfterMs?: number,
-): Promise<StuckPartition[]> {
-  if (group.type === 'share' || !lags.some(({ lag = 0, member }) => lag > 0 && member !== undefined)) return [];
-  const { id, coordinator } = group;
-  const { results: offsets } = await fromBrokers(cluster, [coordinator], () => timedOffsets(cluster, id, coordinator));
-  const ends = new Map(lags.map(({ topic, partition, end }) => [partitionName(topic, partition), Number(end ?? 0)]));
-  const endOf = ({ topic, partition }: TopicPartition) => ends.get(partitionName(topic, partition));
-  return stuckPartitions(cluster, [{ ...group, offsets }], { endOf, stuckAfterMs });
-}
-
 /** Members of a share group pass a record that fails by themselves. */
 function waitingPartitions(
   { id: group, type, members = [], offsets }: Pick<GroupOverview, 'id' | 'type' | 'members' | 'offsets'>,
@@ -108,7 +97,7 @@ function waitingPartitions(
     members.flatMap(({ assignment }) => assignment.map((each) => partitionName(each.topic, each.partition))),
   );
   return offsets.flatMap((each) => {
-    const lag = (endOf(each) ?? 0) - each.offset;
+    const lag = lagInRecords(each.offset, endOf(each) ?? 0);
     return lag > 0 && assigned.has(partitionName(each.topic, each.partition)) ? [{ ...each, group, lag }] : [];
   });
 }

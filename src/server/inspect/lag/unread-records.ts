@@ -1,6 +1,8 @@
 /** Finds the first records that groups have not read, and remembers them, because each costs the transfer of a batch. */
+
 import type { Clock } from '../../../common/base/clock.ts';
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
+import { lagInRecords } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { type FirstUnread, firstUnread, lagSeconds } from './lag.ts';
 
@@ -41,7 +43,12 @@ export class UnreadRecords {
     for (const key of this.#found.keys()) if (!byKey.has(key)) this.#found.delete(key);
     const missing = [...byKey]
       .filter(([, each]) => this.#isMissing(each))
-      .map(([key, each]) => ({ key, each, waits: Number(this.#passedOver.has(key)), lag: each.end - each.committed }))
+      .map(([key, each]) => ({
+        key,
+        each,
+        waits: Number(this.#passedOver.has(key)),
+        lag: lagInRecords(each.committed, each.end),
+      }))
       .sort((left, right) => right.waits - left.waits || right.lag - left.lag);
     this.#passedOver = new Set(missing.map(({ key }) => key));
     return missing.slice(0, maxCount).map(({ each }) => each);

@@ -3,6 +3,7 @@
 import { getOrCreate, groupBy } from '../../../../common/base/collections/maps.ts';
 import { withTimeout } from '../../../../common/base/scheduling/waiting.ts';
 import type { BrokerId, Offset } from '../../../../common/base/units.ts';
+import { lagInRecords } from '../../../../common/base/units.ts';
 import type { BrokerServices } from '../../../broker/services.ts';
 import { SCRAPE } from '../../../http/metrics/exposition.ts';
 import { type GroupPosition, UnreadRecords } from '../../../inspect/lag/unread-records.ts';
@@ -83,7 +84,7 @@ export class GroupLags {
     });
     await withTimeout(clock, MAX_LOOKUP_WAIT_MS, Promise.all(lookups));
     return this.#mapPartitions(progress, ({ topic, partition, committed, measured: { position, unread, seconds } }) => {
-      const records = position && Math.max(0, position.end - committed);
+      const records = position && lagInRecords(committed, position.end);
       // A record gets older while its broker is away.
       const current = position?.committed === committed ? unread?.secondsOf(position) : undefined;
       return { topic, partition, committed, records, seconds: records === 0 ? 0 : (current ?? seconds) };

@@ -1,8 +1,6 @@
 /** `sluice groups describe` */
 
-import { fromCoordinator } from '../../../../client/admin/coordinators.ts';
-import { describeGroup, type GroupDescription, hasPartitions } from '../../../../client/admin/describe-groups.ts';
-import { deletedLags, groupLag } from '../../../../client/admin/group-lag.ts';
+import { type GroupDescription, hasPartitions } from '../../../../client/admin/describe-groups.ts';
 import { listAvailableGroups } from '../../../../client/admin/groups.ts';
 import { forGroups } from '../../../../client/admin/queues.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
@@ -11,8 +9,8 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import { sleep } from '../../../../common/base/scheduling/waiting.ts';
 import type { Findings } from '../../../../server/inspect/checks/findings.ts';
 import { reportStuck } from '../../../../server/inspect/checks/group-checks.ts';
-import { LagTimes } from '../../../../server/inspect/lag/lag-times.ts';
-import { type StuckPartition, stuckPartitionsOf } from '../../../../server/inspect/lag/stuck-groups.ts';
+import type { StuckPartition } from '../../../../server/inspect/lag/stuck-groups.ts';
+import { readGroup, readGroupProgress } from '../../../../server/inspect/views/group.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';
@@ -82,9 +80,7 @@ async function printGroups(cluster: Cluster, names: readonly string[], options: 
   const findings = createFindings(options);
   const columns = options.members ? MEMBER_COLUMNS : options.state ? STATE_COLUMNS : OFFSET_COLUMNS;
   const describe = async (id: string): Promise<Row[]> => {
-    const group = await fromCoordinator(cluster, { kind: 'group', key: id }, (signal) =>
-      describeGroup(cluster, id, { signal }),
-    );
+    const group = await readGroup(cluster, id);
     if (!options.json && group.members.length === 0 && columns !== STATE_COLUMNS) {
       printMessage(`group ${id} has no members (${group.state})`);
     }
@@ -116,14 +112,13 @@ async function groupRows(
     const { id, type, state, coordinator, assignor, members, protocolType } = group;
     return [{ group: id, type, state, coordinator, assignor: assignor || null, members: members.length, protocolType }];
   }
-  const partitions = await groupLag(cluster, group, { partial: true });
+  const { partitions, stuck } = await readGroupProgress(cluster, group, {
+    maxTimes: options.seconds ? Number.POSITIVE_INFINITY : 0,
+    stuckAfterMs: duration('--stuck-after', options.stuckAfter),
+  });
   reportUnavailable(partitions.flatMap(({ topic, partition, error }) => (error ? [{ topic, partition, error }] : [])));
-  const stuck = await stuckPartitionsOf(cluster, group, partitions, duration('--stuck-after', options.stuckAfter));
   for (const each of stuck) reportStuck(each, findings);
-  const deleted = await deletedLags(cluster, partitions);
-  const lags = partitions.map((each) => ({ ...each, committed: Number(each.current ?? -1) }));
-  const seconds = options.seconds ? lags.map(await new LagTimes(cluster, lags.length).read(lags)) : undefined;
-  const rows = partitions.map(({ topic, partition, current, end, lag, member, error }, index) => ({
+  const rows = partitions.map(({ topic, partition, current, end, lag, lagSeconds, deleted, member, error }) => ({
     group: group.id,
     topic,
     partition,
@@ -133,9 +128,9 @@ async function groupRows(
     consumerId: member?.id ?? null,
     host: member?.host ?? null,
     clientId: member?.clientId ?? null,
-    ...(seconds && { lagSeconds: seconds[index] === undefined ? null : Math.round(seconds[index]) }),
+    ...(options.seconds && { lagSeconds: lagSeconds === undefined ? null : Math.round(lagSeconds) }),
     ...(error && { unavailable: error.message }),
-    ...(deleted[index]! > 0 && { deleted: deleted[index]! }),
+    ...(deleted > 0 && { deleted }),
     ...stuckFields(stuck.find((each) => each.topic === topic && each.partition === partition)),
   }));
   // Like Kafka's tool, the table also has a row for each member without partitions. In JSON, every row has a partition.

@@ -1,4 +1,5 @@
 /** `sluice queues list` and `sluice queues describe` */
+
 import { listAvailableGroups } from '../../../../client/admin/groups.ts';
 import {
   describeQueue,
@@ -9,6 +10,7 @@ import {
 import { systemClock } from '../../../../common/base/clock.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { partitionName } from '../../../../common/base/units.ts';
+import { queueSummary, queueWorkers } from '../../../../server/inspect/views/queue.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { reportMissing, reportUnavailable } from '../../output/outcomes.ts';
@@ -33,9 +35,7 @@ export async function printQueue(id: string, options: ClientOptions): Promise<vo
   await using cluster = await openCluster(options, 'sluice-queues');
   const queue = await describeQueue(cluster, id);
   const partitions = queue.partitions.map(({ error, ...rest }) => ({ ...rest, unavailable: error?.message ?? null }));
-  const workers = queue.workers.map(({ id: memberId, clientId, host, assignment }) => {
-    return { memberId, clientId, host, partitions: assignment.length };
-  });
+  const workers = queueWorkers(queue).map(({ id: memberId, ...rest }) => ({ memberId, ...rest }));
   if (options.json) printJson({ ...summaryOf(queue), partitions, workerList: workers, failures: queue.failures });
   else {
     const columns = ['topic', 'partition', 'startOffset', ...countColumns(partitions), 'oldest'];
@@ -51,10 +51,10 @@ export async function printQueue(id: string, options: ClientOptions): Promise<vo
   reportGaps([queue], options);
 }
 
-function summaryOf({ id, workers, partitions, failures: _, isPaused, rateLimit, ...rest }: QueueDescription) {
-  const unavailablePartitions = partitions.filter(({ error }) => error !== null).length;
+function summaryOf(queue: QueueDescription) {
+  const { id, isPaused, rateLimit, workers, unavailablePartitions, ...rest } = queueSummary(queue);
   const limits = { isPaused: isPaused ?? undefined, rateLimit: rateLimit ?? undefined };
-  return { queue: id, ...rest, ...limits, workers: workers.length, unavailablePartitions };
+  return { queue: id, ...rest, ...limits, workers, unavailablePartitions };
 }
 
 function formatSummaries(queues: readonly QueueDescription[]): string {

@@ -1,14 +1,16 @@
 /** `sluice quotas set` and `sluice quotas remove` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import { allOrThrow } from '../../../../client/admin/outcome.ts';
 import type { QuotaEntity } from '../../../../client/admin/quotas.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { QuotaName } from '../../../../common/security/quotas/quota-names.ts';
+import { entityColumns } from '../../../../server/inspect/views/quotas.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { byteCount, invalidArgument, keyAndValue } from '../../input/arguments.ts';
 import { printRows } from '../../output/output.ts';
 import { type EntityOptions, requiredEntity } from './entity.ts';
-import { ENTITY_COLUMNS, entityColumns } from './list.ts';
+import { ENTITY_COLUMNS } from './list.ts';
 
 const BYTE_RATES: ReadonlySet<string> = new Set([QuotaName.produce, QuotaName.fetch]);
 

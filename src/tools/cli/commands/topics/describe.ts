@@ -7,10 +7,11 @@ import { describeTieredStorage, type TieredPartitionDescription } from '../../..
 import type { TopicDescription } from '../../../../client/admin/topics.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { listOffsetsAt } from '../../../../client/list-offsets.ts';
-import { silentBroker, silentBrokers } from '../../../../client/silent-brokers.ts';
+import { silentBroker } from '../../../../client/silent-brokers.ts';
+import { groupBy } from '../../../../common/base/collections/maps.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { readMinIsr } from '../../../../server/inspect/cluster/min-isr.ts';
-import { partitionHealth, readAddingReplicas } from '../../../../server/inspect/partition-health.ts';
+import { partitionHealth, readAddingReplicas, silentReplicas } from '../../../../server/inspect/partition-health.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { formatTable, printJson, printLine, printMessage, printRows, type Row } from '../../output/output.ts';
@@ -46,10 +47,7 @@ async function printFilteredPartitions(
   const minIsr = options.underMinIsr || options.atMinIsr ? await readMinIsr(admin, all) : new Map<string, number>();
   const listed = topics.flatMap(({ partitions }) => partitions);
   const [silent, withAdding] = await Promise.all([
-    silentBrokers(
-      cluster,
-      listed.flatMap(({ leader, inSync }) => (leader < 0 ? [] : inSync)),
-    ),
+    silentReplicas(cluster, listed),
     readAddingReplicas(cluster, options.underReplicated ? listed : []),
   ]);
   const partitions = topics
@@ -110,17 +108,13 @@ async function readTiered(
   cluster: Cluster,
   topics: readonly string[],
 ): Promise<Map<string, TieredPartitionDescription[]>> {
-  const byTopic = new Map<string, TieredPartitionDescription[]>();
-  if (topics.length === 0) return byTopic;
+  if (topics.length === 0) return new Map();
   try {
-    for (const each of (await describeTieredStorage(cluster, { topics })).partitions) {
-      if (!byTopic.has(each.topic)) byTopic.set(each.topic, []);
-      byTopic.get(each.topic)!.push(each);
-    }
+    return groupBy((await describeTieredStorage(cluster, { topics })).partitions, ({ topic }) => topic);
   } catch (error) {
     printMessage(`the sizes in object storage are missing: ${messageOf(error)}`);
+    return new Map();
   }
-  return byTopic;
 }
 
 interface DescribedPartition {

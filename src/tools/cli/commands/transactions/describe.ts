@@ -1,8 +1,7 @@
 /** `sluice transactions describe` */
 
-import { fromCoordinator } from '../../../../client/admin/coordinators.ts';
-import * as transactions from '../../../../client/admin/transactions.ts';
 import { partitionName } from '../../../../common/base/units.ts';
+import { readTransaction } from '../../../../server/inspect/views/transaction.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { printRows, type Row, reportError } from '../../output/output.ts';
@@ -23,13 +22,9 @@ export async function describeTransactions(ids: readonly string[], options: Clie
   const rows: Row[] = [];
   for (const id of ids) {
     try {
-      const { partitions, startedAt, ...transaction } = await fromCoordinator(
-        cluster,
-        { kind: 'transactional id', key: id },
-        (signal) => transactions.describeTransaction(cluster, id, { signal }),
-      );
+      const { partitions, ...transaction } = await readTransaction(cluster, id);
       const names = partitions.map(({ topic, partition }) => partitionName(topic, partition)).join(' ');
-      rows.push({ ...transaction, startedAt: startedAt < 0 ? null : startedAt, partitions: names || null });
+      rows.push({ ...transaction, partitions: names || null });
     } catch (error) {
       reportError(error);
     }

@@ -5,6 +5,7 @@ import type { Outcome } from '../../../../client/admin/outcome.ts';
 import type { TopicInfo } from '../../../../client/metadata-cache.ts';
 import { getOrCreate } from '../../../../common/base/collections/maps.ts';
 import type { BrokerId, Offset, Timestamp } from '../../../../common/base/units.ts';
+import { lagInRecords } from '../../../../common/base/units.ts';
 import { JsonText } from '../../../../server/http/responses.ts';
 import type { GroupOverview } from '../../../../server/inspect/cluster/all-groups.ts';
 import type { Lag, LagTimes } from '../../../../server/inspect/lag/lag-times.ts';
@@ -60,7 +61,7 @@ export async function groupStates(
         topic,
         partition,
         committed,
-        lag: end === undefined ? undefined : (lag ?? Math.max(0, end - committed)),
+        lag: end === undefined ? undefined : (lag ?? lagInRecords(committed, end)),
       };
     }),
   );
@@ -70,6 +71,13 @@ export async function groupStates(
     return { topic, partition, committed, lag, lagSeconds: secondsOf(each) };
   };
   return new Map(groups.map((group, index) => [group.id, { ...group, partitions: lags[index]!.map(progressOf) }]));
+}
+
+/** The sum of the lags and the longest time; null if none is known. */
+export function totalLag(partitions: readonly PartitionProgress[]): { lag: number | null; lagSeconds: number | null } {
+  const seconds = partitions.flatMap(({ lagSeconds }) => lagSeconds ?? []);
+  const lag = sumOf(partitions.map((each) => each.lag)) ?? null;
+  return { lag, lagSeconds: seconds.length === 0 ? null : Math.max(...seconds) };
 }
 
 /** The sum of the known values; undefined if there is none. */

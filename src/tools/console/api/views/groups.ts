@@ -3,7 +3,6 @@
 import { availablePartitions, incompleteResult } from '../../../../client/admin/availability.ts';
 import { fromCoordinator } from '../../../../client/admin/coordinators.ts';
 import { hasPartitions } from '../../../../client/admin/describe-groups.ts';
-import { deletedLags } from '../../../../client/admin/group-lag.ts';
 import { allOrThrow } from '../../../../client/admin/outcome.ts';
 import {
   checkResettable,
@@ -20,8 +19,8 @@ import { checkedBody } from '../../../../server/http/validation.ts';
 import { explainStuck } from '../../../../server/inspect/checks/group-checks.ts';
 import { allGroups, listedGroups } from '../../../../server/inspect/cluster/all-groups.ts';
 import { commitSkip, planSkip } from '../../../../server/inspect/cluster/next-record.ts';
-import { LagTimes } from '../../../../server/inspect/lag/lag-times.ts';
-import { type StuckPartition, stuckPartitionsOf } from '../../../../server/inspect/lag/stuck-groups.ts';
+import type { StuckPartition } from '../../../../server/inspect/lag/stuck-groups.ts';
+import { readGroup, readGroupProgress } from '../../../../server/inspect/views/group.ts';
 import type {
   Done,
   GroupDetails,
@@ -33,7 +32,7 @@ import type {
   StuckGroupPartition,
 } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
-import { type GroupState, perSnapshot, sumOf } from '../snapshot/cluster-snapshot.ts';
+import { type GroupState, perSnapshot, totalLag } from '../snapshot/cluster-snapshot.ts';
 import { topicsOf } from './topics.ts';
 
 export const groupRoutes: readonly Route[] = [
@@ -69,51 +68,29 @@ async function listGroups({ snapshots, cluster }: ApiRequest): Promise<JsonText 
 
 function summaryOf(group: GroupState): GroupSummary {
   const { id, type, state, coordinator, members, partitions } = group;
+  const { lag, lagSeconds } = totalLag(partitions);
   // No spread: V8 is slow to add fields after one, and this runs for each group.
-  return {
-    id,
-    type,
-    state,
-    coordinator,
-    members: members?.length ?? null,
-    topics: topicsOf(group),
-    lag: sumOf(partitions.map(({ lag }) => lag)) ?? null,
-    lagSeconds: longest(partitions.map(({ lagSeconds }) => lagSeconds)),
-  };
+  return { id, type, state, coordinator, members: members?.length ?? null, topics: topicsOf(group), lag, lagSeconds };
 }
 
-function longest(seconds: readonly (number | null | undefined)[]): number | null {
-  const known = seconds.filter((each) => each !== undefined && each !== null);
-  return known.length === 0 ? null : Math.max(...known);
-}
-
-/** Each time costs the transfer of a batch. */
 const MAX_READ_TIMES = 100;
 
-async function describeGroup({ params, admin, cluster }: ApiRequest): Promise<GroupDetails> {
-  const key = params['id']!;
-  const group = await fromCoordinator(cluster, { kind: 'group', key }, (signal) =>
-    admin.describeGroup(key, { signal }),
-  );
+async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDetails> {
+  const group = await readGroup(cluster, params['id']!);
   const { id, type, state, coordinator, assignor, members, lastRebalance } = group;
-  const lags = (await admin.groupLag(group, { partial: true })).map((each) => ({
-    ...each,
-    committed: Number(each.current ?? -1),
-  }));
-  const seconds = lags.map(await new LagTimes(cluster, MAX_READ_TIMES).read(lags));
-  const [stuck, deleted] = await Promise.all([stuckPartitionsOf(cluster, group, lags), deletedLags(cluster, lags)]);
-  const partitionList = lags.map((each, index): GroupPartition => {
-    const { topic, partition, current, end, lag, member, error } = each;
+  const { partitions, stuck } = await readGroupProgress(cluster, group, { maxTimes: MAX_READ_TIMES });
+  const partitionList = partitions.map((each): GroupPartition => {
+    const { topic, partition, current, end, lag, lagSeconds, deleted, member, error } = each;
     return {
       topic,
       partition,
       committed: current?.toString() ?? null,
       endOffset: end?.toString() ?? null,
       lag: lag ?? null,
-      lagSeconds: seconds[index] ?? null,
+      lagSeconds: lagSeconds ?? null,
       member: member?.id ?? null,
       ...(error && { unavailable: error.message }),
-      ...(deleted[index]! > 0 && { deleted: deleted[index] }),
+      ...(deleted > 0 && { deleted }),
     };
   });
   return {
@@ -124,10 +101,9 @@ async function describeGroup({ params, admin, cluster }: ApiRequest): Promise<Gr
     otherProtocol: hasPartitions(group.protocolType) ? null : group.protocolType,
     assignor: assignor === '' ? null : assignor,
     members: members.length,
-    topics: [...new Set(lags.map(({ topic }) => topic))],
-    lag: sumOf(lags.map(({ lag }) => lag)) ?? null,
-    lagSeconds: longest(seconds),
-    memberList: members.map(({ assignment: partitions, ...member }) => ({ ...member, partitions })),
+    topics: [...new Set(partitions.map(({ topic }) => topic))],
+    ...totalLag(partitions),
+    memberList: members.map(({ assignment, ...member }) => ({ ...member, partitions: assignment })),
     partitionList,
     lastRebalance,
     ...(stuck.length > 0 && { isStuck: true, stuckList: stuck.map(stuckOf) }),

@@ -2,19 +2,13 @@
 
 import { type ListedDeadLetter, listDeadLetters } from '../../../../client/admin/dead-letters.ts';
 import { listAvailableGroups } from '../../../../client/admin/groups.ts';
-import { describeQueue, describeQueues, type QueueDescription } from '../../../../client/admin/queues.ts';
+import { describeQueue, describeQueues } from '../../../../client/admin/queues.ts';
 import { fields, listOf, text, wholeNumber } from '../../../../client/arguments.ts';
 import type { RecordView } from '../../../../common/records/reader.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
-import type {
-  DeadLetters,
-  QueueDetails,
-  QueueList,
-  QueueSummary,
-  RedriveRequest,
-  RedriveResponse,
-} from '../api-types.ts';
+import { queueSummary, queueWorkers } from '../../../../server/inspect/views/queue.ts';
+import type { DeadLetters, QueueDetails, QueueList, RedriveRequest, RedriveResponse } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type BufferedRecord, type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
 
@@ -31,24 +25,17 @@ async function listQueues({ cluster }: ApiRequest): Promise<QueueList> {
   const { results, errors } = await describeQueues(cluster, ids, { wantsFailures: false });
   const missing = [...listed.errors, ...errors].map(({ message }) => message);
   if (listed.uncoordinated !== undefined) missing.push(listed.uncoordinated);
-  return { queues: results.map(summaryOf), missing };
-}
-
-function summaryOf({ workers, partitions, failures: _, ...rest }: QueueDescription): QueueSummary {
-  const unavailablePartitions = partitions.filter(({ error }) => error !== null).length;
-  return { ...rest, workers: workers.length, unavailablePartitions };
+  return { queues: results.map(queueSummary), missing };
 }
 
 async function readQueue({ params, cluster, signal }: ApiRequest): Promise<QueueDetails> {
   const queue = await describeQueue(cluster, params['id']!, { signal });
   return {
-    ...summaryOf(queue),
+    ...queueSummary(queue),
     partitionList: queue.partitions.map(({ error, startOffset, ...rest }) => {
       return { ...rest, startOffset: startOffset?.toString() ?? null, unavailable: error?.message ?? null };
     }),
-    workerList: queue.workers.map(({ id, clientId, host, assignment }) => {
-      return { id, clientId, host, partitions: assignment.length };
-    }),
+    workerList: queueWorkers(queue),
     failures: queue.failures.map((each) => ({ ...each, offset: String(each.offset) })),
   };
 }

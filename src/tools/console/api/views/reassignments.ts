@@ -146,7 +146,7 @@ function replicaSizes(directories: readonly LogDirectory[]) {
 }
 
 /** Sizes are optional: a broker may be down, or the user may not describe the cluster. */
-function logDirectoriesOf(cluster: Cluster, topics: readonly string[]) {
+export function logDirectoriesOf(cluster: Cluster, topics: readonly string[]) {
   return availableLogDirectories(cluster, { topics }).then(
     ({ results }) => results,
     () => [],

@@ -9,6 +9,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import { SCRAM_MECHANISMS } from '../../../../common/security/sasl/scram-keys.ts';
 import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
+import { DEFAULT_ENTITY, readQuotas } from '../../../../server/inspect/views/quotas.ts';
 import type { Acl, Done, Quota, QuotaEntity, User } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
@@ -79,20 +80,13 @@ async function deleteAcl({ admin, body }: ApiRequest): Promise<Done> {
   return {};
 }
 
-/** As in Kafka's tools. */
-const DEFAULT = '<default>';
-
-async function listQuotas({ admin }: ApiRequest): Promise<Quota[]> {
-  const nameOf = (name: string | null | undefined): string | null => (name === undefined ? null : (name ?? DEFAULT));
-  return (await admin.describeQuotas()).flatMap(({ entity, quotas }) => {
-    const shown: QuotaEntity = { user: nameOf(entity.user), clientId: nameOf(entity.clientId), ip: nameOf(entity.ip) };
-    return Object.entries(quotas).map(([quota, value]) => ({ ...shown, quota, value }));
-  });
+function listQuotas({ admin }: ApiRequest): Promise<Quota[]> {
+  return readQuotas(admin);
 }
 
 function entityIn(body: unknown): ClientEntity {
   const names = checkedBody<Partial<QuotaEntity>>(body, {}, { user: text, clientId: text, ip: text });
-  const parts = Object.entries(names).map(([part, name]) => [part, name === DEFAULT ? null : name] as const);
+  const parts = Object.entries(names).map(([part, name]) => [part, name === DEFAULT_ENTITY ? null : name] as const);
   if (parts.length === 0) throw invalidRequest('give a user, a clientId or an ip');
   return Object.fromEntries(parts);
 }

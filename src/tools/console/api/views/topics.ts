@@ -2,18 +2,16 @@
 
 import type { Admin } from '../../../../client/admin/admin.ts';
 import { isUnavailable } from '../../../../client/admin/availability.ts';
-import { availableLogDirectories } from '../../../../client/admin/brokers.ts';
 import { allOrThrow } from '../../../../client/admin/outcome.ts';
 import { sumByTopic } from '../../../../client/admin/tiered-storage.ts';
 import { mapOf, text, wholeNumber } from '../../../../client/arguments.ts';
 import { permanentBrokerError } from '../../../../client/errors.ts';
 import { type TopicInfo, topicInfo } from '../../../../client/metadata-cache.ts';
-import { silentBrokers } from '../../../../client/silent-brokers.ts';
 import { recoverWith } from '../../../../common/base/errors.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
 import { allOffsets } from '../../../../server/inspect/cluster/all-offsets.ts';
-import { partitionHealth, readAddingReplicas } from '../../../../server/inspect/partition-health.ts';
+import { partitionHealth, readAddingReplicas, silentReplicas } from '../../../../server/inspect/partition-health.ts';
 import type {
   AddPartitionsRequest,
   CreateTopicRequest,
@@ -26,7 +24,8 @@ import type {
   TopicTier,
 } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
-import { type ClusterSnapshot, perSnapshot, sumOf, type TopicState } from '../snapshot/cluster-snapshot.ts';
+import { type ClusterSnapshot, perSnapshot, sumOf, type TopicState, totalLag } from '../snapshot/cluster-snapshot.ts';
+import { logDirectoriesOf } from './reassignments.ts';
 
 const listOf = perSnapshot((snapshot): readonly TopicSummary[] => {
   const groups = groupsByTopic(snapshot);
@@ -97,17 +96,11 @@ async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest):
     allOffsets(cluster, [info], 'earliest'),
     allOffsets(cluster, [info], 'latest'),
     allOffsets(cluster, [info], 'newest'),
-    availableLogDirectories(cluster, { topics: [info.name] }).then(
-      ({ results }) => results,
-      () => [],
-    ),
+    logDirectoriesOf(cluster, [info.name]),
     snapshots.read(),
     readRetention(admin, info.name),
     readTier(admin, info),
-    silentBrokers(
-      cluster,
-      info.partitions.flatMap(({ leader, inSync }) => (leader < 0 ? [] : inSync)),
-    ),
+    silentReplicas(cluster, info.partitions),
   ]);
   const bytes = info.partitions.map(({ partition, leader }) => {
     const replicas = directories.filter(({ broker }) => broker === leader).flatMap((each) => each.replicas);
@@ -182,14 +175,11 @@ function consumersOf(name: string, { groups, stuckGroups }: ClusterSnapshot): To
   if (groups === undefined) return undefined;
   return [...groups.values()].flatMap((group) => {
     if (!topicsOf(group).includes(name)) return [];
-    const partitions = group.partitions.filter(({ topic }) => topic === name);
-    const seconds = partitions.flatMap(({ lagSeconds }) => lagSeconds ?? []);
     return {
       group: group.id,
       state: group.state,
       ...(stuckGroups.has(group.id) && { isStuck: true }),
-      lag: sumOf(partitions.map(({ lag }) => lag)) ?? null,
-      lagSeconds: seconds.length === 0 ? null : Math.max(...seconds),
+      ...totalLag(group.partitions.filter(({ topic }) => topic === name)),
     };
   });
 }

@@ -1,11 +1,12 @@
 /** Transactions: list, details, abort. */
+
 import { isUnavailable } from '../../../../client/admin/availability.ts';
-import { fromCoordinator } from '../../../../client/admin/coordinators.ts';
 import * as transactions from '../../../../client/admin/transactions.ts';
 import { text, wholeNumber } from '../../../../client/arguments.ts';
 import { silentBrokers } from '../../../../client/silent-brokers.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
+import { readTransaction } from '../../../../server/inspect/views/transaction.ts';
 import type {
   AbortHangingRequest,
   Done,
@@ -27,12 +28,8 @@ async function listTransactions({ cluster }: ApiRequest): Promise<TransactionSum
   return (await transactions.listAvailableTransactions(cluster)).results;
 }
 
-async function describeTransaction({ cluster, params }: ApiRequest): Promise<TransactionDetails> {
-  const key = params['id']!;
-  const { startedAt, ...transaction } = await fromCoordinator(cluster, { kind: 'transactional id', key }, (signal) =>
-    transactions.describeTransaction(cluster, key, { signal }),
-  );
-  return { ...transaction, startedAt: startedAt < 0 ? null : startedAt };
+function describeTransaction({ cluster, params }: ApiRequest): Promise<TransactionDetails> {
+  return readTransaction(cluster, params['id']!);
 }
 
 async function abortTransaction({ cluster, params }: ApiRequest): Promise<Done> {

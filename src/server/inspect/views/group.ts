@@ -1,0 +1,50 @@
+/** One group as the command line and the console show it. */
+import { fromBrokers } from '../../../client/admin/availability.ts';
+import { fromCoordinator } from '../../../client/admin/coordinators.ts';
+import { describeGroup, type GroupDescription } from '../../../client/admin/describe-groups.ts';
+import { deletedLags, groupLag, type PartitionLag } from '../../../client/admin/group-lag.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { timedOffsets } from '../cluster/all-groups.ts';
+import { LagTimes } from '../lag/lag-times.ts';
+import { type StuckPartition, stuckPartitions } from '../lag/stuck-groups.ts';
+
+export function readGroup(cluster: Cluster, key: string): Promise<GroupDescription> {
+  return fromCoordinator(cluster, { kind: 'group', key }, (signal) => describeGroup(cluster, key, { signal }));
+}
+
+interface ProgressOptions {
+  /** How many lags get their `lagSeconds`. Each costs the transfer of a batch. */
+  readonly maxTimes: number;
+  readonly stuckAfterMs?: number;
+}
+
+/** Where the group is in each partition, and where it is stuck. A partition without a working leader has an `error`. */
+export async function readGroupProgress(cluster: Cluster, group: GroupDescription, options: ProgressOptions) {
+  const lags = (await groupLag(cluster, group, { partial: true })).map((each) => ({
+    ...each,
+    committed: Number(each.current ?? -1),
+  }));
+  const secondsOf = options.maxTimes === 0 ? undefined : await new LagTimes(cluster, options.maxTimes).read(lags);
+  const [stuck, deleted] = await Promise.all([
+    stuckPartitionsOf(cluster, group, lags, options.stuckAfterMs),
+    deletedLags(cluster, lags),
+  ]);
+  const partitions = lags.map((each, index) => ({ ...each, lagSeconds: secondsOf?.(each), deleted: deleted[index]! }));
+  return { partitions, stuck };
+}
+
+/** Like `stuckPartitions`, for one group whose lag is known. */
+async function stuckPartitionsOf(
+  cluster: Cluster,
+  group: GroupDescription,
+  lags: readonly PartitionLag[],
+  stuckAfterMs?: number,
+): Promise<StuckPartition[]> {
+  if (group.type === 'share' || !lags.some(({ lag = 0, member }) => lag > 0 && member !== undefined)) return [];
+  const { id, coordinator } = group;
+  const { results: offsets } = await fromBrokers(cluster, [coordinator], () => timedOffsets(cluster, id, coordinator));
+  const ends = new Map(lags.map(({ topic, partition, end }) => [partitionName(topic, partition), Number(end ?? 0)]));
+  const endOf = ({ topic, partition }: TopicPartition) => ends.get(partitionName(topic, partition));
+  return stuckPartitions(cluster, [{ ...group, offsets }], { endOf, stuckAfterMs });
+}
