@@ -99,7 +99,7 @@ export class SharePartitions {
   resumeDeadLetters(ledger: Ledger): void {
     const { topicId, partition } = ledger.source;
     for (const [groupId, table] of ledger.tables()) {
-      if (groupId !== null && table.count(JobState.dying) > 0) void this.describe(groupId, topicId, partition);
+      if (groupId !== null && table.count(JobState.archiving) > 0) void this.describe(groupId, topicId, partition);
     }
   }
 

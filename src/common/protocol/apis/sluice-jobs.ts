@@ -15,13 +15,13 @@ import {
 } from '../schema.ts';
 
 /**
- * Job tables store only the first six. Responses show `dying` as `dead`, and a waiting job whose time is ahead as `retrying`
+ * Job tables store only the first six. Responses show `archiving` as `dead`, and a waiting job whose time is ahead as `retrying`
  * if it has had an attempt, and otherwise as `delayed`.
  */
 export const JobState = {
   waiting: 0,
   running: 1,
-  dying: 2,
+  archiving: 2,
   done: 3,
   dead: 4,
   cancelled: 5,

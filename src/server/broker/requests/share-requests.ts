@@ -148,7 +148,7 @@ export class ShareRequest {
         if (isError(found) || found.queue === undefined) continue;
         if (entry !== undefined) entry.shared = found;
         result.queue = found.queue;
-        const outcome = found.queue.claim(member, heldOffsets, result.lost);
+        const outcome = found.queue.claimLocks(member, heldOffsets, result.lost);
         if (outcome instanceof Promise) waits.push(outcome.then(settle));
         else settle(outcome);
       }

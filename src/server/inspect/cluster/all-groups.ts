@@ -78,9 +78,24 @@ async function groupsOf(connection: BrokerConnection, coordinator: BrokerId): Pr
   const members: Members = new Map();
   const offsets: Offsets = new Map();
   const idsOf = (type: string): string[] => listed.filter((group) => group.type === type).map(({ id }) => id);
-  for (const ids of batchesOf(idsOf('classic'))) await describeClassic(connection, ids, members);
-  for (const ids of batchesOf(idsOf('consumer'))) await describeConsumer(connection, ids, members);
-  for (const ids of batchesOf(idsOf('share'))) await describeShare(connection, ids, { members, offsets });
+  const addMembers = <Group extends { readonly errorCode: number; readonly groupId: string }>(
+    { groups }: { readonly groups: readonly Group[] },
+    describe: (group: Group) => { readonly members: readonly GroupMember[] },
+  ): void => {
+    for (const group of groups)
+      if (group.errorCode === ErrorCode.NONE) members.set(group.groupId, describe(group).members);
+  };
+  const options = { includeAuthorizedOperations: false };
+  for (const groups of batchesOf(idsOf('classic'))) {
+    addMembers(await connection.request(describeGroups, { groups, ...options }), classicGroup);
+  }
+  for (const groupIds of batchesOf(idsOf('consumer'))) {
+    addMembers(await connection.request(consumerGroupDescribe, { groupIds, ...options }), consumerGroup);
+  }
+  for (const groupIds of batchesOf(idsOf('share'))) {
+    addMembers(await connection.request(shareGroupDescribe, { groupIds, ...options }), shareGroup);
+    await readShareOffsets(connection, groupIds, offsets);
+  }
   for (const ids of batchesOf(idsOf('streams'))) {
     for (const [id, ofGroup] of await streamsGroupMembers(connection, ids)) members.set(id, ofGroup);
   }
@@ -99,29 +114,7 @@ function batchesOf(ids: readonly string[]): string[][] {
   return batches;
 }
 
-async function describeClassic(connection: BrokerConnection, groups: string[], members: Members): Promise<void> {
-  const response = await connection.request(describeGroups, { groups, includeAuthorizedOperations: false });
-  for (const group of response.groups) {
-    if (group.errorCode === ErrorCode.NONE) members.set(group.groupId, classicGroup(group).members);
-  }
-}
-
-async function describeConsumer(connection: BrokerConnection, groupIds: string[], members: Members): Promise<void> {
-  const request = { groupIds, includeAuthorizedOperations: false };
-  for (const group of (await connection.request(consumerGroupDescribe, request)).groups) {
-    if (group.errorCode === ErrorCode.NONE) members.set(group.groupId, consumerGroup(group).members);
-  }
-}
-
-async function describeShare(
-  connection: BrokerConnection,
-  groupIds: string[],
-  { members, offsets }: { readonly members: Members; readonly offsets: Offsets },
-): Promise<void> {
-  const request = { groupIds, includeAuthorizedOperations: false };
-  for (const group of (await connection.request(shareGroupDescribe, request)).groups) {
-    if (group.errorCode === ErrorCode.NONE) members.set(group.groupId, shareGroup(group).members);
-  }
+async function readShareOffsets(connection: BrokerConnection, groupIds: string[], offsets: Offsets): Promise<void> {
   const groups = groupIds.map((groupId) => ({ groupId, topics: null }));
   for (const group of (await connection.request(describeShareGroupOffsets, { groups })).groups) {
     const known = group.topics.flatMap(({ topicName: topic, partitions }) =>

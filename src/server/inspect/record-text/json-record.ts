@@ -172,3 +172,7 @@ export function bytesFromBase64(text: string): Buffer {
     return bytes;
   throw badInput(`"${text.slice(0, 60)}" is not base64`);
 }
+
+export function isBlank(line: Buffer): boolean {
+  return line.every((byte) => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d));
+}

@@ -3,17 +3,14 @@
  * and deliver the copy that the leader appends when it has come. The bytes of a batch alone decide, so a share partition
  * needs no index and does not wait for one.
  */
-import type { Offset, Timestamp } from '../../../common/base/units.ts';
+
+import type { Timestamp } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import { deliveryTimeOf, holdsCopies } from '../../../common/records/delivery-time.ts';
 import type { RecordCursor } from '../../../common/records/record-cursor.ts';
+import { addToRanges, type OffsetRange } from '../group-partition/record-ranges.ts';
 import { InflationBudget } from './inflation-budget.ts';
-
-export interface PassedOver {
-  readonly firstOffset: Offset;
-  lastOffset: Offset;
-}
 
 /** False if the header of the batch shows that none of its records is passed over. */
 export function mayHoldDelayed(bytes: Buffer, at: number): boolean {
@@ -21,13 +18,9 @@ export function mayHoldDelayed(bytes: Buffer, at: number): boolean {
 }
 
 /** The ascending ranges of the whole batch at `at` that share groups never deliver. Only for topics with delayed delivery. */
-export function passedOverIn(bytes: Buffer, at: number, budget = new InflationBudget()): PassedOver[] {
-  const ranges: PassedOver[] = [];
-  forEachDelayed(bytes, at, budget, ({ offset }) => {
-    const last = ranges.at(-1);
-    if (last?.lastOffset === offset - 1) last.lastOffset = offset;
-    else ranges.push({ firstOffset: offset, lastOffset: offset });
-  });
+export function passedOverIn(bytes: Buffer, at: number, budget = new InflationBudget()): OffsetRange[] {
+  const ranges: OffsetRange[] = [];
+  forEachDelayed(bytes, at, budget, ({ offset }) => addToRanges(ranges, offset));
   return ranges;
 }
 

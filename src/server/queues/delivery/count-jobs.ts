@@ -14,7 +14,7 @@ const MAX_PASSED_ROWS = 10_000;
 
 export async function countJobs(deliveries: JobDeliveries): Promise<QueueCounts> {
   deliveries.update();
-  const { table, waiting, history, dying, ledger } = deliveries;
+  const { table, waiting, history, archiving, ledger } = deliveries;
   const { source } = ledger;
   const endOffset = table.isFull ? source.highWatermark : table.indexedTo;
   const counts = {
@@ -25,11 +25,11 @@ export async function countJobs(deliveries: JobDeliveries): Promise<QueueCounts>
     inProgress: table.count(JobState.running),
     paused: waiting.retrying,
     blocked: waiting.blocked,
-    archiving: table.count(JobState.dying),
+    archiving: table.count(JobState.archiving),
     failedAttempts: history.failedAttempts,
     dead: history.dead,
     failures: [...history.latest],
-    deadLetterProblem: dying.problem,
+    deadLetterProblem: archiving.problem,
     delays: delaysOf(waiting),
   };
   /** A delayed job is as old as it is overdue. */
@@ -76,7 +76,7 @@ function oldestUnfinished(table: JobTable, waiting: WaitingJobs): JobRow | undef
   let passed = 0;
   for (const row of table.rows(table.startOffset)) {
     const isDelayed = row.state === JobState.waiting && row.attempts === 0 && row.timeMs >= waiting.nextDueMs;
-    if (row.state <= JobState.dying && !isDelayed) return row;
+    if (row.state <= JobState.archiving && !isDelayed) return row;
     if (++passed > MAX_PASSED_ROWS) break;
   }
   return undefined;

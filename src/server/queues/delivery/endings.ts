@@ -21,7 +21,7 @@ export function maxAttemptsOf(row: JobRow, settings: ShareGroupSettings): number
   return row.maxAttempts || settings.queueAttempts;
 }
 
-/** The job is then done, waiting or dying. */
+/** The job is then done, waiting or archiving. */
 export function changeFor(row: JobRow, ending: Ending, settings: ShareGroupSettings, nowMs: Timestamp): JobChange {
   const { kind, reason } = ending;
   if (kind === 'accepted') return { state: JobState.done, attempts: row.attempts + 1, losses: 0, timeMs: nowMs };
@@ -30,7 +30,7 @@ export function changeFor(row: JobRow, ending: Ending, settings: ShareGroupSetti
   const counts = kind !== 'unattempted' && (kind !== 'unacknowledged' || !isLast || isSuspect(row));
   const attempts = row.attempts + (counts ? 1 : 0);
   if (kind === 'rejected' || (counts && isLast))
-    return { state: JobState.dying, attempts, losses, timeMs: nowMs, reason };
+    return { state: JobState.archiving, attempts, losses, timeMs: nowMs, reason };
   const pauseMs = ending.pauseMs ?? (counts ? backoffMs(row, settings) : 0);
   // The wall clock counts whole milliseconds, and a part of this one has passed.
   return { state: JobState.waiting, attempts, losses, timeMs: pauseMs > 0 ? nowMs + pauseMs + 1 : 0, reason };

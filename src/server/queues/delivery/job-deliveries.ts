@@ -20,7 +20,7 @@ import type {
 import { FailureHistory } from '../group-partition/queue-counts.ts';
 import { sizeOf } from '../group-partition/record-ranges.ts';
 import type { JobDetails, JobRow, JobTable, Ledger } from '../jobs/ledger-types.ts';
-import { DyingJobs } from './dying-jobs.ts';
+import { ArchivingJobs } from './archiving-jobs.ts';
 import { changeFor, type Ending, isSuspect } from './endings.ts';
 import { JobLocks } from './job-locks.ts';
 import { JobPicker } from './job-picker.ts';
@@ -52,7 +52,7 @@ export class JobDeliveries {
   readonly locks: JobLocks;
   readonly picker: JobPicker;
   readonly permits: PermitSupply;
-  readonly dying: DyingJobs;
+  readonly archiving: ArchivingJobs;
   readonly copy: ShareStateCopy;
   readonly history = new FailureHistory();
   readonly #settings: () => ShareGroupSettings;
@@ -87,7 +87,7 @@ export class JobDeliveries {
     this.locks = new JobLocks({ clock, table, waiting, settings, onEnded: this.#end, onStopped: this.#freeKey });
     this.picker = new JobPicker({ clock, source, waiting, batches, permits, onDeleted, wake });
     this.copy = new ShareStateCopy({ clock, key, ledger, table, states });
-    this.dying = new DyingJobs({ ledger, table, writer, settings, onDead: () => this.copy.noteChange() });
+    this.archiving = new ArchivingJobs({ ledger, table, writer, settings, onDead: () => this.copy.noteChange() });
     table.listener = { onAdded: this.#onAdded, onCancelled: this.#onCancelled, onClosed };
     this.#continueBegun();
     this.update();
@@ -136,22 +136,22 @@ export class JobDeliveries {
   close(): void {
     this.#isClosed = true;
     this.table.listener = undefined;
-    for (const part of [this.#dueAlarm, this.locks, this.picker, this.permits, this.dying, this.copy]) part.close();
+    for (const part of [this.#dueAlarm, this.locks, this.picker, this.permits, this.archiving, this.copy]) part.close();
   }
 
   #continueBegun(): void {
     const { table } = this;
-    if (table.count(JobState.running) + table.count(JobState.dying) === 0) return;
+    if (table.count(JobState.running) + table.count(JobState.archiving) === 0) return;
     const running: JobRow[] = [];
     for (const row of table.rows(table.startOffset)) {
       if (row.state === JobState.running) running.push(row);
-      else if (row.state === JobState.dying) this.dying.add(row.offset);
+      else if (row.state === JobState.archiving) this.archiving.add(row.offset);
     }
     for (const row of running) this.locks.inherit(row);
   }
 
   readonly #onAdded = (row: JobRow): void => {
-    if (row.state === JobState.dying) this.dying.add(row.offset);
+    if (row.state === JobState.archiving) this.archiving.add(row.offset);
     else if (row.state === JobState.waiting) this.#wait(row);
   };
 
@@ -185,10 +185,10 @@ export class JobDeliveries {
     if (kind === 'released' || kind === 'rejected' || kind === 'unacknowledged') {
       this.history.add({ firstOffset: offset, lastOffset: offset, deliveryCount: row.attempts + 1 }, nowMs, reason);
     }
-    if (change.state === JobState.dying) {
+    if (change.state === JobState.archiving) {
       this.history.dead++;
       if (!this.#hasDeadLetters()) change.state = JobState.dead;
-      else this.dying.add(offset, { cause: kind === 'rejected' ? 'rejected' : 'delivery-limit', reason, quota });
+      else this.archiving.add(offset, { cause: kind === 'rejected' ? 'rejected' : 'delivery-limit', reason, quota });
     }
     this.table.change(offset, change);
     if (this.#isClosed) return;

@@ -111,7 +111,7 @@ export class JobLocks {
     return lock !== undefined;
   }
 
-  claim(member: Member, offsets: readonly Offset[], lost: LostJobs): void {
+  claimLocks(member: Member, offsets: readonly Offset[], lost: LostJobs): void {
     const claimed = new Set(offsets);
     for (const lock of this.#allOf(member)) if (!claimed.has(lock.row.offset)) this.#end(lock, UNATTEMPTED);
     const untilMs = this.#nextExpiryMs();
@@ -186,7 +186,7 @@ export class JobLocks {
     if (type === AcknowledgeType.renew) return false;
     if (state === undefined) return offset < this.#table.indexedTo;
     if (type === AcknowledgeType.accept) return state === JobState.done;
-    if (state === JobState.dying || state === JobState.dead) return true;
+    if (state === JobState.archiving || state === JobState.dead) return true;
     return type === AcknowledgeType.release && state === JobState.waiting;
   }
 

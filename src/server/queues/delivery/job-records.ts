@@ -1,4 +1,5 @@
 /** Finds the records of jobs, which can be anywhere in the log, and builds a response that has no other records. */
+
 import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
 import { messageOf, systemErrorCode } from '../../../common/base/errors.ts';
 import type { Offset } from '../../../common/base/units.ts';
@@ -9,6 +10,7 @@ import { OpenedBatch } from '../../../common/records/select-records.ts';
 import { loadBatches } from '../../replication/load-batches.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { Demand } from '../group-partition/group-partition.ts';
+import { Warming } from '../group-partition/read-batches.ts';
 import type { OffsetRange } from '../group-partition/record-ranges.ts';
 import type { JobRow } from '../jobs/ledger-types.ts';
 
@@ -43,16 +45,14 @@ export class BatchCache extends BoundedMap<OffsetRange, JobBatch> {
 export class BatchReader {
   readonly #source: Partition;
   readonly #cache: BatchCache;
-  readonly #onWarm: () => void;
+  readonly #warming: Warming;
   /** Its keys in the cache, oldest first. */
   readonly #keys: OffsetRange[] = [];
-  #isWarming = false;
-  #warmOffset: Offset = -1;
 
   constructor(source: Partition, cache: BatchCache, onWarm: () => void) {
     this.#source = source;
     this.#cache = cache;
-    this.#onWarm = onWarm;
+    this.#warming = new Warming(source, onWarm);
   }
 
   cached(offset: Offset): JobBatch | undefined {
@@ -70,7 +70,7 @@ export class BatchReader {
   read(offset: Offset, maxBytes: number): Buffer | Unread {
     const source = this.#source;
     if (offset < source.startOffset) return 'deleted';
-    if (this.#mustWarm(offset)) return 'later';
+    if (this.#warming.mustWait(offset)) return 'later';
     const options = { maxBytes, minOneBatch: true, upTo: source.highWatermark, allowsCopy: true };
     const read = source.readRecords(offset, options);
     if (!read.ok) return read.isPending === true ? 'downloading' : { failure: read.message };
@@ -84,19 +84,6 @@ export class BatchReader {
 
   close(): void {
     for (const key of this.#keys.splice(0)) this.#cache.delete(key);
-  }
-
-  #mustWarm(offset: Offset): boolean {
-    if (this.#isWarming || offset === this.#warmOffset) return this.#isWarming;
-    const warming = this.#source.warm(offset);
-    if (warming === undefined) return false;
-    this.#isWarming = true;
-    this.#warmOffset = offset;
-    void warming.then(() => {
-      this.#isWarming = false;
-      this.#onWarm();
-    });
-    return true;
   }
 }
 

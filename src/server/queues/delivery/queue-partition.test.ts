@@ -36,7 +36,7 @@ class Queue extends TestQueue {
 
   async claim(memberId: string, jobs: readonly Job[], principal = 'User:worker'): Promise<void> {
     const offsets = jobs.map(({ offset }) => offset);
-    const outcome = this.shared().queue!.claim({ ...this.member(memberId), principal }, offsets, this.lost);
+    const outcome = this.shared().queue!.claimLocks({ ...this.member(memberId), principal }, offsets, this.lost);
     await this.settle();
     assert.equal(await outcome, undefined);
   }
@@ -418,7 +418,7 @@ it('repeats no job while the disk is full, and keeps its ledger for retention an
 it('writes the dead letters of an earlier leader without a worker', () =>
   withQueue({}, async (queue) => {
     queue.add(['a']);
-    (await queue.table()).change(0, { state: JobState.dying, attempts: 1, losses: 0, timeMs: 1 });
+    (await queue.table()).change(0, { state: JobState.archiving, attempts: 1, losses: 0, timeMs: 1 });
     await queue.settle();
     queue.raiseLeaderEpoch();
     await queue.advance(1000);

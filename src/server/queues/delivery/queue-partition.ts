@@ -84,7 +84,7 @@ export class QueuePartition implements GroupPartition, QueueCalls {
   }
 
   get isIdle(): boolean {
-    const begun = (this.#deliveries?.locks.size ?? 0) + (this.#deliveries?.table.count(JobState.dying) ?? 0);
+    const begun = (this.#deliveries?.locks.size ?? 0) + (this.#deliveries?.table.count(JobState.archiving) ?? 0);
     return this.waiting.size === 0 && this.#loading === undefined && begun === 0;
   }
 
@@ -117,10 +117,10 @@ export class QueuePartition implements GroupPartition, QueueCalls {
     return this.#deliveries?.locks.holdsSuspect(member) ?? false;
   }
 
-  claim(member: Member, offsets: readonly Offset[], lost: LostJobs): AcknowledgeOutcome {
+  claimLocks(member: Member, offsets: readonly Offset[], lost: LostJobs): AcknowledgeOutcome {
     if (offsets.length > MAX_OFFSETS_PER_REQUEST) return TOO_MANY_OFFSETS;
     return this.#whenLoaded(member, ({ locks, ledger }) => {
-      locks.claim(member, offsets, lost);
+      locks.claimLocks(member, offsets, lost);
       return offsets.length === 0 ? undefined : committed(ledger);
     });
   }
@@ -183,7 +183,7 @@ export class QueuePartition implements GroupPartition, QueueCalls {
     return (
       of(NO_STATE, this.#stateFailure) ??
       of(NO_RECORDS, deliveries?.picker.failure) ??
-      of(DEAD_LETTERS, deliveries?.dying.problem?.message) ??
+      of(DEAD_LETTERS, deliveries?.archiving.problem?.message) ??
       of(NO_PERMITS, this.limit === QueueLimit.rate ? deliveries?.permits.failure : undefined) ??
       of(AT_LIMIT, this.#isStarving ? 'all locks are taken' : undefined)
     );

@@ -128,8 +128,8 @@ function rangesOf(table: JobTable, hasCopies: boolean): StateBatch[] {
     if (!hasCopies) add(next, offset - 1, FINISHED);
     next = offset + 1;
     const notBeforeMs = state === JobState.waiting && timeMs > 0 ? timeMs : undefined;
-    const deliveryState = state === JobState.dying ? RecordState.archiving : RecordState.available;
-    if (state > JobState.dying) add(offset, offset, FINISHED);
+    const deliveryState = state === JobState.archiving ? RecordState.archiving : RecordState.available;
+    if (state > JobState.archiving) add(offset, offset, FINISHED);
     else if (attempts > 0 || (notBeforeMs !== undefined && !hasCopies)) {
       add(offset, offset, { deliveryState, deliveryCount: attempts, notBeforeMs });
     }

@@ -48,7 +48,7 @@ export interface GroupPartition {
 export interface QueueCalls {
   readonly limit: QueueLimit;
   /** Renews the member's locks on these jobs, and ends its others. */
-  claim(member: Member, offsets: readonly Offset[], lost: LostJobs): AcknowledgeOutcome;
+  claimLocks(member: Member, offsets: readonly Offset[], lost: LostJobs): AcknowledgeOutcome;
   holdsSuspect(member: Member): boolean;
   /** Writes the progress to the group's share state now. */
   copyProgress(): Promise<void>;

@@ -103,3 +103,30 @@ export async function firstTimestampAt(source: Partition, offset: Offset, upTo: 
     batches.release();
   }
 }
+
+/** Loads records into the page cache before they are read, so that the read does not block the event loop. */
+export class Warming {
+  readonly #source: Partition;
+  readonly #onWarm: () => void;
+  #isWarming = false;
+  #offset: Offset = -1;
+
+  constructor(source: Partition, onWarm: () => void) {
+    this.#source = source;
+    this.#onWarm = onWarm;
+  }
+
+  /** If it returns true, `onWarm` follows. */
+  mustWait(offset: Offset): boolean {
+    if (this.#isWarming || offset === this.#offset) return this.#isWarming;
+    const warming = this.#source.warm(offset);
+    if (warming === undefined) return false;
+    this.#isWarming = true;
+    this.#offset = offset;
+    void warming.then(() => {
+      this.#isWarming = false;
+      this.#onWarm();
+    });
+    return true;
+  }
+}

@@ -23,3 +23,10 @@ export const RecordState = {
   blocked: 6,
 } as const;
 export type RecordState = (typeof RecordState)[keyof typeof RecordState];
+
+/** Adds an offset that is higher than all in `ranges`. */
+export function addToRanges(ranges: { firstOffset: Offset; lastOffset: Offset }[], offset: Offset): void {
+  const last = ranges.at(-1);
+  if (last?.lastOffset === offset - 1) last.lastOffset = offset;
+  else ranges.push({ firstOffset: offset, lastOffset: offset });
+}

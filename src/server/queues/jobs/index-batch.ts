@@ -1,4 +1,5 @@
 /** Which records are jobs of a table. The result depends only on the log and the table's seed, so a replay repeats it. */
+
 import type { Offset } from '../../../common/base/units.ts';
 import { DEFAULT_PRIORITY } from '../../../common/protocol/apis/job-limits.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
@@ -10,15 +11,13 @@ import { DELAYED_OFFSET_HEADER, holdsCopies } from '../../../common/records/deli
 import { type JobHeaders, jobHeadersOf } from '../../../common/records/job-headers.ts';
 import { viewHeaders } from '../../../common/records/reader.ts';
 import type { RecordCursor } from '../../../common/records/record-cursor.ts';
+import { countWhile } from '../../storage/segment/binary-search.ts';
 import type { InflationBudget } from '../delay/inflation-budget.ts';
+import { RecordState } from '../group-partition/record-ranges.ts';
 import { isCancelled } from './cancelled-jobs.ts';
-import { firstIndex } from './job-rows.ts';
 import type { JobStatus } from './ledger-types.ts';
 import { type Table, WAITING } from './table.ts';
 
-/** Delivery states in share state. */
-const AVAILABLE = 0;
-const ARCHIVING = 3;
 /** The header of a batch whose records cannot be read may claim any number of them. */
 const MAX_UNREADABLE_JOBS = 10_000;
 const NO_HEADERS: JobHeaders = { priority: DEFAULT_PRIORITY, attempts: 0 };
@@ -49,7 +48,7 @@ function addJob(table: Table, offset: Offset, headers: JobHeaders, keyHash: numb
   const { seed } = table;
   const { dueMs } = headers;
   table.hasPlainDelay ||= dueMs !== undefined && isPlain(headers);
-  let status = seededStatus(seed, offset);
+  let status = statusInSeed(seed, offset);
   // Share state counts a delayed record as finished, and follows its copy.
   if (dueMs !== undefined && (status === WAITING || seed.followsCopies || dueMs > seed.atMs)) {
     status = { state: JobState.waiting, attempts: 0, losses: 0, timeMs: dueMs };
@@ -67,18 +66,18 @@ function passToOriginal(table: Table, copy: RecordCursor): boolean {
   const original = Number(String(viewHeaders(copy).findLast(({ key }) => key === DELAYED_OFFSET_HEADER)?.value));
   if (Number.isNaN(original) || original < seed.scanFrom) return false;
   if (!seed.followsCopies) return original >= seed.startOffset || copy.offset >= seed.endOffset;
-  table.applySeed(original, seededStatus(seed, copy.offset));
+  table.applySeed(original, statusInSeed(seed, copy.offset));
   return true;
 }
 
 /** Undefined if the job is finished. */
-function seededStatus({ startOffset, endOffset, stateBatches }: Seed, offset: Offset): JobStatus | undefined {
+function statusInSeed({ startOffset, endOffset, stateBatches }: Seed, offset: Offset): JobStatus | undefined {
   if (offset >= endOffset) return WAITING;
   if (offset < startOffset) return undefined;
-  const range = stateBatches[firstIndex(stateBatches.length, (at) => stateBatches[at]!.lastOffset >= offset)];
+  const range = stateBatches[countWhile(stateBatches.length, (at) => stateBatches[at]!.lastOffset < offset)];
   if (range === undefined || range.firstOffset > offset) return WAITING;
-  if (range.deliveryState !== AVAILABLE && range.deliveryState !== ARCHIVING) return undefined;
-  const state = range.deliveryState === AVAILABLE ? JobState.waiting : JobState.dying;
+  if (range.deliveryState !== RecordState.available && range.deliveryState !== RecordState.archiving) return undefined;
+  const state = range.deliveryState === RecordState.available ? JobState.waiting : JobState.archiving;
   return { state, attempts: range.deliveryCount, losses: 0, timeMs: Math.max(0, range.notBeforeMs) };
 }
 

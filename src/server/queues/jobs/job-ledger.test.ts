@@ -42,7 +42,7 @@ function randomStep(queue: TestLedger, random: Random): unknown {
     for (const table of ledger.state.all.values()) {
       for (const { offset, attempts } of table.rows(0)) {
         if (table.group === null || random.below(2) > 0) continue;
-        const state = pick([JobState.waiting, JobState.running, JobState.running, JobState.dying, JobState.done]);
+        const state = pick([JobState.waiting, JobState.running, JobState.running, JobState.archiving, JobState.done]);
         const details = pick([{}, {}, { reason: 'no' }, { progress: Buffer.from('1') }, { result: Buffer.from('2') }]);
         const holder = { memberId: pick(['a', 'b']), principal: 'User:a' };
         table.change(offset, {

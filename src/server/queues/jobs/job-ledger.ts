@@ -267,7 +267,7 @@ export class JobLedger implements Ledger, LedgerParts {
     await this.#indexFor(name);
     await this.#indexFor(name);
     const table = state.all.get(name);
-    return this.isClosed || table === undefined || table.indexedTo < table.seededAt ? NOT_LEADER : table;
+    return this.isClosed || table === undefined || table.indexedTo < table.seedAppliedAt ? NOT_LEADER : table;
   }
 
   /** Lets a query see all committed jobs, and what the group had finished before the topic was a queue. */

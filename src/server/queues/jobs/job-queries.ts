@@ -138,7 +138,7 @@ export class JobQueries {
 
 function shownState({ state, timeMs, attempts }: JobRow, nowMs: Timestamp): JobState {
   if (state === JobState.waiting && timeMs > nowMs) return attempts > 0 ? JobState.retrying : JobState.delayed;
-  return state === JobState.dying ? JobState.dead : state;
+  return state === JobState.archiving ? JobState.dead : state;
 }
 
 async function recordOf(reader: JobReader, offset: Offset) {

@@ -1,8 +1,10 @@
 /** The rows of a job table, ascending by offset, in pages of typed arrays. A column takes memory only in pages that use it. */
+
 import { endianness } from 'node:os';
 import { assert } from '../../../common/base/assert.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import { countWhile } from '../../storage/segment/binary-search.ts';
 
 /** Snapshots store the columns in this order. */
 const TYPES = {
@@ -130,9 +132,9 @@ export class JobRows {
       if (++this.#at < current.length && this.offset >= offset) return true;
     }
     const pages = this.#pages;
-    const page = pages[firstIndex(pages.length, (at) => pages[at]!.offsets[pages[at]!.length - 1]! >= offset)];
+    const page = pages[countWhile(pages.length, (at) => pages[at]!.offsets[pages[at]!.length - 1]! < offset)];
     this.#page = page;
-    if (page !== undefined) this.#at = firstIndex(page.length, (at) => page.offsets[at]! >= offset);
+    if (page !== undefined) this.#at = countWhile(page.length, (at) => page.offsets[at]! < offset);
     return page !== undefined;
   }
 
@@ -213,15 +215,4 @@ function swapIfBigEndian(values: Values): Buffer {
   const bytes = Buffer.from(values.buffer);
   if (values.BYTES_PER_ELEMENT === 1 || endianness() === 'LE') return bytes;
   return values.BYTES_PER_ELEMENT === 4 ? bytes.swap32() : bytes.swap64();
-}
-
-/** Binary search for the first index that `isReached`; `length` if there is none. */
-export function firstIndex(length: number, isReached: (index: number) => boolean): number {
-  let low = 0;
-  for (let high = length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    if (isReached(middle)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }

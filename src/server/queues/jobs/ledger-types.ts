@@ -42,7 +42,7 @@ export interface JobRow extends Readonly<JobStatus> {
 }
 
 export interface JobTableListener {
-  /** It must not read the log, or change the table. A row from share state may also be dying. */
+  /** It must not read the log, or change the table. A row from share state may also be archiving. */
   onAdded(row: JobRow): void;
   onCancelled(before: JobRow): void;
   /** Also after a reset, and if the group is forgotten. */

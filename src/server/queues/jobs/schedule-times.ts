@@ -1,10 +1,11 @@
 /** The times at which a schedule adds a job. */
+
 import type * as Croner from 'croner';
 import { loadPackage } from '../../../common/base/process/load-package.ts';
 import type { Timestamp } from '../../../common/base/units.ts';
 import { MIN_EVERY_MS } from '../../../common/protocol/apis/job-limits.ts';
 import type { ScheduleFact } from '../../../common/protocol/state/job-facts.ts';
-import { firstIndex } from './job-rows.ts';
+import { countWhile } from '../../storage/segment/binary-search.ts';
 
 /** The first time after `afterMs`; Infinity if there is none. */
 export type NextTime = (afterMs: Timestamp) => Timestamp;
@@ -50,7 +51,7 @@ function onceInZone(nextLocal: NextTime, timeZone: string): NextTime {
     const [before, after] = [offsetAt(localMs - DAY_MS), offsetAt(localMs + DAY_MS)];
     if (offsetAt(localMs - before) === before) return localMs - before;
     // If the time is skipped, this finds the moment of the change.
-    return localMs - after + firstIndex(after - before, (ms) => offsetAt(localMs - after + ms) === after);
+    return localMs - after + countWhile(after - before, (ms) => offsetAt(localMs - after + ms) !== after);
   };
   return (afterMs) => {
     for (let localMs = nextLocal(afterMs + offsetAt(afterMs)); localMs < Infinity; localMs = nextLocal(localMs)) {

@@ -68,7 +68,7 @@ export class Table implements JobTable {
   }
 
   /** Until the table is indexed to here, it may show jobs as waiting that its seed has finished. */
-  get seededAt(): Offset {
+  get seedAppliedAt(): Offset {
     return this.seed.followsCopies ? this.seed.endOffset : Math.min(this.knownTo, this.seed.endOffset);
   }
 

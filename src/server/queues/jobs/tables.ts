@@ -116,7 +116,7 @@ export class Tables {
 
   /** Whether there are records for the table, and room for them. */
   canIndex(table: Table): boolean {
-    return table.indexedTo < this.readableEnd(table) && (this.hasRoom(table) || table.indexedTo < table.seededAt);
+    return table.indexedTo < this.readableEnd(table) && (this.hasRoom(table) || table.indexedTo < table.seedAppliedAt);
   }
 
   /** Evicts finished rows if that is necessary. */

@@ -40,7 +40,7 @@ import {
 } from '../group-partition/group-partition.ts';
 import { DEAD_LETTERS, NO_RECORDS, NO_STATE, problemOf } from '../group-partition/problems.ts';
 import type { QueueCounts } from '../group-partition/queue-counts.ts';
-import { firstTimestampAt } from '../group-partition/read-batches.ts';
+import { firstTimestampAt, Warming } from '../group-partition/read-batches.ts';
 import { RecordState } from '../group-partition/record-ranges.ts';
 import { errorForMember, isFencing, STATE_RETRY_MS } from '../group-partition/share-state-errors.ts';
 import { Acquisition, needsWholeMember, nextReadOffset, readableEndOffset } from './acquisition.ts';
@@ -80,8 +80,7 @@ export class SharePartition implements GroupPartition, SuspectCalls {
   #stateFailure: ShareStateFailure | undefined;
   #logFailure: string | undefined;
   #isClosed = false;
-  #isWarming = false;
-  #warmOffset: Offset = -1;
+  readonly #warming: Warming;
   #suspectWaitsSinceMs: number | undefined;
 
   constructor(key: SharePartitionKey, source: Partition, dependencies: SharePartitionDependencies) {
@@ -90,6 +89,7 @@ export class SharePartition implements GroupPartition, SuspectCalls {
     this.#dependencies = dependencies;
     this.#wakeUp = WakeUp.of(dependencies.clock);
     this.waiting = new WaitingFetches(dependencies.clock, () => this.#mayHaveRecords());
+    this.#warming = new Warming(source, this.waiting.wake);
     this.#leaderEpoch = source.state.leaderEpoch;
     this.#stopListening = [
       source.onReadable(this.waiting.wake),
@@ -139,7 +139,7 @@ export class SharePartition implements GroupPartition, SuspectCalls {
         // This lets the log keep its next writes in memory.
         log.reader.read(log.endOffset, { maxBytes: 0, minOneBatch: false, upTo: log.endOffset, allowsCopy: true });
         outcome = undefined;
-      } else if (this.#mustWarm(offset)) outcome = undefined;
+      } else if (this.#warming.mustWait(offset)) outcome = undefined;
       else {
         const lockedUntilMs = deliveries.beginLock(settings);
         const acquisition = new Acquisition(
@@ -312,19 +312,6 @@ export class SharePartition implements GroupPartition, SuspectCalls {
     if (this.source.startOffset <= window.startOffset) return;
     window.passOver({ firstOffset: window.startOffset, lastOffset: this.source.startOffset - 1 });
     void writer.store();
-  }
-
-  #mustWarm(offset: Offset): boolean {
-    if (this.#isWarming || offset === this.#warmOffset) return this.#isWarming;
-    const warming = this.source.warm(offset);
-    if (warming === undefined) return false;
-    this.#isWarming = true;
-    this.#warmOffset = offset;
-    void warming.then(() => {
-      this.#isWarming = false;
-      this.waiting.wake();
-    });
-    return true;
   }
 
   #mayHaveRecords(): boolean {

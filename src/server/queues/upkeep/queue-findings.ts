@@ -96,7 +96,9 @@ export class QueueFindings {
 }
 
 function hasUnfinished(table: JobTable): boolean {
-  return table.isFull || [JobState.waiting, JobState.running, JobState.dying].some((state) => table.count(state) > 0);
+  return (
+    table.isFull || [JobState.waiting, JobState.running, JobState.archiving].some((state) => table.count(state) > 0)
+  );
 }
 
 /** The local segments from the one with `offset` on that retention would delete. Those of a tiered log leave the disk anyway. */

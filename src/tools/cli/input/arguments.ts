@@ -21,6 +21,13 @@ export function wholeNumber(option: string, text: string, min = 0): number {
   throw invalidArgument(option, text, `give a whole number of at least ${min}`);
 }
 
+/** Ignores case, as Kafka's tools do. */
+export function choiceOf(option: string, text: string, choices: readonly string[]): string {
+  const found = choices.find((name) => name.toLowerCase() === text.toLowerCase());
+  if (found === undefined) throw invalidArgument(option, text, `give one of ${choices.join(', ')}`);
+  return found;
+}
+
 /** Parses `KEY=VALUE`. The value can contain equals signs. */
 export function keyAndValue(option: string, text: string): readonly [key: string, value: string] {
   const at = text.indexOf('=');

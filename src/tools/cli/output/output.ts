@@ -21,25 +21,25 @@ export interface TableOptions {
 /** Prints rows as an aligned table, or as a JSON array of objects. */
 export function printRows(rows: readonly Row[], options: TableOptions): void {
   if (options.json) printJson(rows);
-  else write(process.stdout, formatTable(rows, options.columns));
+  else process.stdout.write(formatTable(rows, options.columns));
 }
 
 export function printJson(value: unknown): void {
-  write(process.stdout, `${stringifyWithBigints(value, 2)}\n`);
+  process.stdout.write(`${stringifyWithBigints(value, 2)}\n`);
 }
 
 /** Prints one object of a stream on a line of its own. */
 export function printJsonLine(value: unknown): void {
-  write(process.stdout, `${stringifyWithBigints(value)}\n`);
+  process.stdout.write(`${stringifyWithBigints(value)}\n`);
 }
 
 export function printLine(text: string): void {
-  write(process.stdout, `${text}\n`);
+  process.stdout.write(`${text}\n`);
 }
 
 /** Prints a line for the user to standard error. */
 export function printMessage(text: string): void {
-  write(process.stderr, `${text}\n`);
+  process.stderr.write(`${text}\n`);
 }
 
 /** For commands that print a plan, unless --execute is given. */
@@ -115,8 +115,4 @@ export function reportError(thrown: unknown): void {
   // If errors have different exit codes, the process ends with the general one.
   const code = exitCodeOf(error);
   process.exitCode = process.exitCode === undefined || process.exitCode === code ? code : ExitCode.FAILED;
-}
-
-function write(stream: NodeJS.WriteStream, text: string): void {
-  stream.write(text);
 }

@@ -1,9 +1,10 @@
 /** Lets the reassignments of an operator go before those of the balancer, and keeps it from undoing a drain. */
+
 import type { Admin } from '../../../../client/admin/admin.ts';
 import { balancerReport } from '../../../../client/admin/balancer.ts';
 import { availableBrokers, type ClusterState } from '../../../../client/admin/cluster-state.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
-import { SluiceError } from '../../../../common/base/errors.ts';
+import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import { type BrokerId, partitionName } from '../../../../common/base/units.ts';
 import type { BalancerReport } from '../../../../common/protocol/apis/sluice-query.ts';
 import { printMessage } from '../../output/output.ts';
@@ -15,10 +16,7 @@ const MAX_ATTEMPTS = 3;
 
 /** Undefined if it is off, or if its broker does not tell this user. */
 export async function enabledBalancer(cluster: Cluster): Promise<BalancerReport | undefined> {
-  const report = await balancerReport(cluster).catch((error: unknown) => {
-    if (!(error instanceof SluiceError)) throw error;
-    return undefined;
-  });
+  const report = await balancerReport(cluster).catch(recoverWith(undefined));
   return report?.enabled === true ? report : undefined;
 }
 

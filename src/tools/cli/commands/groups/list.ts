@@ -1,8 +1,9 @@
 /** `sluice groups list` */
+
 import { listAvailableGroups } from '../../../../client/admin/groups.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { invalidArgument } from '../../input/arguments.ts';
+import { choiceOf } from '../../input/arguments.ts';
 import { reportMissing } from '../../output/outcomes.ts';
 import { printRows } from '../../output/output.ts';
 
@@ -25,16 +26,10 @@ const STATES = [
 const TYPES = ['classic', 'consumer', 'share', 'streams'];
 
 export async function listGroups(options: ListGroupsOptions): Promise<void> {
-  for (const state of options.state) checkChoice('--state', state, STATES);
-  for (const type of options.type) checkChoice('--type', type, TYPES);
+  for (const state of options.state) choiceOf('--state', state, STATES);
+  for (const type of options.type) choiceOf('--type', type, TYPES);
   await using cluster = await openCluster(options, 'sluice-groups');
   const groups = reportMissing(await listAvailableGroups(cluster, { states: options.state, types: options.type }));
   const rows = groups.map(({ id: group, type, state, protocolType }) => ({ group, type, state, protocolType }));
   printRows(rows, { json: options.json, columns: ['group', 'type', 'state', 'protocolType'] });
-}
-
-/** Ignores case, as Kafka's tools do. */
-function checkChoice(option: string, text: string, choices: readonly string[]): void {
-  if (choices.some((name) => name.toLowerCase() === text.toLowerCase())) return;
-  throw invalidArgument(option, text, `give one of ${choices.join(', ')}`);
 }

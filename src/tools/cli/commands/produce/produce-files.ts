@@ -7,6 +7,7 @@ import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { stringifyWithBigints } from '../../../../common/base/text/json-number.ts';
 import type { Timestamp } from '../../../../common/base/units.ts';
 import type { InputRecord } from '../../../../server/inspect/record-text/input-record.ts';
+import { isBlank } from '../../../../server/inspect/record-text/json-record.ts';
 import { knownLength, readWhole, STANDARD_STREAM } from '../../../../server/system/files/byte-source.ts';
 import { type LineOptions, readTextLines } from '../../../../server/system/files/text-source.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -368,10 +369,6 @@ function recordReader(
     if (typeof record.timestamp === 'number') warnAboutSeconds(record.timestamp);
     return finish(record);
   };
-}
-
-function isBlank(piece: Buffer): boolean {
-  return piece.every((byte) => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d));
 }
 
 /** Sends records and prints the partition and offset of each, in the order of the input. */

@@ -1,10 +1,11 @@
 /** Sends the records of a file: a value per line, JSON lines as `sluice consume --json` writes them, or CSV. */
+
 import { isUtf8 } from 'node:buffer';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { Producer } from '../../../../client/producer/producer.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { badInput, type InputRecord } from '../../../../server/inspect/record-text/input-record.ts';
-import { parseJsonRecord } from '../../../../server/inspect/record-text/json-record.ts';
+import { isBlank, parseJsonRecord } from '../../../../server/inspect/record-text/json-record.ts';
 import { badEncoding, textLines } from '../../../../server/system/files/text-source.ts';
 import type { ImportResult } from '../api-types.ts';
 import { CsvParser } from './csv.ts';
@@ -94,10 +95,6 @@ function parseLine(line: Buffer, format: ImportFormat): InputRecord | undefined 
 function checkedText(line: Buffer): Buffer {
   if (isUtf8(line)) return line;
   throw badEncoding('the line is not UTF-8', line, ENCODING_REMEDY);
-}
-
-function isBlank(line: Buffer): boolean {
-  return line.every((byte) => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d));
 }
 
 /** `line` is 0 if the failure does not belong to a line. */

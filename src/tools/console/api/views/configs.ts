@@ -4,6 +4,7 @@ import type { ConfigResource } from '../../../../client/admin/configs.ts';
 import { allOrThrow } from '../../../../client/admin/outcome.ts';
 import { listOf, mapOf, text } from '../../../../client/arguments.ts';
 import { unlessSilent } from '../../../../client/silent-brokers.ts';
+import { withTimeout } from '../../../../common/base/scheduling/waiting.ts';
 import { sluiceQuery } from '../../../../common/protocol/apis/sluice-query.ts';
 import { whyWithoutEffect } from '../../../../server/config/without-effect.ts';
 import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
@@ -65,13 +66,7 @@ async function isServedBySluice({ cluster }: ApiRequest, { type, name }: ConfigR
   const asked = Promise.allSettled(
     ids.map(async (id) => answers.push((await cluster.connection(id)).versions.serves(sluiceQuery))),
   );
-  await new Promise<void>((resolve) => {
-    const timer = cluster.dependencies.clock.after(MAX_CONNECT_WAIT_MS, resolve);
-    void asked.then(() => {
-      timer.cancel();
-      resolve();
-    });
-  });
+  await withTimeout(cluster.dependencies.clock, MAX_CONNECT_WAIT_MS, asked);
   return answers.length > 0 && !answers.includes(false);
 }
 

@@ -1,4 +1,4 @@
-/** Writes the dead letters of a table's dying jobs, and then makes them dead. */
+/** Writes the dead letters of a table's archiving jobs, and then makes them dead. */
 import type { Offset } from '../../../common/base/units.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
@@ -21,7 +21,7 @@ type Cause = Pick<DeadRange, 'cause' | 'reason' | 'quota'>;
 /** Of the others, only the offsets are in memory. */
 const MAX_LETTERS_IN_ROUND = 1000;
 
-export class DyingJobs {
+export class ArchivingJobs {
   readonly #dependencies: Dependencies;
   readonly #waiting = new OffsetHeap();
   readonly #causes = new Map<Offset, Cause>();
@@ -74,7 +74,7 @@ export class DyingJobs {
     const known = this.#causes.get(offset);
     this.#causes.delete(offset);
     const row = this.#isClosed ? undefined : table.row(offset);
-    if (row?.state !== JobState.dying) return undefined;
+    if (row?.state !== JobState.archiving) return undefined;
     const cause = known?.cause ?? (row.attempts >= maxAttemptsOf(row, settings()) ? 'delivery-limit' : 'rejected');
     // A letter without its reason is better than none.
     const reason = (known ?? (await table.details(offset).catch(() => undefined)))?.reason;
@@ -92,7 +92,7 @@ export class DyingJobs {
     const { table, writer, onDead } = this.#dependencies;
     if (!(await writer.write(letter)) || this.#isClosed) return;
     const row = table.row(letter.firstOffset);
-    if (row?.state !== JobState.dying) return;
+    if (row?.state !== JobState.archiving) return;
     table.change(row.offset, { state: JobState.dead, attempts: row.attempts, losses: row.losses, timeMs: row.timeMs });
     onDead();
   }
