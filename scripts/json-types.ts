@@ -1,5 +1,5 @@
 /** Writes the JSON output of commands as types in TypeScript. An object that occurs more than once gets a name. */
-import { Alternatives, JSON_OUTPUT, type Shape } from '../src/tools/cli/output/json-output.ts';
+import { Alternatives, JSON_OUTPUT, type Shape } from './json-output.ts';
 
 type Fields = Readonly<Record<string, Shape>>;
 

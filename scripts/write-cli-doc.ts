@@ -2,10 +2,10 @@
 import type { Argument, Command, Option } from 'commander';
 import { ExitCode } from '../src/tools/cli/exit-codes.ts';
 import { INPUT_TOKENS } from '../src/tools/cli/input/record-parser.ts';
-import { JSON_OUTPUT } from '../src/tools/cli/output/json-output.ts';
 import { TOKENS, writtenAs } from '../src/tools/cli/output/record-format.ts';
 import { commandsOf, createProgram, pathOf } from '../src/tools/cli/program.ts';
 import { anchorOf, writeGenerated } from './generated-page.ts';
+import { JSON_OUTPUT } from './json-output.ts';
 import { NAMED_TYPES, TypeWriter } from './json-types.ts';
 
 const CONNECTION_OPTIONS = ['--brokers', '--profile', '--command-config', '--timeout'];

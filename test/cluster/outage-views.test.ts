@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
+import { JSON_OUTPUT, mismatch } from '../../scripts/json-output.ts';
 import { eventually } from '../../src/common/base/until.test-support.ts';
 import type { Finding } from '../../src/server/inspect/checks/findings.ts';
-import { JSON_OUTPUT, mismatch } from '../../src/tools/cli/output/json-output.ts';
 import type { GroupDetails, Overview, Problem, TopicSummary } from '../../src/tools/console/api/api-types.ts';
 import { type ConsoleClient, openConsole } from '../harness/console/console-client.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';

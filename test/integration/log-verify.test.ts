@@ -4,12 +4,12 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { JSON_OUTPUT, mismatch } from '../../scripts/json-output.ts';
 import { createTopics } from '../../src/client/admin/topics.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { disk } from '../../src/server/system/files/disk.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { startBroker } from '../../src/testing/embedded.ts';
-import { JSON_OUTPUT, mismatch } from '../../src/tools/cli/output/json-output.ts';
 import { type CommandResult, SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 

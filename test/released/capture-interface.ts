@@ -8,9 +8,9 @@ import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import * as main from 'sluice';
 import * as kafkajs from 'sluice/kafkajs';
+import { JSON_OUTPUT } from '../../scripts/json-output.ts';
 import { brokerOptionNames } from '../../src/server/config/broker-options.ts';
 import { topicOptionNames } from '../../src/server/config/topic-options.ts';
-import { JSON_OUTPUT } from '../../src/tools/cli/output/json-output.ts';
 import { createProgram } from '../../src/tools/cli/program.ts';
 
 export interface ReleasedCommand {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { PassThrough, type Readable } from 'node:stream';
-import { JSON_OUTPUT, mismatch } from '../../../src/tools/cli/output/json-output.ts';
+import { JSON_OUTPUT, mismatch } from '../../../scripts/json-output.ts';
 import { runCommandLine } from '../../../src/tools/cli/run-command-line.ts';
 import { captureRun, startCapturedRun } from './captured-process.ts';
 import { MAIN } from './sluice-process.ts';

@@ -1,8 +1,8 @@
 /** Runs the commands that `sluice doctor` suggests. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { JSON_OUTPUT, mismatch } from '../../../scripts/json-output.ts';
 import type { Finding } from '../../../src/server/inspect/checks/findings.ts';
-import { JSON_OUTPUT, mismatch } from '../../../src/tools/cli/output/json-output.ts';
 import type { SluiceCommand } from './sluice-command.ts';
 
 /** The warnings and errors. */

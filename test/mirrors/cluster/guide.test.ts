@@ -9,13 +9,13 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { JSON_OUTPUT, mismatch } from '../../../scripts/json-output.ts';
 import type { MirrorSummary } from '../../../src/client/admin/mirror-types.ts';
 import { Client } from '../../../src/client/public/client.ts';
 import { isAboutMirrors, METRICS } from '../../../src/server/node/http/metrics/catalogue.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { startBroker } from '../../../src/testing/embedded.ts';
 import { readSource } from '../../../src/tools/cli/commands/mirrors/source-login.ts';
-import { JSON_OUTPUT, mismatch } from '../../../src/tools/cli/output/json-output.ts';
 import { builtPath, projectRoot } from '../../harness/system/paths.ts';
 
 const LIMIT = { timeout: 150_000 };

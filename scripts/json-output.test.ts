@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { commandsOf, createProgram, pathOf } from '../program.ts';
+import { commandsOf, createProgram, pathOf } from '../src/tools/cli/program.ts';
 import { JSON_OUTPUT, mismatch, type Shape } from './json-output.ts';
 
 const SHAPE: Shape = { name: 'string', size: 'number?', key: 'text', list: [{ on: 'boolean' }], 'more?': 'object' };
