@@ -50,11 +50,14 @@ class LateWrites extends EventEmitter {
 
   wrap(found: ServedPartition | ErrorCode): ServedPartition | ErrorCode {
     if (typeof found === 'number' || found.topic !== TOPIC) return found;
-    const late: Partial<ServedPartition> = {
+    const commits = overriding(found.commits, {
       writeOutcome: () => undefined,
       commitOutcome: () => undefined,
       awaitWrite: (wait) => this.#hold(wait),
       awaitCommit: (wait) => this.#hold(wait),
+    });
+    return overriding(found, {
+      commits,
       read: (...parameters) => {
         const result = found.read(...parameters);
         if (result.records === undefined || !isFileRegion(result.records)) return result;
@@ -64,14 +67,17 @@ class LateWrites extends EventEmitter {
         this.readsOfBytes++;
         return { ...result, records };
       },
-    };
-    return new Proxy(found, {
-      get(target, name: keyof ServedPartition) {
-        const member = late[name] ?? target[name];
-        return typeof member === 'function' ? member.bind(target) : member;
-      },
     });
   }
+}
+
+function overriding<T extends object>(original: T, overrides: Partial<T>): T {
+  return new Proxy(original, {
+    get(target, name) {
+      const member = overrides[name as keyof T] ?? target[name as keyof T];
+      return typeof member === 'function' ? member.bind(target) : member;
+    },
+  });
 }
 
 async function start(context: TestContext) {

@@ -87,7 +87,7 @@ it('replicates records, high watermarks and start offsets without a fetch', asyn
     cluster.replicas().map(({ startOffset }) => startOffset),
     [7, 7, 7],
   );
-  assert.equal(cluster.leader.lowWatermark, 7);
+  assert.equal(cluster.leader.commits.lowWatermark, 7);
   assert.equal(reads.callCount(), 0);
 });
 

@@ -85,7 +85,7 @@ test('a leader that was killed waits only a while for replicas that stay down', 
   await killFollowers();
   leader.kill();
   leader.start();
-  await until(() => leader.replica(topic, 0)?.isCheckingEnd === true);
+  await until(() => leader.replica(topic, 0)?.role === 'checking');
   await world.runFor(MAX_FETCH_WAIT_MS + 200);
   assert.ok(leader.replica(topic, 0)!.isLeader);
   await send('new');

@@ -45,15 +45,17 @@ export class Acknowledgements implements Expiring {
     // Also with acks=0, because the next request of the connection must see the records.
     if (durable !== undefined) this.#waitForFlush(durable, result);
     const needsReplicas = this.#requiredAcks === ALL_REPLICAS;
-    const outcome = needsReplicas ? partition.commitOutcome(lastOffset + 1) : partition.writeOutcome(lastOffset + 1);
+    const outcome = needsReplicas
+      ? partition.commits.commitOutcome(lastOffset + 1)
+      : partition.commits.writeOutcome(lastOffset + 1);
     if (outcome !== undefined) {
       this.report(result, outcome);
       return;
     }
     this.#pendingCount++;
     this.#lastWait = new AppendWait(this, partition, lastOffset + 1, result, this.#lastWait);
-    if (needsReplicas) partition.awaitCommit(this.#lastWait);
-    else partition.awaitWrite(this.#lastWait);
+    if (needsReplicas) partition.commits.awaitCommit(this.#lastWait);
+    else partition.commits.awaitWrite(this.#lastWait);
   }
 
   #waitForFlush(durable: Promise<void>, result: AppendResult): void {
@@ -79,7 +81,7 @@ export class Acknowledgements implements Expiring {
   expire(): void {
     for (let wait = this.#lastWait; wait !== undefined; wait = wait.previous) {
       if (wait.isSettled) continue;
-      wait.partition.stopAwaiting(wait);
+      wait.partition.commits.stopAwaiting(wait);
       wait.settle(ErrorCode.REQUEST_TIMED_OUT);
     }
   }

@@ -189,7 +189,7 @@ describe('a fetch', () => {
 describe('a partition', () => {
   it('rejects acks=all if fewer than min.insync.replicas are in sync', () => {
     const one = partition();
-    one.setMinInSyncReplicas(2);
+    one.commits.setMinInSyncReplicas(2);
     const bytes = buildBatch({ records: [{ key: null, value: Buffer.from('v'), timestamp: Date.now() }] });
     // min.insync.replicas is limited to the number of replicas.
     assert.equal(one.append(bytes, { origin: 'client' }, -1).ok, true);
@@ -201,7 +201,7 @@ describe('a partition', () => {
 
   it('returns NOT_ENOUGH_REPLICAS_AFTER_APPEND for a duplicate batch if too few replicas are in sync', () => {
     const one = partition();
-    one.setMinInSyncReplicas(2);
+    one.commits.setMinInSyncReplicas(2);
     const records = [{ key: null, value: Buffer.from('v'), timestamp: Date.now() }];
     const sent = (baseSequence: number) => buildBatch({ records, producerId: 7, producerEpoch: 0, baseSequence });
     assert.equal(one.append(sent(0), { origin: 'client' }, -1).ok, true);
@@ -217,7 +217,7 @@ describe('a partition', () => {
 
   it('keeps the batches of a new producer in order if too few replicas were in sync for its first one', () => {
     const one = partition();
-    one.setMinInSyncReplicas(2);
+    one.commits.setMinInSyncReplicas(2);
     one.update({ leader: 1, leaderEpoch: 3, partitionEpoch: 6, replicas: [1, 2], inSyncReplicas: [1] });
     const records = [{ key: null, value: Buffer.from('v'), timestamp: Date.now() }];
     const send = (baseSequence: number) => {
@@ -226,7 +226,7 @@ describe('a partition', () => {
       return outcome.ok ? ErrorCode.NONE : outcome.errorCode;
     };
     assert.equal(send(0), ErrorCode.NOT_ENOUGH_REPLICAS);
-    one.setMinInSyncReplicas(1);
+    one.commits.setMinInSyncReplicas(1);
     assert.deepEqual([1, 0, 1].map(send), [ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.NONE, ErrorCode.NONE]);
   });
 
@@ -240,16 +240,19 @@ describe('a partition', () => {
     const one = partition();
     Log.partsOf(one.log).listeners.writeStartOffset = async () => true;
     append(one, 5);
-    assert.deepEqual(await one.deleteRecords(3, 0), { errorCode: ErrorCode.NONE, lowWatermark: 3 });
-    assert.deepEqual(await one.deleteRecords(6, 0), { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE, lowWatermark: -1 });
-    assert.deepEqual(await one.deleteRecords(-1, 0), { errorCode: ErrorCode.NONE, lowWatermark: 5 });
+    assert.deepEqual(await one.commits.deleteRecords(3, 0), { errorCode: ErrorCode.NONE, lowWatermark: 3 });
+    assert.deepEqual(await one.commits.deleteRecords(6, 0), {
+      errorCode: ErrorCode.OFFSET_OUT_OF_RANGE,
+      lowWatermark: -1,
+    });
+    assert.deepEqual(await one.commits.deleteRecords(-1, 0), { errorCode: ErrorCode.NONE, lowWatermark: 5 });
   });
 
   it('finds offsets for timestamps, including the special ones', async () => {
     const one = partition();
     append(one, 5);
     const lookUpOffset = async (timestamp: number): Promise<number> => {
-      const found = await one.lookUpOffset(timestamp, 'read_uncommitted');
+      const found = await one.reader.lookUpOffset(timestamp, 'read_uncommitted');
       assert.ok(typeof found !== 'number');
       return found.offset;
     };

@@ -10,8 +10,9 @@ import type { Offset } from '../../common/base/units.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { type Deadlines, type Expiring, NO_DEADLINE } from '../system/scheduling/deadlines.ts';
 import { type FetchParams, failedRead, type PartitionFetch, type ReadResult } from './partition-fetch.ts';
+import type { ReadableListener } from './partition-reader.ts';
 import { MAX_QUIET_BYTES, MAX_QUIET_PARTITION_BYTES } from './send-window.ts';
-import type { ReadableListener, ServedPartition } from './served-partition.ts';
+import type { ServedPartition } from './served-partition.ts';
 
 /** Informs a waiting request that its connection closes. */
 export interface Cancellation {
@@ -224,7 +225,7 @@ export class FetchedPartitions implements Expiring {
     if (typeof source === 'number') return;
     partition.listener ??= this.#listenerOf(partition);
     const options = request.params.follower === undefined ? undefined : UNCOMMITTED;
-    partition.stopListening = source.onReadable(partition.listener, options);
+    partition.stopListening = source.reader.onReadable(partition.listener, options);
   }
 
   #listenerOf(partition: FetchedPartition): ReadableListener {
@@ -308,7 +309,7 @@ export class FetchedPartitions implements Expiring {
   #loadFromDisk(): Promise<void>[] | undefined {
     let pending: Promise<void>[] | undefined;
     for (const { isIdle, source, fetch } of this.#active) {
-      const loading = isIdle || typeof source === 'number' ? undefined : source!.warm(fetch.offset);
+      const loading = isIdle || typeof source === 'number' ? undefined : source!.log.reader.warm(fetch.offset);
       if (loading === undefined) continue;
       pending ??= [];
       pending.push(loading);
@@ -463,7 +464,7 @@ function needsImmediateResponse({ errorCode, divergingEpoch, preferredReadReplic
 }
 
 function isAtEnd(source: ServedPartition, fetch: PartitionFetch, result: ReadResult, params: FetchParams): boolean {
-  if (params.follower !== undefined) return result.highWatermark === fetch.offset && source.isIdleAt(fetch);
+  if (params.follower !== undefined) return result.highWatermark === fetch.offset && source.reader.isIdleAt(fetch);
   // The preferred replica depends on the progress of the followers, which the partition does not report.
   if (params.selectReplica !== undefined) return false;
   return fetch.offset >= (params.isolation === 'read_committed' ? result.lastStableOffset : result.highWatermark);

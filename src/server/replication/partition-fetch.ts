@@ -78,6 +78,9 @@ export interface ReadResult {
   readonly remoteWaitMs?: number;
 }
 
+/** For a listener that hears how many bytes have become readable. */
+export const UNKNOWN_BYTES = Number.POSITIVE_INFINITY;
+
 const NOT_READ: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.UNKNOWN_TOPIC_ID,

@@ -3,23 +3,16 @@ import type { ArchivedLog, ReadableLog } from '../storage/log/log-roles.ts';
 import type { Partition } from './partition.ts';
 
 type Role = Pick<Partition, 'state' | 'isLeader' | 'leadership' | 'checkLeaderEpoch' | 'onLeadershipChange'>;
-type Offsets = Pick<
-  Partition,
-  'startOffset' | 'highWatermark' | 'lastStableOffset' | 'lookUpOffset' | 'endOffsetForEpoch'
->;
-type Reads = Pick<Partition, 'readRecords' | 'warm' | 'load' | 'onReadable'>;
+type Reads = Pick<Partition, 'startOffset' | 'highWatermark' | 'lastStableOffset' | 'reader'>;
 
-export interface ReadablePartition extends Pick<Partition, 'topic' | 'partition' | 'topicId'>, Role, Offsets, Reads {
+export interface ReadablePartition extends Pick<Partition, 'topic' | 'partition' | 'topicId'>, Role, Reads {
   readonly log: ReadableLog;
 }
 
 /** For those who keep their own state in a partition. */
-export type WritablePartition = ReadablePartition &
-  Pick<Partition, 'append' | 'commitOutcome' | 'awaitCommit' | 'onDropped' | 'effectiveMinIsr' | 'deleteRecords'>;
+export type WritablePartition = ReadablePartition & Pick<Partition, 'append' | 'commits'>;
 
-/** For those who keep its older records elsewhere. */
-export interface ArchivedPartition
-  extends ReadablePartition,
-    Pick<Partition, 'remote' | 'findTierStart' | 'findTierCut' | 'onLoaded'> {
+/** For those who keep its older records in the tier. */
+export interface ArchivedPartition extends ReadablePartition, Pick<Partition, 'tier'> {
   readonly log: ArchivedLog;
 }

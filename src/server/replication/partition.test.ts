@@ -102,7 +102,7 @@ test('waiting producers get NOT_LEADER_OR_FOLLOWER when the broker stops', async
   const result = { errorCode: ErrorCode.NONE };
   pending.add(partition, append(partition), result);
   const waiting = pending.settled(new Deadlines(clock), 30_000);
-  partition.failWaits();
+  partition.commits.failWaits();
   await waiting;
   assert.equal(result.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER);
   clock.advance(30_000);
@@ -157,7 +157,7 @@ test('if the local files begin after the start, clients learn both offsets, and 
   followerFetches(partition, 101);
   const starts = async (): Promise<unknown[]> => {
     const timestamps = [ListOffsetsTimestamp.earliest, ListOffsetsTimestamp.earliestLocal];
-    const found = await Promise.all(timestamps.map((each) => partition.lookUpOffset(each, 'read_uncommitted')));
+    const found = await Promise.all(timestamps.map((each) => partition.reader.lookUpOffset(each, 'read_uncommitted')));
     return found.map((each) => (typeof each === 'number' ? each : each.offset));
   };
   assert.deepEqual(await starts(), [40, 100]);
@@ -175,7 +175,7 @@ test("a follower takes the leader's start offset once it has written the records
   const { log } = partition;
   const records = [0, 1, 2].map(() => ({ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }));
   assert.ok(log.appender.appendAsFollower(buildBatch({ leaderEpoch: 4, records }), {}, 'wake-up').ok);
-  partition.followLeaderOffsets(3, 2);
+  partition.commits.followLeaderOffsets(3, 2);
   assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [0, 0, 0]);
   log.writes.writeNow();
   assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [2, 3, 3]);
@@ -188,9 +188,9 @@ test('requests wait for the write of their records, and fail if it does', () => 
   const decide = (requiredOffset: number): void => {
     const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
     assert.ok(partition.append(buildBatch({ records }), { origin: 'client' }, -1).ok);
-    assert.equal(partition.writeOutcome(requiredOffset), undefined);
-    partition.awaitWrite(waitFor(requiredOffset));
-    partition.awaitCommit(waitFor(requiredOffset));
+    assert.equal(partition.commits.writeOutcome(requiredOffset), undefined);
+    partition.commits.awaitWrite(waitFor(requiredOffset));
+    partition.commits.awaitCommit(waitFor(requiredOffset));
   };
   decide(1);
   partition.log.writes.writeNow();

@@ -214,8 +214,7 @@ export class Replicas implements ServedPartitions {
 
   #updateFetching(partition: Partition): void {
     this.notifyChanged(partition);
-    const { isLeader, isCheckingEnd, log } = partition;
-    if (isLeader || isCheckingEnd || log.failure !== undefined) this.#fetchers.unfollow(partition);
+    if (partition.role !== 'follower' || partition.log.failure !== undefined) this.#fetchers.unfollow(partition);
     else this.#fetchers.follow(partition);
   }
 
@@ -366,7 +365,7 @@ export class Replicas implements ServedPartitions {
       }
       partition.log.setConfig(config.log);
       partition.throttle = this.#throttleOf(partition, config);
-      partition.setMinInSyncReplicas(config.minInSyncReplicas);
+      partition.commits.setMinInSyncReplicas(config.minInSyncReplicas);
       this.notifyChanged(partition);
     }
   }

@@ -161,7 +161,7 @@ export class Replication {
       const wasStalled = clock.monotonicMs() - dueMs >= STALL_MS;
       this.#busyFollowers.check(clock.monotonicMs(), config().get('sluice.replica.silence.max.ms'));
       for (const partition of this.replicas.partitions()) {
-        partition.checkFollowers({ wasStalled });
+        partition.commits.checkFollowers({ wasStalled });
       }
       this.#retryOffline();
       this.#scheduleCheck();
@@ -179,7 +179,7 @@ export class Replication {
 
   /** Fails waiting requests, so that producers look for the new leader. The broker is stopping: no follower will fetch again. */
   failWaits(): void {
-    for (const partition of this.replicas.partitions()) partition.failWaits();
+    for (const partition of this.replicas.partitions()) partition.commits.failWaits();
   }
 
   /** Stops fetching from leaders and proposing changes. The partitions still serve requests. */

@@ -3,11 +3,13 @@ import type { LeaderEpoch, Offset } from '../../common/base/units.ts';
 import type { TierStart } from '../storage/log/tier-start.ts';
 import type { LeaderOffset } from './offset-lookup.ts';
 
-/** Resolves to undefined if there is nothing to skip. Rejects with a SluiceError. */
-export type FindTierStart = (query: TierStartQuery) => Promise<TierStart | undefined>;
-
-/** The state after the last remote segment of this replica that lies wholly below `offset`; undefined if there is none. */
-export type FindTierCut = (offset: Offset, signal: AbortSignal) => Promise<TierStart | undefined>;
+/** Finds what a replica would know after records that are in the tier. Both reject with a SluiceError. */
+export interface TierStates {
+  /** Resolves to undefined if there is nothing to skip. */
+  findStart(query: TierStartQuery): Promise<TierStart | undefined>;
+  /** The state after the last remote segment of this replica that lies wholly below `offset`; undefined if there is none. */
+  findCut(offset: Offset, signal: AbortSignal): Promise<TierStart | undefined>;
+}
 
 export interface TierStartQuery {
   readonly leader: LeaderLog;

@@ -51,7 +51,7 @@ export async function findTierStart(source: TierSource, query: TierStartQuery): 
   throw failure ?? new SluiceError('REPLICA_NOT_AVAILABLE', message, { retriable: true });
 }
 
-/** See `FindTierCut`. */
+/** See `TierStates.findCut`. */
 export async function findTierCut(
   { partition, catalog, context }: TieredReplica,
   offset: Offset,

@@ -136,11 +136,11 @@ export class Tier {
     });
     this.#partitions.set(partition, tiered);
     const source = new CatalogSource(partition, tiered.catalog, this.context.store);
-    partition.remote = new RemoteLog(source, this.downloads, partition);
+    partition.reader.remote = new RemoteLog(source, this.downloads, partition.reader);
   }
 
   onPartitionRemoved(partition: ArchivedPartition): void {
-    partition.remote = undefined;
+    partition.reader.remote = undefined;
     this.#attached.remove(partition);
     this.#partitions.get(partition)?.close();
     this.#partitions.delete(partition);

@@ -53,11 +53,13 @@ export class TieredPartition implements TieredReplica {
     this.context = context;
     this.#others = others;
     this.catalog = context.catalog.follow({ topicId, topic, partition: partition.partition });
-    partition.findTierStart = (query) =>
-      findTierStart({ store: context.store, catalog: this.catalog }, query).catch((cause: unknown) => {
-        throw new SluiceError('REPLICA_NOT_AVAILABLE', `cannot start from the tier: ${messageOf(cause)}`, { cause });
-      });
-    partition.findTierCut = (offset, signal) => findTierCut(this, offset, signal);
+    partition.tier = {
+      findStart: (query) =>
+        findTierStart({ store: context.store, catalog: this.catalog }, query).catch((cause: unknown) => {
+          throw new SluiceError('REPLICA_NOT_AVAILABLE', `cannot start from the tier: ${messageOf(cause)}`, { cause });
+        }),
+      findCut: (offset, signal) => findTierCut(this, offset, signal),
+    };
     this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
     this.followLeadership();
     void this.#repeat(LOCAL_RETENTION, this.signal, () => this.#freeDisk());
@@ -176,8 +178,7 @@ export class TieredPartition implements TieredReplica {
   close(): void {
     this.#closed.abort();
     this.#stopListening();
-    this.partition.findTierStart = undefined;
-    this.partition.findTierCut = undefined;
+    this.partition.tier = undefined;
     this.followLeadership();
     this.catalog.release();
   }

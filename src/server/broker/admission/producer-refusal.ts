@@ -24,6 +24,6 @@ export function producerRefusal(
 ): AppendRefused | undefined {
   if (producerId === NO_PRODUCER_ID || !target.wouldAddProducer(producerId) || limit.tryTake(PRODUCER_BYTES, 'high'))
     return undefined;
-  if (records !== undefined) target.expectRetry(records);
+  if (records !== undefined) target.log.producers.expectRetry(records);
   return NO_ROOM;
 }

@@ -183,7 +183,7 @@ describe('delayed delivery', () => {
       ['kept', dueMs],
     ]);
     await pass(cluster, 100);
-    await cluster.finish(leaderOf(cluster).deleteRecords(1, 1000));
+    await cluster.finish(leaderOf(cluster).commits.deleteRecords(1, 1000));
     await pass(cluster, 2200);
     assert.deepEqual(values(cluster), ['kept']);
   });

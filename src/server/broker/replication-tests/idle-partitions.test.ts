@@ -81,6 +81,6 @@ describe('a follower with busy and idle partitions', () => {
     cluster.partition(1, 3).log.upkeep.advanceStartOffset(1);
     await keepBusy(cluster, 300);
     assert.equal(cluster.log(2, 3).startOffset, 1);
-    assert.equal(cluster.partition(1, 3).lowWatermark, 1);
+    assert.equal(cluster.partition(1, 3).commits.lowWatermark, 1);
   });
 });

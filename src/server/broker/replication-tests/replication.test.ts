@@ -90,8 +90,8 @@ describe('a producer with acks=all', () => {
     cluster.nodes.get(2)!.clock.resume();
     const response = await cluster.finish(waiting);
     assert.equal(response.errorCode, ErrorCode.NONE);
-    partition.setMinInSyncReplicas(3);
-    assert.equal(partition.commitOutcome(1), ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND);
+    partition.commits.setMinInSyncReplicas(3);
+    assert.equal(partition.commits.commitOutcome(1), ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND);
   });
 
   it('gets the new leader and its endpoint from the previous leader', async () => {
@@ -239,10 +239,10 @@ describe('a follower', () => {
     await cluster.run(600);
     const partition = cluster.partition(1);
     cutFromBrokers(cluster, 3);
-    const timedOut = await cluster.finish(partition.deleteRecords(2, 1500));
+    const timedOut = await cluster.finish(partition.commits.deleteRecords(2, 1500));
     assert.deepEqual(timedOut, { errorCode: ErrorCode.REQUEST_TIMED_OUT, lowWatermark: 0 });
     assert.equal(partition.startOffset, 2);
-    const waiting = partition.deleteRecords(2, 20_000);
+    const waiting = partition.commits.deleteRecords(2, 20_000);
     cluster.controller.fence(3);
     assert.deepEqual(await cluster.finish(waiting), { errorCode: ErrorCode.NONE, lowWatermark: 2 });
   });
@@ -397,12 +397,12 @@ describe('a leader', () => {
     );
     const partition = cluster.partition(2);
     assert.equal(
-      await partition.lookUpOffset(ListOffsetsTimestamp.latest, 'read_uncommitted'),
+      await partition.reader.lookUpOffset(ListOffsetsTimestamp.latest, 'read_uncommitted'),
       ErrorCode.OFFSET_NOT_AVAILABLE,
     );
     cluster.heal();
     await cluster.until(() => partition.highWatermark === 1, 'the followers have fetched');
-    const found = await partition.lookUpOffset(ListOffsetsTimestamp.latest, 'read_uncommitted');
+    const found = await partition.reader.lookUpOffset(ListOffsetsTimestamp.latest, 'read_uncommitted');
     assert.ok(typeof found === 'object' && found.offset === 1);
   });
 
@@ -419,7 +419,7 @@ describe('a leader', () => {
     const batches = buildBatch({ records: [{ key: null, value: Buffer.from('never'), timestamp: 1 }] });
     assert.equal(cluster.partition(1).append(batches, { origin: 'client' }, -1).ok, true);
     await cluster.run(5000);
-    assert.equal(cluster.partition(1).commitOutcome(log.endOffset), undefined);
+    assert.equal(cluster.partition(1).commits.commitOutcome(log.endOffset), undefined);
     cluster.heal();
     cluster.controller.unfence(1);
     await cluster.until(() => cluster.state().isr.length === 3, 'the previous leader follows');

@@ -15,7 +15,7 @@ import { EarlyBatches } from './early-batches.ts';
 
 const sent = (baseSequence: number, producerEpoch = 0, producerId = 7): Buffer =>
   buildRecords({ values: ['a'], producerId, producerEpoch, baseSequence });
-const target = { partition: 0, wouldAddProducer: () => true };
+const target = { log: { producers: { hasForgottenRefusals: false } }, partition: 0, wouldAddProducer: () => true };
 
 test('a batch that never comes back holds up its producer only for a while, and not in its next epoch', () => {
   const clock = new SimulatedClock();
@@ -72,8 +72,8 @@ test('a producer that the log has forgotten continues with its oldest open batch
 
 test('the order holds for more refused producers than a log remembers', () => {
   const { partition, send } = start({ hasOtherBrokers: false });
-  for (let id = 0; id < 20; id++) partition.expectRetry(sent(0, 0, id));
-  assert.ok(partition.hasForgottenRefusals);
+  for (let id = 0; id < 20; id++) partition.log.producers.expectRetry(sent(0, 0, id));
+  assert.ok(partition.log.producers.hasForgottenRefusals);
   for (let id = 0; id < 20; id++) assert.deepEqual(send([1, 0, 1], id), [0, 1]);
 });
 
@@ -95,7 +95,10 @@ test('a forgotten producer of KafkaJS, but of no other client, continues without
     logger.warnings().map(({ fields }) => fields['sequence']),
     [41],
   );
-  assert.equal(early.wouldOvertake('a', { ...target, hasForgottenRefusals: true }, ofKafkajs, true), false);
+  assert.equal(
+    early.wouldOvertake('a', { ...target, log: { producers: { hasForgottenRefusals: true } } }, ofKafkajs, true),
+    false,
+  );
   assert.equal(early.wouldOvertake('a', target, ofKafkajs, false), true);
   assert.equal(early.wouldOvertake('a', target, sent(41), true), true);
   early.recordRefusal('a', 0, sent(40), ErrorCode.NOT_LEADER_OR_FOLLOWER);

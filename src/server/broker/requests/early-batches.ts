@@ -70,7 +70,7 @@ export class EarlyBatches {
     topic: string,
     target: {
       readonly partition: number;
-      readonly hasForgottenRefusals?: boolean;
+      readonly log: { readonly producers: { readonly hasForgottenRefusals: boolean } };
       wouldAddProducer(producerId: ProducerId): boolean;
     },
     records: Buffer | null,
@@ -83,7 +83,7 @@ export class EarlyBatches {
     const sequence = batch.baseSequence(records, 0);
     if (sequence === 0) return false;
     if (early?.epoch === batch.producerEpoch(records, 0)) return early.sequence !== sequence;
-    if (!this.#hasForgotten && target.hasForgottenRefusals !== true && !this.#hasOtherBrokers()) return false;
+    if (!this.#hasForgotten && !target.log.producers.hasForgottenRefusals && !this.#hasOtherBrokers()) return false;
     // A needless retry makes KafkaJS lose records. Its batches have leader epoch 0, those of old Java clients -1.
     if (!isOldUnnamedClient || batch.leaderEpoch(records, 0) !== 0) return true;
     this.#logger?.warn(

@@ -6,7 +6,8 @@ import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { SessionSlots } from '../../connections/session-slots.ts';
 import type { PartitionFetch, ReadResult } from '../../replication/partition-fetch.ts';
-import type { ReadableListener, ServedPartition } from '../../replication/served-partition.ts';
+import type { ReadableListener } from '../../replication/partition-reader.ts';
+import type { ServedPartition } from '../../replication/served-partition.ts';
 import type { RequestedTopic } from './fetch-context.ts';
 import { FetchSessions, type SessionRequest } from './fetch-sessions.ts';
 
@@ -33,6 +34,8 @@ class FixedPartition {
     for (const listener of this.listeners) listener(parts.records?.length ?? 0);
   }
 
+  readonly reader = this;
+  readonly log = this;
   warm = () => this.loading;
   isIdleAt = () => true;
 

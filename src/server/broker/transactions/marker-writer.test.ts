@@ -24,9 +24,11 @@ function writerFor(partitions: readonly unknown[]): MarkerWriter {
 test('a disk error before the marker is committed is the result for its partition', async () => {
   const partition = {
     append: () => ({ ok: true, lastOffset: 0, durable: Promise.reject(new Error('no space left')) }),
-    commitOutcome: () => undefined,
-    // The commit comes late enough for Node to report the disk error if its rejection is unhandled.
-    awaitCommit: (wait: CommitWait) => setTimeout(() => wait.settle(ErrorCode.NONE), 20),
+    commits: {
+      commitOutcome: () => undefined,
+      // The commit comes late enough for Node to report the disk error if its rejection is unhandled.
+      awaitCommit: (wait: CommitWait) => setTimeout(() => wait.settle(ErrorCode.NONE), 20),
+    },
   };
   const { markers } = await writerFor([partition]).write([
     { ...MARKER, topics: [{ name: 'a', partitionIndexes: [0] }] },
@@ -39,15 +41,17 @@ test('each partition gets its own result, whether its marker is committed at onc
   const append = () => ({ ok: true, lastOffset: 4, durable: undefined });
   const later = (errorCode: ErrorCode) => ({
     append,
-    commitOutcome: () => undefined,
-    awaitCommit: (wait: CommitWait) => {
-      assert.equal(wait.requiredOffset, 5);
-      setImmediate(() => wait.settle(errorCode));
+    commits: {
+      commitOutcome: () => undefined,
+      awaitCommit: (wait: CommitWait) => {
+        assert.equal(wait.requiredOffset, 5);
+        setImmediate(() => wait.settle(errorCode));
+      },
     },
   });
   const writer = writerFor([
     later(ErrorCode.NOT_LEADER_OR_FOLLOWER),
-    { append, commitOutcome: () => ErrorCode.NONE },
+    { append, commits: { commitOutcome: () => ErrorCode.NONE } },
     { append: () => ({ ok: false, errorCode: ErrorCode.INVALID_PRODUCER_EPOCH }) },
     later(ErrorCode.NONE),
     ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -71,7 +75,7 @@ test('a marker is stored with the epoch of its coordinator', async () => {
     for (const { value } of readRecords(bytes, 0)) epochs.push(coordinatorEpochOf(value));
     return { ok: true, lastOffset: 0, durable: undefined };
   };
-  const writer = writerFor([{ append, commitOutcome: () => ErrorCode.NONE }]);
+  const writer = writerFor([{ append, commits: { commitOutcome: () => ErrorCode.NONE } }]);
   await writer.write([{ ...MARKER, coordinatorEpoch: 7, topics: [{ name: 'a', partitionIndexes: [0] }] }]);
   assert.deepEqual(epochs, [7]);
 });

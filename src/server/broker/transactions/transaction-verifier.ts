@@ -18,7 +18,8 @@ import { partitionsByTopic } from '../../coordinator/transaction/partitions-by-t
 import { EPOCH_BUMP_VERSION, type ProducerEpoch } from '../../coordinator/transaction/transaction.ts';
 import type { TransactionCoordinator } from '../../coordinator/transaction/transaction-coordinator.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import type { ServedPartition, Verified } from '../../replication/served-partition.ts';
+import type { Verified } from '../../replication/partition.ts';
+import type { ServedPartition } from '../../replication/served-partition.ts';
 import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
 import type { StateLimit } from '../../system/state-limits.ts';
 import { producerRefusal } from '../admission/producer-refusal.ts';

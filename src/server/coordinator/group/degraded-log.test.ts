@@ -43,7 +43,7 @@ class Broker extends SimulatedGroupBroker {
   setReplicas(name: keyof typeof REPLICAS): void {
     const { state } = this.partition;
     this.partition.update({ ...state, ...REPLICAS[name], partitionEpoch: state.partitionEpoch + 1 });
-    this.partition.setMinInSyncReplicas(2);
+    this.partition.commits.setMinInSyncReplicas(2);
   }
 
   change(...records: MetadataRecord[]): void {

@@ -113,11 +113,11 @@ export class Shard<State extends ShardState<Rec>, Rec> {
       dependencies,
     );
     this.#stopListening = [
-      partition.onReadable(() => {
+      partition.reader.onReadable(() => {
         this.#advanceCommitted();
         this.#commits.advance();
       }),
-      partition.onDropped(() => {
+      partition.commits.onLost(() => {
         if (this.#writtenTo <= partition.log.endOffset) return;
         this.close();
         onLost?.();
@@ -135,7 +135,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   }
 
   get #isUnderMinIsr(): boolean {
-    return this.partition.state.inSyncReplicas.length < this.partition.effectiveMinIsr;
+    return this.partition.state.inSyncReplicas.length < this.partition.commits.effectiveMinIsr;
   }
 
   /** Replays the log. Resolves when the shard is active or closed; never rejects. */

@@ -143,7 +143,7 @@ export class ShareCoordinator extends Coordinator<ShareShard, CoordinatorRecord>
       () => -1,
     );
     if (shard.phase !== 'active' || offset <= shard.partition.startOffset) return;
-    const { errorCode } = await shard.partition.deleteRecords(offset, this.shardOptions.commitTimeoutMs());
+    const { errorCode } = await shard.partition.commits.deleteRecords(offset, this.shardOptions.commitTimeoutMs());
     if (errorCode === ErrorCode.NONE) return;
     const details = { partition: shard.partition.partition, error: errorName(errorCode) };
     this.context.logger.debug('Pruning the state of share groups is incomplete', details);

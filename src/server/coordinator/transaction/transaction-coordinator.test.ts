@@ -157,10 +157,10 @@ describe('the transaction coordinator', () => {
     const verify = await broker.immediately(coordinator.verifyPartitions('other', other));
     assert.equal(verify(TEST_TOPIC, 0), ErrorCode.NONE);
     partition.update({ ...partition.state, partitionEpoch: partition.state.partitionEpoch + 1, inSyncReplicas: [1] });
-    partition.setMinInSyncReplicas(2);
+    partition.commits.setMinInSyncReplicas(2);
     await broker.advance(1000);
     assert.deepEqual([sent(broker), await broker.status('t')], [['1 0 commit'], 'PrepareCommit']);
-    partition.setMinInSyncReplicas(1);
+    partition.commits.setMinInSyncReplicas(1);
     await broker.advance(300);
     assert.equal(await broker.status('t'), 'CompleteCommit');
   });

@@ -124,7 +124,7 @@ describe('the copier', () => {
     await site.copy('e');
     assert.equal(site.partition.startOffset, 11);
     assert.deepEqual(
-      site.partition.activeProducers().map(({ producerId }) => producerId),
+      site.partition.log.producers.active().map(({ producerId }) => producerId),
       [2 ** 52 + 7],
     );
     assert.deepEqual(site.findings, []);

@@ -25,7 +25,7 @@ export async function cutLog(partition: Partition, offset: Offset, signal: Abort
     throw new SluiceError('NOT_LEADER_OR_FOLLOWER', `${name} has changed`, { retriable: true });
   }
   // Otherwise a replica that misses the cut would stay eligible as leader (KIP-966).
-  if (leadership.inSync.committed.length < partition.effectiveMinIsr) {
+  if (leadership.inSync.committed.length < partition.commits.effectiveMinIsr) {
     const message = `fewer replicas of ${name} than min.insync.replicas are in sync`;
     throw new SluiceError('NOT_ENOUGH_REPLICAS', message, { retriable: true });
   }
@@ -46,20 +46,20 @@ export async function cutLog(partition: Partition, offset: Offset, signal: Abort
   ) {
     throw new SluiceError('FENCED_LEADER_EPOCH', `${name} waits for a new leader epoch`, { retriable: true });
   }
-  partition.cut(cut.truncate);
+  partition.copy.cut(cut.truncate);
   await log.flush();
 }
 
 /** The local files of a tiered log must begin after a whole remote segment, or no follower could start there. */
 async function prepareTruncation(partition: Partition, end: Offset, signal: AbortSignal): Promise<Truncation> {
-  const { log, findTierCut } = partition;
+  const { log, tier } = partition;
   const { startOffset, localStartOffset } = log;
   const emptied = { end, truncate: () => log.truncateFullyAndStartAt(end) };
   if (end <= startOffset) return emptied;
   const onDisk = { end, truncate: () => void log.truncateTo(end) };
   if (localStartOffset === startOffset) return onDisk;
-  if (findTierCut === undefined) throw new SluiceError('REPLICA_NOT_AVAILABLE', 'this broker has no remote storage');
-  const remote = await findTierCut(end, signal);
+  if (tier === undefined) throw new SluiceError('REPLICA_NOT_AVAILABLE', 'this broker has no remote storage');
+  const remote = await tier.findCut(end, signal);
   if (remote === undefined) {
     const cut = await afterFirstBatch(partition);
     // The log can begin with a gap that reaches beyond the cut.

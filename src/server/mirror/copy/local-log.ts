@@ -10,8 +10,12 @@ import type { ActiveProducer } from '../../storage/producers/producer-state.ts';
 /** Whole batches, also uncommitted and tiered ones. */
 export async function readLocal(partition: Partition, offset: Offset, maxBytes = LOAD_BYTES): Promise<Buffer> {
   const from = Math.max(offset, partition.startOffset);
-  await partition.load(from);
-  const read = partition.readRecords(from, { maxBytes, minOneBatch: true, upTo: partition.log.endOffset }, false);
+  await partition.reader.load(from);
+  const read = partition.reader.readRecords(
+    from,
+    { maxBytes, minOneBatch: true, upTo: partition.log.endOffset },
+    false,
+  );
   if (!read.ok) throw localError(partition, read);
   const records = read.copy ?? read.region;
   return records === undefined ? NO_BATCHES : Buffer.from(loadBatches(records));
@@ -21,7 +25,7 @@ export async function readLocal(partition: Partition, offset: Offset, maxBytes =
 export function appendRuns(partition: Partition, mirrorId: string, runs: Iterable<Buffer>): void {
   let previousEndOffset = partition.log.nextOffset;
   for (const run of runs) {
-    const outcome = partition.restore(run, { mirrorId, previousEndOffset });
+    const outcome = partition.copy.restore(run, { mirrorId, previousEndOffset });
     if (!outcome.ok) throw localError(partition, outcome);
     // After a failed write the log ends earlier, and the records are fetched again.
     outcome.durable?.catch(() => undefined);
@@ -33,7 +37,7 @@ export function appendRuns(partition: Partition, mirrorId: string, runs: Iterabl
 export function openTransactions(partition: Partition): ActiveProducer[] {
   if (partition.lastStableOffset === partition.log.endOffset && partition.startOffset < partition.log.endOffset)
     return [];
-  return partition.activeProducers().filter(({ transactionStartOffset }) => transactionStartOffset >= 0);
+  return partition.log.producers.active().filter(({ transactionStartOffset }) => transactionStartOffset >= 0);
 }
 
 /** No write may be pending. */

@@ -169,9 +169,9 @@ export class PartitionCopy {
     if (!this.#isChecked) return 'check';
     if (!this.#mayAppend) return 'none';
     this.#noteCommitted();
-    const { pressure, log } = this.partition;
+    const { log } = this.partition;
     const uncommittedBytes = this.#copiedBytes - (this.#uncommitted[0]?.bytesBefore ?? this.#copiedBytes);
-    return uncommittedBytes < MAX_UNCOMMITTED_BYTES && pressure.hasRoom && !log.writer?.isFull ? 'fetch' : 'wait';
+    return uncommittedBytes < MAX_UNCOMMITTED_BYTES && log.writes.hasRoom && !log.writer?.isFull ? 'fetch' : 'wait';
   }
 
   assign(source: TopicInfo): void {

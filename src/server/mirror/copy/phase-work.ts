@@ -19,7 +19,7 @@ export class PhaseWork {
   }
 
   isSettled(state: MirroredTopic): boolean {
-    return this.#doneKey === this.#nameOf(state) && this.#partition.isSettled;
+    return this.#doneKey === this.#nameOf(state) && this.#partition.copy.isSettled;
   }
 
   /** Begins the work, unless it is done or running. A paused mirror cuts nothing: its metadata may be older than the log. */

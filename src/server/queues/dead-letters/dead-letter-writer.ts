@@ -126,7 +126,7 @@ export class RetryingWriter implements DeadLetterWriter {
   async #writeBatch({ topic, copiesRecords }: DeadLetterSettings): Promise<Attempt> {
     const { clock, logger, findTarget, createTopic, produce } = this.#dependencies;
     const source = this.#source;
-    if (!this.#isClosed) await source.load(this.#waiting[0]!.firstOffset);
+    if (!this.#isClosed) await source.reader.load(this.#waiting[0]!.firstOffset);
     if (this.#isClosed) return 'again';
     const target = findTarget(topic, source.partition);
     if (target.kind === 'refused') return target;

@@ -61,7 +61,7 @@ export class DeliveryRound {
       if (firstDueMs > this.#nowMs) continue;
       const rest = new Stretch(position);
       for (let from = firstOffset; from < endOffset; ) {
-        const warming = this.#dependencies.partition.load(from, { collectAborted: true });
+        const warming = this.#dependencies.partition.reader.load(from, { collectAborted: true });
         if (warming !== undefined) await warming;
         from = this.#copyDue(from, endOffset, rest);
         if (this.#copies.bytes >= APPEND_BYTES) await this.#commit();

@@ -79,7 +79,7 @@ export class PartitionSchedule {
   async run(): Promise<void> {
     const partition = this.#partition;
     const { clock } = this.#dependencies;
-    const stopListening = partition.onReadable(() => {
+    const stopListening = partition.reader.onReadable(() => {
       if (partition.isLeader) this.#sleeper.wake();
     });
     // The start of the broker does not wait for the first read.
@@ -148,7 +148,7 @@ export class PartitionSchedule {
     const partition = this.#partition;
     const goal = partition.highWatermark;
     for (;;) {
-      await partition.load(Math.max(this.#index.endOffset, partition.startOffset));
+      await partition.reader.load(Math.max(this.#index.endOffset, partition.startOffset));
       if (!this.#isRunning) return;
       if (!this.#hasBasis()) {
         this.#index = new WaitingIndex();
@@ -218,8 +218,8 @@ export class PartitionSchedule {
     const requiredOffset = appended.lastOffset + 1;
     this.#appendedTo = requiredOffset;
     throwIfFailed(
-      partition.commitOutcome(requiredOffset) ??
-        (await new Promise<ErrorCode>((settle) => partition.awaitCommit({ requiredOffset, settle }))),
+      partition.commits.commitOutcome(requiredOffset) ??
+        (await new Promise<ErrorCode>((settle) => partition.commits.awaitCommit({ requiredOffset, settle }))),
     );
     throwIfFailed(partition.checkLeaderEpoch(leaderEpoch));
     this.#extendBasis(requiredOffset);

@@ -22,14 +22,14 @@ export interface BatchRange {
  * replicas have it. It also throws if the records are not downloaded from tiered storage yet.
  */
 export function visitBatches(
-  partition: Pick<ReadablePartition, 'startOffset' | 'readRecords'>,
+  partition: Pick<ReadablePartition, 'startOffset' | 'reader'>,
   range: BatchRange,
   visit: (bytes: Buffer, at: number, budget: InflationBudget) => boolean,
 ): Offset {
   const { upTo, skipsAborted } = range;
   let next = Math.max(range.from, partition.startOffset);
   if (next >= upTo) return next;
-  const read = partition.readRecords(next, {
+  const read = partition.reader.readRecords(next, {
     maxBytes: LOAD_BYTES,
     minOneBatch: true,
     upTo,

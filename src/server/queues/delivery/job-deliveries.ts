@@ -104,11 +104,10 @@ export class JobDeliveries {
 
   /** With too few replicas nothing commits, and the response would hold up the member's other partitions. */
   mayDeliver(): boolean {
-    const { state, effectiveMinIsr } = this.ledger.source;
+    const { state, commits } = this.ledger.source;
     this.update();
-    return (
-      this.waiting.readyCount > 0 && this.limit === QueueLimit.none && state.inSyncReplicas.length >= effectiveMinIsr
-    );
+    const canCommit = state.inSyncReplicas.length >= commits.effectiveMinIsr;
+    return this.waiting.readyCount > 0 && this.limit === QueueLimit.none && canCommit;
   }
 
   /** Follows the time and the group's settings. */

@@ -72,7 +72,7 @@ export class BatchReader {
     if (offset < source.startOffset) return 'deleted';
     if (this.#warming.mustWait(offset)) return 'later';
     const options = { maxBytes, minOneBatch: true, upTo: source.highWatermark, allowsCopy: true };
-    const read = source.readRecords(offset, options);
+    const read = source.reader.readRecords(offset, options);
     if (!read.ok) return read.isPending === true ? 'downloading' : { failure: read.message };
     try {
       return read.region === undefined ? wholeBatches(read.copy ?? NO_BATCHES) : loadBatches(read.region);

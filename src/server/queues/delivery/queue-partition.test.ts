@@ -135,7 +135,7 @@ describe('the next job', () => {
   it('does not wait behind one that cannot be read, which comes when it can', () =>
     withQueue({}, async (queue) => {
       const source = queue.sources[0]!;
-      const read = source.readRecords.bind(source);
+      const read = source.reader.readRecords.bind(source.reader);
       for (const isPending of [false, true]) {
         await queue.table();
         const { nextOffset } = source.log;
@@ -143,12 +143,12 @@ describe('the next job', () => {
         queue.add(['new']);
         await queue.settle();
         const refusal = { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR, message: 'away', isPending } as const;
-        source.readRecords = (offset, options) => (offset === nextOffset ? refusal : read(offset, options));
+        source.reader.readRecords = (offset, options) => (offset === nextOffset ? refusal : read(offset, options));
         if (isPending) assert.deepEqual(await queue.fetch('w'), []);
         await queue.advance(500);
         assert.deepEqual(valuesOf(await queue.fetch('w', { maxRecords: 1 })), ['new']);
         assert.equal(queue.shared().problem?.kind.check, isPending ? undefined : 'queue-records');
-        source.readRecords = read;
+        source.reader.readRecords = read;
         await queue.advance(2000);
         assert.deepEqual(valuesOf(await queue.fetch('w')), ['old']);
       }

@@ -78,7 +78,7 @@ export class QueuePartition implements GroupPartition, QueueCalls {
     this.waiting = new WaitingFetches(dependencies.clock, () => this.#deliveries?.mayDeliver() ?? true);
     this.#retryAlarm = new Alarm(dependencies.clock, () => this.verify());
     this.#stopListening = [
-      source.onReadable(this.waiting.wake),
+      source.reader.onReadable(this.waiting.wake),
       source.onLeadershipChange((isLeader) => (isLeader ? undefined : this.close())),
     ];
   }
@@ -171,8 +171,8 @@ export class QueuePartition implements GroupPartition, QueueCalls {
    * DeleteRecords could make room. With a replica to spare, the failure makes that one the leader instead.
    */
   get #waitsForSpace(): boolean {
-    const { log, state, effectiveMinIsr } = this.source;
-    return !log.writes.hasRoomForFacts && state.inSyncReplicas.length <= effectiveMinIsr;
+    const { log, state, commits } = this.source;
+    return !log.writes.hasRoomForFacts && state.inSyncReplicas.length <= commits.effectiveMinIsr;
   }
 
   get problem(): Problem | undefined {

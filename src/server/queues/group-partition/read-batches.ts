@@ -87,9 +87,9 @@ export class ReadBatches {
 
 /** The first timestamp of the batch with `offset`, or -1. */
 export async function firstTimestampAt(source: Partition, offset: Offset, upTo: Offset): Promise<Timestamp> {
-  await source.load(Math.max(offset, source.startOffset));
+  await source.reader.load(Math.max(offset, source.startOffset));
   const options = { maxBytes: BATCH_HEADER_BYTES, minOneBatch: true, upTo };
-  const read = source.readRecords(Math.max(offset, source.startOffset), options, false);
+  const read = source.reader.readRecords(Math.max(offset, source.startOffset), options, false);
   if (!read.ok || read.region === undefined) return -1;
   const batches = new ReadBatches(read.region);
   try {
@@ -119,7 +119,7 @@ export class Warming {
   /** If it returns true, `onWarm` follows. */
   mustWait(offset: Offset): boolean {
     if (this.#isWarming || offset === this.#offset) return this.#isWarming;
-    const warming = this.#source.warm(offset);
+    const warming = this.#source.log.reader.warm(offset);
     if (warming === undefined) return false;
     this.#isWarming = true;
     this.#offset = offset;

@@ -186,11 +186,11 @@ export class FactWriter {
       else if (flushing === undefined) resolve(ErrorCode.NONE);
       else void flushing.then(() => resolve(source.log.offline ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NONE));
     };
-    const outcome = this.#isClosed ? ErrorCode.NOT_LEADER_OR_FOLLOWER : source.commitOutcome(requiredOffset);
+    const outcome = this.#isClosed ? ErrorCode.NOT_LEADER_OR_FOLLOWER : source.commits.commitOutcome(requiredOffset);
     if (outcome !== undefined) settle(outcome);
     else {
       this.#waits.add(resolve);
-      source.awaitCommit({ requiredOffset, settle });
+      source.commits.awaitCommit({ requiredOffset, settle });
     }
   }
 

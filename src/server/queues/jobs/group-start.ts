@@ -59,7 +59,7 @@ async function resetOffset(
   if (takesAll) return { offset: source.startOffset };
   const latest = { offset: isReadCommitted ? source.lastStableOffset : source.highWatermark };
   if (reset.kind !== 'by_duration') return latest;
-  const found = await source
+  const found = await source.reader
     .lookUpOffset(
       Math.max(0, clock.wallMs() - reset.durationMs),
       isReadCommitted ? 'read_committed' : 'read_uncommitted',

@@ -376,7 +376,7 @@ describe('a ledger whose jobs one group has finished', () => {
       await queue.add(['a', 'b']);
       await queue.finish([0]);
       source.update({ ...source.state, partitionEpoch: 1, replicas: [1, 2] });
-      source.setMinInSyncReplicas(2);
+      source.commits.setMinInSyncReplicas(2);
       assert.equal(await queue.ledger.cancelBelow(2), ErrorCode.NOT_ENOUGH_REPLICAS);
       assert.deepEqual(await queue.unfinished(), [1]);
     }));

@@ -71,8 +71,8 @@ export class JobLedger implements Ledger, LedgerParts {
     this.schedules = new Schedules(source, this.clock, this.writer, dependencies);
     let epoch = source.state.leaderEpoch;
     this.#stopListening = [
-      source.onReadable(() => this.#scheduleIndex()),
-      source.onDropped(() => this.close('a write to the log has failed')),
+      source.reader.onReadable(() => this.#scheduleIndex()),
+      source.commits.onLost(() => this.close('a write to the log has failed')),
       source.onLeadershipChange((isLeader, leaderEpoch) => {
         // If no other broker has led in between, the tables are still right.
         if (isLeader && leaderEpoch <= epoch + 1) epoch = leaderEpoch;
@@ -158,7 +158,8 @@ export class JobLedger implements Ledger, LedgerParts {
 
   async prepareRead(offset: Offset): Promise<void> {
     await TurnBudget.of(this.clock).next('reading a job ledger');
-    if (!this.isClosed) await this.source.load(Math.max(offset, this.source.startOffset), { collectAborted: true });
+    if (!this.isClosed)
+      await this.source.reader.load(Math.max(offset, this.source.startOffset), { collectAborted: true });
     if (this.isClosed) throw new SluiceError('NOT_LEADER_OR_FOLLOWER', 'this broker no longer leads the partition');
   }
 
@@ -187,7 +188,7 @@ export class JobLedger implements Ledger, LedgerParts {
     let isBehind = false;
     for (const table of state.all.values()) {
       if (!state.canIndex(table)) continue;
-      const isAtHand = table.indexedTo >= log.localStartOffset && source.warm(table.indexedTo) === undefined;
+      const isAtHand = table.indexedTo >= log.localStartOffset && source.log.reader.warm(table.indexedTo) === undefined;
       if (!isAtHand || this.#indexNext(table)) isBehind ||= state.canIndex(table);
     }
     // This lets the log keep its next writes in memory.
@@ -392,7 +393,8 @@ export class JobLedger implements Ledger, LedgerParts {
       return keepsSchedules ? ErrorCode.NONE : ErrorCode.KAFKA_STORAGE_ERROR;
     }
     // The snapshot could not be committed, so the request would fail and yet cancel the jobs.
-    if (this.source.state.inSyncReplicas.length < this.source.effectiveMinIsr) return ErrorCode.NOT_ENOUGH_REPLICAS;
+    if (this.source.state.inSyncReplicas.length < this.source.commits.effectiveMinIsr)
+      return ErrorCode.NOT_ENOUGH_REPLICAS;
     await this.index();
     this.#cancelBelow(offset);
     return this.snapshots.write();

@@ -76,13 +76,17 @@ export class JobReader {
   async #batchWith(offset: Offset): Promise<Buffer | undefined> {
     const { source } = this.#ledger;
     if (offset >= source.log.endOffset) await source.log.writes.pending();
-    if (this.#bytesInTurn < MAX_BYTES_IN_TURN && !this.#ledger.isClosed) await source.load(offset);
+    if (this.#bytesInTurn < MAX_BYTES_IN_TURN && !this.#ledger.isClosed) await source.reader.load(offset);
     else {
       this.#bytesInTurn = 0;
       await this.#ledger.prepareRead(offset);
     }
     if (offset < source.startOffset) return undefined;
-    const read = source.readRecords(offset, { maxBytes: 1, minOneBatch: true, upTo: source.log.endOffset }, false);
+    const read = source.reader.readRecords(
+      offset,
+      { maxBytes: 1, minOneBatch: true, upTo: source.log.endOffset },
+      false,
+    );
     if (!read.ok) throw new SluiceError(errorName(read.errorCode), read.message);
     const records = read.copy ?? read.region;
     if (records === undefined) return undefined;

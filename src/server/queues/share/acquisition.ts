@@ -23,7 +23,7 @@ import type { WindowMemory } from './window-memory.ts';
 
 export interface AcquisitionSource {
   readonly log: Log;
-  readonly partition: Pick<Partition, 'readRecords'>;
+  readonly partition: Pick<Partition, 'reader'>;
   readonly window: ShareWindow;
   readonly memory: WindowMemory;
   readonly settings: ShareGroupSettings;
@@ -83,7 +83,7 @@ export class Acquisition {
   run(offset: Offset): AcquiredRecords | ErrorCode | 'again' | undefined {
     const { log, partition, settings } = this.#source;
     const demand = this.#demand;
-    const read = partition.readRecords(offset, {
+    const read = partition.reader.readRecords(offset, {
       maxBytes: Math.min(demand.maxBytes, MAX_READ_BYTES),
       minOneBatch: demand.isEmpty,
       upTo: readableEndOffset(log, settings),

@@ -92,7 +92,7 @@ export class SharePartition implements GroupPartition, SuspectCalls {
     this.#warming = new Warming(source, this.waiting.wake);
     this.#leaderEpoch = source.state.leaderEpoch;
     this.#stopListening = [
-      source.onReadable(this.waiting.wake),
+      source.reader.onReadable(this.waiting.wake),
       source.onLeadershipChange((isLeader, leaderEpoch) => {
         // If no other broker has led in between, the window and its locks are still right.
         if (isLeader && leaderEpoch === this.#leaderEpoch + 1) this.#leaderEpoch = leaderEpoch;
@@ -164,7 +164,7 @@ export class SharePartition implements GroupPartition, SuspectCalls {
     const offset = this.#nextReadOffset(deliveries, settings);
     const upTo = readableEndOffset(log, settings);
     if (offset >= upTo) return 0;
-    const read = this.source.readRecords(offset, { maxBytes, minOneBatch: true, upTo });
+    const read = this.source.reader.readRecords(offset, { maxBytes, minOneBatch: true, upTo });
     if (read.ok) read.region?.release();
     else if (read.isPending === true) return 0;
     return read.ok ? Math.min(read.availableBytes ?? maxBytes, maxBytes) : maxBytes;
@@ -410,10 +410,10 @@ export class SharePartition implements GroupPartition, SuspectCalls {
     const isolation = isReadCommitted ? 'read_committed' : 'read_uncommitted';
     if (reset.kind === 'earliest') return { offset: this.source.startOffset };
     // Records that arrive during the search must not fall before the start.
-    const latest = await this.source.lookUpOffset(ListOffsetsTimestamp.latest, isolation);
+    const latest = await this.source.reader.lookUpOffset(ListOffsetsTimestamp.latest, isolation);
     if (reset.kind !== 'by_duration' || typeof latest === 'number') return latest;
     const sinceMs = Math.max(0, this.#dependencies.clock.wallMs() - reset.durationMs);
-    const found = await this.source.lookUpOffset(sinceMs, isolation).catch((error: unknown) => {
+    const found = await this.source.reader.lookUpOffset(sinceMs, isolation).catch((error: unknown) => {
       this.#logFailure = messageOf(error);
       return ErrorCode.KAFKA_STORAGE_ERROR;
     });

@@ -82,7 +82,7 @@ export class UnreadJobs {
   /** Rejects if the log is damaged or closed, which fetches report. */
   async #read(range: BatchRange): Promise<Stretch> {
     await TurnBudget.of(this.#clock).next('counting unread jobs');
-    await this.#source.load(range.from, { collectAborted: range.skipsAborted });
+    await this.#source.reader.load(range.from, { collectAborted: range.skipsAborted });
     const stretch: Stretch = { from: range.from, to: range.from, bytes: 0, jobs: 0, timestamp: -1 };
     stretch.to = visitBatches(this.#source, range, (bytes, at, budget) => {
       const jobs = jobsIn(bytes, at, range.from, budget);

@@ -36,7 +36,7 @@ export class SoleReplicaFlush {
       this.#warnAfterCrash(partition);
       this.#stops.set(
         partition,
-        partition.onReadable(() => this.#flushSoon(partition)),
+        partition.reader.onReadable(() => this.#flushSoon(partition)),
       );
       this.#flushSoon(partition);
     }

@@ -42,7 +42,7 @@ export async function readCommitted(
   const atEnd = { errorCode: ErrorCode.NONE, highWatermark, batches: NO_BATCHES };
   if (offset >= highWatermark) return atEnd;
   try {
-    await partition.warm(offset);
+    await partition.log.reader.warm(offset);
     const outcome = partition.log.reader.read(offset, {
       maxBytes: CHUNK_BYTES,
       minOneBatch: true,
@@ -66,7 +66,7 @@ function hasDiverged(partition: ReadablePartition, request: SluiceReadSchemasReq
   const { offset, lastBatchEpoch, lastBatchEndOffset } = request;
   if (offset > partition.log.endOffset) return true;
   if (lastBatchEpoch < 0) return false;
-  const { epoch, endOffset } = partition.endOffsetForEpoch(lastBatchEpoch);
+  const { epoch, endOffset } = partition.log.endOffsetForEpoch(lastBatchEpoch);
   return epoch >= 0 && (epoch < lastBatchEpoch || endOffset < lastBatchEndOffset);
 }
 
@@ -84,6 +84,6 @@ export function untilReadable(
       resolve();
     };
     const timer = clock.after(Math.min(maxWaitMs, MAX_READ_WAIT_MS), end);
-    const stops = [partition.onReadable(end), cancellation.onCancel(end)];
+    const stops = [partition.reader.onReadable(end), cancellation.onCancel(end)];
   });
 }

@@ -41,7 +41,7 @@ function setUp(
   });
   const retried: Buffer[] = [];
   const write = (id: number, count = 1): DemandedWrite => ({
-    target: { expectRetry: (records) => retried.push(records) },
+    target: { log: { producers: { expectRetry: (records: Buffer) => retried.push(records) } } } as never,
     demand: { topic: 't', fields: [{ field: 'value', strategy: 'topic', checksPayload: true }], maxMessageBytes: 1e6 },
     records: buildBatch({ records: Array(count).fill({ key: null, value: writeSchemaId({ id }), timestamp: 0 }) }),
   });

@@ -18,7 +18,7 @@ import type { BatchChecker, BatchVerdict, Pause, TopicDemand } from './batch-che
 import type { CheckInWorker } from './schema-codecs.ts';
 
 export interface DemandedWrite {
-  readonly target: Pick<ServedPartition, 'expectRetry'>;
+  readonly target: Pick<ServedPartition, 'log'>;
   readonly demand: TopicDemand;
   readonly records: Buffer;
 }
@@ -123,7 +123,7 @@ export class TopicSchemas {
       if (isUndecided) verdict = refuseAppend(ErrorCode.REQUEST_TIMED_OUT, UNREADABLE);
       // All producers retry after this error, and none concludes from it that an earlier attempt has not been written.
       const isRetried = verdict?.errorCode === ErrorCode.REQUEST_TIMED_OUT;
-      if (isRetried) write.target.expectRetry(write.records);
+      if (isRetried) write.target.log.producers.expectRetry(write.records);
       refusals.push(isRetried ? verdict : this.#count(write, verdict));
     }
     return refusals;

@@ -361,7 +361,7 @@ export class ReplicaFetcher {
     if (!this.#isFollowed(followed) || !followed.matchesLeader) return;
     if (followed.isStopped || followed.isResetting || partition.log.failure !== undefined) return;
     if (response.errorCode !== ErrorCode.NONE || response.divergingEpoch.endOffset >= 0) return;
-    partition.followLeaderOffsets(response.highWatermark, response.logStartOffset);
+    partition.commits.followLeaderOffsets(response.highWatermark, response.logStartOffset);
   }
 
   #applyPartition(
@@ -434,7 +434,7 @@ export class ReplicaFetcher {
       // Without a session, the leader reads in the order of the request, and the first partitions could fill every response.
       if (!this.#session.isOpen && this.#partitions.delete(partition)) this.#partitions.set(partition, followed);
     }
-    partition.followLeaderOffsets(highWatermark, logStartOffset);
+    partition.commits.followLeaderOffsets(highWatermark, logStartOffset);
     followed.isCaughtUp = partition.log.nextOffset >= highWatermark;
     if (followed.isCaughtUp) this.#handover.offer(followed);
     if (followed.recordSuccess()) this.#logger.info('Partition follows its leader again', nameOf(partition));
@@ -518,7 +518,7 @@ export class ReplicaFetcher {
       followed.isResetting = false;
     }
     // KIP-1023: a new follower also skips uploaded records that the leader still has.
-    if (skipsTiered && followed.partition.findTierStart !== undefined) this.#startFromTier(followed);
+    if (skipsTiered && followed.partition.tier !== undefined) this.#startFromTier(followed);
   }
 
   #startFromTier(followed: FollowedPartition): void {

@@ -63,15 +63,15 @@ export class TierStarts {
   }
 
   async #start(followed: FollowedPartition, signal: AbortSignal): Promise<void> {
-    const { log, findTierStart, topic, partition } = followed.partition;
-    if (findTierStart === undefined) {
+    const { log, tier, topic, partition } = followed.partition;
+    if (tier === undefined) {
       const message = 'the next records are only in remote storage, which is off for this topic or broker';
       throw new SluiceError('REPLICA_NOT_AVAILABLE', `${message} (sluice.remote.storage.url)`);
     }
     const leader = new LeaderOffsets(followed, await this.#connect(), this.#dependencies);
     const isEmpty = log.endOffset === log.localStartOffset;
     const skipsAllTiered = isEmpty && this.#dependencies.settings().startsAtLastTieredOffset;
-    const start = await findTierStart({ leader, skipsAllTiered, signal });
+    const start = await tier.findStart({ leader, skipsAllTiered, signal });
     if (start === undefined && skipsAllTiered) return;
     // No write of the leader epochs may be under way when they are replaced.
     await log.flush();

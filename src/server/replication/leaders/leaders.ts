@@ -126,7 +126,7 @@ export class Leaders {
     if (local === undefined) return this.#fetch(route, read);
     const { offset, maxBytes, lastEpoch: lastFetchedEpoch = -1 } = read;
     const { allowsFollowers = false } = this.#options;
-    await local.load(offset);
+    await local.reader.load(offset);
     const { errorCode, divergingEpoch, records } = local.read(
       { topic, topicId, partition, offset, maxBytes, currentLeaderEpoch, lastFetchedEpoch, logStartOffset: -1 },
       { minBytes: 0, maxBytes, maxWaitMs: 0, isolation: 'read_uncommitted', allowsFollowers },
@@ -160,7 +160,7 @@ export class Leaders {
     const route = this.route(target);
     if (typeof route === 'number') return route;
     const { topic, partition, broker, local } = route;
-    if (local !== undefined) return local.lookUpOffset(ListOffsetsTimestamp[at], 'read_uncommitted');
+    if (local !== undefined) return local.reader.lookUpOffset(ListOffsetsTimestamp[at], 'read_uncommitted');
     const key = `${broker} ${at}`;
     if (!this.#unsent.has(key)) {
       const routes: Routes = new Map();

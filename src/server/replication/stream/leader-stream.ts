@@ -143,8 +143,8 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
       leaderEpoch: added.currentLeaderEpoch,
       progress,
       stopListening: [
-        partition.onReadable((bytes) => this.#onAppend(pushed, bytes), { uncommitted: true }),
-        partition.onReadable(() => (this.#hasReaders ? this.#pushSoon(pushed) : this.#enqueue(pushed))),
+        partition.reader.onReadable((bytes) => this.#onAppend(pushed, bytes), { uncommitted: true }),
+        partition.reader.onReadable(() => (this.#hasReaders ? this.#pushSoon(pushed) : this.#enqueue(pushed))),
       ],
       nextOffset: added.offset,
       sentBytes: 0,
@@ -203,7 +203,7 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     if (pushed.nextOffset === UNKNOWN && bytes === pushed.sentBytes) pushed.nextOffset = endOffset;
     progress.recordSent(pushed.sentBytes - bytes);
     if (pushed.isBehind) this.#pushSoon(pushed);
-    partition.recordAcknowledgement(progress, endOffset, startOffset, nowMs);
+    partition.commits.recordAcknowledgement(progress, endOffset, startOffset, nowMs);
   }
 
   onBusy(): void {

@@ -61,7 +61,10 @@ export class AttachedPartitions {
       },
       reader: { abortedTransactions: (_from: Offset, to: Offset) => source.openTransactions(to) },
     };
-    partition.remote = new RemoteLog(source, this.#downloads, { log, onLoaded: () => partition.onLoaded() });
+    partition.reader.remote = new RemoteLog(source, this.#downloads, {
+      log,
+      onLoaded: () => partition.reader.onLoaded(),
+    });
   }
 
   remove(partition: ArchivedPartition): void {

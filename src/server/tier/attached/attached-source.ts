@@ -187,7 +187,7 @@ export class AttachedSource implements SegmentSource {
     // Without the last segment, neither the lineage nor the open transactions are known.
     this.#parts = last === undefined || this.#open === undefined ? [] : scanned.log.parts;
     this.#advanceStart(Math.min(expiredTo(scanned), end.endOffset));
-    this.#partition.onLoaded();
+    this.#partition.reader.onLoaded();
   }
 
   #advanceStart(startOffset: Offset): void {

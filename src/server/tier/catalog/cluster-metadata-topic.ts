@@ -81,7 +81,7 @@ export class ClusterMetadataTopic implements MetadataTopic {
       stops.push(
         () => this.#waits.delete(wait),
         onAbort(signal, () => end()),
-        local?.onReadable(() => end()) ?? this.#watchOf(leader).add(watched),
+        local?.reader.onReadable(() => end()) ?? this.#watchOf(leader).add(watched),
       );
     });
     for (const stop of stops) stop();
@@ -103,7 +103,7 @@ export class ClusterMetadataTopic implements MetadataTopic {
   async deleteBefore(partition: number, offset: Offset): Promise<void> {
     const { local } = this.#route(partition);
     if (local === undefined || offset <= local.startOffset) return;
-    const { errorCode } = await local.deleteRecords(offset, COMMIT_TIMEOUT_MS);
+    const { errorCode } = await local.commits.deleteRecords(offset, COMMIT_TIMEOUT_MS);
     if (errorCode !== ErrorCode.NONE) throw partitionError(partition, errorCode);
   }
 

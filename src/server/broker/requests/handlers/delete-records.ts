@@ -33,7 +33,7 @@ export const handleDeleteRecords = (services: BrokerServices) =>
           (await withTimeout(services.clock, waitMs, ledger.cancelBelow(below))) ?? ErrorCode.REQUEST_TIMED_OUT;
         if (errorCode !== ErrorCode.NONE) return { partitionIndex, lowWatermark: -1, errorCode };
       }
-      return { partitionIndex, ...(await found.deleteRecords(below, request.timeoutMs)) };
+      return { partitionIndex, ...(await found.commits.deleteRecords(below, request.timeoutMs)) };
     };
     // Delete from all partitions synchronously, so that the checkpoint of start offsets is written once.
     const deletions = request.topics.map(({ name, partitions }) => ({

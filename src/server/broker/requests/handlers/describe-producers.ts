@@ -23,7 +23,7 @@ export const handleDescribeProducers = (services: BrokerServices) =>
       if (typeof found === 'number') {
         return { partitionIndex, errorCode: found, errorMessage: problem ?? errorMessage(found), activeProducers: [] };
       }
-      const activeProducers = found.activeProducers().map(({ transactionStartOffset, ...producer }) => ({
+      const activeProducers = found.log.producers.active().map(({ transactionStartOffset, ...producer }) => ({
         ...producer,
         currentTxnStartOffset: transactionStartOffset,
       }));

@@ -106,7 +106,7 @@ async function lookUpOffset(
   if (typeof found === 'number') return errorResponse(partition, found);
   const epochError = found.checkLeaderEpoch(partition.currentLeaderEpoch, query);
   if (epochError !== ErrorCode.NONE) return errorResponse(partition, epochError);
-  const outcome = await found
+  const outcome = await found.reader
     .lookUpOffset(partition.timestamp, query.isolation, query.timeoutMs)
     .catch((error: unknown) => {
       if (error instanceof CorruptRecords) return ErrorCode.CORRUPT_MESSAGE;

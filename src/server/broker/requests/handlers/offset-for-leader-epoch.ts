@@ -29,7 +29,7 @@ export const handleOffsetForLeaderEpoch = (services: BrokerServices) =>
         const allowsFollowers = request.replicaId >= 0 && currentLeaderEpoch >= 0;
         const errorCode = found.checkLeaderEpoch(currentLeaderEpoch, { allowsFollowers });
         if (errorCode !== ErrorCode.NONE) return { partition, errorCode };
-        const { epoch, endOffset } = found.endOffsetForEpoch(leaderEpoch);
+        const { epoch, endOffset } = found.log.endOffsetForEpoch(leaderEpoch);
         return { partition, errorCode: ErrorCode.NONE, leaderEpoch: epoch, endOffset };
       };
       return {

@@ -173,7 +173,7 @@ function immediateTargets(
       const target = findPartition(services, topic, index, apiVersion);
       targets[count++] = target;
       if (typeof target === 'number') continue;
-      hasRoom &&= target.pressure.hasRoom;
+      hasRoom &&= target.log.writes.hasRoom;
       const costly = records === null ? undefined : target.costOf(records);
       if (costly === undefined) continue;
       costlyBatches ??= [];
@@ -236,7 +236,7 @@ function findWithoutRoom(
   for (const topic of request.topicData) {
     for (const { index } of topic.partitionData) {
       const target = findPartition(services, topic, index, version);
-      if (typeof target !== 'number' && !target.pressure.hasRoom) return target;
+      if (typeof target !== 'number' && !target.log.writes.hasRoom) return target;
     }
   }
   return undefined;
@@ -247,7 +247,7 @@ function untilRoom(
   request: ProduceRequest,
   { header, connection }: RequestContext,
 ): Promise<void> | undefined {
-  const room = findWithoutRoom(services, request, header.apiVersion)?.pressure.untilRoom(recordBytesOf(request));
+  const room = findWithoutRoom(services, request, header.apiVersion)?.log.writes.untilRoom(recordBytesOf(request));
   if (room !== undefined) pauseUntilAppended(services, connection, room);
   return room;
 }
@@ -492,7 +492,7 @@ class Produced implements SettledListener {
     response.logAppendTimeMs = outcome.appendTimeMs;
     response.logStartOffset = outcome.startOffset;
     this.pending.add(found, outcome, response);
-    const pause = found.pressure.backpressure();
+    const pause = found.log.writes.backpressure();
     if (pause !== undefined) this.#connection.pauseUntil?.(pause);
     return response;
   }

@@ -57,7 +57,7 @@ class JobAdder {
     if (typeof ledger === 'number') return refusal(ledger);
     const { source } = ledger;
     if (records !== null) {
-      if (!source.pressure.hasRoom) await source.pressure.untilRoom(records.length);
+      if (!source.log.writes.hasRoom) await source.log.writes.untilRoom(records.length);
       const demand = topicSchemas.demandOf(topic);
       const [invalid] = demand === null ? [] : await topicSchemas.check([{ target: source, demand, records }]);
       if (invalid !== undefined)
@@ -76,7 +76,7 @@ class JobAdder {
     if (!header.access.has(Operation.write, ResourceType.topic, topic)) return;
     if (probeIds.length > MAX_JOBS_PER_REQUEST || this.#services.topicSchemas.demandOf(topic) !== null) return;
     const ledger = findLedger(this.#services, request);
-    if (typeof ledger === 'number' || ledger instanceof Promise || !ledger.source.pressure.hasRoom) return;
+    if (typeof ledger === 'number' || ledger instanceof Promise || !ledger.source.log.writes.hasRoom) return;
     const slot = header.accept();
     const { connection, usage } = header;
     const send = (response: Response): void => {
@@ -107,7 +107,7 @@ class JobAdder {
       respond(refusal(jobs.errorCode, jobs.recordErrors?.[0]?.message ?? jobs.message));
       return;
     }
-    const pause = source.pressure.backpressure();
+    const pause = source.log.writes.backpressure();
     if (pause !== undefined) connection.pauseUntil?.(pause);
     const wait = { deadlineIndex: NO_DEADLINE, expire: () => respond(refusal(ErrorCode.REQUEST_TIMED_OUT)) };
     this.#deadlines.addAfter(wait, Math.min(request.timeoutMs, MAX_JOB_WAIT_MS));

@@ -35,7 +35,7 @@ export const handleSluiceRestoreRecords = (services: BrokerServices) => {
       if (found.policy.isInternal) return { errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION };
 
       const append = async (batches: Buffer, previousEndOffset: number) => {
-        const outcome = found.restore(batches, { restoreId, previousEndOffset });
+        const outcome = found.copy.restore(batches, { restoreId, previousEndOffset });
         if (!outcome.ok) {
           // A client would repeat the request after CORRUPT_MESSAGE.
           const isDamaged = outcome.errorCode === ErrorCode.CORRUPT_MESSAGE;
@@ -51,10 +51,10 @@ export const handleSluiceRestoreRecords = (services: BrokerServices) => {
 
       const appended = await append(request.records ?? NO_BATCHES, request.previousEndOffset);
       if (appended.errorCode !== ErrorCode.NONE || !request.isLast) return appended;
-      const markers = abortMarkers(found.activeProducers(), appended.endOffset);
+      const markers = abortMarkers(found.log.producers.active(), appended.endOffset);
       const ended = await append(markers, appended.endOffset);
       if (ended.errorCode !== ErrorCode.NONE || startOffset <= 0) return ended;
-      const { errorCode } = await found.deleteRecords(startOffset, timeoutMs);
+      const { errorCode } = await found.commits.deleteRecords(startOffset, timeoutMs);
       return { errorCode, endOffset: ended.endOffset };
     },
     { onlyForSluice: true, releaseRequest },

@@ -135,11 +135,11 @@ class MetricsCollector {
     ];
   }
 
-  #healthOf({ topic, partition, state, effectiveMinIsr }: Partition): PartitionHealth {
+  #healthOf({ topic, partition, state, commits }: Partition): PartitionHealth {
     const adding = this.#services.quorum.image().topics.byName.get(topic)?.partitions[partition]?.addingReplicas;
     return partitionHealth(
       { replicas: state.replicas, inSync: state.inSyncReplicas, adding },
-      { minIsr: effectiveMinIsr },
+      { minIsr: commits.effectiveMinIsr },
     );
   }
 
