@@ -4,6 +4,7 @@ import { SluiceError } from '../common/base/errors.ts';
 import { onAbort } from '../common/base/scheduling/waiting.ts';
 import type { Channel } from '../common/network/channel.ts';
 import { metadata } from '../common/protocol/apis/metadata.ts';
+import { sluiceQuery } from '../common/protocol/apis/sluice-query.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../common/protocol/schema.ts';
 import { type BrokerVersions, HANDSHAKE_VERSIONS, requestApiVersions } from './api-versions.ts';
 import { type Endpoint, formatEndpoint } from './bootstrap.ts';
@@ -136,4 +137,8 @@ function controllerPort(endpoint: Endpoint, api: Api): SluiceError {
   return new SluiceError('UNSUPPORTED_VERSION', message, {
     remedy: 'Use the port of a broker: a listener that is not in controller.listener.names.',
   });
+}
+
+export function isSluice(connection: BrokerConnection): boolean {
+  return connection.versions.serves(sluiceQuery);
 }

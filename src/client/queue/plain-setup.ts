@@ -22,10 +22,11 @@ import {
 } from '../admin/configs.ts';
 import { allOrThrow } from '../admin/outcome.ts';
 import { createTopics, type NewTopic } from '../admin/topics.ts';
+import { isSluice } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { brokerError, invalidOption } from '../errors.ts';
-import { isSluice, needsSluice, requireShareGroups } from '../share/broker-support.ts';
+import { needsSluice, requireShareGroups } from '../share/broker-support.ts';
 import type { QueueOptions } from './queue.ts';
 import { BROKER_TIMEOUT_MS, untilEveryBroker } from './queue-definition.ts';
 import { OFFSET_RESET, type WantedConfig, wantedConfigs } from './queue-options.ts';

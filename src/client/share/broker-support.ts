@@ -1,16 +1,11 @@
 /** What a broker can do for share consumers, and the errors for what it cannot. */
 import { SluiceError } from '../../common/base/errors.ts';
 import { shareFetch } from '../../common/protocol/apis/share-fetch.ts';
-import { sluiceQuery } from '../../common/protocol/apis/sluice-query.ts';
 import { formatEndpoint } from '../bootstrap.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 
 /** The version of ShareFetch that added renewals and the strict limit of records. */
 const MIN_FETCH_VERSION = 2;
-
-export function isSluice(connection: BrokerConnection): boolean {
-  return connection.versions.serves(sluiceQuery);
-}
 
 /** Throws a SluiceError UNSUPPORTED_VERSION. */
 export function requireShareGroups({ versions, endpoint }: BrokerConnection): void {

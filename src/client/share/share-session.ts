@@ -18,12 +18,12 @@ import { shareAcknowledge } from '../../common/protocol/apis/share-acknowledge.t
 import { shareFetch } from '../../common/protocol/apis/share-fetch.ts';
 import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
 import type { ResponseBody } from '../api-types.ts';
-import type { BrokerConnection } from '../broker-connection.ts';
+import { type BrokerConnection, isSluice } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError, mayRetry } from '../errors.ts';
 import { AcknowledgeType, toBatches } from './acknowledgements.ts';
 import type { Acquisition } from './acquired-records.ts';
-import { isSluice, requireShareGroups } from './broker-support.ts';
+import { requireShareGroups } from './broker-support.ts';
 import { FetchPace, LINGER_MS } from './fetch-pace.ts';
 import {
   type Acknowledgement,
