@@ -4,7 +4,7 @@ import { MarkerSender } from '../../src/server/coordinator/transaction/marker-se
 import { isPrepared } from '../../src/server/coordinator/transaction/transaction.ts';
 import { TransactionCoordinator } from '../../src/server/coordinator/transaction/transaction-coordinator.ts';
 import { TransactionShard } from '../../src/server/coordinator/transaction/transaction-shard.ts';
-import { Partition } from '../../src/server/replication/partition.ts';
+import { Log } from '../../src/server/storage/log/log.ts';
 import { LogSegments } from '../../src/server/storage/log/log-segments.ts';
 import { TransactionIndex } from '../../src/server/storage/producers/transaction-index.ts';
 import type { StepKind } from './cluster-steps.ts';
@@ -24,8 +24,8 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
     expectedMessage: /uncommitted read/,
     stepKinds: TRANSACTIONS,
     install: () => [
-      replace(Partition.prototype, 'lastStableOffset', {
-        get(this: Partition) {
+      replace(Log.prototype, 'lastStableOffset', {
+        get(this: Log) {
           return this.highWatermark;
         },
       }),

@@ -174,7 +174,7 @@ export class BrokerRole {
     const closed = listeners.close({ graceMs: this.#node.config().get('sluice.shutdown.grace.ms') });
     this.#services.servingGate.shut();
     this.#services.controllerGateway.stopRetries();
-    this.#created.replication.failWaits();
+    this.#created.replication.replicas.failWaits();
     return closed;
   }
 
@@ -348,7 +348,7 @@ export class BrokerRole {
   }
 
   directoryFailed(): void {
-    this.#created.replication.directoryFailed();
+    this.#created.replication.replicas.directoryFailed();
     void this.membership.reportOfflineDirectories();
     if (this.#node.logs.offlineLogs.size > 0) this.#directoryReporter?.schedule(0);
   }

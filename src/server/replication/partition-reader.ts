@@ -52,6 +52,7 @@ export class PartitionReader {
     return this.#partition.log;
   }
 
+  /** For `Partition.read`. */
   fetch(fetch: PartitionFetch, params: FetchParams, limits: ReadLimits): ReadResult {
     const { follower } = params;
     const allowsFollowers = follower === undefined && params.allowsFollowers === true;
@@ -118,14 +119,8 @@ export class PartitionReader {
     if (fetch.offset < this.log.localStartOffset && fetch.offset >= this.log.startOffset) {
       return failedRead(ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE);
     }
-    const upTo = this.log.endOffset;
-    const outcome = this.log.reader.read(fetch.offset, {
-      maxBytes,
-      minOneBatch,
-      upTo,
-      collectAborted: false,
-      allowsCopy,
-    });
+    const options = { maxBytes, minOneBatch, upTo: this.log.endOffset, collectAborted: false, allowsCopy };
+    const outcome = this.log.reader.read(fetch.offset, options);
     if (!outcome.ok) return failedRead(outcome.errorCode);
     const { region } = outcome;
     if (!isRetry && !this.#partition.commits.recordFetch(fetch, follower)) {
@@ -180,7 +175,7 @@ export class PartitionReader {
     return isLeader && offset === this.log.endOffset && offset === this.log.highWatermark;
   }
 
-  /** Like `warm`, but also waits for remote storage, as long as a fetch would. The records may be missing even then. */
+  /** Like `LogReader.warm`, but also waits for remote storage, as long as a fetch would. The records may be missing even then. */
   load(offset: Offset, options?: { readonly collectAborted?: boolean }): Promise<void> | undefined {
     return this.#isRemote(offset) ? this.remote?.load(offset, options) : this.log.reader.warm(offset);
   }
@@ -208,7 +203,9 @@ export class PartitionReader {
     timeoutMs = 0,
   ): Promise<OffsetLookup | ErrorCode> {
     const endOffset = this.#readableEndOffset(isolation);
-    const isEndStale = isolation !== 'log_end' && this.#isHighWatermarkStale;
+    // A new leader does not know the true high watermark until its followers have fetched up to the start of its epoch.
+    const { leadership } = this.#partition;
+    const isEndStale = isolation !== 'log_end' && (leadership?.epochStartOffset ?? -1) > this.log.highWatermark;
     switch (timestamp) {
       case ListOffsetsTimestamp.latest:
         if (isEndStale) return ErrorCode.OFFSET_NOT_AVAILABLE;
@@ -231,13 +228,6 @@ export class PartitionReader {
   #readableEndOffset(isolation: Isolation | 'log_end'): Offset {
     if (isolation === 'log_end') return this.log.endOffset;
     return isolation === 'read_committed' ? this.log.lastStableOffset : this.log.highWatermark;
-  }
-
-  /** A new leader does not know the true high watermark until its followers have fetched up to the start of its epoch. */
-  get #isHighWatermarkStale(): boolean {
-    return (
-      this.#partition.leadership !== undefined && this.#partition.leadership.epochStartOffset > this.log.highWatermark
-    );
   }
 
   /** Calls `listener` when records become readable or are removed, or the leader changes, until the returned function is called. */

@@ -99,16 +99,9 @@ export class Replicas implements ServedPartitions {
   readonly busyFollowers: BusyFollowers;
   readonly #listeners: PartitionListener[] = [];
   readonly #brokerId: BrokerId;
-  readonly #logs: LogManager;
-  readonly #topicLookup: TopicLookup;
-  readonly #logger: Logger;
+  readonly #dependencies: ReplicasDependencies;
   readonly #topics = new Map<string, Map<number, HostedPartition>>();
-  readonly #environment: LeaderEnvironment;
-  readonly #fetchers: Fetchers;
-  readonly #throttle: PartitionThrottle;
-  readonly #balancerThrottle: ReplicasDependencies['balancerThrottle'];
   readonly #backlog: LogBacklog;
-  readonly #endChecks: EndChecks;
   /** Removed partitions whose logs wait for their deletion, by name. None of them is hosted. */
   readonly #obsolete = new Map<string, TopicPartition>();
   #count = 0;
@@ -120,16 +113,9 @@ export class Replicas implements ServedPartitions {
 
   constructor(options: { readonly brokerId: BrokerId }, dependencies: ReplicasDependencies) {
     this.#brokerId = options.brokerId;
-    this.#logs = dependencies.logs;
-    this.#topicLookup = dependencies.topicLookup;
-    this.#logger = dependencies.logger;
+    this.#dependencies = dependencies;
     this.#backlog = new LogBacklog(TurnBudget.of(dependencies.clock));
-    this.#environment = dependencies.environment;
-    this.busyFollowers = this.#environment.busyFollowers;
-    this.#fetchers = dependencies.fetchers;
-    this.#endChecks = dependencies.endChecks;
-    this.#balancerThrottle = dependencies.balancerThrottle;
-    this.#throttle = dependencies.throttle;
+    this.busyFollowers = dependencies.environment.busyFollowers;
     this.statistics = dependencies.statistics;
   }
 
@@ -153,13 +139,13 @@ export class Replicas implements ServedPartitions {
     const hosted = isPending(known) ? this.#open(known, { isNew: true }) : known;
     if (hosted instanceof OfflinePartition) return ErrorCode.KAFKA_STORAGE_ERROR;
     if (hosted !== undefined) return hosted.log.failure === undefined ? hosted : ErrorCode.KAFKA_STORAGE_ERROR;
-    return this.#topicLookup.hasPartition(topic, partition)
+    return this.#dependencies.topicLookup.hasPartition(topic, partition)
       ? ErrorCode.NOT_LEADER_OR_FOLLOWER
       : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   }
 
   findById(topicId: Uuid, partition: number): Partition | ErrorCode {
-    const topic = this.#topicLookup.topicName(topicId);
+    const topic = this.#dependencies.topicLookup.topicName(topicId);
     if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID;
     const found = this.find(topic, partition);
     if (typeof found !== 'number' && found.topicId !== topicId) return ErrorCode.INCONSISTENT_TOPIC_ID;
@@ -214,8 +200,9 @@ export class Replicas implements ServedPartitions {
 
   #updateFetching(partition: Partition): void {
     this.notifyChanged(partition);
-    if (partition.role !== 'follower' || partition.log.failure !== undefined) this.#fetchers.unfollow(partition);
-    else this.#fetchers.follow(partition);
+    if (partition.role !== 'follower' || partition.log.failure !== undefined)
+      this.#dependencies.fetchers.unfollow(partition);
+    else this.#dependencies.fetchers.follow(partition);
   }
 
   notifyChanged(partition: Partition): void {
@@ -228,7 +215,7 @@ export class Replicas implements ServedPartitions {
 
   #stopPartition(partition: Partition): void {
     this.#notifyRemoved(partition);
-    this.#fetchers.unfollow(partition);
+    this.#dependencies.fetchers.unfollow(partition);
     partition.markRemoved();
   }
 
@@ -242,7 +229,7 @@ export class Replicas implements ServedPartitions {
   #open(pending: PendingPartition, { isNew }: { readonly isNew: boolean }): Partition | OfflinePartition {
     const { id, state, config } = pending;
     const name = partitionName(id.topic, id.partition);
-    const hasLog = this.#logs.get(id) !== undefined;
+    const hasLog = this.#dependencies.logs.get(id) !== undefined;
     if (pending.isInMissingDirectory && !hasLog) {
       this.#inMissingDirectories.add(name);
       return this.#store(id, new OfflinePartition(pending, false));
@@ -258,12 +245,12 @@ export class Replicas implements ServedPartitions {
         brokerId: this.#brokerId,
         state,
         minInSyncReplicas: config.minInSyncReplicas,
-        highWatermark: this.#logs.checkpointedHighWatermark(id) ?? 0,
+        highWatermark: this.#dependencies.logs.checkpointedHighWatermark(id) ?? 0,
         throttle: this.#throttleOf(id, config),
         statistics: this.statistics.topic(id.topic),
-        endChecks: isNew || config.prefersAvailability ? undefined : this.#endChecks,
+        endChecks: isNew || config.prefersAvailability ? undefined : this.#dependencies.endChecks,
       },
-      this.#environment,
+      this.#dependencies.environment,
     );
     this.#store(id, partition);
     this.#updateFetching(partition);
@@ -273,12 +260,12 @@ export class Replicas implements ServedPartitions {
   #openLog(id: PartitionId, config: ReplicaConfig, isNew: boolean): Log | undefined {
     const { topic, partition } = id;
     try {
-      const log = this.#logs.getOrCreate(id, id.topicId, config.log, { isNew });
+      const log = this.#dependencies.logs.getOrCreate(id, id.topicId, config.log, { isNew });
       log.setConfig(config.log);
       return log;
     } catch (error) {
       if (!(error instanceof SluiceError) && systemErrorCode(error) === undefined) throw error;
-      this.#logger.error('Partition is offline', { topic, partition, reason: messageOf(error) });
+      this.#dependencies.logger.error('Partition is offline', { topic, partition, reason: messageOf(error) });
       return undefined;
     }
   }
@@ -290,13 +277,14 @@ export class Replicas implements ServedPartitions {
   #isLost({ id, state }: PendingPartition): boolean {
     const name = partitionName(id.topic, id.partition);
     const mayLead = state.leader === this.#brokerId || state.leader < 0;
-    const hadRecords = this.#logs.get(id) === undefined && (this.#logs.checkpointedHighWatermark(id) ?? 0) > 0;
+    const hadRecords =
+      this.#dependencies.logs.get(id) === undefined && (this.#dependencies.logs.checkpointedHighWatermark(id) ?? 0) > 0;
     if (!mayLead || !hadRecords || state.replicas.length < 2) {
       this.#lost.delete(name);
       return false;
     }
     if (!this.#lost.has(name)) {
-      this.#logger.error('Partition is offline because its log is missing; another replica must lead', {
+      this.#dependencies.logger.error('Partition is offline because its log is missing; another replica must lead', {
         topic: id.topic,
         partition: id.partition,
         remedy: 'If the log still exists, stop the broker, put the log back, and start the broker again.',
@@ -316,7 +304,7 @@ export class Replicas implements ServedPartitions {
     const offline = [...this.#inMissingDirectories];
     this.#inMissingDirectories.clear();
     if (offline.length > 0) {
-      this.#logger.error('Partitions are offline because their log directory is missing', {
+      this.#dependencies.logger.error('Partitions are offline because their log directory is missing', {
         count: offline.length,
         partitions: offline.slice(0, MAX_LOGGED_NAMES),
         remedy:
@@ -325,7 +313,7 @@ export class Replicas implements ServedPartitions {
     }
     const empty = this.#recreatedEmpty.splice(0);
     if (empty.length === 0) return;
-    this.#logger.warn('Missing logs were created again and are empty', {
+    this.#dependencies.logger.warn('Missing logs were created again and are empty', {
       count: empty.length,
       partitions: empty.slice(0, MAX_LOGGED_NAMES),
     });
@@ -339,12 +327,11 @@ export class Replicas implements ServedPartitions {
   }
 
   #throttleOf(id: TopicPartition, { throttledLeaders, throttledFollowers }: ReplicaConfig): PartitionThrottle {
-    const { leader, follower } = this.#throttle;
+    const { throttle, balancerThrottle } = this.#dependencies;
+    const applies = (replicas: readonly string[]): boolean => isThrottled(replicas, id.partition, this.#brokerId);
     return {
-      leader: isThrottled(throttledLeaders, id.partition, this.#brokerId) ? leader : undefined,
-      follower:
-        this.#balancerThrottle?.(id) ??
-        (isThrottled(throttledFollowers, id.partition, this.#brokerId) ? follower : undefined),
+      leader: applies(throttledLeaders) ? throttle.leader : undefined,
+      follower: balancerThrottle?.(id) ?? (applies(throttledFollowers) ? throttle.follower : undefined),
     };
   }
 
@@ -392,12 +379,15 @@ export class Replicas implements ServedPartitions {
 
   /** Makes the next `host` begin with an empty log. */
   discardLog(id: PartitionId): void {
-    if (this.#logs.get(id)?.topicId !== id.topicId) return;
+    if (this.#dependencies.logs.get(id)?.topicId !== id.topicId) return;
     const { topic, partition } = id;
-    this.#logger.info('Copying a compacted partition from its start, because the log here may be outdated', {
-      topic,
-      partition,
-    });
+    this.#dependencies.logger.info(
+      'Copying a compacted partition from its start, because the log here may be outdated',
+      {
+        topic,
+        partition,
+      },
+    );
     this.removePartition(id);
     this.#obsolete.set(partitionName(topic, partition), id);
   }
@@ -406,14 +396,19 @@ export class Replicas implements ServedPartitions {
     const id = this.#obsolete.get(name);
     if (id === undefined) return;
     this.#obsolete.delete(name);
-    this.#logs.delete(id);
+    this.#dependencies.logs.delete(id);
+  }
+
+  /** Fails waiting requests, so that producers look for the new leader. The broker is stopping: no follower will fetch again. */
+  failWaits(): void {
+    for (const { commits } of this.partitions()) commits.failWaits();
   }
 
   /** Takes the partitions of a failed log directory offline. */
   directoryFailed(): void {
     for (const partition of this.partitions()) {
       if (partition.log.failure === undefined) continue;
-      this.#fetchers.unfollow(partition);
+      this.#dependencies.fetchers.unfollow(partition);
       this.#notifyRemoved(partition);
       partition.markOffline();
     }
@@ -427,7 +422,7 @@ export class Replicas implements ServedPartitions {
         if (!(hosted instanceof OfflinePartition)) continue;
         const { pending, isNew } = hosted;
         if (pending.isInMissingDirectory || this.hasLost(pending.id)) continue;
-        if (!isNew && !this.#logs.isAbsent(pending.id)) continue;
+        if (!isNew && !this.#dependencies.logs.isAbsent(pending.id)) continue;
         if (this.#open(pending, { isNew: true }) instanceof Partition) hasCreated = true;
       }
     }
@@ -441,7 +436,7 @@ export class Replicas implements ServedPartitions {
   highWatermarkOf(log: Log): Offset | undefined {
     const hosted = this.#topics.get(log.topic)?.get(log.partition);
     const isUsed = hosted instanceof Partition && hosted.log === log;
-    return isUsed ? log.highWatermark : this.#logs.checkpointedHighWatermark(log);
+    return isUsed ? log.highWatermark : this.#dependencies.logs.checkpointedHighWatermark(log);
   }
 }
 

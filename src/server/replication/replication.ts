@@ -160,9 +160,7 @@ export class Replication {
     this.#checkTimer = clock.after(delayMs, () => {
       const wasStalled = clock.monotonicMs() - dueMs >= STALL_MS;
       this.#busyFollowers.check(clock.monotonicMs(), config().get('sluice.replica.silence.max.ms'));
-      for (const partition of this.replicas.partitions()) {
-        partition.commits.checkFollowers({ wasStalled });
-      }
+      for (const { commits } of this.replicas.partitions()) commits.checkFollowers({ wasStalled });
       this.#retryOffline();
       this.#scheduleCheck();
     });
@@ -175,11 +173,6 @@ export class Replication {
     if (!this.replicas.retryOffline()) return;
     mark('log is created late');
     this.#onLogsCreated?.();
-  }
-
-  /** Fails waiting requests, so that producers look for the new leader. The broker is stopping: no follower will fetch again. */
-  failWaits(): void {
-    for (const partition of this.replicas.partitions()) partition.commits.failWaits();
   }
 
   /** Stops fetching from leaders and proposing changes. The partitions still serve requests. */
@@ -205,10 +198,6 @@ export class Replication {
     if (fetchersPerLeader === this.#fetchersPerLeader) return;
     this.#fetchersPerLeader = fetchersPerLeader;
     this.#fetchers.reassign();
-  }
-
-  directoryFailed(): void {
-    this.replicas.directoryFailed();
   }
 }
 

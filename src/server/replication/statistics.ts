@@ -1,4 +1,5 @@
 /** What the partitions of this broker have done since its start, as plain numbers. A scrape of the metrics reads them. */
+import { getOrCreate } from '../../common/base/collections/maps.ts';
 
 export class TopicStatistics {
   recordsIn = 0;
@@ -26,11 +27,6 @@ export class ReplicaStatistics {
   isrExpands = 0;
 
   topic(name: string): TopicStatistics {
-    let statistics = this.topics.get(name);
-    if (statistics === undefined) {
-      statistics = new TopicStatistics();
-      this.topics.set(name, statistics);
-    }
-    return statistics;
+    return getOrCreate(this.topics, name, () => new TopicStatistics());
   }
 }

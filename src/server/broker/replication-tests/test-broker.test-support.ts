@@ -116,7 +116,7 @@ export class TestBroker {
         configOf: (topic) =>
           replicaConfigOf(topic, resolveTopicConfig(this.config, topicConfigsOf(this.image, topic))).log,
         highWatermarkOf: (log) => this.replication.replicas.highWatermarkOf(log),
-        onDirectoryFailure: () => this.replication.directoryFailed(),
+        onDirectoryFailure: () => this.replication.replicas.directoryFailed(),
       },
       { fileSystem, clock, logger, random },
     );

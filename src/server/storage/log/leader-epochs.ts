@@ -204,3 +204,10 @@ export class LeaderEpochs {
     return `${this.#directory.path}/${LEADER_EPOCH_FILE}`;
   }
 }
+
+export function epochsBetween(epochs: readonly EpochStart[], from: Offset, to: Offset): EpochStart[] {
+  const first = epochs.findLastIndex(({ startOffset }) => startOffset <= from);
+  return epochs
+    .filter(({ startOffset }, index) => index >= first && startOffset < to)
+    .map(({ epoch, startOffset }) => ({ epoch, startOffset: Math.max(startOffset, from) }));
+}

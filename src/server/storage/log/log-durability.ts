@@ -21,6 +21,9 @@ import type { PartitionDirectory } from './partition-directory.ts';
 export interface DurableParts {
   /** `topic-partition` */
   readonly name: string;
+  readonly fileSystem: FileSystem;
+  readonly clock: Clock;
+  readonly logger: Logger;
   readonly partitionDirectory: PartitionDirectory;
   readonly segments: LogSegments;
   readonly offsets: LogOffsets;
@@ -48,9 +51,6 @@ function throwNotWritten(error: unknown): never {
 
 export class LogDurability {
   readonly #parts: DurableParts;
-  readonly #fileSystem: FileSystem;
-  readonly #clock: Clock;
-  readonly #logger: Logger;
   /** The next flush, before it begins. It covers everything that is appended until then. */
   #waiting: Promise<void> | undefined;
   #running: Promise<void> = Promise.resolve();
@@ -70,15 +70,9 @@ export class LogDurability {
   /** Of the copy that has taken this log's place, and writes its staged batches. */
   #successor: LogDurability | undefined;
 
-  constructor(
-    parts: DurableParts,
-    dependencies: { readonly fileSystem: FileSystem; readonly clock: Clock; readonly logger: Logger },
-  ) {
+  constructor(parts: DurableParts) {
     this.#parts = parts;
-    this.#fileSystem = dependencies.fileSystem;
-    this.#clock = dependencies.clock;
-    this.#logger = dependencies.logger;
-    this.#lastFlushMs = this.#clock.monotonicMs();
+    this.#lastFlushMs = this.#parts.clock.monotonicMs();
   }
 
   /** Time of the last flush on the monotonic clock. */
@@ -106,7 +100,7 @@ export class LogDurability {
     };
     // If a sync runs, the next one begins after it. Otherwise wait for the rest of this turn of the event loop, so that
     // all its appends share one sync.
-    const turn = this.#isRunning ? this.#running : new Promise<void>((resolve) => this.#clock.afterTurn(resolve));
+    const turn = this.#isRunning ? this.#running : new Promise<void>((resolve) => this.#parts.clock.afterTurn(resolve));
     this.#waiting = turn.then(begin, begin);
     this.#running = this.#waiting;
     // Nothing awaits a background flush. If it fails, `LogHealth` has reported that.
@@ -173,7 +167,7 @@ export class LogDurability {
       this.#isRetryScheduled = false;
       if (health.isOnline && !this.#isClosing) void this.#flushRequested();
     };
-    this.#clock.after(FLUSH_RETRY_MS, retry, { keepsProcessAlive: false });
+    this.#parts.clock.after(FLUSH_RETRY_MS, retry, { keepsProcessAlive: false });
   };
 
   /** For a duplicate batch: acknowledge it no earlier than the first append of the batch at `lastOffset`. */
@@ -189,7 +183,7 @@ export class LogDurability {
     const { end, truncations } = offsets;
     try {
       await retryForDescriptors(
-        this.#clock,
+        this.#parts.clock,
         () => this.#syncFiles(),
         (error) => this.#mayRetry(error),
       );
@@ -201,7 +195,7 @@ export class LogDurability {
       health.fail(error, 'make the log durable');
       throw health.unusableError();
     }
-    this.#lastFlushMs = this.#clock.monotonicMs();
+    this.#lastFlushMs = this.#parts.clock.monotonicMs();
     if (truncations !== offsets.truncations) return;
     offsets.flushedTo(Math.min(end, this.#unsyncedFrom()));
     this.#isTruncationUnsynced = false;
@@ -217,7 +211,7 @@ export class LogDurability {
 
   /** The recovery point stays, and the next flush tries again. */
   #notDurable(cause: Error): SluiceError {
-    this.#logger.warn('Cannot make the log durable', { error: cause.message });
+    this.#parts.logger.warn('Cannot make the log durable', { error: cause.message });
     const message = `${this.#parts.name} cannot be made durable: ${cause.message}`;
     return new SluiceError('STORAGE_FAILED', message, { retriable: true, cause });
   }
@@ -261,7 +255,7 @@ export class LogDurability {
   flushNow(): void {
     this.#parts.health.runDeferred();
     for (const segment of this.#parts.segments.all) segment.syncNow();
-    this.#fileSystem.syncDirectory(this.#parts.partitionDirectory.path);
+    this.#parts.fileSystem.syncDirectory(this.#parts.partitionDirectory.path);
   }
 
   /** The end of the log was truncated. */
@@ -280,7 +274,7 @@ export class LogDurability {
     const { segments, partitionDirectory, checkpoints, health } = this.#parts;
     try {
       segments.active.file.use().syncNow();
-      this.#fileSystem.syncDirectory(partitionDirectory.path);
+      this.#parts.fileSystem.syncDirectory(partitionDirectory.path);
     } catch (error) {
       if (!isOutOfDescriptors(error)) health.fail(error, 'make a truncation durable');
       throw error;

@@ -23,19 +23,19 @@ export function isTransient(error: unknown): boolean {
   return code !== undefined && TRANSIENT_ERRORS.has(code);
 }
 
-export interface LogHealthOptions {
+interface WatchedLog {
   /** `topic-partition` */
   readonly name: string;
   readonly partitionDirectory: DirectoryPath;
   /** Space on the log's disk; undefined to try every append. */
   readonly diskSpace: DiskSpace | undefined;
-  readonly onFailure: (error: Error) => void;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  onFailure(error: Error): void;
 }
 
 export class LogHealth {
-  readonly #options: LogHealthOptions;
-  readonly #clock: Clock;
-  readonly #logger: Logger;
+  readonly #log: WatchedLog;
   /** Time of the last report, by damage. */
   readonly #reportedMs = new Map<string, number>();
   readonly #deferredSteps: (() => void)[] = [];
@@ -45,10 +45,8 @@ export class LogHealth {
   /** Set while writes fail with a transient error. */
   #writeErrors: { readonly sinceMs: number; readonly warnedMs: number } | undefined;
 
-  constructor(options: LogHealthOptions, dependencies: { readonly clock: Clock; readonly logger: Logger }) {
-    this.#options = options;
-    this.#clock = dependencies.clock;
-    this.#logger = dependencies.logger;
+  constructor(log: WatchedLog) {
+    this.#log = log;
   }
 
   /** The I/O error that took the log out of service. */
@@ -102,7 +100,7 @@ export class LogHealth {
 
   /** The error that operations on an unusable log reject with. */
   unusableError(): SluiceError {
-    return new SluiceError('STORAGE_FAILED', `${this.#options.name}: ${this.unusableReason}`, {
+    return new SluiceError('STORAGE_FAILED', `${this.#log.name}: ${this.unusableReason}`, {
       remedy: 'Look for an earlier disk error in the log, replace the disk, and restart the broker.',
       cause: this.#failure,
     });
@@ -112,18 +110,18 @@ export class LogHealth {
   noteError(error: unknown, doing: string): string {
     if (isSegmentMissing(error)) this.reportDamage(error.message, { remedy: error.remedy });
     else if (isTransient(error)) {
-      if (isFullDisk(error)) this.#options.diskSpace?.noteFull();
+      if (isFullDisk(error)) this.#log.diskSpace?.noteFull();
       this.#warn(error, doing);
     } else this.fail(error, doing);
     return `cannot ${doing}: ${messageOf(error)}`;
   }
 
   #warn(error: unknown, doing: string): void {
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.#log.clock.monotonicMs();
     if (this.#writeErrors !== undefined && nowMs - this.#writeErrors.warnedMs < WARNING_INTERVAL_MS) return;
     this.#writeErrors = { sinceMs: this.#writeErrors?.sinceMs ?? nowMs, warnedMs: nowMs };
-    this.#logger.warn(`Cannot ${doing}`, {
-      directory: this.#options.partitionDirectory.path,
+    this.#log.logger.warn(`Cannot ${doing}`, {
+      directory: this.#log.partitionDirectory.path,
       error: messageOf(error),
       remedy: isOutOfDescriptors(error)
         ? 'Raise the limit of open files (ulimit -n), or lower max.connections. The work is repeated.'
@@ -134,26 +132,26 @@ export class LogHealth {
   /** Call after each successful append. */
   noteWrite(): void {
     if (this.#writeErrors === undefined) return;
-    const forMs = Math.round(this.#clock.monotonicMs() - this.#writeErrors.sinceMs);
+    const forMs = Math.round(this.#log.clock.monotonicMs() - this.#writeErrors.sinceMs);
     this.#writeErrors = undefined;
-    this.#logger.info('The log can be written again', { directory: this.#options.partitionDirectory.path, forMs });
+    this.#log.logger.info('The log can be written again', { directory: this.#log.partitionDirectory.path, forMs });
   }
 
   /** Reports a part of the log that cannot be read; the log stays in service. The same text is the same damage. */
   reportDamage(damage: string, fields?: { readonly remedy: string | undefined }): void {
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.#log.clock.monotonicMs();
     const reportedMs = this.#reportedMs.get(damage);
     if (reportedMs !== undefined && nowMs - reportedMs < DAMAGE_INTERVAL_MS) return;
     this.#reportedMs.set(damage, nowMs);
-    this.#logger.error('Cannot read a part of a log', { damage, ...fields });
+    this.#log.logger.error('Cannot read a part of a log', { damage, ...fields });
   }
 
   /** Takes the log out of service. Incomplete writes stay after the log's end, where recovery truncates them. */
   fail(error: unknown, doing: string): void {
     if (this.#failure !== undefined || this.#isClosed) return;
     this.#failure = error instanceof Error ? error : new Error(messageOf(error));
-    this.#logger.error(`Failed to ${doing}; the log is offline`, { error: messageOf(error) });
-    this.#options.onFailure(this.#failure);
+    this.#log.logger.error(`Failed to ${doing}; the log is offline`, { error: messageOf(error) });
+    this.#log.onFailure(this.#failure);
   }
 
   supersede(): void {

@@ -31,14 +31,11 @@ export interface SegmentFileBytes {
 const NO_TRANSACTIONS: readonly AbortedTransaction[] = [];
 const NO_BYTES: SegmentFileBytes = { log: 0, offsetIndex: 0, timeIndex: 0 };
 
-export interface LogSegmentsParts {
+interface SegmentedLog {
   readonly partitionDirectory: PartitionDirectory;
   readonly snapshots: SnapshotFiles;
   readonly health: LogHealth;
-  readonly config: () => LogConfig;
-}
-
-export interface LogSegmentsDependencies {
+  readonly config: LogConfig;
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -50,13 +47,11 @@ export interface LogSegmentsDependencies {
 export class LogSegments {
   /** Positions of the newest batches, which are in the active segment. */
   readonly tail = new TailPositions();
-  readonly #parts: LogSegmentsParts;
-  readonly #dependencies: LogSegmentsDependencies;
+  readonly #log: SegmentedLog;
   #all: readonly Segment[] = [];
 
-  constructor(parts: LogSegmentsParts, dependencies: LogSegmentsDependencies) {
-    this.#parts = parts;
-    this.#dependencies = dependencies;
+  constructor(log: SegmentedLog) {
+    this.#log = log;
   }
 
   /** Every change makes a new array, so asynchronous work can iterate over this one. Empty only during recovery. */
@@ -129,7 +124,7 @@ export class LogSegments {
   open(baseOffset: Offset, bytes: SegmentFileBytes = NO_BYTES, suffix = ''): Segment {
     return new Segment(
       {
-        partitionDirectory: this.#parts.partitionDirectory,
+        partitionDirectory: this.#log.partitionDirectory,
         baseOffset,
         suffix,
         logBytes: bytes.log,
@@ -137,23 +132,22 @@ export class LogSegments {
         timeIndexBytes: bytes.timeIndex,
         transactionIndexBytes: bytes.transactionIndex,
         jitterMs: this.#jitterMs(),
-        indexIntervalBytes: this.#parts.config().indexIntervalBytes,
-        createdMs: this.#dependencies.clock.monotonicMs(),
+        indexIntervalBytes: this.#log.config.indexIntervalBytes,
+        createdMs: this.#log.clock.monotonicMs(),
       },
-      this.#dependencies,
+      this.#log,
     );
   }
 
   #jitterMs(): number {
-    const { segmentJitterMs, segmentMs } = this.#parts.config();
+    const { segmentJitterMs, segmentMs } = this.#log.config;
     const bound = Math.min(segmentJitterMs, segmentMs);
-    return bound <= 0 ? 0 : Math.floor(this.#dependencies.random.fraction() * bound);
+    return bound <= 0 ? 0 : Math.floor(this.#log.random.fraction() * bound);
   }
 
   /** Creates the files of a segment. Adds nothing to the log. Throws the system's error and then leaves no file. */
   create(baseOffset: Offset): Segment {
-    const { fileSystem, logger } = this.#dependencies;
-    const { partitionDirectory } = this.#parts;
+    const { fileSystem, logger, partitionDirectory } = this.#log;
     const paths = SEGMENT_SUFFIXES.map((suffix) => `${partitionDirectory.path}/${offsetFileName(baseOffset, suffix)}`);
     for (const path of paths) {
       if (!fileSystem.exists(path)) continue;
@@ -177,28 +171,28 @@ export class LogSegments {
   delete(segments: readonly Segment[]): void {
     const names: string[] = [];
     for (const segment of segments) {
-      this.#parts.snapshots.remove(segment.baseOffset);
+      this.#log.snapshots.remove(segment.baseOffset);
       segment.markDeleted();
       names.push(...segment.deletedNames());
     }
-    this.#parts.partitionDirectory.noteChange();
+    this.#log.partitionDirectory.noteChange();
     this.removeLater(names);
   }
 
   /** Removes files after file.delete.delay.ms. If the process ends first, the next start removes them. */
   removeLater(names: readonly string[]): void {
-    const delayMs = this.#parts.config().fileDeleteDelayMs;
-    this.#dependencies.clock.after(delayMs, () => void this.#remove(names), { keepsProcessAlive: false });
+    const delayMs = this.#log.config.fileDeleteDelayMs;
+    this.#log.clock.after(delayMs, () => void this.#remove(names), { keepsProcessAlive: false });
   }
 
   /** Runs on the thread pool: to remove a cached file of 1 GiB would block the event loop for 250 ms. Never rejects. */
   async #remove(names: readonly string[]): Promise<void> {
-    const { partitionDirectory, health } = this.#parts;
+    const { partitionDirectory, health } = this.#log;
     try {
       // On a full disk, only the files with the records can overtake a change that waits for space.
       for (const name of new Set([...names.filter((each) => each.includes(LOG_SUFFIX)), ...names])) {
         if (health.isClosed) return;
-        await this.#dependencies.fileSystem.removeAsync(`${partitionDirectory.path}/${name}`);
+        await this.#log.fileSystem.removeAsync(`${partitionDirectory.path}/${name}`);
       }
     } catch (error) {
       if (!health.isClosed) health.noteError(error, 'remove deleted segments');
@@ -238,7 +232,7 @@ export class LogSegments {
   indexTransaction(segment: Segment, completed: CompletedTransaction): void {
     if (!completed.aborted) return;
     // The first entry creates the file.
-    if (segment.transactionIndex.count === 0) this.#parts.partitionDirectory.noteChange();
+    if (segment.transactionIndex.count === 0) this.#log.partitionDirectory.noteChange();
     segment.transactionIndex.append(completed);
   }
 }

@@ -79,7 +79,7 @@ export class LogState {
   /** Set the callbacks that the owner of this log needs. */
   readonly listeners: LogListeners = {};
   readonly partitionDirectory: PartitionDirectory;
-  readonly segments: LogSegments;
+  readonly segments: LogSegments = new LogSegments(this);
   readonly gaps: SegmentGaps;
   readonly marks: ConfigMarks;
   readonly recentWrites: RecentWrites;
@@ -92,12 +92,14 @@ export class LogState {
   readonly checkpoints = new LogCheckpoints(this.listeners, this.offsets);
   readonly writes: LogWrites;
   readonly durability: LogDurability;
-  readonly health: LogHealth;
+  readonly health: LogHealth = new LogHealth(this);
   readonly compaction: CompactionProgress;
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly random: Random;
+  readonly files: OpenFiles;
+  readonly indexes: IndexMemory;
   readonly diskSpace: DiskSpace | undefined;
   readonly writer: DirectoryWriter | undefined;
   config: LogConfig;
@@ -123,29 +125,16 @@ export class LogState {
     this.producers = new ProducerStates(options.producerIdExpirationMs);
     this.missedBatches = new MissedBatches(this.producers);
     this.compaction = { cleanedTo: options.cleanedTo, isRunning: false, settleSwap: undefined };
-    this.health = new LogHealth(
-      { name: this.name, partitionDirectory, diskSpace, onFailure: (error) => this.#onFailure(error) },
-      { clock, logger: this.logger },
-    );
-    this.segments = new LogSegments(
-      { partitionDirectory, snapshots: this.snapshots, health: this.health, config: () => this.config },
-      {
-        fileSystem,
-        clock,
-        random,
-        logger: this.logger,
-        files: dependencies.files ?? new OpenFiles({ limit: MAX_OPEN_FILES }, dependencies),
-        indexes: dependencies.indexes ?? new IndexMemory({ limitBytes: MAX_INDEX_BYTES }),
-      },
-    );
+    this.files = dependencies.files ?? new OpenFiles({ limit: MAX_OPEN_FILES }, dependencies);
+    this.indexes = dependencies.indexes ?? new IndexMemory({ limitBytes: MAX_INDEX_BYTES });
     this.gaps = new SegmentGaps(this, fileNames);
     this.marks = new ConfigMarks(this, fileNames);
     this.recentWrites = new RecentWrites(dependencies.tailMemory ?? new TailMemory(), WakeUp.of(clock));
     this.writes = new LogWrites(this);
-    this.durability = new LogDurability(this, { fileSystem, clock, logger: this.logger });
+    this.durability = new LogDurability(this);
   }
 
-  #onFailure(error: Error): void {
+  onFailure(error: Error): void {
     this.listeners.onFailure?.(error);
     this.writes.drop();
     this.writes.report();

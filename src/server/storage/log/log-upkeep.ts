@@ -9,13 +9,7 @@ import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { LogState } from './log-state.ts';
-import {
-  type ClosedSegment,
-  readClosedSegment,
-  type SegmentChecker,
-  type SegmentSummary,
-  summarizeSegments,
-} from './segment-copies.ts';
+import { type ClosedSegment, readClosedSegment, type SegmentChecker, type SegmentSummary } from './segment-copies.ts';
 
 /** Called for segments from the oldest on, until it returns false. */
 type IsExpired = (segment: Segment, next: Segment | undefined) => boolean;
@@ -199,7 +193,15 @@ export class LogUpkeep {
 
   /** The local segments, oldest first. The last one is active. */
   segmentSummaries(): SegmentSummary[] {
-    return summarizeSegments(this.#log);
+    const { segments, offsets } = this.#log;
+    return segments.all.map((segment, index, all) => ({
+      baseOffset: segment.baseOffset,
+      nextOffset: all[index + 1]?.baseOffset ?? offsets.end,
+      sizeBytes: segment.size,
+      get maxTimestamp() {
+        return segment.retentionTimestamp();
+      },
+    }));
   }
 
   /** Reads what a copy of a closed segment needs. Undefined if the segment is gone. Rejects if it is damaged. */

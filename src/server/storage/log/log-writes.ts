@@ -8,7 +8,6 @@
  * Except for leader epochs and verifications, the other parts of the log know only written batches, so a failed write leaves little to undo.
  */
 import { assert } from '../../../common/base/assert.ts';
-import type { Clock } from '../../../common/base/clock.ts';
 import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
@@ -53,7 +52,6 @@ interface WriteParts extends UpkeepParts {
   readonly recentWrites: RecentWrites;
   readonly diskSpace: DiskSpace | undefined;
   readonly writer: DirectoryWriter | undefined;
-  readonly clock: Clock;
 }
 
 interface WriteWait {

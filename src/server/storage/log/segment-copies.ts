@@ -7,6 +7,7 @@ import { producersAt } from '../producers/producer-replay.ts';
 import { encodeSnapshot } from '../producers/producer-snapshot.ts';
 import { intactBytes } from '../segment/intact-bytes.ts';
 import type { Segment } from '../segment/segment.ts';
+import { epochsBetween } from './leader-epochs.ts';
 import type { LogState } from './log-state.ts';
 
 export interface SegmentSummary {
@@ -39,17 +40,6 @@ export interface SegmentChecker {
   intactBytes(path: string, sizeBytes: number, signal?: AbortSignal): Promise<number>;
 }
 
-export function summarizeSegments({ segments, offsets }: LogState): SegmentSummary[] {
-  return segments.all.map((segment, index, all) => ({
-    baseOffset: segment.baseOffset,
-    nextOffset: all[index + 1]?.baseOffset ?? offsets.end,
-    sizeBytes: segment.size,
-    get maxTimestamp() {
-      return segment.retentionTimestamp();
-    },
-  }));
-}
-
 export async function readClosedSegment(
   log: LogState,
   baseOffset: Offset,
@@ -75,7 +65,7 @@ export async function readClosedSegment(
       sizeBytes: segment.size,
       maxTimestamp: segment.retentionTimestamp(),
       path: segment.file.path,
-      epochs: epochsFrom(lineage, baseOffset),
+      epochs: epochsBetween(lineage, baseOffset, nextOffset),
       lineage,
       ...indexes,
       producerSnapshot,
@@ -109,11 +99,4 @@ async function readIndexes(segment: Segment) {
     timeIndex: await segment.timeIndex.file.readAll(),
     transactionIndex: await segment.transactionIndex.file.readAll(),
   };
-}
-
-function epochsFrom(lineage: readonly EpochStart[], offset: Offset): EpochStart[] {
-  const first = lineage.findLastIndex(({ startOffset }) => startOffset <= offset);
-  return lineage
-    .slice(Math.max(0, first))
-    .map(({ epoch, startOffset }) => ({ epoch, startOffset: Math.max(startOffset, offset) }));
 }

@@ -3,6 +3,7 @@ import { assert } from '../../../common/base/assert.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import type { EpochStart } from '../directories/checkpoint-file.ts';
 import type { ProducerEntry } from '../producers/producer-entry.ts';
+import { epochsBetween } from './leader-epochs.ts';
 import type { LogState } from './log-state.ts';
 
 /** What a replica would know if it had copied the records from `startOffset` up to `offset`. */
@@ -38,13 +39,6 @@ export function skipTieredRecords(log: LogState, { startOffset, offset, epochs, 
   log.producers.reset(offset, producers);
   // Only committed records are uploaded.
   offsets.updateHighWatermark(offset);
-}
-
-function epochsBetween(epochs: readonly EpochStart[], from: Offset, to: Offset): EpochStart[] {
-  const first = epochs.findLastIndex(({ startOffset }) => startOffset <= from);
-  return epochs
-    .filter(({ startOffset }, index) => index >= first && startOffset < to)
-    .map(({ epoch, startOffset }) => ({ epoch, startOffset: Math.max(startOffset, from) }));
 }
 
 /** The state before the first segment of a log whose local segments begin after its start. */
