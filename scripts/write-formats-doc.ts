@@ -51,12 +51,15 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
         'The broker has changed its host or was copied, so it may be a [clone](tiered-storage.md#the-owner).',
       'sluice-mirror-switches': 'The last switch of each mirror. It pauses a mirror that older metadata brings back.',
       'remote-segments-*.catalog': 'A local index of a partition of `__remote_log_metadata`, which can replace it.',
+      'remote-log-index-cache/range-*': 'Downloaded parts of segments, for the present process alone.',
       'console-history.*': 'The [history of the console](../console.md#the-last-24-hours).',
       '*/sluice-has-*':
         'The partition is a queue or has delayed delivery. It shows that the metadata has lost that config.',
       '*/sluice-gaps-below-*': 'Below this offset, a [gap](storage.md#gaps) between segments is no loss.',
-      '__cluster_metadata-0/directory-id': 'The directory id with which the voter has kept this log.',
-      '__cluster_metadata-0/restoring': 'The voter has lost its log, and does not vote until it has caught up.',
+      '__cluster_metadata-0/directory-id':
+        'The directory id with which the voter has kept this log. A voter writes it at each start, and a single node ignores it.',
+      '__cluster_metadata-0/restoring':
+        'The voter has lost its log, and does not vote until it has caught up. With a stray one, the only voter waits forever.',
       '__cluster_metadata-0/joining': 'The node asks to become a voter.',
     },
   },
@@ -111,7 +114,7 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
       'Options that an operator sets are in [configuration](../configuration.md). Backups copy those, and Kafka drops them.',
     rows: {
       'sluice.mirrors.*':
-        'For each mirror: the definition, the login, and hashes of local groups, copied ACLs and copied subjects. `private-log` says that the metadata log has had a login.',
+        'For each mirror: the definition, the login, and hashes of local groups, copied ACLs and copied subjects. `private-log` says that the metadata log has had a login. Without the definition, nothing is copied, and the topics stay read-only.',
       'sluice.schema.registry.highest.ids': 'New schema ids are higher, also if `_schemas` is lost.',
       'sluice.balancer.running.copies': 'The reassignments that the balancer has started, and may cancel.',
     },
@@ -173,7 +176,8 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
   znode: {
     title: 'Znodes',
     rows: {
-      '/sluice/brokers': 'The registrations of all brokers, also of stopped ones.',
+      '/sluice/brokers':
+        'The registrations of all brokers, also of stopped ones. Without it, a broker is unknown until its next start.',
       '/sluice/commit': 'The epoch and offset of the last write of a controller.',
       '/sluice/features': 'The feature levels that Kafka 3 would refuse in `/feature`.',
       '/sluice/carried': "ACLs, users, quotas and tokens of 786f72c. The controller moves them to Kafka's znodes.",

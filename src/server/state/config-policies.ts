@@ -28,7 +28,7 @@ export interface TopicPolicy {
   readonly flushesSoleReplica?: boolean;
   /** Why no partitions can be added. */
   readonly fixedPartitions?: string;
-  /** Retention deletes only below the offsets that all of these have given to `Log.retainFrom`. */
+  /** Retention deletes only below the offsets that all of these have given to `LogUpkeep.retainFrom`. */
   readonly retentionHolds?: readonly string[];
   /** A tiered log keeps its local and its remote segments. */
   readonly keepsSegments?: boolean;
