@@ -1,4 +1,5 @@
 /** The feature for mirrors. A broker loads their code only when it needs it. */
+
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Feature } from '../broker/features/feature.ts';
@@ -7,7 +8,8 @@ import type { FeatureServices } from '../broker/services.ts';
 import { MIRROR_FEATURE } from '../config/mirrors.ts';
 import { mirrorNames } from '../metadata/mirrors.ts';
 import { abandonedTransactions } from '../replication/restored-batches.ts';
-import { setMirrorMark } from '../storage/directories/meta-properties.ts';
+import { MIRROR_MARK } from '../state/earlier-releases/refused-directories.ts';
+import { setMark } from '../storage/directories/meta-properties.ts';
 import type { NodeContext } from './node-context.ts';
 import type { MirrorCore, RunningMirrors } from './running-mirrors.ts';
 
@@ -38,7 +40,7 @@ export function createMirrors(node: NodeContext, core: MirrorCore): Feature & Fe
     hasFailedMark = false;
     for (const { path } of node.logs.directories().filter(({ online }) => online)) {
       try {
-        setMirrorMark(path, isMarked, node.fileSystem);
+        setMark(path, MIRROR_MARK, isMarked, node.fileSystem);
       } catch (error) {
         hasFailedMark = true;
         node.logger.warn('Cannot note in meta.properties whether the cluster has mirrors', {

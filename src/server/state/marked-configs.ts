@@ -2,10 +2,10 @@
 import { partitionName, type TopicPartition } from '../../common/base/units.ts';
 import type { Problem } from '../system/problem.ts';
 import type { TopicPolicy } from './config-policies.ts';
-import { NAMED_CONFIGS } from './own-state.ts';
+import { POLICY_CONFIGS } from './own-state.ts';
 
 const CAUSE = 'Apache Kafka drops sluice.* configs from its metadata, and so does a rebuild of the metadata.';
-const MARKED = [...NAMED_CONFIGS].flatMap(([name, { policy, whenLost, isMarkedAtOnce }]) => {
+const MARKED = POLICY_CONFIGS.flatMap(({ name, policy, whenLost, isMarkedAtOnce }) => {
   if (whenLost === undefined) return [];
   const kind = { ...whenLost, severity: 'warning', remedy: `${whenLost.remedy} ${CAUSE}` } as const;
   return { name, kind, isMarkedAtOnce, hold: policy!('true').retentionHolds![0]! };

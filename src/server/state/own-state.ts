@@ -2,6 +2,7 @@
  * Everything that Sluice stores beyond Kafka's formats, and the rules that follow for configs. docs/internals/formats.md is
  * generated from this table and explains its columns. test/integration/own-state does each accident to a node.
  */
+import { BoundedMap } from '../../common/base/collections/bounded-map.ts';
 import type { ProblemKind } from '../system/problem.ts';
 import {
   attachedPolicy,
@@ -13,7 +14,7 @@ import {
 } from './config-policies.ts';
 
 export type Outcome = 'repaired' | 'reported' | 'refused' | 'accepted' | 'never';
-type CopiedBy = 'both' | 'backups' | 'mirrors' | 'neither';
+type CopiedBy = 'both' | 'backups' | 'neither';
 
 /** A `*` in the name stands for any text. */
 export type StateRow = readonly [
@@ -178,17 +179,18 @@ export const FOREIGN_CONFIGS: readonly (readonly [names: string, copiedBy: Copie
 const CONFIGS = [...OWN_STATE.topicConfig, ...OWN_STATE.groupConfig, ...OWN_STATE.brokerConfig]
   .map(([name, , , , copiedBy, , , , , rules]: StateRow) => configRow(name, copiedBy, rules))
   .concat(FOREIGN_CONFIGS.flatMap(([names, ...rest]) => names.split(' ').map((name) => configRow(name, ...rest))));
-const PLAIN_CONFIG = configRow('*', 'both')[1];
+const PLAIN_CONFIG = configRow('*', 'both');
+const MAX_KNOWN_CONFIGS = 1024;
+/** A mirror asks for each config of each topic, in every round. */
+const found = new BoundedMap<string, typeof PLAIN_CONFIG>(MAX_KNOWN_CONFIGS);
 
-/** The rows without a `*`. Later policies override earlier ones. */
-export const NAMED_CONFIGS = new Map(CONFIGS.filter(([name]) => !name.includes('*')));
-const PATTERNS = CONFIGS.filter(([name]) => name.includes('*')).map(([name, row]) => ({
-  pattern: patternOf(name),
-  row,
-}));
+/** Later policies override earlier ones. */
+export const POLICY_CONFIGS = CONFIGS.filter(({ policy }) => policy !== undefined);
 
+/** The first row that matches counts. */
 export function configRules(name: string): typeof PLAIN_CONFIG {
-  return NAMED_CONFIGS.get(name) ?? PATTERNS.find(({ pattern }) => pattern.test(name))?.row ?? PLAIN_CONFIG;
+  if (!found.has(name)) found.set(name, CONFIGS.find(({ pattern }) => pattern.test(name)) ?? PLAIN_CONFIG);
+  return found.get(name)!;
 }
 
 export function patternOf(name: string): RegExp {
@@ -196,6 +198,11 @@ export function patternOf(name: string): RegExp {
 }
 
 function configRow(name: string, copiedBy: CopiedBy, rules: Rules = {}) {
-  const isCopiedBy = (copier: CopiedBy): boolean => copiedBy === copier || copiedBy === 'both';
-  return [name, { ...rules, isInBackups: isCopiedBy('backups'), isMirrored: isCopiedBy('mirrors') }] as const;
+  return {
+    ...rules,
+    name,
+    pattern: patternOf(name),
+    isInBackups: copiedBy !== 'neither',
+    isMirrored: copiedBy === 'both',
+  };
 }

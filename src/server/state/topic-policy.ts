@@ -8,7 +8,7 @@ import { MIRROR_CONFIG, ORIGIN_CONFIG, parseStored, type TopicOrigin } from '../
 import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
 import { internalTopicSettings, SYSTEM_TOPICS } from '../config/system-topics.ts';
 import { is, RESTORE_ID_CONFIG, type TopicPolicy } from './config-policies.ts';
-import { configRules, NAMED_CONFIGS } from './own-state.ts';
+import { configRules, POLICY_CONFIGS } from './own-state.ts';
 
 const UNCLEAN_CONFIG = 'unclean.leader.election.enable';
 const PROTECTION_CONFIG = 'sluice.system.topic.protection.enable';
@@ -22,10 +22,10 @@ export function topicPolicy(name: string, configs: Configs = new Map()): TopicPo
   if (policy.isOfOneCluster) return policy;
   const savedEpochs = parseStored<TopicOrigin>(configs.get(ORIGIN_CONFIG))?.savedEpochs;
   if (savedEpochs !== undefined) policy = { ...policy, savedEpochs };
-  for (const [config, { policy: policyOf }] of NAMED_CONFIGS) {
+  for (const { name: config, policy: policyOf } of POLICY_CONFIGS) {
     const value = configs.get(config)?.trim();
-    if (!value || policyOf === undefined) continue;
-    const { retentionHolds = [], ...added } = policyOf(value);
+    if (!value) continue;
+    const { retentionHolds = [], ...added } = policyOf!(value);
     policy = { ...policy, ...added, retentionHolds: retentionHolds.concat(policy.retentionHolds ?? []) };
   }
   return policy;

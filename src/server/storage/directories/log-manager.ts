@@ -2,6 +2,7 @@
  * All logs of a broker, in one or more log directories: start and shutdown, creation, deletion and moves of logs, and
  * their periodic tasks. `replication/` decides which partitions this broker hosts.
  */
+
 import { assert } from '../../../common/base/assert.ts';
 import type { Clock } from '../../../common/base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
@@ -12,6 +13,7 @@ import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { newUuid, type Uuid } from '../../../common/base/uuid.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { TIER_MARK } from '../../state/earlier-releases/refused-directories.ts';
 import { failureOf } from '../../system/problem.ts';
 import { InlineEngine } from '../cleaner/cleaning-engine.ts';
 import { firstDirtyOffset } from '../cleaner/dirty-range.ts';
@@ -45,7 +47,7 @@ import {
 import type { LogDirectoryState, LogManagerDependencies, LogManagerOptions } from './log-manager-options.ts';
 import { isMovable, LogMoves } from './log-moves.ts';
 import { startLogTasks } from './log-tasks.ts';
-import { directoryConflict, setTierMark } from './meta-properties.ts';
+import { directoryConflict, setMark } from './meta-properties.ts';
 import { openFileLimit } from './process-limits.ts';
 
 export type {
@@ -256,7 +258,9 @@ export class LogManager {
   /** Call it before a log can lose local segments to the tier, and with false only if no log here is tiered. */
   setTierMark(isMarked: boolean): void {
     for (const directory of this.#directories.filter(({ online }) => online))
-      this.#guard(directory, 'write meta.properties', () => setTierMark(directory.path, isMarked, this.#fileSystem));
+      this.#guard(directory, 'write meta.properties', () =>
+        setMark(directory.path, TIER_MARK, isMarked, this.#fileSystem),
+      );
   }
 
   /** Releases the reserve of this log directory, because another module could not write there. */

@@ -110,22 +110,13 @@ export function writeMetaProperties(directory: string, identity: DirectoryIdenti
   fileSystem.replaceFile(path, Buffer.concat([content, Buffer.from(marks)]));
 }
 
-/** Adds or removes the mark that keeps versions without tiered storage away. Throws the system's error. */
-export function setTierMark(directory: string, isMarked: boolean, fileSystem: FileSystem): void {
-  setMark(directory, TIER_MARK, isMarked, fileSystem);
-}
-
-/** The same for versions without mirrors. */
-export function setMirrorMark(directory: string, isMarked: boolean, fileSystem: FileSystem): void {
-  setMark(directory, MIRROR_MARK, isMarked, fileSystem);
-}
-
 export function hasMirrorMark(directory: string, fileSystem: FileSystem): boolean {
   const path = `${directory}/${META_PROPERTIES_FILE}`;
   return fileSystem.exists(path) && parseProperties(fileSystem.readFile(path).toString('latin1')).has(MIRROR_KEY);
 }
 
-function setMark(directory: string, mark: string, isMarked: boolean, fileSystem: FileSystem): void {
+/** Adds or removes a mark that keeps earlier releases away. Throws the system's error. */
+export function setMark(directory: string, mark: string, isMarked: boolean, fileSystem: FileSystem): void {
   const path = `${directory}/${META_PROPERTIES_FILE}`;
   const text = fileSystem.readFile(path).toString('latin1');
   if (text.includes(mark) === isMarked) return;

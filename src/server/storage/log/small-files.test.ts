@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { MIRROR_MARK, TIER_MARK } from '../../state/earlier-releases/refused-directories.ts';
 import { disk } from '../../system/files/disk.ts';
 import { encodeOffsets, readOffsets } from '../directories/checkpoint-file.ts';
 import {
   encodeMetaProperties,
   readMetaProperties,
-  setMirrorMark,
-  setTierMark,
+  setMark,
   writeMetaProperties,
 } from '../directories/meta-properties.ts';
 import { ProducerEntry } from '../producers/producer-entry.ts';
@@ -90,16 +90,16 @@ test('the marks of tiered logs and mirrors change no property, outlast a new ide
     const identity = { clusterId: 'a\\', nodeId: 7, directoryId: 'wJUNsFiBQZaT2Gzs0cUVjA' };
     const content = () => disk.readFile(`${directory}/meta.properties`);
     writeMetaProperties(directory, identity, disk);
-    setTierMark(directory, true, disk);
-    setMirrorMark(directory, true, disk);
+    setMark(directory, TIER_MARK, true, disk);
+    setMark(directory, MIRROR_MARK, true, disk);
     const marked = content();
     assert.match(marked.toString(), /may be tiered/);
     assert.deepEqual(readMetaProperties(directory, disk), identity);
     writeMetaProperties(directory, identity, disk);
-    setTierMark(directory, true, disk);
+    setMark(directory, TIER_MARK, true, disk);
     assert.deepEqual(content(), marked);
-    setTierMark(directory, false, disk);
-    setMirrorMark(directory, false, disk);
+    setMark(directory, TIER_MARK, false, disk);
+    setMark(directory, MIRROR_MARK, false, disk);
     assert.deepEqual(content(), encodeMetaProperties(identity));
   });
 });

@@ -8,6 +8,7 @@ import {
 import { type ErrorCode as Code, ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import {
+  type DescribeOptions,
   describeBrokerConfigs,
   describeClientMetricsConfigs,
   describeClusterDefaults,
@@ -17,7 +18,7 @@ import {
 } from '../../../config/describe.ts';
 import { topicNameProblem } from '../../../controller/topic-names.ts';
 import { BROKER_LOGGER } from '../../../metadata/config-resource.ts';
-import { configsOf, RESOURCE_TYPE, topicConfigsOf } from '../../../metadata/image.ts';
+import { configsOf, RESOURCE_TYPE } from '../../../metadata/image.ts';
 import { isClientBeforeQueues, withAssumedDelays } from '../../../state/earlier-releases/plain-queues.ts';
 import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
 import type { BrokerServices } from '../../services.ts';
@@ -27,100 +28,71 @@ import { onConfigs } from '../rights.ts';
 
 type Resource = DescribeConfigsRequest['resources'][number];
 type Result = DescribeConfigsResponse['results'][number];
+type Outcome = Omit<Result, 'resourceType' | 'resourceName'>;
+type Options = DescribeOptions & { readonly assumesDelays: boolean };
 
 export const handleDescribeConfigs = (services: BrokerServices) =>
   handler(describeConfigs, [onConfigs(Operation.describeConfigs)], (request, context): DescribeConfigsResponse => {
     const assumesDelays = isClientBeforeQueues(context.connection.state.get(CLIENT_SOFTWARE), request.knowsQueues);
-    const includes = { includeSynonyms: request.includeSynonyms, includeDocumentation: request.includeDocumentation };
+    const { includeSynonyms, includeDocumentation } = request;
     const described = new Set<string>();
     return {
       results: request.resources.map((resource): Result => {
+        const { resourceType, resourceName, configurationKeys: names } = resource;
         // Reject duplicates. Otherwise a small request could cause a response of any size.
-        const key = `${resource.resourceType}/${resource.resourceName}`;
-        if (described.has(key))
-          return failure(resource, ErrorCode.INVALID_REQUEST, 'the request contains this resource twice');
+        const key = `${resourceType}/${resourceName}`;
+        const outcome = described.has(key)
+          ? invalid('the request contains this resource twice')
+          : describe(resource, { includeSynonyms, includeDocumentation, names, assumesDelays }, services);
         described.add(key);
-        const options = { ...includes, names: resource.configurationKeys };
-        switch (resource.resourceType) {
-          case RESOURCE_TYPE.TOPIC:
-            return describeTopic(resource, options, services, assumesDelays);
-          case RESOURCE_TYPE.BROKER:
-            return describeBroker(resource, options, services);
-          case BROKER_LOGGER:
-            return describeLoggers(resource, options, services);
-          case RESOURCE_TYPE.GROUP:
-            return describeGroup(resource, options, services);
-          case RESOURCE_TYPE.CLIENT_METRICS:
-            return describeClientMetrics(resource, options, services);
-          default:
-            return failure(
-              resource,
-              ErrorCode.INVALID_REQUEST,
-              'only topics, brokers, loggers, groups and client metrics have configs',
-            );
-        }
+        return { resourceType, resourceName, ...outcome };
       }),
     };
   });
 
-type Options = Parameters<typeof describeTopicConfigs>[2];
-
-function describeTopic(resource: Resource, options: Options, services: BrokerServices, assumesDelays: boolean): Result {
-  const image = services.quorum.image();
-  const problem = topicNameProblem(resource.resourceName);
-  if (problem !== undefined) return failure(resource, ErrorCode.INVALID_TOPIC_EXCEPTION, problem);
-  if (!image.topics.byName.has(resource.resourceName)) {
-    return failure(resource, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'the topic does not exist');
+function describe({ resourceType, resourceName }: Resource, options: Options, services: BrokerServices): Outcome {
+  const [image, config] = [services.quorum.image(), services.config()];
+  const own = configsOf(image, resourceType, resourceName);
+  switch (resourceType) {
+    case RESOURCE_TYPE.TOPIC: {
+      const problem = topicNameProblem(resourceName);
+      if (problem !== undefined) return failure(ErrorCode.INVALID_TOPIC_EXCEPTION, problem);
+      if (!image.topics.byName.has(resourceName))
+        return failure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'the topic does not exist');
+      const entries = describeTopicConfigs(config, own, options);
+      return success(options.assumesDelays ? withAssumedDelays(entries, own) : entries);
+    }
+    case RESOURCE_TYPE.BROKER:
+      // An empty name stands for the default configs of all brokers.
+      if (resourceName === '') return success(describeClusterDefaults(config, options));
+      if (resourceName === String(services.brokerId)) return success(describeBrokerConfigs(config, options));
+      return invalid(`this is broker ${services.brokerId}: send the request to broker ${resourceName}`);
+    case BROKER_LOGGER: {
+      const problem = otherNodeProblem(resourceName, services.brokerId);
+      return problem === undefined ? success(describeLogLevels(services.logLevels, options)) : invalid(problem);
+    }
+    case RESOURCE_TYPE.GROUP:
+      // A group can have configs before it exists.
+      if (resourceName === '') return invalid('the group id is empty');
+      return success(describeGroupConfigs(config, own, options));
+    case RESOURCE_TYPE.CLIENT_METRICS:
+      // A subscription that does not exist has the defaults.
+      if (resourceName === '') return invalid('the name of the client metrics subscription is empty');
+      return success(describeClientMetricsConfigs(own, options));
+    default:
+      return invalid('only topics, brokers, loggers, groups and client metrics have configs');
   }
-  const overrides = topicConfigsOf(image, resource.resourceName);
-  const entries = describeTopicConfigs(services.config(), overrides, options);
-  return success(resource, assumesDelays ? withAssumedDelays(entries, overrides) : entries);
 }
 
-/** An empty name stands for the default configs of all brokers. */
-function describeBroker(resource: Resource, options: Options, services: BrokerServices): Result {
-  const { resourceName } = resource;
-  if (resourceName === '') return success(resource, describeClusterDefaults(services.config(), options));
-  if (resourceName !== String(services.brokerId)) {
-    const message = `this is broker ${services.brokerId}: send the request to broker ${resourceName}`;
-    return failure(resource, ErrorCode.INVALID_REQUEST, message);
-  }
-  return success(resource, describeBrokerConfigs(services.config(), options));
-}
-
-function describeLoggers(resource: Resource, options: Options, { brokerId, logLevels }: BrokerServices): Result {
-  const problem = otherNodeProblem(resource.resourceName, brokerId);
-  if (problem !== undefined) return failure(resource, ErrorCode.INVALID_REQUEST, problem);
-  return success(resource, describeLogLevels(logLevels, options));
-}
-
-/** A group can have configs before it exists. */
-function describeGroup(resource: Resource, options: Options, services: BrokerServices): Result {
-  const { resourceName } = resource;
-  if (resourceName === '') return failure(resource, ErrorCode.INVALID_REQUEST, 'the group id is empty');
-  const overrides = configsOf(services.quorum.image(), RESOURCE_TYPE.GROUP, resourceName);
-  return success(resource, describeGroupConfigs(services.config(), overrides, options));
-}
-
-/** A subscription that does not exist has the defaults. */
-function describeClientMetrics(resource: Resource, options: Options, services: BrokerServices): Result {
-  const { resourceName } = resource;
-  if (resourceName === '') {
-    return failure(resource, ErrorCode.INVALID_REQUEST, 'the name of the client metrics subscription is empty');
-  }
-  const own = configsOf(services.quorum.image(), RESOURCE_TYPE.CLIENT_METRICS, resourceName);
-  return success(resource, describeClientMetricsConfigs(own, options));
-}
-
-function success(resource: Resource, configs: Result['configs']): Result {
+function success(configs: Result['configs']): Outcome {
   // For this API, Kafka sends an empty string if there is no error. Other APIs send null.
-  return { ...identity(resource), errorCode: ErrorCode.NONE, errorMessage: '', configs };
+  return { errorCode: ErrorCode.NONE, errorMessage: '', configs };
 }
 
-function failure(resource: Resource, errorCode: Code, errorMessage: string): Result {
-  return { ...identity(resource), errorCode, errorMessage, configs: [] };
+function invalid(errorMessage: string): Outcome {
+  return failure(ErrorCode.INVALID_REQUEST, errorMessage);
 }
 
-function identity(resource: Resource): { readonly resourceType: number; readonly resourceName: string } {
-  return { resourceType: resource.resourceType, resourceName: resource.resourceName };
+function failure(errorCode: Code, errorMessage: string): Outcome {
+  return { errorCode, errorMessage, configs: [] };
 }
