@@ -189,8 +189,7 @@ export const POLICY_CONFIGS = CONFIGS.filter(({ policy }) => policy !== undefine
 
 /** The first row that matches counts. */
 export function configRules(name: string): typeof PLAIN_CONFIG {
-  if (!found.has(name)) found.set(name, CONFIGS.find(({ pattern }) => pattern.test(name)) ?? PLAIN_CONFIG);
-  return found.get(name)!;
+  return found.getOrCreate(name, () => CONFIGS.find(({ pattern }) => pattern.test(name)) ?? PLAIN_CONFIG);
 }
 
 export function patternOf(name: string): RegExp {

@@ -1,6 +1,6 @@
 /** A node in this process that has every kind of Sluice's own state, and can be set back to it. */
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { systemDependencies } from '../../../src/client/dependencies.ts';
@@ -70,8 +70,7 @@ export class StockedNode {
 
   /** Goes back to the end of the second life, and then has an accident. */
   async reset(removed: readonly Piece[] = [], added: readonly Piece[] = []): Promise<void> {
-    rmSync(this.home, { recursive: true });
-    cpSync(join(this.#root, 'saved'), this.home, { recursive: true, preserveTimestamps: true });
+    restore(join(this.#root, 'saved'), this.home);
     await changePieces(this.home, removed, added);
   }
 
@@ -102,6 +101,19 @@ export class StockedNode {
 
   remove(): void {
     rmSync(this.#root, { recursive: true, force: true });
+  }
+}
+
+/** Touches only what has changed, because most of the time would go into removing and copying files. */
+function restore(from: string, to: string): void {
+  const names = readdirSync(from);
+  for (const name of readdirSync(to)) if (!names.includes(name)) rmSync(join(to, name), { recursive: true });
+  for (const name of names) {
+    const [saved, path] = [join(from, name), join(to, name)];
+    const [wanted, found] = [statSync(saved), statSync(path, { throwIfNoEntry: false })];
+    if (found?.isDirectory()) restore(saved, path);
+    else if (found?.size !== wanted.size || Math.abs(found.mtimeMs - wanted.mtimeMs) > 1)
+      cpSync(saved, path, { recursive: true, preserveTimestamps: true });
   }
 }
 
