@@ -4,11 +4,6 @@ import * as batch from './batch.ts';
 import { crc32c } from './crc32c.ts';
 import { openRecords } from './reader.ts';
 
-/** `offsets` ascend. Those without a record are left out. Throws CorruptRecords. */
-export function selectRecords(bytes: Buffer, offsets: readonly Offset[]): Buffer {
-  return new OpenedBatch(bytes).select(offsets);
-}
-
 /** A batch that is decompressed and parsed once, for many selections. */
 export class OpenedBatch {
   readonly #header: Buffer;
@@ -41,6 +36,7 @@ export class OpenedBatch {
   }
 
   /** The result is not compressed. */
+  /** `offsets` ascend. Those without a record are left out. */
   select(offsets: readonly Offset[]): Buffer {
     const positions = this.#positions;
     const indexes = offsets.map((offset) => this.#indexOf(offset)).filter((index) => index >= 0);

@@ -12,7 +12,7 @@ import type { RemoteSegment, RemoteSegmentState } from '../../storage/remote/rem
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
 import { CatalogFile, DamagedCatalog } from './catalog-file.ts';
 import { areMetadataRecords } from './check-records.ts';
-import { findInLineage, isInLineage, segmentsInLineage, sharedEndOffset } from './lineage.ts';
+import { findInLineage, isInLineage, sharedEndOffset } from './lineage.ts';
 import { MemoryTopic, memoryCatalog } from './memory-catalog.test-support.ts';
 import { decodeEvent, encodeAddition, encodeUpdate, metadataPartitionOf } from './metadata-records.ts';
 import { unavailable } from './metadata-topic.ts';
@@ -262,7 +262,6 @@ test('look-ups follow the lineage after an unclean election', async (t) => {
   await orders.catchUp();
   assert.equal(findInLineage(orders, lineage, 149)?.startOffset, 90);
   assert.deepEqual(orders.highestOffset(lineage), { offset: 169, epoch: 2 });
-  assert.deepEqual(ranges(segmentsInLineage(orders, lineage)), ['0-99', '90-169']);
   assert.ok(!isInLineage(old, { epochs: epochsOf({ 0: 0, 1: 180 }), logEndOffset: 199 }));
   assert.ok(isInLineage(old, { epochs: epochsOf({ 1: 190 }), logEndOffset: 200 }));
 });

@@ -3,7 +3,7 @@
  * they may have other records at the same offsets. Records with the same offset and leader epoch are the same.
  */
 import type { LeaderEpoch, Offset } from '../../../common/base/units.ts';
-import { epochInSegment, type RemoteSegment, RemoteSegmentState } from '../../storage/remote/remote-segment.ts';
+import { epochInSegment, type RemoteSegment } from '../../storage/remote/remote-segment.ts';
 import type { Lineage, PartitionCatalog } from './catalog.ts';
 
 /** The epoch of the record at `offset`, or -1 if the lineage does not have that offset. */
@@ -51,15 +51,4 @@ export function findInLineage(catalog: PartitionCatalog, lineage: Lineage, offse
     .filter((each) => each.startOffset <= offset && epochInSegment(each, known) === epoch);
   matching.sort((left, right) => right.eventTimestampMs - left.eventTimestampMs);
   return matching.find((segment) => isInLineage(segment, lineage)) ?? matching[0];
-}
-
-/** The finished copies that end at or after `from` and belong to the lineage, by start offset. They may overlap. */
-export function* segmentsInLineage(
-  catalog: PartitionCatalog,
-  lineage: Lineage,
-  from: Offset = 0,
-): Generator<RemoteSegment, void, void> {
-  for (const segment of catalog.segments(from)) {
-    if (segment.state === RemoteSegmentState.COPY_SEGMENT_FINISHED && isInLineage(segment, lineage)) yield segment;
-  }
 }
