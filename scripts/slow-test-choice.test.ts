@@ -26,6 +26,11 @@ test('a change of one module gets its files, also after a commit that changes ev
   );
 });
 
+test('the newest commit gets its files although many others have changed other modules', () => {
+  const others = Object.keys(rules.testsOfPaths).map((prefix) => [`${prefix}file.ts`]);
+  assert.ok(chosen(choose([['src/server/mirror/reverse/a.ts'], ...others])).includes('mirrors/cluster/way-back'));
+});
+
 test('a changed slow file selects itself, and quick tests and READMEs select nothing', () => {
   const [name] = choose([]).extra;
   const paths = [`test/${name}.test.ts`, 'src/server/mirror/a.test.ts', 'src/server/mirror/README.md'];

@@ -83,13 +83,13 @@ export function roundsOf(names: readonly string[], rules: Rules): string[][] {
 
 /**
  * The files that test the changes, the most relevant first. A commit divides its weight among its files, so one that changes
- * everything counts little for each. Newer commits weigh more. A commit loses half of its weight with each of its files, so
+ * everything counts little for each. Newer commits weigh more. A commit loses a quarter of its weight with each of its files, so
  * that other commits get files too. Equal files keep their order.
  */
 function byRelevance(names: readonly string[], changes: History['changes'], rules: Rules): string[] {
   const commits = changes.map((paths, age) => {
     const tests = new Set(paths.flatMap((path) => testsOf(path, names, rules)));
-    return { tests, weight: (changes.length - age) / tests.size };
+    return { tests, weight: 1 / (age + 1) / tests.size };
   });
   const commitsOf = (name: string) => commits.filter(({ tests }) => tests.has(name));
   const weightOf = (name: string) => commitsOf(name).reduce((sum, { weight }) => sum + weight, 0);
@@ -99,7 +99,7 @@ function byRelevance(names: readonly string[], changes: History['changes'], rule
     const weights = waiting.map(weightOf);
     const [name] = waiting.splice(weights.indexOf(Math.max(...weights)), 1);
     ordered.push(name!);
-    for (const commit of commitsOf(name!)) commit.weight /= 2;
+    for (const commit of commitsOf(name!)) commit.weight *= 3 / 4;
   }
   return ordered;
 }

@@ -49,6 +49,7 @@ const TESTS_OF_PATHS: Readonly<Record<string, RegExp>> = {
   'src/server/metadata/': /quorum|migration|older-controller|rolling-upgrade|^cluster\/(faults|layouts)/,
   'src/server/metadata/quorums/zookeeper/': /^zookeeper\//,
   'src/server/mirror/': /^mirrors\//,
+  'src/server/mirror/reverse/': /^mirrors\/cluster\/(way-back|diverged-sources)/,
   'src/server/node/': /^cluster\/(layouts|readme|rolling-\w+|unmounted-disk)|secured-cluster|failed-broker/,
   'src/server/object-store/': /object-store|bucket|store-setup|multipart/,
   'src/server/queues/': /^queues\//,

@@ -28,6 +28,17 @@ function select(include: readonly string[], exclude: readonly string[] = [], cwd
   return selectTests({ include, exclude, root, cwd }).map(({ suite, path }) => `${suite} ${path}`);
 }
 
+test('a file needs no extension', () => {
+  assert.deepEqual(select(['simulation/s']), ['simulation test/simulation/s.test.ts']);
+});
+
+test('a slow file outside the folder of a suite is refused, instead of running as a quick test', (context) => {
+  const path = join(root, 'test', 'misplaced.test.ts');
+  writeFileSync(path, '');
+  context.after(() => rmSync(path));
+  assert.throws(() => select(['unit']), /misplaced.test.ts must be in the folder of a suite/);
+});
+
 test('suites, folders and files are selected in any mix', () => {
   assert.deepEqual(select(['integration', 'src/a', 'ecosystem/streams', './scripts/z.test.ts', 'src/a/x.test.ts']), [
     'integration test/integration/built.test.ts',

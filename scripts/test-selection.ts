@@ -66,7 +66,8 @@ export function selectTests({ include, exclude = [], root, cwd = root }: Selecti
   const all = TEST_FOLDERS.flatMap((folder) => testsIn(root, folder)).sort();
   const find = (argument: string): TestFile[] => {
     if (isSuite(argument)) return filesOfSuite(argument, all, root);
-    const target = [cwd, root, join(root, 'test')].map((base) => resolve(base, argument)).find(existsSync);
+    const paths = [cwd, root, join(root, 'test')].map((base) => resolve(base, argument));
+    const target = [...paths, ...paths.map((path) => `${path}.test.ts`)].find(existsSync);
     if (target === undefined) return [];
     const prefix = statSync(target).isDirectory() ? join(target, sep) : undefined;
     return all
@@ -102,7 +103,10 @@ function isSuite(name: string): name is SuiteName {
 function suiteOf(path: string): SuiteName {
   if (LONG_UNIT_TESTS.includes(path)) return 'integration';
   const [top, ...folders] = path.split('/').slice(0, 3);
-  return (top === 'test' && folders.find(isSuite)) || 'unit';
+  const suite = top === 'test' ? folders.find(isSuite) : 'unit';
+  if (suite === undefined)
+    throw new UsageError(`${path} must be in the folder of a suite, such as test/FEATURE/cluster`);
+  return suite;
 }
 
 function filesOfSuite(suite: SuiteName, all: readonly string[], root: string): TestFile[] {

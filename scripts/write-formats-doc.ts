@@ -32,7 +32,8 @@ Sluice stores records and metadata as Kafka does. This page lists everything tha
 | accepted | It reports nothing, and acts on what it finds. So what a lost piece did no longer happens. |
 | - | The accident cannot happen to this piece alone, or changes nothing. |
 
-\`test/integration/own-state\` checks the columns Lost, Older and Copied, with a single node. It does not check the others.
+\`test/integration/own-state\` checks the columns Lost, Older and Copied, with a single node. For a few cells it only names another
+test, or starts a node that has never had the state. The other columns come from reading the code.
 `;
 
 const SECTIONS: { readonly [P in Place]: Section<P> } = {
@@ -59,7 +60,7 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
       '__cluster_metadata-0/directory-id':
         'The directory id with which the voter has kept this log. A voter writes it at each start, and a single node ignores it.',
       '__cluster_metadata-0/restoring':
-        'The voter has lost its log, and does not vote until it has caught up. With a stray one, the only voter waits forever.',
+        'The voter has lost its log, and does not vote until it has caught up. With a stray one, the only voter warns that it has no majority, and waits forever.',
       '__cluster_metadata-0/joining': 'The node asks to become a voter.',
     },
   },
