@@ -55,10 +55,9 @@ function smallProject(t: TestContext): string {
 }
 
 describe('the recipes', { skip: process.platform === 'win32' && 'they need a POSIX shell' }, () => {
-  const [file = '', name = '', list = '', watch = '', coverage = '', inspect = '', ...untested] = recipes;
+  const [file = '', name = '', list = '', watch = '', coverage = '', inspect = '', ...slow] = recipes;
 
   test('run one file, from source if Node can', async (t) => {
-    assert.deepEqual(untested, []);
     const output = await start(t, file).succeeds();
     assert.match(output, RUNS_SOURCES ? /unit: 1 source file/ : /unit: 1 compiled file/);
     assert.ok(output.match(/✔/g)!.length > 2, output);
@@ -91,6 +90,15 @@ describe('the recipes', { skip: process.platform === 'win32' && 'they need a POS
     const report = readFileSync(join(projectRoot, 'dist', 'coverage', 'lcov.info'), 'utf8');
     assert.match(report, /^SF:src\/server\/controller\/placement\.ts$/m);
     assert.doesNotMatch(report, /^SF:.*(\.test|\.js$)/m);
+  });
+
+  test('select the slow files of a feature, and those of the last commit', async (t) => {
+    const [feature = '', changed = '', ...untested] = slow;
+    assert.deepEqual(untested, []);
+    const ofFeature = await start(t, `${feature} --list`).succeeds();
+    assert.match(ofFeature, /^test\/mirrors\/cluster\/way-back\.test\.ts$/m);
+    assert.doesNotMatch(ofFeature, /^test\/(?!mirrors\/)|\/compat\//m);
+    assert.match(await start(t, `${changed} --list`).succeeds(), /^test\/shop\/short\.test\.ts$/m);
   });
 
   test('wait for a debugger', async (t) => {

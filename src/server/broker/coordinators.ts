@@ -11,7 +11,7 @@ export type RunningCoordinator = Pick<
 
 export interface CoordinatorEntry {
   readonly coordinator: RunningCoordinator;
-  /** One of `INTERNAL_TOPICS`, if clients look for the coordinator. */
+  /** One of `SYSTEM_TOPICS`, if clients look for the coordinator. */
   readonly topic: string;
   /**
    * Its number in FindCoordinator, and the right that a client needs for it: on the key, or on the cluster. Undefined if
