@@ -66,6 +66,13 @@ async function openGroup(pair: BrokerPair, groupId: string, more: Readonly<Recor
   };
 }
 
+let markers = 0;
+
+/** Kafka serves a new topic before its coordinator knows it, but applies the next change only after that. */
+function untilCoordinatorHasTopics(pair: BrokerPair): Promise<void> {
+  return pair.createTopics({ name: `streams-marker-${++markers}` });
+}
+
 async function lifeOfGroup(pair: BrokerPair): Promise<void> {
   const groupId = 'streams-life';
   const input = 'streams-life-input';
@@ -74,8 +81,10 @@ async function lifeOfGroup(pair: BrokerPair): Promise<void> {
   let memberEpoch = await group.join('no source topic', { topology });
   await group.describe('no source topic');
   await pair.createTopics({ name: input, partitions: 2 });
+  await untilCoordinatorHasTopics(pair);
   memberEpoch = await group.beat('no internal topics', { memberEpoch });
   for (const name of ['repartition', 'changelog']) await pair.waitForTopic(`${groupId}-${name}`, 2);
+  await untilCoordinatorHasTopics(pair);
   const previous = memberEpoch;
   memberEpoch = await group.beat('all topics', { memberEpoch });
   await group.describe('one member');
@@ -132,6 +141,7 @@ async function standbyAndStaticMembers(pair: BrokerPair): Promise<void> {
   const configs = { 'streams.num.standby.replicas': '1', 'streams.rack.aware.assignment.tags': 'zone' };
   const group = await openGroup(pair, groupId, configs);
   await pair.createTopics({ name: input }, { name: changelog });
+  await untilCoordinatorHasTopics(pair);
   await group.commit('a classic group with offsets', input, { generationIdOrMemberEpoch: -1 });
   const subtopologies = [subtopology('0', { sourceTopics: [input], stateChangelogTopics: [internalTopic(changelog)] })];
   const topology = { epoch: 1, subtopologies };
@@ -161,6 +171,7 @@ async function invalidRequests(pair: BrokerPair): Promise<void> {
   const [one, two] = [`${groupId}-one`, `${groupId}-two`];
   const group = await openGroup(pair, groupId);
   await pair.createTopics({ name: one }, { name: two, partitions: 2 });
+  await untilCoordinatorHasTopics(pair);
   const only = (parts: Partial<Subtopology>) => ({ epoch: 0, subtopologies: [subtopology('0', parts)] });
   const joins: Record<string, StreamsBeat> = {
     'no member id': { memberId: ' ' },
