@@ -1,13 +1,13 @@
 /**
  * Bundles the command line into dist/bundle/cli. Loading and compiling modules would be most of the start time of a broker,
- * so all that it needs is in one CommonJS file with a code cache. Other commands load further files. Dependencies are not
- * bundled.
+ * so all that it needs is in one CommonJS file with a code cache. Other commands load further files. Each included
+ * package is a file of its own.
  */
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plugin } from 'rolldown';
 import { writeCodeCache } from '../src/server/system/process/code-cache.ts';
-import { Bundle, isPackageImport } from './bundler.ts';
+import { Bundle, isExternal, replaceLoads } from './bundler.ts';
 
 const source = join(import.meta.dirname, '..', 'src');
 const directory = join(import.meta.dirname, '..', 'bundle', 'cli');
@@ -28,15 +28,34 @@ function toAscii(code: string): string {
 
 const bundle = new Bundle('bundle/cli');
 
+/** What `loadPackage` asks for, by the name of its file. */
+const libraries = new Map<string, string>();
+const loadLibraryFiles = replaceLoads((id) => {
+  const name = `library-${id.replaceAll(/\W+/g, '-')}`;
+  libraries.set(name, id);
+  return `loadPackage('./${name}.js')`;
+});
+
+/** Exports exactly what `require` would return for the package. */
+function writeLibrary(name: string, id: string): Promise<void> {
+  const entry = join(import.meta.dirname, `${name}.cjs`);
+  const virtualEntry: Plugin = {
+    name: 'virtual-entry',
+    resolveId: (path) => (path === entry ? entry : undefined),
+    load: (path) => (path === entry ? `module.exports = require('${id}');` : undefined),
+  };
+  return writeEntry(name, entry, [virtualEntry]);
+}
+
 function writeEntry(name: string, entry: string, plugins: Plugin[] = []): Promise<void> {
   return bundle.write(
     {
       input: { [name]: entry },
       platform: 'node',
-      external: isPackageImport,
+      external: isExternal,
       preserveEntrySignatures: 'allow-extension',
       checks: { ineffectiveDynamicImport: false },
-      plugins,
+      plugins: [...plugins, loadLibraryFiles],
     },
     // Code from a cache cannot use `import()`, and system/process/installation.ts redirects only `require`.
     { dir: directory, format: 'cjs', strict: true, comments: false, dynamicImportInCjs: false },
@@ -55,6 +74,7 @@ await writeEntry('transfer-worker', join(source, 'server', 'storage', 'remote', 
 await writeEntry('backup-worker', join(source, 'server', 'node', 'backups', 'backup-worker.js'));
 await writeEntry('schema-worker', join(source, 'server', 'registry', 'checker', 'schema-worker.js'));
 await writeEntry('console-worker', join(source, 'tools', 'console', 'api', 'schemas', 'console-worker.js'));
+for (const [name, id] of libraries) await writeLibrary(name, id);
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
 const program = join(directory, 'program.js');
 writeFileSync(program, toAscii(readFileSync(program, 'utf8')));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isPackageImport, packageOf } from './bundler.ts';
+import { isExternal, packageOf } from './bundler.ts';
 
 test('an input of the bundler belongs to its package, whatever separates the folders', () => {
   assert.equal(packageOf('/project/node_modules/preact/hooks/dist/hooks.mjs'), 'preact');
@@ -11,5 +11,5 @@ test('an input of the bundler belongs to its package, whatever separates the fol
 
 test('packages stay outside a bundle, and files of this system do not', () => {
   const ids = ['commander', 'node:fs', './main.js', import.meta.filename];
-  assert.deepEqual(ids.filter(isPackageImport), ['commander', 'node:fs']);
+  assert.deepEqual(ids.filter(isExternal), ['commander', 'node:fs']);
 });

@@ -1,7 +1,7 @@
 /** Runs the bundler, and records which installed packages end up in each bundle. NOTICE is generated from that. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
-import { type InputOptions, type OutputOptions, rolldown } from 'rolldown';
+import { type InputOptions, type OutputOptions, type Plugin, rolldown } from 'rolldown';
 
 /** The folders of `dist` that the package ships and the bundler writes. */
 export const BUNDLES = ['bundle/cli', 'bundle/console', 'commonjs', 'kafkajs'] as const;
@@ -9,16 +9,39 @@ type BundleName = (typeof BUNDLES)[number];
 
 const RECORDS = join(import.meta.dirname, '..', 'bundled-packages');
 
-/** Whether an import names a package or a module of Node, and not a file. */
-export function isPackageImport(id: string): boolean {
-  return !id.startsWith('.') && !isAbsolute(id);
+/**
+ * Bundles contain these packages. Installed, they would take ten times the space, and the bundler of a program would not see them.
+ * They still run only when they are first needed.
+ */
+const INCLUDED_PACKAGES = /^(protobufjs|long|re2js|diff|@marcbachmann\/cel-js)(\/|$)/;
+
+/** Whether an import names a module of Node or a package that users install. */
+export function isExternal(id: string): boolean {
+  return !/^[.\0]/.test(id) && !isAbsolute(id) && !INCLUDED_PACKAGES.test(id);
 }
 
+/** Replaces each call of `loadPackage` for an included package by the code that `replacement` returns. */
+export function replaceLoads(replacement: (id: string) => string): Plugin {
+  return {
+    name: 'replace-loads',
+    transform: {
+      filter: { code: 'loadPackage(' },
+      handler: (code) =>
+        code.replaceAll(/\bloadPackage\('([^']+)'\)/g, (call, id) =>
+          INCLUDED_PACKAGES.test(id) ? replacement(id) : call,
+        ),
+    },
+  };
+}
+
+export const includePackages: Plugin = replaceLoads((id) => `require('${id}')`);
+
 export class Bundle {
-  readonly #name: BundleName;
+  readonly #name: BundleName | undefined;
   readonly #packages = new Set<string>();
 
-  constructor(name: BundleName) {
+  /** A bundle without a name has the same code as others, and is not recorded. */
+  constructor(name?: BundleName) {
     this.#name = name;
   }
 
@@ -31,6 +54,7 @@ export class Bundle {
 
   /** Also for files that enter the bundle without the bundler. */
   addInputs(ids: readonly string[]): void {
+    if (this.#name === undefined) return;
     for (const name of ids.map(packageOf)) if (name !== undefined) this.#packages.add(name);
     mkdirSync(RECORDS, { recursive: true });
     writeFileSync(recordOf(this.#name), JSON.stringify([...this.#packages]));

@@ -22,8 +22,7 @@ function section(name: string, bundles: readonly string[]): string {
   const files = readdirSync(folder).filter((file) => /^(licen[cs]e|copying|notice)/i.test(file));
   if (files.length === 0) throw new Error(`${name} is in ${bundles.join(' and ')}, but has no licence file`);
   const texts = files.sort().map((file) => readFileSync(join(folder, file), 'utf8').replaceAll('\r', '').trim());
-  const places = bundles.map((bundle) => `dist/${bundle}`).join(', ');
-  return `${'-'.repeat(78)}\n${name} (${license}), in ${places}\n\n${texts.join('\n\n')}\n`;
+  return `${'-'.repeat(78)}\n${name} (${license})\n\n${texts.join('\n\n')}\n`;
 }
 
 const bundlesByPackage = new Map<string, string[]>();

@@ -1,5 +1,6 @@
 /** Errors of the client, with stable codes and remedies. */
 import { SluiceError } from '../common/base/errors.ts';
+import { recognizeCopies } from '../common/base/recognize-copies.ts';
 import type { Offset, TopicPartition } from '../common/base/units.ts';
 import {
   type ErrorCode,
@@ -64,6 +65,10 @@ export function permanentBrokerError(
  * consumer seeks.
  */
 export class PartitionError extends SluiceError {
+  static {
+    recognizeCopies(PartitionError, 'PartitionError');
+  }
+
   readonly topic: string;
   readonly partition: number;
   /** `position` as a number. */

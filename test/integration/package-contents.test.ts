@@ -17,7 +17,7 @@ before(() => {
   const copy = makeTemporaryDirectory('sluice-package');
   try {
     writeFileSync(join(copy, 'package.json'), JSON.stringify({ ...manifest, scripts: {} }));
-    const built = ['src', 'bundle', 'commonjs', 'kafkajs', 'test/harness'].flatMap((folder) =>
+    const built = ['src', 'bundle', 'commonjs', 'test/harness'].flatMap((folder) =>
       readdirSync(builtPath(folder), { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile()),
     );
     for (const path of built.map(({ parentPath, name }) => relative(builtPath('.'), join(parentPath, name)))) {

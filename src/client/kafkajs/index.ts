@@ -1,4 +1,5 @@
 /** The entry point `sluice/kafkajs`: the API of kafkajs on top of this client. docs/kafkajs.md lists the differences. */
+import { recognizeCopies } from '../../common/base/recognize-copies.ts';
 import { Kafka } from './kafka.ts';
 import { AssignerProtocol, PartitionAssigners } from './kafkajs-assigners.ts';
 import { CompressionCodecs } from './kafkajs-codecs.ts';
@@ -19,6 +20,8 @@ export type * from './kafkajs-event-types.ts';
 export type { LogEntry, Logger, LoggerEntryContent, logCreator } from './kafkajs-logger.ts';
 export { Partitioners } from './kafkajs-partitioners.ts';
 export type * from './kafkajs-types.ts';
+
+for (const [name, type] of Object.entries(errors)) recognizeCopies(type, name);
 
 /** For programs that use the default import of kafkajs. */
 export default { ...errors, ...enums, Kafka, Partitioners, PartitionAssigners, AssignerProtocol, CompressionCodecs };

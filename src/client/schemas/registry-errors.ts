@@ -1,9 +1,14 @@
 /** The errors for what a schema registry answers. */
 import type { SluiceErrorCode } from '../../common/base/error-codes.ts';
 import { SluiceError, type SluiceErrorDetails } from '../../common/base/errors.ts';
+import { recognizeCopies } from '../../common/base/recognize-copies.ts';
 
 /** A response with an error. */
 export class RegistryResponseError extends SluiceError {
+  static {
+    recognizeCopies(RegistryResponseError, 'RegistryResponseError');
+  }
+
   readonly status: number;
   /** The registry's own code, such as 40401. Undefined if something else has answered, such as a proxy. */
   readonly errorCode: number | undefined;

@@ -1,4 +1,5 @@
 import type { SluiceErrorCode } from './error-codes.ts';
+import { recognizeCopies } from './recognize-copies.ts';
 
 /** Details of a `SluiceError` besides its message. */
 export interface SluiceErrorDetails {
@@ -14,6 +15,10 @@ export interface SluiceErrorDetails {
  * `assert` instead, and protocol errors are returned as an `ErrorCode`.
  */
 export class SluiceError extends Error {
+  static {
+    recognizeCopies(SluiceError, 'SluiceError');
+  }
+
   override readonly name = 'SluiceError';
   /** Stable identifier, e.g. `DIRECTORY_LOCKED`; part of the public interface. */
   readonly code: SluiceErrorCode;

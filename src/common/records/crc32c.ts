@@ -2,7 +2,7 @@
  * CRC-32C (Castagnoli, RFC 3720), the checksum of record batches. ISA-L processes 20 GB/s and @node-rs/crc32 5 GB/s,
  * but a call costs as much as a table lookup of a few hundred bytes. So short ranges are computed in JavaScript.
  */
-import { loadPackage } from '../base/process/load-package.ts';
+import { nativeLibrary } from './compression/native-library.ts';
 import { type Checksum, openIsal } from './isal.ts';
 
 /** Reversed Castagnoli polynomial. */
@@ -12,13 +12,15 @@ const MIN_NATIVE_BYTES = 384;
 /** Loading ISA-L takes 2 ms, and koffi 12 ms, which a start or a short command would not win back. */
 const BYTES_BEFORE_ISAL = 4 * 2 ** 20;
 
-/** Undefined in a bundle without `node_modules` beside it. The tables then compute all checksums. */
-const nativeCrc32c = findNative();
+/** The package is optional. Without it, the tables compute all checksums. */
+const nativePackage = nativeLibrary<{ crc32c?: Checksum }>('@node-rs/crc32', () => ({}));
 let isal: Checksum | undefined;
 let bytesUntilIsal = BYTES_BEFORE_ISAL;
 
 /** False if the package for native checksums is missing. A broker then uses several times the CPU for large batches. */
-export const hasNativeCrc32c = nativeCrc32c !== undefined;
+export function hasNativeCrc32c(): boolean {
+  return nativePackage().crc32c !== undefined;
+}
 
 const TABLES = buildTables();
 const [T0, T1, T2, T3, T4, T5, T6, T7] = TABLES as [
@@ -38,7 +40,7 @@ export function crc32c(bytes: Buffer, from: number, to: number): number {
   if (length < MIN_NATIVE_BYTES) return tableCrc32c(bytes, from, to);
   if (bytesUntilIsal > length) bytesUntilIsal -= length;
   else loadIsal();
-  const native = isal ?? nativeCrc32c;
+  const native = isal ?? nativePackage().crc32c;
   if (native === undefined) return tableCrc32c(bytes, from, to);
   return native(from === 0 && to === bytes.length ? bytes : bytes.subarray(from, to));
 }
@@ -93,14 +95,6 @@ export function tableCrc32c(bytes: Buffer, from: number, to: number): number {
   }
   for (; at < to; at++) crc = (crc >>> 8) ^ T0[(crc ^ bytes[at]!) & 0xff]!;
   return ~crc >>> 0;
-}
-
-function findNative(): Checksum | undefined {
-  try {
-    return (loadPackage('@node-rs/crc32') as { crc32c: Checksum }).crc32c;
-  } catch {
-    return undefined;
-  }
 }
 
 function buildTables(): Int32Array[] {

@@ -8,7 +8,7 @@ import type { NodeContext } from './node-context.ts';
 export function logBrokerStart({ nodeId, logs, logger, config, staticConfig }: NodeContext): void {
   const sending = libc === undefined ? 'copying (koffi is not installed or not for this system)' : 'sendfile';
   logger.info('Broker started', { brokerId: nodeId, clusterId: logs.clusterId, sending });
-  if (!hasNativeCrc32c) logger.warn('Checksums are slow, because the package @node-rs/crc32 cannot be loaded');
+  if (!hasNativeCrc32c()) logger.warn('Checksums are slow, because the package @node-rs/crc32 cannot be loaded');
   const open = unauthenticatedListeners(config()).map(({ listener, host, port }) => {
     return `${listener}://${formatEndpoint({ host, port })}`;
   });

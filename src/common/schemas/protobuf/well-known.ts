@@ -130,8 +130,12 @@ interface LibraryType {
 }
 
 /** Declarations that come with protobufjs. Their own options do not matter here. */
-function fromLibrary(file: string, names?: readonly string[]): string {
-  const root = loadPackage(`protobufjs/google/protobuf/${file}.json`) as LibraryType;
+function fromLibrary(file: 'descriptor' | 'type', names?: readonly string[]): string {
+  const root = (
+    file === 'type'
+      ? loadPackage('protobufjs/google/protobuf/type.json')
+      : loadPackage('protobufjs/google/protobuf/descriptor.json')
+  ) as LibraryType;
   const singular = file === 'descriptor' ? 'optional' : '';
   const textOf = ([name, { values, fields = {}, nested = {}, extensions = [] }]: [string, LibraryType]): string => {
     if (values !== undefined) {

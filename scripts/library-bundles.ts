@@ -1,0 +1,86 @@
+/** Bundles entry points for programs, as CommonJS or as ES modules, with their types. */
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join, posix, relative } from 'node:path';
+import type { Plugin } from 'rolldown';
+import { type Bundle, includePackages, isExternal } from './bundler.ts';
+import type { Entries } from './packages.ts';
+
+/** The output of the compiler. */
+export const compiled: string = join(import.meta.dirname, '..', 'src');
+
+const OWN_URL = 'require("url").pathToFileURL(__filename).href';
+
+/** The types are copies of the declarations, because the package.json above a declaration determines its format. */
+export async function writeCommonjs(bundle: Bundle, directory: string, entries: Entries): Promise<void> {
+  rmSync(directory, { recursive: true, force: true });
+  await bundle.write(
+    { input: inputOf(entries), platform: 'node', external: isExternal, plugins: [includePackages, movable(directory)] },
+    { dir: directory, format: 'cjs', exports: 'named', comments: false },
+  );
+  writeJson(join(directory, 'package.json'), { type: 'commonjs' });
+}
+
+export async function writeModules(
+  bundle: Bundle,
+  directory: string,
+  entries: Entries,
+  plugins: readonly Plugin[] = [],
+): Promise<void> {
+  rmSync(directory, { recursive: true, force: true });
+  await bundle.write(
+    { input: inputOf(entries), platform: 'node', external: isExternal, plugins: [...plugins, includePackages] },
+    // The bundlers of programs need the annotations to leave out what is not used. No included package calls `require`.
+    { dir: directory, format: 'esm', comments: { legal: false, jsdoc: false }, polyfillRequire: false },
+  );
+}
+
+function inputOf(entries: Entries): Record<string, string> {
+  return Object.fromEntries(Object.entries(entries).map(([name, path]) => [name, join(compiled, `${path}.js`)]));
+}
+
+/**
+ * Lets the CommonJS code run inside the bundle of a program. If that is an ES module, it has no `require`. And the files of the
+ * threads are not beside it, which the code sees from an undefined `import.meta.url`.
+ */
+function movable(directory: string): Plugin {
+  const isCommonjs = 'typeof __filename === "string"';
+  const isInPlace = `${isCommonjs} && require("path").basename(__dirname) === ${JSON.stringify(basename(directory))}`;
+  return {
+    name: 'movable',
+    renderChunk: (code) =>
+      code
+        .replaceAll(OWN_URL, `(${isInPlace} ? ${OWN_URL} : void 0)`)
+        .replaceAll(/\brequire(\("node:[\w/]+"\))/g, `(${isCommonjs} ? require$1 : process.getBuiltinModule$1)`),
+  };
+}
+
+export function writeTypes(directory: string, entries: Entries): void {
+  const files = new Set<string>();
+  for (const [name, path] of Object.entries(entries)) {
+    addReachableTypes(join(compiled, `${path}.d.ts`), files);
+    writeReexport(path, join(directory, `${name}.d.ts`), join(directory, 'types', `${path}.js`));
+  }
+  for (const file of files) cpSync(file, join(directory, 'types', relative(compiled, file)));
+}
+
+function addReachableTypes(file: string, found: Set<string>): void {
+  if (found.has(file)) return;
+  found.add(file);
+  for (const [, specifier] of readFileSync(file, 'utf8').matchAll(/(?:from |import\()['"](\.[^'"]+)\.[jt]s['"]/g)) {
+    addReachableTypes(join(dirname(file), `${specifier}.d.ts`), found);
+  }
+}
+
+/** Writes `file`, a module or a declaration that exports all of `target`, which was built from the entry at `path`. */
+export function writeReexport(path: string, file: string, target: string): void {
+  const hasDefault = /^export (default |\{ default \})/m.test(readFileSync(join(compiled, `${path}.d.ts`), 'utf8'));
+  const from = posix.normalize(relative(dirname(file), target).replaceAll('\\', '/'));
+  const specifier = from.startsWith('.') ? from : `./${from}`;
+  const lines = (hasDefault ? ['*', '{ default }'] : ['*']).map((names) => `export ${names} from '${specifier}';\n`);
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, lines.join(''));
+}
+
+export function writeJson(path: string, content: object): void {
+  writeFileSync(path, `${JSON.stringify(content, undefined, 2)}\n`);
+}

@@ -1,0 +1,58 @@
+/** The names and entry points of the three packages. After a change, run write-manifest.js, which puts them into package.json. */
+
+const NAMES = { full: 'sluice', client: 'sluice-client', kafkajs: 'sluice-kafkajs' } as const;
+
+/** Paths in `src`, without the extension, by the name of the entry: `kafkajs` is `sluice/kafkajs`. */
+export type Entries = Readonly<Record<string, string>>;
+
+export const CLIENT_ENTRIES: Entries = {
+  index: 'client/index',
+  kafkajs: 'client/kafkajs/index',
+  producer: 'client/producer-entry',
+};
+
+export const FULL_ENTRIES: Entries = {
+  ...CLIENT_ENTRIES,
+  index: 'index',
+};
+
+/** Dependencies of `sluice` that make the client faster. None has an install script. */
+export const NATIVE_PACKAGES: readonly string[] = ['@node-rs/crc32', '@toondepauw/node-zstd', 'lz4-napi', 'snappy'];
+
+export type PackageNames = Readonly<Record<keyof typeof NAMES, string>>;
+
+/** `scope` is that of a user or an organization in the registry, with or without the `@`. */
+export function packageNames(scope?: string): PackageNames {
+  if (scope === undefined) return NAMES;
+  if (!/^@?[a-z0-9][a-z0-9._-]*$/.test(scope)) {
+    throw new Error(`"${scope}" is no scope: use lower-case letters, digits, dots, dashes and underscores`);
+  }
+  const scoped = (name: string): string => `@${scope.replace('@', '')}/${name}`;
+  return { full: scoped(NAMES.full), client: scoped(NAMES.client), kafkajs: scoped(NAMES.kafkajs) };
+}
+
+/** The ES module of an entry of `sluice`, below `dist` and without the extension. */
+export function modulePathOf(entry: string): string {
+  // Aliases of bundlers and test runners may name this file, so it stays there.
+  return entry === 'kafkajs' ? 'src/kafkajs/index' : `src/${FULL_ENTRIES[entry]}`;
+}
+
+/** The fields of package.json that name the entries. `conditionsOf` gives the conditions before `require`. */
+export function entryFields(entries: Entries, commonjs: string, conditionsOf: (entry: string) => object) {
+  const names = Object.keys(entries);
+  const exports = names.map((name) => [
+    name === 'index' ? '.' : `./${name}`,
+    { ...conditionsOf(name), require: filesOf(`${commonjs}/${name}`) },
+  ]);
+  const types = names.filter((name) => name !== 'index').map((name) => [name, [`${commonjs}/${name}.d.ts`]]);
+  return {
+    main: `./${commonjs}/index.js`,
+    types: `./${commonjs}/index.d.ts`,
+    typesVersions: { '*': Object.fromEntries(types) },
+    exports: { ...Object.fromEntries(exports), './package.json': './package.json' },
+  };
+}
+
+export function filesOf(path: string): { readonly types: string; readonly default: string } {
+  return { types: `./${path}.d.ts`, default: `./${path}.js` };
+}

@@ -1,0 +1,84 @@
+/**
+ * Packs the last build into three tarballs: `sluice`, `sluice-client` and the replacement of kafkajs.
+ *
+ * usage: npm run packages [-- --scope NAME] [--out DIRECTORY]
+ */
+import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
+import { projectRoot } from '../test/harness/system/paths.ts';
+import { bundleModules } from './bundle-modules.ts';
+import { Bundle } from './bundler.ts';
+import { writeCommonjs, writeJson, writeModules, writeReexport, writeTypes } from './library-bundles.ts';
+import { CLIENT_ENTRIES, entryFields, filesOf, packageNames } from './packages.ts';
+import { runAsProgram } from './run-as-program.ts';
+import { npm } from './run-npm.ts';
+import { clientFields, standInVersion } from './write-kafkajs-package.ts';
+
+async function main(): Promise<void> {
+  const { values } = parseArgs({ options: { scope: { type: 'string' }, out: { type: 'string' } } });
+  const names = packageNames(values.scope);
+  const target = resolve(values.out ?? join(projectRoot, 'dist', 'packages'));
+  if (values.out === undefined) rmSync(target, { recursive: true, force: true });
+  mkdirSync(target, { recursive: true });
+  const folder = makeTemporaryDirectory('sluice-packages');
+  try {
+    const folders = [
+      await fillFull(join(folder, 'full'), names.full),
+      await fillClient(join(folder, 'client'), names.client),
+      fillKafkajs(join(folder, 'kafkajs'), names.kafkajs, values.scope !== undefined),
+    ];
+    const tarballs = await npm(folder, 'pack', '--silent', '--pack-destination', target, ...folders);
+    for (const name of tarballs.split('\n')) console.log(join(target, name.trim()));
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** The same files as `npm pack` takes from the repository. */
+async function fillFull(folder: string, name: string): Promise<string> {
+  const { scripts: _scripts, devDependencies: _tools, ...manifest } = readManifest(projectRoot);
+  for (const path of manifest.files as string[]) {
+    if (!/^(!|dist\/module)/.test(path)) cpSync(join(projectRoot, path), join(folder, path), { recursive: true });
+  }
+  await bundleModules(join(folder, 'dist'));
+  writeJson(join(folder, 'package.json'), { ...manifest, name });
+  return folder;
+}
+
+async function fillClient(folder: string, name: string): Promise<string> {
+  await writeCommonjs(new Bundle(), join(folder, 'commonjs'), CLIENT_ENTRIES);
+  await writeModules(new Bundle(), join(folder, 'module'), CLIENT_ENTRIES);
+  writeTypes(join(folder, 'commonjs'), CLIENT_ENTRIES);
+  for (const [entry, source] of Object.entries(CLIENT_ENTRIES)) {
+    writeReexport(source, join(folder, 'module', `${entry}.d.ts`), join(folder, 'commonjs', `${entry}.js`));
+  }
+  for (const file of ['LICENSE', 'NOTICE']) cpSync(join(projectRoot, file), join(folder, file));
+  cpSync(join(projectRoot, 'scripts', 'client-readme.md'), join(folder, 'README.md'));
+  const { version, peerDependencies, peerDependenciesMeta } = readManifest(projectRoot);
+  writeJson(join(folder, 'package.json'), {
+    name,
+    version,
+    description: 'A client for Apache Kafka and Sluice: producer, consumer, admin, job queues and serializers.',
+    type: 'module',
+    ...entryFields(CLIENT_ENTRIES, 'commonjs', (entry) => ({ import: filesOf(`module/${entry}`) })),
+    ...clientFields(),
+    peerDependencies,
+    peerDependenciesMeta,
+  });
+  return folder;
+}
+
+function fillKafkajs(folder: string, name: string, isScoped: boolean): string {
+  cpSync(join(projectRoot, 'dist', 'kafkajs'), folder, { recursive: true });
+  const version = standInVersion(isScoped ? readManifest(projectRoot).version : undefined);
+  writeJson(join(folder, 'package.json'), { ...readManifest(folder), name, version });
+  return folder;
+}
+
+function readManifest(folder: string) {
+  return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+}
+
+await runAsProgram(import.meta, main);

@@ -1,0 +1,191 @@
+/** The public interface of the client. `sluice` exports all of it too. */
+
+export type {
+  BrokerErrorCode,
+  ClientErrorCode,
+  CommandErrorCode,
+  ErrorName as KafkaErrorName,
+  SluiceErrorCode,
+} from '../common/base/error-codes.ts';
+export { SluiceError, type SluiceErrorDetails } from '../common/base/errors.ts';
+export type { LogLevel } from '../common/base/logging/logger.ts';
+export type { BrokerId, LeaderEpoch, Offset, Timestamp, TopicPartition } from '../common/base/units.ts';
+export type { Uuid } from '../common/base/uuid.ts';
+export type { TokenSource } from '../common/network/oauth/bearer-login.ts';
+export type { VersionRange } from '../common/protocol/versions.ts';
+export type { CodecName } from '../common/records/compression/codec-numbers.ts';
+export type { DeadLetterContent } from '../common/records/dead-letter.ts';
+export type { RecordHeader } from '../common/records/reader.ts';
+export type { PasswordCredentials } from '../common/security/sasl/client-exchange.ts';
+export type { BearerToken } from '../common/security/sasl/oauthbearer.ts';
+export type { ScramMechanism } from '../common/security/sasl/scram-keys.ts';
+export type { Acl, AclFilter, DeletedAcls } from './admin/acls.ts';
+export type { Admin } from './admin/admin.ts';
+export type { UnavailablePartition } from './admin/availability.ts';
+export type {
+  BrokerVersions,
+  ClusterDescription,
+  LogDirectory,
+  LogDirectorySettings,
+  LogReplica,
+  ReplicaMove,
+} from './admin/brokers.ts';
+export type {
+  ConfigChange,
+  ConfigDescription,
+  ConfigEntry,
+  ConfigResource,
+  ConfigSource,
+  ConfigsRequest,
+  DescribeConfigsSettings,
+  ResourceType,
+} from './admin/configs.ts';
+export type { DeadLetterList, ListDeadLettersSettings, ListedDeadLetter } from './admin/dead-letters.ts';
+export type { DelegationToken, NewDelegationToken } from './admin/delegation-tokens.ts';
+export type { GroupDescription, GroupMember } from './admin/describe-groups.ts';
+export type { Feature, FeatureUpdate } from './admin/features.ts';
+export type { DescribedGroup, GroupLagSettings, PartitionLag } from './admin/group-lag.ts';
+export type { GroupOffset, ListedGroup, ListGroupsSettings, NewGroupOffset } from './admin/groups.ts';
+export type {
+  MirrorAdmin,
+  MirrorChange,
+  MirrorDescription,
+  MirrorLogin,
+  MirrorPartition,
+  MirrorPlan,
+  MirrorProblem,
+  MirrorProgress,
+  MirrorRange,
+  MirrorState,
+  MirrorSummary,
+  MirrorSwitch,
+  MirrorSwitchOptions,
+  MirrorVerification,
+  MirrorVerifyOptions,
+  NewMirror,
+} from './admin/mirror-types.ts';
+export type { Outcome } from './admin/outcome.ts';
+export type {
+  DeletedRecords,
+  DeleteRecordsRequest,
+  EpochEndOffset,
+  LeaderEpochRequest,
+  OffsetResult,
+  PartitionProducers,
+  ProducerState,
+} from './admin/partitions.ts';
+export type {
+  CreateQueueOptions,
+  JobCounts,
+  JobFailure,
+  QueueDescription,
+  QueuePartition,
+} from './admin/queues.ts';
+export type { QuotaSettings } from './admin/quota-retries.ts';
+export type { EntityQuotas, QuotaChange, QuotaEntity } from './admin/quotas.ts';
+export type {
+  ElectedLeader,
+  ElectionKind,
+  OngoingReassignment,
+  Reassignment,
+} from './admin/reassignments.ts';
+export type { DeadLetterPosition, RedriveRequest, RedriveResult } from './admin/redrive.ts';
+export type { NewUser, User, UserCredential } from './admin/scram-users.ts';
+export type {
+  TieredBrokerDescription,
+  TieredPartitionDescription,
+  TieredStorageDescription,
+  TieredStorageSettings,
+} from './admin/tiered-storage.ts';
+export type {
+  CallSettings,
+  ChangeSettings,
+  CreatedTopic,
+  NewPartitions,
+  NewTopic,
+  PartitionDescription,
+  TopicDescription,
+} from './admin/topics.ts';
+export type {
+  AssignorEncoding,
+  ClassicAssignment,
+  ClassicAssignor,
+  JoinedMember,
+  PartitionCounts,
+  PartitionRacks,
+  PreviousAssignment,
+} from './consumer/assignors/assignor.ts';
+export type { CloseOptions } from './consumer/consumer.ts';
+export type { ConsumerEvents } from './consumer/consumer-events.ts';
+export type { ConsumerOptions, OffsetReset, RebalanceCallback } from './consumer/consumer-options.ts';
+export type { CommitPoint, OffsetToCommit } from './consumer/group/committed-offsets.ts';
+export type { EndpointCredentials, SaslCredentials, TokenCredentials } from './credentials.ts';
+export { PartitionError } from './errors.ts';
+export type { Isolation, ListOffsetsSettings } from './list-offsets.ts';
+export type { BrokerInfo, PartitionInfo, TopicInfo } from './metadata-cache.ts';
+export type { OffsetRequest, OffsetSpec } from './offset-request.ts';
+export type { ProducerOptions } from './producer/options.ts';
+export type { Partitioner, PartitionerChoice } from './producer/partitioner.ts';
+export type { ProducerCloseOptions, ProducerMetrics } from './producer/producer.ts';
+export type { ProducerEvents } from './producer/producer-events.ts';
+export { Client, type ClientCloseOptions, type ClientOptions } from './public/client.ts';
+export type { ClientConsumer as Consumer, ClientConsumerOptions } from './public/client-consumer.ts';
+export type {
+  ClientProducer as Producer,
+  ClientProducerOptions,
+  DeliveryCallback,
+  OutgoingRecord,
+  Receipt,
+  SendSettings,
+  Transaction,
+} from './public/client-producer.ts';
+export type { RecordHandler, RunOptions } from './public/handler-runner.ts';
+export type { ReceivedBatch } from './public/received-batch.ts';
+export type { ReceivedRecord } from './public/received-record.ts';
+export {
+  buffer,
+  type Content,
+  type ContentPlace,
+  type Deserializer,
+  json,
+  type Serde,
+  type Serializer,
+  string,
+} from './public/serializers.ts';
+export type { Job, PostponeOptions } from './queue/job.ts';
+export type {
+  AddedJob,
+  AddOptions,
+  Backoff,
+  JobHandler,
+  JobInfo,
+  JobPage,
+  JobStateName,
+  ListJobsOptions,
+  NamedQueue,
+  NewJob,
+  ProcessOptions,
+  Queue,
+  QueueCloseOptions,
+  QueueOptions,
+  RateLimit,
+  ResultOptions,
+  ScheduleInfo,
+  ScheduleOptions,
+  ScheduleTimes,
+} from './queue/queue.ts';
+export type { ProtobufEsFile, ProtobufEsSchema, ProtobufJsType } from './schemas/protobuf-types.ts';
+export type { RegistryAuth, RegistryOptions } from './schemas/registry-options.ts';
+export type { SchemaReference } from './schemas/registry-types.ts';
+export {
+  avro,
+  type GeneratedProtobufOptions,
+  type InlineReference,
+  type JsonSchemaOptions,
+  jsonSchema,
+  type ProtobufOptions,
+  protobuf,
+  type SchemaOptions,
+} from './schemas/serdes.ts';
+export type { ReceiveSettings, ShareConsumer, ShareConsumerOptions } from './share/share-consumer.ts';
+export type { RejectOptions, ReleaseOptions, ShareRecord } from './share/share-record.ts';

@@ -1,0 +1,52 @@
+/** A client that has only producers. It has the same options and behaviour as `Client`. */
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
+import { anObject, atLeast, checked, fields, optional } from '../arguments.ts';
+import { Cluster } from '../cluster.ts';
+import { warn } from '../consumer/consumer-events.ts';
+import type { Client, ClientCloseOptions, ClientOptions } from './client.ts';
+import { ClientProducer, type ClientProducerOptions } from './client-producer.ts';
+import { connectionWarning } from './connection-warning.ts';
+import { unchanged } from './serializers.ts';
+
+const closeOptions = optional(fields<ClientCloseOptions>({}, { timeoutMs: atLeast(0) }));
+
+export class ProducingClient implements AsyncDisposable {
+  readonly #cluster: Cluster;
+  readonly #open = new Set<ClientProducer<never, never>>();
+
+  /** Does not connect yet. Throws a SluiceError INVALID_BOOTSTRAP_SERVERS or INVALID_OPTION. */
+  constructor(options: ClientOptions) {
+    const { brokers, ...clusterOptions } = checked('options', options, anObject);
+    this.#cluster = new Cluster({ ...clusterOptions, bootstrapServers: brokers });
+    const hasConnected = (): boolean => this.#cluster.brokers.length > 0;
+    this.#cluster.onRetry = connectionWarning(this.#cluster.dependencies.clock, hasConnected, warn);
+  }
+
+  /** Without a serializer, keys or values are strings and bytes. Throws a SluiceError INVALID_OPTION. */
+  readonly producer = ((options: Partial<ClientProducerOptions<never, never>> = {}) => {
+    checked('options', options, anObject);
+    const complete = { ...options, key: options.key ?? unchanged, value: options.value ?? unchanged };
+    const producer = new ClientProducer<never, never>(this.#cluster, complete, () => void this.#open.delete(producer));
+    this.#open.add(producer);
+    return producer;
+  }) as Client['producer'];
+
+  /**
+   * Closes all producers, which send their buffers first, and all connections. After `timeoutMs`, records that are not
+   * acknowledged fail with DELIVERY_TIMED_OUT.
+   */
+  async close(options?: ClientCloseOptions): Promise<void> {
+    const timeoutMs = checked('options', options, closeOptions)?.timeoutMs ?? Infinity;
+    const { clock } = this.#cluster.dependencies;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    const failures: unknown[] = [];
+    const closing = [...this.#open].map((each) => each.close({ timeoutMs }).catch((error) => failures.push(error)));
+    await withTimeout(clock, timeoutMs, Promise.all(closing));
+    await this.#cluster.close(Math.max(0, deadlineMs - clock.monotonicMs()));
+    if (failures.length > 0) throw failures[0];
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+}
