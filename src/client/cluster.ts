@@ -73,6 +73,8 @@ export class Cluster implements AsyncDisposable {
   #metadataRequestedMs = Number.NEGATIVE_INFINITY;
   /** Called with each failure that is retried, so that a program can show why an operation takes long. */
   onRetry: ((error: unknown) => void) | undefined;
+  /** The last failure that was retried. */
+  lastFailure: SluiceError | undefined;
   /** How long a broker may leave a probe without a response before partial results leave it out. */
   patienceMs: number = DEFAULT_PATIENCE_MS;
   /** For tools at which a person waits: a request for any broker goes to one that has just responded. */
@@ -227,6 +229,7 @@ export class Cluster implements AsyncDisposable {
         } catch (error) {
           if (isUnreachable(error) && ++unreachable > connectRetries) throw permanent(error);
           if (error instanceof SluiceError && mayRetry(error)) {
+            this.lastFailure = error;
             this.onRetry?.(error);
             onFailure?.(error);
           }

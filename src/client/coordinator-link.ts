@@ -2,6 +2,7 @@
  * Finds the coordinator of a group or a transactional id, and sends requests to it. Joins, heartbeats and offsets use
  * separate connections, so that a heartbeat never waits behind a join. Does not retry.
  */
+
 import { SluiceError } from '../common/base/errors.ts';
 import type { BrokerId } from '../common/base/units.ts';
 import { ErrorCode } from '../common/protocol/error-codes.ts';
@@ -10,13 +11,20 @@ import type { BrokerConnection, RequestOptions } from './broker-connection.ts';
 import type { Cluster } from './cluster.ts';
 import { brokerError } from './errors.ts';
 import { type CoordinatedKind, findCoordinator } from './find-coordinator.ts';
+import { Contact } from './health.ts';
 
 export type Purpose = 'join' | 'heartbeat' | 'offsets' | 'transactions';
 const PURPOSES: readonly Purpose[] = ['join', 'heartbeat', 'offsets', 'transactions'];
+const UNAVAILABLE: readonly number[] = [
+  ErrorCode.NOT_COORDINATOR,
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+];
 
 export class CoordinatorLink {
   /** The group id or transactional id. */
   readonly key: string;
+  readonly contact = new Contact();
   readonly #kind: CoordinatedKind;
   readonly #cluster: Cluster;
   readonly #connectionName: string;
@@ -36,10 +44,18 @@ export class CoordinatorLink {
     body: EncodableFields<Req> | ((connection: BrokerConnection) => EncodableFields<Req>),
     options: RequestOptions = {},
   ): Promise<DecodedFields<Res>> {
+    this.contact.onAttempt(this.#cluster.dependencies.clock.monotonicMs());
     try {
       const connection = await this.#connection(purpose);
-      return await connection.request(api, typeof body === 'function' ? body(connection) : body, options);
+      // The response to a join comes only after the rebalance.
+      if (purpose === 'join') this.contact.reset();
+      const response = await connection.request(api, typeof body === 'function' ? body(connection) : body, options);
+      const { errorCode = ErrorCode.NONE } = response as { readonly errorCode?: number };
+      if (UNAVAILABLE.includes(errorCode)) this.contact.onFailure(brokerError(errorCode, `${this.#kind} ${this.key}`));
+      else this.contact.reset();
+      return response;
     } catch (error) {
+      this.contact.onFailure(error);
       this.forget();
       // After a restart, the metadata can lack the coordinator for a moment. The caller may retry then.
       const isMissing = error instanceof SluiceError && error.code === 'BROKER_NOT_AVAILABLE';

@@ -121,6 +121,7 @@ export type { ConsumerOptions, OffsetReset, RebalanceCallback } from './consumer
 export type { CommitPoint, OffsetToCommit } from './consumer/group/committed-offsets.ts';
 export type { EndpointCredentials, SaslCredentials, TokenCredentials } from './credentials.ts';
 export { PartitionError } from './errors.ts';
+export type { Health, HealthOptions, HealthState } from './health.ts';
 export type { Isolation, ListOffsetsSettings } from './list-offsets.ts';
 export type { BrokerInfo, PartitionInfo, TopicInfo } from './metadata-cache.ts';
 export type { OffsetRequest, OffsetSpec } from './offset-request.ts';

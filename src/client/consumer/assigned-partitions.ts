@@ -2,7 +2,9 @@
  * The assigned partitions and four offsets for each: the next one to fetch (`position.next`), to deliver
  * (`delivered`), to process (`processed`), and the committed one. This file does no I/O.
  */
+
 import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import { Contact } from '../health.ts';
 import type { FetchedBatch } from './fetched-batch.ts';
 import type { Reset } from './fetcher.ts';
 import type { OffsetToCommit } from './group/committed-offsets.ts';
@@ -36,6 +38,8 @@ export interface AssignedPartition extends TopicPartition {
   isRevoked: boolean;
   /** Other members may have the partition already: nothing is committed any more. */
   isLost: boolean;
+  /** The requests for the start offset. */
+  readonly lookup: Contact;
 }
 
 /** The record or batch that the program is processing. It is processed when the program asks for the next one. */
@@ -90,6 +94,7 @@ export class AssignedPartitions {
       hasOpenRecords: false,
       isRevoked: false,
       isLost: false,
+      lookup: new Contact(),
     };
     this.#byName.set(partitionName(topic, partition), assigned);
     return assigned;
@@ -153,8 +158,11 @@ export function applyReset(assigned: AssignedPartition, to: Reset): void {
   if (to.isNewTopic) assigned.committed = UNKNOWN;
 }
 
-/** The program has asked for the next record. */
-export function markProcessed({ assigned, position, next, leaderEpoch }: InProgress): void {
+/** The records before `next` are processed, unless the partition has another position by now. */
+export function markProcessed(
+  { assigned, position }: Pick<InProgress, 'assigned' | 'position'>,
+  { next, leaderEpoch }: Pick<InProgress, 'next' | 'leaderEpoch'>,
+): void {
   if (assigned.position !== position) return;
   assigned.processed = next;
   assigned.processedEpoch = leaderEpoch;
@@ -171,7 +179,7 @@ export function skipGaps(
 ): void {
   const { position } = assigned;
   // Batches of a dropped position are never delivered.
-  if (position === undefined || position.isDropped || position.isHeld) return;
+  if (position === undefined || position.isDropped) return;
   if (position.bufferedBytes > 0 || position.next <= assigned.processed) return;
   if (inProgress?.assigned === assigned || open?.assigned === assigned || assigned.unconfirmed !== undefined) return;
   assigned.delivered = position.next;

@@ -242,11 +242,14 @@ export class AssignmentManager {
       assigned.get(each) === each && !each.isRevoked && (each.position === undefined || each.end === undefined);
     for (let failures = 1; !stop.aborted; failures++) {
       const pending = added.filter(needsOffsets);
+      for (const each of added) if (!needsOffsets(each)) each.lookup.reset();
       if (pending.length === 0) return;
+      for (const { lookup } of pending) lookup.onAttempt(clock.monotonicMs());
       try {
         await this.#findEnds(pending.filter(({ end }) => end === undefined));
         const starts = await findStartOffsets(pending, stop);
         for (const [index, each] of pending.entries()) {
+          each.lookup.reset();
           each.committed = starts[index]!.committed;
           if (needsOffsets(each)) this.#startAt(each, starts[index]!);
         }
@@ -255,6 +258,7 @@ export class AssignmentManager {
         return;
       } catch (error) {
         if (stop.aborted) return;
+        for (const { lookup } of pending) lookup.onFailure(error);
         if (this.#options.until === 'end' && !mayRetry(error) && isUnknownTopic(error))
           return fail(asSluiceError(error));
         const isTemporary =

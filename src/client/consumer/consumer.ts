@@ -5,21 +5,25 @@
  * A record counts as processed when the program asks for the next one, and only processed records are committed
  * automatically. While the program processes a record, heartbeats continue and a rebalance waits for it.
  */
+
 import type { Timer } from '../../common/base/clock.ts';
 import type { SluiceErrorCode } from '../../common/base/error-codes.ts';
-import { SluiceError } from '../../common/base/errors.ts';
-import { onAbort } from '../../common/base/scheduling/waiting.ts';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { onAbort, withTimeout } from '../../common/base/scheduling/waiting.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
 import { partitionName } from '../../common/base/units.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { CoordinatorLink } from '../coordinator-link.ts';
 import { aborted, asSluiceError, PartitionError, permanentBrokerError } from '../errors.ts';
+import { type Finding, type Health, toHealth } from '../health.ts';
 import { listOffsetsAt } from '../list-offsets.ts';
 import type { ConsumedOffsets } from '../producer/transaction-session.ts';
+import { HANDLER_TIMEOUT_MS, LOOP_TIMEOUT_MS } from '../shutdown.ts';
 import { AssignedPartitions, startAt } from './assigned-partitions.ts';
 import { AssignmentManager } from './assignment-manager.ts';
 import type { ConsumerCounters } from './consumer-counters.ts';
+import { DEFAULT_STUCK_AFTER_MS, judgeConsumer } from './consumer-health.ts';
 import { type ConsumerOptions, type ResolvedConsumerOptions, resolveConsumerOptions } from './consumer-options.ts';
 import { type ConsumedRecord, consumedRecord, type FetchedBatch } from './fetched-batch.ts';
 import { Fetcher } from './fetcher.ts';
@@ -28,10 +32,11 @@ import type { CommittedOffset, OffsetToCommit } from './group/committed-offsets.
 import { ConsumerMember } from './group/consumer-member.ts';
 import { type GroupMembership, NO_MEMBER, type Subscription } from './group/membership.ts';
 import { re2PatternOf } from './group/re2-pattern.ts';
+import type { HandledRecords } from './handled-records.ts';
 import { InitialPartitions } from './initial-partitions.ts';
 import { OffsetManager } from './offset-manager.ts';
 import { readPosition } from './read-position.ts';
-import { type HandledRecord, type MakeRecord, RecordDelivery } from './record-delivery.ts';
+import { type HandedOver, type MakeRecord, RecordDelivery } from './record-delivery.ts';
 
 export interface CloseOptions {
   /**
@@ -39,14 +44,11 @@ export interface CloseOptions {
    */
   readonly leave?: boolean;
   /**
-   * How long to wait for the program to finish the record or batch that it is processing. Default 5000. If it takes
-   * longer, the record is not committed, and another member reads it again.
+   * How long the program may take to finish its records. Default: 5000 for a loop, and 30000 for the handlers of `run`. An
+   * unfinished record is not committed, and another member reads it again. `close` resolves at most a second after this time.
    */
   readonly timeoutMs?: number;
 }
-
-/** A program that awaits `close` inside its loop waits for this long, because the record cannot be finished before. */
-export const PROCESSING_TIMEOUT_MS = 5000;
 
 /** Maximum interval between checks whether the program has exceeded `maxPollIntervalMs`. */
 const MAX_POLL_CHECK_MS = 1000;
@@ -77,7 +79,13 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   #isSuspended = false;
   #pollIntervalTimer: Timer | undefined;
   #failure: SluiceError | undefined;
+  /** No more records are delivered. */
+  #isStopping = false;
   #closing: Promise<void> | undefined;
+  /** Whether it has had its first assignment, which may be empty. */
+  #hasJoined = false;
+  /** Why no loop reads at the moment; undefined while one does. */
+  #loopEnd: string | undefined;
 
   /** The cluster is shared and stays open when the consumer is closed. Throws a SluiceError INVALID_OPTION. */
   constructor(cluster: Cluster, options: ConsumerOptions = {}, makeRecord?: MakeRecord<R>) {
@@ -173,9 +181,21 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     return this.#iterate(() => this.#delivery.takeBatch());
   }
 
-  /** Iterates over records like the consumer itself, until `isStopped` returns true. */
-  recordsUntil(isStopped: () => boolean): AsyncIterableIterator<R> {
-    return this.#iterate(() => this.#delivery.takeRecord(), isStopped);
+  /**
+   * Iterates over records for handlers, until `isStopped` returns true. Up to `maxWaiting` records of a partition may wait
+   * for one. With 0, a partition has one record at a time.
+   */
+  recordsForHandlers(maxWaiting: number, isStopped: () => boolean): AsyncIterableIterator<HandedOver<R>> {
+    return this.#iterate(() => this.#delivery.takeForHandler(maxWaiting), isStopped);
+  }
+
+  get handled(): HandledRecords {
+    return this.#delivery.handled;
+  }
+
+  /** For `health`, until the next loop starts. */
+  onLoopFailed(error: unknown): void {
+    this.#loopEnd = `its loop has ended with an error: ${messageOf(error)}`;
   }
 
   /** Delivers a batch only when `isReady` returns true for it. Call `wakeLoop` when that may have changed. */
@@ -188,12 +208,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     this.#fetcher.wakeReader();
   }
 
-  /** Passes the last delivered record to a handler, so that the program can ask for records of other partitions. */
-  handOver(): HandledRecord {
-    return this.#delivery.handOver();
-  }
-
-  /** Fires when `close` is called. */
+  /** Fires when the consumer stops delivering records, because it closes. */
   get closing(): AbortSignal {
     return this.#closingSignal.signal;
   }
@@ -205,10 +220,12 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
         // Without a group, the program cannot confirm a record by `commit`, so the next loop continues after it.
         if (isNew && this.#link !== undefined) this.#delivery.redeliverUnconfirmed();
         isNew = false;
+        this.#loopEnd = undefined;
         return this.#next(take, isStopped);
       },
       return: async () => {
         this.#delivery.endLoop();
+        this.#loopEnd ??= 'its loop has ended';
         return { done: true, value: undefined };
       },
       [Symbol.asyncIterator]: () => iterator,
@@ -224,12 +241,13 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
       this.#isStarted &&
       !this.#isSuspended &&
       this.#failure === undefined &&
-      this.#closing === undefined
+      !this.#isStopping
     ) {
       try {
         const value = take();
         if (value !== undefined) return Promise.resolve({ done: false, value });
       } catch (error) {
+        this.onLoopFailed(error);
         if (error instanceof PartitionError) return Promise.reject(error);
         this.#fail(asSluiceError(error));
       }
@@ -238,7 +256,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   }
 
   async #wait<T>(take: () => T | undefined, isStopped: () => boolean): Promise<IteratorResult<T, undefined>> {
-    if (this.#failure === undefined && this.#closing === undefined) this.#start();
+    if (this.#failure === undefined && !this.#isStopping) this.#start();
     this.#waitedMs = this.#waitingMs();
     this.#waitingSinceMs = this.#cluster.dependencies.clock.monotonicMs();
     this.#delivery.isWaiting = true;
@@ -247,14 +265,18 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
       await this.#delivery.yieldToEventLoop();
       for (;;) {
         if (this.#failure !== undefined) throw this.#failure;
-        if (this.#closing !== undefined || isStopped()) return { done: true, value: undefined };
+        if (this.#isStopping || isStopped()) return { done: true, value: undefined };
         const value = take();
         if (value !== undefined) return { done: false, value };
         if (this.#fetcher.failure !== undefined) throw this.#fetcher.failure;
-        if (this.#isAtEnd()) return { done: true, value: undefined };
+        if (this.#isAtEnd()) {
+          this.#loopEnd = 'it has read up to the end';
+          return { done: true, value: undefined };
+        }
         await this.#fetcher.whenReady();
       }
     } catch (error) {
+      this.onLoopFailed(error);
       if (error instanceof PartitionError) throw error;
       this.#fail(asSluiceError(error));
       throw this.#failure;
@@ -280,6 +302,38 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
       assignedPartitions: assignment.length,
       maxLag: assignment.reduce((max, each) => Math.max(max, this.lag(each) ?? max), -Infinity),
     };
+  }
+
+  health(stuckAfterMs: number = DEFAULT_STUCK_AFTER_MS): Health {
+    return toHealth(this.#judge(stuckAfterMs), this.#assigned.all.length);
+  }
+
+  #judge(stuckAfterMs: number): Finding {
+    if (this.#failure !== undefined) return ['failed', this.#failure.message];
+    if (this.#isStopping) return ['closed', 'close() was called'];
+    if (!this.#isStarted) return ['starting', 'no loop has started yet'];
+    if (this.#loopEnd !== undefined) return ['stopped', this.#loopEnd];
+    if (this.#isSuspended) return ['stuck', 'a record has exceeded maxPollIntervalMs, so it has left its group'];
+    const nowMs = this.#cluster.dependencies.clock.monotonicMs();
+    const member = this.#membership?.state;
+    return judgeConsumer({
+      nowMs,
+      stuckAfterMs,
+      maxWaitMs: this.#options.fetch.maxWaitMs,
+      partitions: this.#assigned.all,
+      member,
+      coordinatorOutage: member && this.#link!.contact.outage(nowMs, `the coordinator of group ${this.#link!.key}`),
+      starting: this.#whyStarting(),
+      processing: this.#delivery.longestProcessing(),
+      schemaWait: this.#delivery.schemaWait(),
+    });
+  }
+
+  #whyStarting(): string | undefined {
+    const { brokers, lastFailure } = this.#cluster;
+    if (brokers.length === 0) return lastFailure?.message ?? 'it is connecting';
+    this.#hasJoined ||= this.#membership === undefined || this.#membership.state === 'stable';
+    return this.#hasJoined ? undefined : `it is joining group ${this.#link!.key}`;
   }
 
   /** A member without partitions waits for some, because it takes over from members that fail. */
@@ -324,7 +378,10 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
       },
       revoke: (partitions: readonly TopicPartition[]) => assignmentManager.revoke(partitions),
       lose: (partitions: readonly TopicPartition[]) => assignmentManager.lose(partitions),
-      assign: (partitions: readonly TopicPartition[]) => assignmentManager.assign(partitions),
+      assign: (partitions: readonly TopicPartition[]) => {
+        this.#hasJoined = true;
+        return assignmentManager.assign(partitions);
+      },
       fail: (error: SluiceError) => this.#fail(error),
     };
     const Member = groupProtocol === 'consumer' ? ConsumerMember : ClassicMember;
@@ -342,6 +399,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
    * it returns.
    */
   #checkPollInterval(): void {
+    this.#hasJoined ||= this.#membership?.state === 'stable';
     if (this.#isSuspended || this.#delivery.processingMs() <= this.#options.maxPollIntervalMs) return;
     this.#isSuspended = true;
     this.#assignmentManager.discardAll();
@@ -395,6 +453,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
 
   resume(partitions: readonly TopicPartition[] = this.assignment): void {
     this.#setPaused(partitions, false);
+    this.handled.onChange?.();
     this.#fetcher.wakeUp();
     this.#fetcher.wakeReader();
   }
@@ -408,7 +467,9 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
       const assigned = this.#assigned.get(topicPartition);
       if (assigned === undefined || assigned.isRevoked) throw notAssigned(topicPartition);
       assigned.paused = paused;
-      if (assigned.position !== undefined) assigned.position.paused = paused;
+      if (assigned.position === undefined) continue;
+      if (assigned.position.paused !== paused) assigned.position.contact.reset();
+      assigned.position.paused = paused;
     }
   }
 
@@ -504,7 +565,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   }
 
   #fail(error: SluiceError): void {
-    if (this.#closing !== undefined || this.#failure !== undefined) return;
+    if (this.#isStopping || this.#failure !== undefined) return;
     this.#failure = error;
     this.#assignmentManager.publishFailure(error);
     this.#fetcher.wakeReader();
@@ -515,21 +576,41 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
    * running loop.
    */
   close(options: CloseOptions = {}): Promise<void> {
-    this.#assignmentManager.onClosing();
-    this.#closingSignal.abort();
+    this.stop();
     this.#closing ??= this.#close(options);
     return this.#closing;
   }
 
-  async #close(options: CloseOptions): Promise<void> {
-    const { leave = this.#options.group?.instanceId === null, timeoutMs = PROCESSING_TIMEOUT_MS } = options;
+  /** Delivers no more records, and ends a running loop. The consumer stays in its group. */
+  stop(): void {
+    this.#assignmentManager.onClosing();
+    this.#isStopping = true;
+    this.#closingSignal.abort();
     this.#detach();
     this.#pollIntervalTimer?.cancel();
     this.#fetcher.wakeReader();
-    const timer = this.#cluster.dependencies.clock.after(timeoutMs, () => this.#delivery.clearAll());
-    await this.#delivery.whenProcessed(this.#assigned.all);
-    timer.cancel();
-    this.#delivery.clearAll();
+  }
+
+  /** Resolves when the program has finished its records, or after `timeoutMs`. */
+  async finishWork(timeoutMs?: number): Promise<void> {
+    const limitMs = timeoutMs ?? (this.handled.active.size > 0 ? HANDLER_TIMEOUT_MS : LOOP_TIMEOUT_MS);
+    await withTimeout(this.#cluster.dependencies.clock, limitMs, this.#delivery.whenProcessed(this.#assigned.all));
+  }
+
+  giveUpWork(): void {
+    this.#delivery.abandon();
+  }
+
+  /** Closes without a commit. */
+  abort(): void {
+    this.#isSuspended = true;
+    this.#assignmentManager.discardAll();
+    void this.close({ timeoutMs: 0 });
+  }
+
+  async #close({ leave = this.#options.group?.instanceId === null, timeoutMs }: CloseOptions): Promise<void> {
+    await this.finishWork(timeoutMs);
+    this.giveUpWork();
     if (this.#isSuspended) await this.#assignmentManager.lose(this.assignment);
     await this.#assignmentManager.revoke(this.assignment);
     await this.#offsetManager.stop();

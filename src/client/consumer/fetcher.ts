@@ -224,8 +224,12 @@ export class Fetcher {
     this.#turn = (this.#turn + 1) % Math.max(1, this.#positions.length);
     for (let index = 0; index < this.#positions.length; index++) {
       const position = this.#positions[(index + this.#turn) % this.#positions.length]!;
-      if (position.isFetching || position.hasPendingFailure || position.paused) continue;
-      if (isFinished(position) || !this.#hasRoom(position)) continue;
+      if (position.isFetching) continue;
+      if (position.hasPendingFailure || position.paused || isFinished(position) || !this.#hasRoom(position)) {
+        position.contact.reset();
+        continue;
+      }
+      position.contact.onAttempt(nowMs);
       if (position.retryAtMs > nowMs) {
         wakeAtMs = Math.min(wakeAtMs, position.retryAtMs);
         continue;
@@ -283,6 +287,7 @@ export class Fetcher {
         session.onFailure();
         for (const { position } of targets) {
           position.preferredReplica = -1;
+          position.contact.onFailure(error);
           if (mayRetry(error)) this.#retryLater(position, true);
         }
         if (!mayRetry(error)) this.#fail(asSluiceError(error));
@@ -314,6 +319,9 @@ export class Fetcher {
     const index = new FetchResponseIndex(response);
     for (const each of targets) {
       const fetched = index.get(each);
+      const { contact, topic, partition } = each.position;
+      if (fetched === undefined || fetched.errorCode === ErrorCode.NONE) contact.reset();
+      else contact.onFailure(brokerError(fetched.errorCode, partitionName(topic, partition)));
       if (fetched === undefined || each.position.isDropped) continue;
       if (fetched.errorCode === ErrorCode.NONE) this.#onRecords(each, fetched);
       else this.#onPartitionError(broker, each, fetched, response);
@@ -614,7 +622,10 @@ export class Fetcher {
         const waiting = this.#positions.filter((each) => each.topic === topic);
         if (waiting.length === 0 || this.#stopped) return;
         if (this.#options.waitsForTopics && (mayRetry(error) || isUnknownTopic(error))) {
-          for (const each of waiting) this.#retryLater(each, false);
+          for (const each of waiting) {
+            each.contact.onFailure(error);
+            this.#retryLater(each, false);
+          }
           this.wakeUp();
         } else this.#fail(asSluiceError(error));
       },

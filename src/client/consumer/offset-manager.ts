@@ -103,7 +103,7 @@ export class OffsetManager {
     const signal = new AbortController();
     const timer = this.#cluster.dependencies.clock.after(REVOCATION_COMMIT_TIMEOUT_MS, () => signal.abort());
     try {
-      await this.commit(offsets, signal.signal);
+      await this.commit(offsets, signal.signal, { outlastsRebalance: true });
     } catch (error) {
       publish('commit-failed', { groupId: this.#link?.key, error: asSluiceError(error) });
     } finally {
@@ -111,15 +111,19 @@ export class OffsetManager {
     }
   }
 
-  /** Rejects with the error that the broker returned, or with NO_GROUP. */
-  commit(offsets: readonly OffsetToCommit[], signal?: AbortSignal): Promise<void> {
+  /**
+   * Rejects with the error that the broker returned, or with NO_GROUP. A cooperative member keeps its partitions while it
+   * joins, and the coordinator refuses commits until the leader has assigned. `outlastsRebalance` waits for that.
+   */
+  commit(offsets: readonly OffsetToCommit[], signal?: AbortSignal, { outlastsRebalance = false } = {}): Promise<void> {
     if (offsets.length === 0) return Promise.resolve();
     const owned = offsets.map((each) => this.#assigned.get(each));
     return this.#cluster.retrying(signal, async () => {
       // Before a retry, this member may have been fenced and have joined again. Others may have read further meanwhile.
       const isLost = owned.some((each) => each !== undefined && (each.isLost || this.#assigned.get(each) !== each));
       if (isLost) throw this.#partitionsLost();
-      await this.#commitOnce(offsets);
+      const state = this.#membership?.state;
+      await this.#commitOnce(offsets, outlastsRebalance && (state === 'joining' || state === 'syncing'));
     });
   }
 
@@ -127,7 +131,7 @@ export class OffsetManager {
     return permanentBrokerError(ErrorCode.UNKNOWN_MEMBER_ID, `committing offsets of group ${this.#link?.key}`);
   }
 
-  async #commitOnce(offsets: readonly OffsetToCommit[]): Promise<void> {
+  async #commitOnce(offsets: readonly OffsetToCommit[], isJoining = false): Promise<void> {
     const link = this.#requireGroup();
     const identity = this.#membership?.identity ?? NO_MEMBER;
     // A commit without a member id succeeds if the group is empty by now, and could overwrite offsets of later
@@ -144,7 +148,9 @@ export class OffsetManager {
       this.#membership?.commitRefused(code, identity);
       const about = `committing offsets of group ${link.key}`;
       // The rebalance waits for the program to ask for the next record, so a retry within this call cannot succeed.
-      if (code === ErrorCode.REBALANCE_IN_PROGRESS) throw permanentBrokerError(code, about);
+      if (code === ErrorCode.REBALANCE_IN_PROGRESS) {
+        throw isJoining ? asRetriable(brokerError(code, about)) : permanentBrokerError(code, about);
+      }
       const refusal = brokerError(code, about);
       throw RETRIABLE_FOR_MEMBERS.has(code) && this.#isSameMember(identity.memberId) ? asRetriable(refusal) : refusal;
     }

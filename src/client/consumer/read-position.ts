@@ -1,5 +1,6 @@
 import type { BrokerId, LeaderEpoch, Offset, TopicPartition } from '../../common/base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
+import { Contact } from '../health.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 
 /** How far a partition has been fetched. Only the fetcher changes it, except for `paused` and `isHeld`. */
@@ -36,9 +37,10 @@ export interface ReadPosition extends TopicPartition {
   /** End of the backoff after a failure. */
   retryAtMs: number;
   failures: number;
+  readonly contact: Contact;
   /** Fetched batches stay in the buffer, and no more are fetched. */
   paused: boolean;
-  /** Fetched batches stay in the buffer while a handler processes a record of the partition. Fetching continues. */
+  /** Fetched batches stay in the buffer while handlers have enough records of the partition. Fetching continues. */
   isHeld: boolean;
   /** The consumer does not read from this position any more, so later responses are ignored. */
   isDropped: boolean;
@@ -76,6 +78,7 @@ export function readPosition(
     isFetching: false,
     retryAtMs: 0,
     failures: 0,
+    contact: new Contact(),
     paused: false,
     isHeld: false,
     isDropped: false,

@@ -2,8 +2,10 @@
  * Delivers fetched batches to the program, whole or record by record. Tracks what the program is processing, and
  * since when.
  */
+
 import type { Clock } from '../../common/base/clock.ts';
-import type { Offset } from '../../common/base/units.ts';
+import { messageOf } from '../../common/base/errors.ts';
+import { type Offset, partitionName } from '../../common/base/units.ts';
 import { CorruptRecords } from '../../common/records/corrupt-records.ts';
 import type { RecordCursor } from '../../common/records/record-cursor.ts';
 import {
@@ -16,9 +18,11 @@ import {
   skipGaps,
   startAt,
 } from './assigned-partitions.ts';
+import type { Delay } from './consumer-health.ts';
 import type { FetchedBatch } from './fetched-batch.ts';
 import { corruptBatchError, type Fetcher } from './fetcher.ts';
 import type { OffsetToCommit } from './group/committed-offsets.ts';
+import { type HandledRecord, HandledRecords } from './handled-records.ts';
 import { isFinished, readPosition } from './read-position.ts';
 
 /** Creates the record that the program gets. The record must not depend on the cursor, which moves on. */
@@ -35,16 +39,10 @@ const MAX_TURN_MS = 15;
  */
 const RECORDS_PER_CLOCK_READING = 16;
 
-/** A record that a handler processes while the program reads records of other partitions. */
-export interface HandledRecord {
-  readonly batch: FetchedBatch;
-  readonly offset: Offset;
-  /** Whether another member may process the record already, or soon. Then there is no point in another attempt. */
-  readonly isRevoked: boolean;
-  /** The record is processed. The next record of the partition can be delivered. */
-  finish(): void;
-  /** The record is not processed. The next loop starts with it. */
-  giveUp(): void;
+/** A record for a handler of `run`. */
+export interface HandedOver<R> {
+  readonly record: R;
+  readonly handled: HandledRecord;
 }
 
 interface BatchInDelivery extends PartialBatch {
@@ -58,6 +56,14 @@ export class RecordDelivery<R> {
   isWaiting = false;
   /** Holds back all records while it returns false for the next batch. It may throw an error that ends the consumer. */
   isReady: ((batch: FetchedBatch) => boolean) | undefined;
+  readonly handled = new HandledRecords({
+    rewind: (assigned) => {
+      this.discard(assigned);
+      this.#refetch(assigned);
+    },
+    onSettled: () => this.#notifyProcessed(),
+    wakeReader: () => this.#fetcher.wakeReader(),
+  });
   readonly #clock: Clock;
   readonly #fetcher: Fetcher;
   readonly #assigned: AssignedPartitions;
@@ -66,8 +72,8 @@ export class RecordDelivery<R> {
   /** Partly delivered batches of paused and held partitions. */
   #pausedBatches: BatchInDelivery[] = [];
   #inProgress: InProgress | undefined;
-  /** Records that handlers process, at most one of each partition. */
-  readonly #handled = new Set<InProgress>();
+  /** Since when `isReady` holds back the next batch. */
+  #notReadySinceMs: number | undefined;
   #waitingForProcessed: (() => void)[] = [];
   /** When the program last asked for a record; undefined if the clock was not read then. */
   #lastCallMs: number | undefined;
@@ -88,7 +94,7 @@ export class RecordDelivery<R> {
    * first.
    */
   onNextCall(): boolean {
-    if (this.#inProgress !== undefined) markProcessed(this.#inProgress);
+    if (this.#inProgress !== undefined) markProcessed(this.#inProgress, this.#inProgress);
     this.clearInProgress();
     if (this.#callsWithoutClock > 0) {
       this.#callsWithoutClock--;
@@ -107,10 +113,10 @@ export class RecordDelivery<R> {
    * offset.
    */
   markDeliveredProcessed(): void {
-    if (this.#inProgress !== undefined) markProcessed(this.#inProgress);
+    if (this.#inProgress !== undefined) markProcessed(this.#inProgress, this.#inProgress);
     for (const assigned of this.#assigned.all) {
       const left = assigned.unconfirmed;
-      if (left !== undefined && left.next === assigned.delivered) markProcessed(left);
+      if (left !== undefined && left.next === assigned.delivered) markProcessed(left, left);
       assigned.unconfirmed = undefined;
     }
   }
@@ -129,7 +135,7 @@ export class RecordDelivery<R> {
       if (assigned === undefined) continue;
       const last = this.#inProgress?.assigned === assigned ? this.#inProgress : assigned.unconfirmed;
       if (last === undefined || offset < last.next) continue;
-      markProcessed(last);
+      markProcessed(last, last);
       assigned.unconfirmed = undefined;
     }
   }
@@ -159,10 +165,10 @@ export class RecordDelivery<R> {
     this.#notifyProcessed();
   }
 
-  /** Like `clearInProgress`, and also for the records that handlers process. */
-  clearAll(): void {
-    this.#handled.clear();
-    this.clearInProgress();
+  /** Stops waiting for the program and its handlers. No commit passes the records that they still have. */
+  abandon(): void {
+    this.handled.abandon();
+    this.endLoop();
   }
 
   #notifyProcessed(): void {
@@ -170,42 +176,49 @@ export class RecordDelivery<R> {
     for (const resolve of this.#waitingForProcessed.splice(0)) resolve();
   }
 
-  /** Passes the last delivered record to a handler, so that the program can ask for records of other partitions. */
-  handOver(): HandledRecord {
-    const record = this.#inProgress;
-    if (record === undefined) throw new Error('no record was delivered');
+  /** Like `takeRecord`, but the record is processed only when `handled` is told so. */
+  takeForHandler(maxWaiting: number): HandedOver<R> | undefined {
+    const record = this.takeRecord();
+    if (record === undefined) return undefined;
+    const handled = this.handled.add(this.#inProgress!, maxWaiting);
     this.#inProgress = undefined;
-    this.#handled.add(record);
-    record.position.isHeld = true;
-    const { assigned, position } = record;
-    const end = (settle: () => void): void => {
-      position.isHeld = false;
-      if (!this.#handled.delete(record)) return;
-      settle();
-      this.#notifyProcessed();
-      this.#fetcher.wakeReader();
-    };
-    return {
-      batch: record.batch,
-      offset: record.first,
-      get isRevoked() {
-        return assigned.isRevoked || assigned.isLost;
-      },
-      finish: () => end(() => markProcessed(record)),
-      giveUp: () =>
-        end(() => {
-          assigned.unconfirmed = record;
-        }),
-    };
+    return { record, handled };
   }
 
   /** Resolves when the program is not processing records of these partitions. */
   async whenProcessed(partitions: readonly AssignedPartition[]): Promise<void> {
     const isProcessing = (): boolean =>
-      [this.#inProgress, ...this.#handled].some((each) => each !== undefined && partitions.includes(each.assigned));
+      (this.#inProgress !== undefined && partitions.includes(this.#inProgress.assigned)) ||
+      [...this.handled.active].some(({ window }) => partitions.includes(window.assigned));
+    this.handled.onChange?.();
     while (isProcessing()) {
       await new Promise<void>((resolve) => this.#waitingForProcessed.push(resolve));
     }
+  }
+
+  /** The record or batch that the program has had for the longest time. */
+  longestProcessing(): Delay | undefined {
+    const name = ({ assigned, first }: InProgress): string =>
+      `offset ${first} of ${partitionName(assigned.topic, assigned.partition)}`;
+    if (this.#inProgress !== undefined)
+      return { what: `the loop has processed ${name(this.#inProgress)}`, durationMs: this.processingMs() };
+    let oldest: HandledRecord | undefined;
+    for (const each of this.handled.active) {
+      if ((each.startedMs ?? Infinity) < (oldest?.startedMs ?? Infinity)) oldest = each;
+    }
+    if (oldest === undefined) return undefined;
+    const { delivered, failure, startedMs } = oldest;
+    const what =
+      failure === undefined
+        ? `the handler has processed ${name(delivered)}`
+        : `the handler has failed (${messageOf(failure.error)}) at ${name(delivered)}`;
+    return { what, durationMs: this.#clock.monotonicMs() - startedMs! };
+  }
+
+  schemaWait(): Delay | undefined {
+    if (this.#notReadySinceMs === undefined || this.#open === undefined) return undefined;
+    const what = `records of topic ${this.#open.batch.topic} have waited for the schema registry`;
+    return { what, durationMs: this.#clock.monotonicMs() - this.#notReadySinceMs };
   }
 
   /** Resets the time that counts against `maxPollIntervalMs`. */
@@ -265,11 +278,16 @@ export class RecordDelivery<R> {
   /** The buffered batches cannot be used. Fetches again from the program's position. */
   #refetch(assigned: AssignedPartition): void {
     if (assigned.position !== undefined) this.#fetcher.drop([assigned.position]);
-    const { checkpoint } = assigned;
-    startAt(assigned, readPosition(assigned, assigned.delivered, assigned.end));
+    const { checkpoint, processed, processedEpoch } = assigned;
+    const position = readPosition(assigned, assigned.delivered, assigned.end);
+    const hasUnfinished = this.handled.hasUnfinished(assigned);
+    this.handled.move(assigned, position);
+    startAt(assigned, position);
     // An aborted transaction must still return to its first record.
     assigned.checkpoint = checkpoint;
-    this.#fetcher.add([assigned.position!]);
+    if (hasUnfinished) Object.assign(assigned, { processed, processedEpoch });
+    position.paused ||= assigned.isRevoked;
+    this.#fetcher.add([position]);
   }
 
   /** The next batch, or the rest of one whose first records were delivered. Throws like `takeRecord`. */
@@ -299,15 +317,21 @@ export class RecordDelivery<R> {
       } else if (open.assigned.paused || open.position.isHeld) {
         this.#pausedBatches.push(open);
         this.#open = undefined;
-      } else return open.cursor !== undefined || this.isReady?.(open.batch) !== false ? open : undefined;
+      } else return open.cursor !== undefined || this.#mayOpen(open.batch) ? open : undefined;
     }
+  }
+
+  #mayOpen(batch: FetchedBatch): boolean {
+    const isReady = this.isReady?.(batch) !== false;
+    this.#notReadySinceMs = isReady ? undefined : (this.#notReadySinceMs ?? this.#clock.monotonicMs());
+    return isReady;
   }
 
   /** Whether the partition is read to its end and all of its records are delivered. */
   isAtEnd(assigned: AssignedPartition): boolean {
     const { position } = assigned;
     if (position === undefined || !isFinished(position) || assigned.end === undefined) return false;
-    if (position.bufferedBytes > 0 || position.hasPendingFailure || position.isHeld) return false;
+    if (position.bufferedBytes > 0 || position.hasPendingFailure || this.handled.hasUnfinished(assigned)) return false;
     return this.#open?.assigned !== assigned && !this.#pausedBatches.some((each) => each.assigned === assigned);
   }
 
@@ -328,6 +352,7 @@ export class RecordDelivery<R> {
       // The partition was revoked, or the program called seek, after this batch was fetched.
       if (assigned?.position !== position) continue;
       if (found.kind === 'reset') {
+        this.handled.forget(assigned);
         applyReset(assigned, found.to);
         continue;
       }
@@ -351,25 +376,27 @@ export class RecordDelivery<R> {
     if (this.#open?.assigned === assigned) this.#open = undefined;
     this.#pausedBatches = this.#pausedBatches.filter((each) => each.assigned !== assigned);
     if (this.#inProgress?.assigned === assigned) this.clearInProgress();
+    this.handled.forget(assigned);
   }
 
   /** See `skipGaps` in assigned-partitions.ts. */
   skipGaps(partitions: readonly AssignedPartition[] = this.#assigned.all): void {
     for (const assigned of partitions) {
+      if (this.handled.hasUnfinished(assigned)) continue;
       const open = this.#pausedBatches.find((each) => each.assigned === assigned) ?? this.#open;
       if (!assigned.isRevoked || open?.assigned !== assigned) skipGaps(assigned, this.#inProgress, open);
     }
   }
 
-  /** Offsets after everything that was delivered, processed or not. */
+  /** Offsets after everything that was delivered, processed or not. With order by key, only after what is processed. */
   deliveredOffsets(): OffsetToCommit[] {
     this.skipGaps();
-    return this.#assigned.all
-      .filter(({ delivered, committed }) => delivered >= 0 && delivered !== committed)
-      .map((assigned) => {
-        const { topic, partition, delivered: offset } = assigned;
-        const inProgress = this.#inProgress?.assigned === assigned ? this.#inProgress : undefined;
-        return { topic, partition, offset, leaderEpoch: inProgress?.leaderEpoch ?? assigned.processedEpoch };
-      });
+    return this.#assigned.all.flatMap((assigned) => {
+      const { topic, partition } = assigned;
+      const offset = this.handled.runsAhead(assigned) ? assigned.processed : assigned.delivered;
+      if (offset < 0 || offset === assigned.committed) return [];
+      const inProgress = this.#inProgress?.assigned === assigned ? this.#inProgress : undefined;
+      return { topic, partition, offset, leaderEpoch: inProgress?.leaderEpoch ?? assigned.processedEpoch };
+    });
   }
 }

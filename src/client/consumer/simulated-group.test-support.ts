@@ -25,6 +25,8 @@ export class SimulatedLogs {
   preferredReplica = -1;
   /** Response to OffsetForLeaderEpoch. */
   epochEnd: { leaderEpoch: number; endOffset: number } | undefined;
+  /** The key of an appended value. */
+  keyOf: (value: string) => Buffer | null = () => null;
   readonly #brokers: SimulatedBrokers;
   readonly sessions = new Map<number, Session>();
   #lastSession = 0;
@@ -58,7 +60,7 @@ export class SimulatedLogs {
   append(topic: string, partition: number, values: readonly string[], leaderEpoch = 0): Buffer {
     const log = this.partitions.get(`${topic}/${partition}`) ?? [];
     this.partitions.set(`${topic}/${partition}`, log);
-    const records = values.map((value) => ({ key: null, value: Buffer.from(value), timestamp: 1 }));
+    const records = values.map((value) => ({ key: this.keyOf(value), value: Buffer.from(value), timestamp: 1 }));
     const bytes = buildBatch({ baseOffset: this.end(topic, partition), leaderEpoch, records });
     log.push(bytes);
     return bytes;

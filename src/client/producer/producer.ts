@@ -316,7 +316,7 @@ export class Producer implements AsyncDisposable {
     if (this.#closed) return;
     this.#isClosing = true;
     const { clock } = this.#cluster.dependencies;
-    const timer = timeoutMs === Infinity ? undefined : clock.after(timeoutMs, () => this.#failRest(timeoutMs));
+    const timer = timeoutMs === Infinity ? undefined : clock.after(timeoutMs, () => this.failRest(timeoutMs));
     try {
       await this.flush();
     } finally {
@@ -329,7 +329,7 @@ export class Producer implements AsyncDisposable {
   }
 
   /** Fails all records that are not acknowledged, because `close` may not wait any longer. */
-  #failRest(timeoutMs: number): void {
+  failRest(timeoutMs: number): void {
     const limit = `within ${timeoutMs} ms of closing the producer`;
     const error = notAcknowledged(`records were not acknowledged ${limit}`, this.#findCause());
     // Callers that wait for space come first, because failed batches would make space for them.

@@ -2,7 +2,7 @@
 import type { Clock } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import type { Cluster } from '../cluster.ts';
-import { aborted } from '../errors.ts';
+import { aborted, clientClosed } from '../errors.ts';
 import type { Sender } from './sender.ts';
 import { type ConsumedOffsets, TransactionSession } from './transaction-session.ts';
 
@@ -54,6 +54,8 @@ export class Transactions {
   /** The first failure of a record in the open transaction. */
   #failure: SluiceError | undefined;
   #isUsed = false;
+  #isAbandoned = false;
+  readonly #waitingForIdle: (() => void)[] = [];
   readonly #consumed = new Map<TransactionalConsumer, ConsumedOffsets>();
 
   constructor(
@@ -76,6 +78,7 @@ export class Transactions {
 
   /** Throws NO_TRANSACTION. */
   checkOpen(): void {
+    if (this.#isAbandoned) throw clientClosed();
     if (this.#state !== 'open') {
       throw new SluiceError('NO_TRANSACTION', 'this producer sends records only in transactions', {
         remedy: 'Send them in the function that you pass to transaction().',
@@ -120,11 +123,13 @@ export class Transactions {
         remedy: 'Wait for it, or use another producer with its own transactionalId.',
       });
     }
+    if (this.#isAbandoned) throw clientClosed();
     this.#state = 'beginning';
     try {
       if (this.#sender.epoch.state !== 'valid') await this.#session.initialize();
+      if (this.#isAbandoned) throw clientClosed();
     } catch (error) {
-      this.#state = 'idle';
+      this.#end();
       throw error;
     }
     this.#failure = undefined;
@@ -136,6 +141,7 @@ export class Transactions {
 
   /** Waits until all records are written, and commits. If a record has failed, aborts and rejects with TRANSACTION_ABORTED. */
   async commit(): Promise<void> {
+    if (this.#isAbandoned) throw this.#aborted(clientClosed());
     this.#state = 'ending';
     // `onFailure` has seen every record that failed.
     await this.#flush().catch(() => undefined);
@@ -166,6 +172,7 @@ export class Transactions {
 
   /** Aborts the transaction, and makes its consumers read its input again. `reason` is the error of records not sent yet. */
   async abort(reason?: unknown): Promise<void> {
+    if (this.#isAbandoned) return;
     this.#state = 'ending';
     this.#sender.epoch.on('transactionFailed');
     try {
@@ -188,6 +195,19 @@ export class Transactions {
   #end(): void {
     this.#consumed.clear();
     this.#state = 'idle';
+    for (const resolve of this.#waitingForIdle.splice(0)) resolve();
+  }
+
+  /** Resolves when the present transaction has ended; undefined if there is none. */
+  whenIdle(): Promise<void> | undefined {
+    return this.#state === 'idle' ? undefined : new Promise((resolve) => this.#waitingForIdle.push(resolve));
+  }
+
+  /** Aborts an open transaction, which would hold up readers until its timeout, and refuses further ones. */
+  abandon(): void {
+    // The program gets TRANSACTION_ABORTED when its function returns.
+    if (this.#state === 'open') this.abort(clientClosed()).catch(() => undefined);
+    this.#isAbandoned = true;
   }
 
   /** Commits the offsets of everything that the consumer has delivered, together with the records of the transaction. */

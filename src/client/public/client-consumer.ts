@@ -1,4 +1,5 @@
 /** The consumer as programs use it, with typed keys and values and `bigint` offsets. `consumer/consumer.ts` does the work. */
+
 import { SluiceError } from '../../common/base/errors.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
 import {
@@ -23,8 +24,10 @@ import type { ConsumerCounters } from '../consumer/consumer-counters.ts';
 import type { ConsumerOptions } from '../consumer/consumer-options.ts';
 import type { CommitPoint } from '../consumer/group/committed-offsets.ts';
 import type { MakeRecord } from '../consumer/record-delivery.ts';
+import { type Health, type HealthOptions, stuckAfterMsOf } from '../health.ts';
 import type { TransactionalConsumer } from '../producer/transactions.ts';
 import { SchemaReads } from '../schemas/schema-reads.ts';
+import { type Closable, Shutdown } from '../shutdown.ts';
 import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
 import { consumerMetrics } from '../telemetry/standard-metrics.ts';
 import { ConsumerTracing } from '../tracing/consumer-tracing.ts';
@@ -69,20 +72,33 @@ export function transactionalConsumer(consumer: object): TransactionalConsumer {
   });
 }
 
+/** Outside of the class, because programs see its members. */
+export let closableConsumer: <K, V>(consumer: ClientConsumer<K, V>) => Closable;
+
 export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>, AsyncDisposable {
   readonly #cluster: Cluster;
   readonly #consumer: Consumer<ReceivedRecord<K, V>>;
   readonly #deserializers: Deserializers<K, V>;
   readonly #schemas: SchemaReads<K, V> | undefined;
   readonly #onClosed: () => void;
+  readonly #shutdown: Shutdown;
+  #leaves: boolean | undefined;
   readonly #groupId: string | undefined;
   readonly #pusher: MetricsPusher<ConsumerCounters> | undefined;
   #tracing: ConsumerTracing | undefined;
 
-  constructor(cluster: Cluster, { key, value, topics, ...options }: ClientConsumerOptions<K, V>, onClosed: () => void) {
+  constructor(
+    cluster: Cluster,
+    { key, value, topics, ...options }: ClientConsumerOptions<K, V>,
+    onClosed: () => void,
+    beforeCommit?: () => Promise<void> | undefined,
+  ) {
     checkOptions({ key, value, topics }, { key: deserializer, value: deserializer, topics: topicsOrPattern });
     this.#deserializers = { key, value };
     this.#onClosed = onClosed;
+    // The client's connections stay open, so a late commit may still arrive after the deadline.
+    const part = { ...this.#closable, flush: beforeCommit, abort: () => this.#leave() };
+    this.#shutdown = new Shutdown(cluster.dependencies.clock, { parts: () => [part], addsLastSteps: true });
     this.#cluster = cluster;
     const schemas = SchemaReads.for(cluster, this.#deserializers, () => this.#consumer.wakeLoop());
     this.#schemas = schemas;
@@ -243,14 +259,42 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
     return found.map(({ exactOffset, ...each }) => ({ ...each, offset: BigInt(exactOffset ?? each.offset) }));
   }
 
+  /** For a readiness probe. It sends no request. */
+  health(options?: HealthOptions): Health {
+    return this.#consumer.health(stuckAfterMsOf(options));
+  }
+
   /**
-   * Waits up to `timeoutMs` (default 5000) for the record that the program is processing, commits, gives up the partitions and
-   * leaves the group. Ends a running loop. Inside the loop, use `break` instead and close afterwards.
+   * Takes no more records, waits up to `timeoutMs` for those that the program is processing, commits, and leaves the group.
+   * Ends a running loop. A handler or a loop may call it, but must not wait for it.
    */
   async close(options?: CloseOptions): Promise<void> {
-    const closed = this.#consumer.close(checked('options', options, closeOptions) ?? {});
+    const { leave, timeoutMs } = checked('options', options, closeOptions) ?? {};
+    this.#leaves ??= leave ?? undefined;
+    await this.#shutdown.close(timeoutMs ?? undefined);
+  }
+
+  readonly #closable: Closable = {
+    stop: () => {
+      this.#consumer.stop();
+      this.#schemas?.close();
+    },
+    finishWork: (hasDeadline) => this.#consumer.finishWork(hasDeadline ? Infinity : undefined),
+    giveUpWork: () => this.#consumer.giveUpWork(),
+    leave: () => this.#leave(),
+    abort: () => {
+      this.#consumer.abort();
+      return this.#leave();
+    },
+  };
+
+  static {
+    closableConsumer = (consumer) => consumer.#closable;
+  }
+
+  async #leave(): Promise<void> {
     this.#schemas?.close();
-    await closed;
+    await this.#consumer.close({ leave: this.#leaves, timeoutMs: 0 });
     this.#tracing?.endCurrent();
     this.#pusher?.stop();
     this.#onClosed();

@@ -2,6 +2,7 @@
 
 import { SluiceError } from '../../common/base/errors.ts';
 import { exactTimestampOf } from '../../common/base/exact-values.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import type { Timestamp } from '../../common/base/units.ts';
 import {
   abortSignal,
@@ -27,6 +28,7 @@ import {
 } from '../producer/producer.ts';
 import { readProcessWrite } from '../producer/read-process-write.ts';
 import { SchemaSends } from '../schemas/schema-sends.ts';
+import { type Closable, HANDLER_TIMEOUT_MS, Shutdown } from '../shutdown.ts';
 import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
 import { producerMetrics } from '../telemetry/standard-metrics.ts';
 import { type RecordSink, tracedProducer } from '../tracing/traced-producer.ts';
@@ -91,6 +93,11 @@ export interface Transaction<K, V> {
 
 type InnerRecord = Parameters<Producer['write']>[0];
 
+/** Outside of the class, because programs see its members. */
+export let closableProducer: <K, V>(
+  producer: ClientProducer<K, V>,
+) => Required<Pick<Closable, 'flush' | 'close' | 'abort'>> & Closable;
+
 export class ClientProducer<K, V> implements AsyncDisposable {
   readonly #cluster: Cluster;
   readonly #producer: Producer;
@@ -102,6 +109,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   readonly #pusher: MetricsPusher<ProducerMetrics> | undefined;
   #chosenSink: RecordSink | undefined;
   #hasWarnedOfRounding = false;
+  #shutdown: Shutdown | undefined;
 
   constructor(
     cluster: Cluster,
@@ -302,14 +310,52 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   }
 
   /**
-   * Refuses further records, and flushes. After `timeoutMs` the records that are not acknowledged fail with
-   * DELIVERY_TIMED_OUT. It closes the producer even if it rejects, as `flush` does.
+   * Lets an open transaction end, refuses further records, and flushes. After `timeoutMs` the records that are not acknowledged
+   * fail with DELIVERY_TIMED_OUT. It closes the producer even if it rejects, as `flush` does.
    */
   async close(options?: ProducerCloseOptions): Promise<void> {
     const timeoutMs = checked('options', options, closeOptions)?.timeoutMs ?? undefined;
+    // No other part needs the producer after its flush.
+    const part = { ...this.#closable(), flush: undefined };
+    this.#shutdown ??= new Shutdown(this.#cluster.dependencies.clock, { parts: () => [part] });
+    await this.#shutdown.close(timeoutMs);
+  }
+
+  #closable(): ReturnType<typeof closableProducer> {
+    const transactions = this.#isTransactional ? this.#producer.transactions : undefined;
+    return {
+      finishWork: (hasDeadline) => {
+        const ended = transactions?.whenIdle();
+        return (
+          ended && withTimeout(this.#cluster.dependencies.clock, hasDeadline ? Infinity : HANDLER_TIMEOUT_MS, ended)
+        );
+      },
+      giveUpWork: () => {
+        if (transactions?.isOpen) transactions.abandon();
+      },
+      flush: () => this.flush(),
+      close: async () => {
+        transactions?.abandon();
+        const ended = transactions?.whenIdle();
+        if (ended !== undefined) await ended;
+        await this.#close(Infinity);
+      },
+      abort: (timeoutMs) => {
+        transactions?.abandon();
+        this.#producer.failRest(timeoutMs);
+        return this.#close(0);
+      },
+    };
+  }
+
+  static {
+    closableProducer = (producer) => producer.#closable();
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
     try {
-      const leftMs = this.#schemas === undefined ? timeoutMs : await this.#schemas.close(timeoutMs ?? Infinity);
-      await this.#producer.close({ timeoutMs: leftMs });
+      if (this.#schemas !== undefined) await this.#schemas.close(timeoutMs);
+      await this.#producer.close({ timeoutMs });
     } finally {
       this.#pusher?.stop();
       this.#onClosed();

@@ -2,19 +2,21 @@
  * The entry point: a program has one client per cluster. Producers, consumers and admin share its connections and metadata.
  * A connection is opened when it is first needed.
  */
-import { withTimeout } from '../../common/base/scheduling/waiting.ts';
+
+import { messageOf } from '../../common/base/errors.ts';
 import { Admin } from '../admin/admin.ts';
 import { anObject, atLeast, checked, fields, optional, text } from '../arguments.ts';
 import { Cluster } from '../cluster.ts';
-import { PROCESSING_TIMEOUT_MS } from '../consumer/consumer.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import type { ConsumerOptions } from '../consumer/consumer-options.ts';
+import { type Health, type HealthOptions, stuckAfterMsOf, toHealth } from '../health.ts';
 import type { ClusterOptions } from '../options.ts';
 import type { ProducerOptions } from '../producer/options.ts';
 import type { NamedQueue, Queue, QueueOptions } from '../queue/queue.ts';
 import type { ShareConsumer, ShareConsumerOptions } from '../share/share-consumer.ts';
-import { ClientConsumer, type ClientConsumerOptions } from './client-consumer.ts';
-import { ClientProducer, type ClientProducerOptions } from './client-producer.ts';
+import { type Closable, lazyClosable, Shutdown } from '../shutdown.ts';
+import { ClientConsumer, type ClientConsumerOptions, closableConsumer } from './client-consumer.ts';
+import { ClientProducer, type ClientProducerOptions, closableProducer } from './client-producer.ts';
 import { connectionWarning } from './connection-warning.ts';
 import { JobSnapshots } from './job-snapshots.ts';
 import { buffer, type Content, type Deserializer, json, type Serializer, unchanged } from './serializers.ts';
@@ -25,7 +27,10 @@ export interface ClientOptions extends Omit<ClusterOptions, 'bootstrapServers'> 
 }
 
 export interface ClientCloseOptions {
-  /** How long closing may take. Default: no limit of its own. */
+  /**
+   * How long closing may take. Handlers get all of it but the last second, or the last tenth if that is less. Default: jobs have
+   * no limit, the handlers of `run` and transactions 30 seconds, and the record of a loop 5 seconds.
+   */
   readonly timeoutMs?: number;
 }
 
@@ -42,10 +47,9 @@ type NoValue = { readonly value?: undefined };
 
 export class Client implements AsyncDisposable {
   readonly #cluster: Cluster;
-  /** Producers and consumers that are not closed yet, with the function that closes them. */
-  readonly #open = new Map<object, (timeoutMs: number) => Promise<void>>();
-  /** Queues that are not closed yet, with the function that stops their workers. */
-  readonly #working = new Map<object, (timeoutMs: number) => Promise<void>>();
+  /** Producers, consumers and queues that are not closed yet. */
+  readonly #open = new Map<object, Closable>();
+  readonly #shutdown: Shutdown;
 
   /** Does not connect yet. Throws a SluiceError INVALID_BOOTSTRAP_SERVERS or INVALID_OPTION. */
   constructor(options: ClientOptions) {
@@ -53,6 +57,10 @@ export class Client implements AsyncDisposable {
     this.#cluster = new Cluster({ ...clusterOptions, bootstrapServers: brokers });
     const hasConnected = (): boolean => this.#cluster.brokers.length > 0;
     this.#cluster.onRetry = connectionWarning(this.#cluster.dependencies.clock, hasConnected, warn);
+    this.#shutdown = new Shutdown(this.#cluster.dependencies.clock, {
+      parts: () => this.#open.values(),
+      disconnect: (leftMs) => this.#cluster.close(leftMs),
+    });
   }
 
   /** Without a serializer, keys or values are strings and bytes. Throws a SluiceError INVALID_OPTION. */
@@ -70,7 +78,7 @@ export class Client implements AsyncDisposable {
     const producer: ClientProducer<K, V> = new ClientProducer(this.#cluster, { ...options, ...serializers }, () =>
       this.#open.delete(producer),
     );
-    this.#open.set(producer, (timeoutMs) => producer.close({ timeoutMs }));
+    this.#open.set(producer, closableProducer(producer));
     return producer;
   }
 
@@ -86,13 +94,14 @@ export class Client implements AsyncDisposable {
       key: options.key ?? (buffer as Deserializer<unknown> as Deserializer<K>),
       value: options.value ?? (buffer as Deserializer<unknown> as Deserializer<V>),
     };
-    const consumer: ClientConsumer<K, V> = new ClientConsumer(this.#cluster, { ...options, ...deserializers }, () =>
-      this.#open.delete(consumer),
+    const consumer: ClientConsumer<K, V> = new ClientConsumer(
+      this.#cluster,
+      { ...options, ...deserializers },
+      () => this.#open.delete(consumer),
+      // The program may close the consumer itself as soon as the client has ended its loop.
+      () => (this.#shutdown.hasBegun ? this.#shutdown.flush() : undefined),
     );
-    // Half of the time is left to commit and to leave the group.
-    this.#open.set(consumer, (timeoutMs) =>
-      consumer.close({ timeoutMs: Math.floor(Math.min(PROCESSING_TIMEOUT_MS, timeoutMs / 2)) }),
-    );
+    this.#open.set(consumer, closableConsumer(consumer));
     return consumer;
   }
 
@@ -107,6 +116,15 @@ export class Client implements AsyncDisposable {
       ({ JobQueue }) => new JobQueue<V, R>(this.#cluster, name, options),
     );
     const loaded = loading.catch(() => undefined);
+    let health = (_stuckAfterMs?: number): Health => toHealth(['starting', 'no worker has started yet'], 0);
+    loading.then(
+      (inner) => {
+        health = (stuckAfterMs) => inner.health(stuckAfterMs);
+      },
+      (error: unknown) => {
+        health = () => toHealth(['failed', messageOf(error)], 0);
+      },
+    );
     const snapshots = new JobSnapshots<V>(name, options.value ?? json());
     const queue: Queue<V, R> = {
       name,
@@ -131,15 +149,14 @@ export class Client implements AsyncDisposable {
       schedules: () => loading.then((inner) => inner.schedules()),
       pause: () => loading.then((inner) => inner.pause()),
       resume: () => loading.then((inner) => inner.resume()),
+      health: (settings?: HealthOptions) => health(stuckAfterMsOf(settings)),
       close: async (settings) => {
         await (await loaded)?.close(settings);
         this.#open.delete(queue);
-        this.#working.delete(queue);
       },
       [Symbol.asyncDispose]: () => queue.close(),
     };
-    this.#open.set(queue, (timeoutMs) => queue.close({ timeoutMs }));
-    this.#working.set(queue, async (timeoutMs) => (await loaded)?.stopWorkers(timeoutMs));
+    this.#open.set(queue, lazyClosable(loaded));
     return queue;
   }
 
@@ -170,7 +187,7 @@ export class Client implements AsyncDisposable {
       },
       [Symbol.asyncDispose]: () => consumer.close(),
     };
-    this.#open.set(consumer, () => consumer.close());
+    this.#open.set(consumer, lazyClosable(loaded));
     return consumer;
   }
 
@@ -179,29 +196,12 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Lets the workers of queues finish their jobs. Then it closes all producers, which send their buffers first, all
-   * consumers, which commit first, and all connections. After
-   * `timeoutMs` it closes the connections in any case: records that are not acknowledged fail with DELIVERY_TIMED_OUT,
-   * and consumers may not have committed the last records.
+   * Takes no more records and jobs, and lets handlers and transactions finish while everything is still usable. Then it flushes,
+   * commits, leaves all groups, and closes the connections. It does the last after `timeoutMs` in any case: records that are not
+   * acknowledged then fail with DELIVERY_TIMED_OUT, and nothing more is committed. A handler may call it, but must not wait for it.
    */
   async close(options?: ClientCloseOptions): Promise<void> {
-    const timeoutMs = checked('options', options, closeOptions)?.timeoutMs ?? Infinity;
-    const { clock } = this.#cluster.dependencies;
-    const startedMs = clock.monotonicMs();
-    const leftMs = (): number => Math.max(0, startedMs + timeoutMs - clock.monotonicMs());
-    let closingMs = timeoutMs;
-    if (this.#working.size > 0) {
-      // Running jobs may still use producers and other queues. Half of the time is left for closing those.
-      await withTimeout(clock, timeoutMs, Promise.all([...this.#working.values()].map((stop) => stop(timeoutMs / 2))));
-      closingMs = leftMs();
-    }
-    const failures: unknown[] = [];
-    const closing = [...this.#open.values()].map((close) =>
-      close(closingMs).catch((error: unknown) => failures.push(error)),
-    );
-    await withTimeout(clock, closingMs, Promise.all(closing));
-    await this.#cluster.close(leftMs());
-    if (failures.length > 0) throw failures[0];
+    await this.#shutdown.close(checked('options', options, closeOptions)?.timeoutMs ?? undefined);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,29 +1,37 @@
 /**
- * The loop behind `consumer.run`. Processes the records of each partition in order, one at a time, and several partitions at
- * once. A record counts as processed when its handler has resolved or when it is in the dead-letter topic, so that every
- * record is processed at least once.
+ * The loop behind `consumer.run`. Records that must keep their order form a lane: those of a partition, or those with one key.
+ * Each lane runs one record at a time. A record counts as processed when its handler has resolved or when it is in the
+ * dead-letter topic, so that every record is processed at least once.
  *
  * `kafkajs/batch-runner.ts` is the loop for programs of kafkajs. Here the consumer tracks and commits the processed records;
  * there the handler gets whole batches and decides itself which offsets are processed.
  */
+
 import { assert } from '../../common/base/assert.ts';
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import { exactTimestampOf } from '../../common/base/exact-values.ts';
-import { backoffMs, sleep } from '../../common/base/scheduling/waiting.ts';
+import { backoffMs, Sleeper, sleep } from '../../common/base/scheduling/waiting.ts';
 import type { Offset } from '../../common/base/units.ts';
-import { callback as aFunction, fields, text, wholeNumber } from '../arguments.ts';
+import { callback as aFunction, fields, oneOf, text, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Consumer } from '../consumer/consumer.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
-import type { HandledRecord } from '../consumer/record-delivery.ts';
+import type { HandledRecord } from '../consumer/handled-records.ts';
+import type { HandedOver } from '../consumer/record-delivery.ts';
+import { PartitionError } from '../errors.ts';
 import { Producer } from '../producer/producer.ts';
 import { deserializersOf, ReceivedRecord } from './received-record.ts';
 
 export type RecordHandler<K, V> = (record: ReceivedRecord<K, V>) => unknown;
 
 export interface RunOptions<K = unknown, V = unknown> {
-  /** How many partitions are processed at the same time. Default 1. */
+  /** How many records are processed at the same time. Default 1. */
   readonly concurrency?: number;
+  /**
+   * Which records run one after the other: those of a partition, or those of a partition with the same key. Records without
+   * a key then have no order. Default `'partition'`.
+   */
+  readonly order?: 'partition' | 'key';
   /** How many times the handler is called again after it has failed. Default 5. */
   readonly retries?: number;
   /** Delay before the first retry. It doubles with each one. Default 200. */
@@ -43,6 +51,7 @@ export const runOptions = fields<RunOptions>(
   {},
   {
     concurrency: wholeNumber(1),
+    order: oneOf('partition', 'key'),
     retries: wholeNumber(0),
     retryBackoffMs: wholeNumber(0),
     retryBackoffMaxMs: wholeNumber(0),
@@ -53,12 +62,29 @@ export const runOptions = fields<RunOptions>(
 
 const DEFAULTS = { concurrency: 1, retries: 5, retryBackoffMs: 200, retryBackoffMaxMs: 10_000 };
 
+/**
+ * How many records of a partition may wait for an earlier one with their key. More would find other keys behind a frequent
+ * one, but a rebalance and `close` may have to wait for all of them.
+ */
+const WAITING_PER_HANDLER = 4;
+const MAX_WAITING = 1000;
+
+interface Lane<K, V> {
+  readonly id: unknown;
+  readonly waiting: HandedOver<ReceivedRecord<K, V>>[];
+}
+
 export class HandlerRunner<K, V> {
   readonly #cluster: Cluster;
   readonly #consumer: Consumer<ReceivedRecord<K, V>>;
   readonly #handler: RecordHandler<K, V>;
   readonly #options: RunOptions<K, V> & typeof DEFAULTS;
-  readonly #running = new Set<Promise<void>>();
+  readonly #lanes = new Map<unknown, Lane<K, V>>();
+  /** Lanes without a running record: they wait for a free handler, or their partition is paused. */
+  #idleLanes: Lane<K, V>[] = [];
+  #running = 0;
+  readonly #sleeper = new Sleeper();
+  #isLoopOver = false;
   /**
    * Each batch as it was before its first handler ran. A handler may overwrite the bytes of its record, and a second fetch would
    * not find a record that compaction or retention has removed meanwhile.
@@ -84,30 +110,91 @@ export class HandlerRunner<K, V> {
   }
 
   async run(): Promise<void> {
+    const { concurrency, order } = this.#options;
+    const { handled } = this.#consumer;
+    const maxWaiting = order === 'key' ? Math.min(MAX_WAITING, WAITING_PER_HANDLER * concurrency) : 0;
+    // A handler may cause the change, so others start only after it has returned.
+    handled.onChange = () => queueMicrotask(() => this.#startLanes());
     try {
-      for await (const record of this.#consumer.recordsUntil(() => this.#failure !== undefined)) {
-        this.#start(record, this.#consumer.handOver());
-        while (this.#running.size >= this.#options.concurrency) await Promise.race(this.#running);
+      for await (const next of this.#consumer.recordsForHandlers(maxWaiting, () => this.#failure !== undefined)) {
+        this.#addToLane(next);
+        this.#startLanes();
+        while (this.#running >= concurrency && !handled.isAbandoned) await this.#nextChange();
       }
+    } catch (error) {
+      // The program may seek past a PartitionError, so the records before it still run.
+      if (!(error instanceof PartitionError)) this.#failure ??= { error };
+      throw error;
     } finally {
-      await Promise.all(this.#running);
-      await this.#deadLetters?.close();
+      this.#isLoopOver = true;
+      this.#startLanes();
+      while (this.#running > 0 && !handled.isAbandoned) await this.#nextChange();
+      await this.#deadLetters?.close(handled.isAbandoned ? { timeoutMs: 0 } : {});
     }
-    if (this.#failure !== undefined) throw this.#failure.error;
+    if (this.#failure === undefined) return;
+    this.#consumer.onLoopFailed(this.#failure.error);
+    throw this.#failure.error;
   }
 
-  #start(record: ReceivedRecord<K, V>, handled: HandledRecord): void {
-    const processing = this.#process(record, handled)
-      .then(
-        (isProcessed) => (isProcessed ? handled.finish() : handled.giveUp()),
-        (error: unknown) => {
-          handled.giveUp();
-          this.#failure ??= { error };
-          this.#consumer.wakeLoop();
-        },
-      )
-      .finally(() => this.#running.delete(processing));
-    this.#running.add(processing);
+  #nextChange(): Promise<void> {
+    return this.#sleeper.sleep(this.#cluster.dependencies.clock, undefined);
+  }
+
+  #addToLane(next: HandedOver<ReceivedRecord<K, V>>): void {
+    const id = this.#laneIdOf(next);
+    const known = this.#lanes.get(id);
+    if (known !== undefined) return void known.waiting.push(next);
+    const lane = { id, waiting: [next] };
+    this.#lanes.set(id, lane);
+    this.#idleLanes.push(lane);
+  }
+
+  #laneIdOf({ record, handled }: HandedOver<ReceivedRecord<K, V>>): unknown {
+    if (this.#options.order !== 'key') return handled.delivered.assigned;
+    const { topic, partition, rawKey } = record;
+    return rawKey === null ? handled : `${topic} ${partition} ${rawKey.toString('latin1')}`;
+  }
+
+  #startLanes(): void {
+    this.#idleLanes = this.#idleLanes.filter((lane) => !this.#advance(lane));
+    this.#sleeper.wake();
+  }
+
+  /** Returns false if the lane has to wait. */
+  #advance(lane: Lane<K, V>): boolean {
+    const { handled, closing } = this.#consumer;
+    while (lane.waiting.length > 0) {
+      const decision = handled.decide(lane.waiting[0]!.handled, this.#failure !== undefined || closing.aborted);
+      if (decision === 'start' && this.#running < this.#options.concurrency) {
+        void this.#runRecord(lane, lane.waiting.shift()!);
+        return true;
+      }
+      if (decision === 'start' || (decision === 'wait' && !this.#isLoopOver)) return false;
+      handled.giveUp(lane.waiting.shift()!.handled);
+    }
+    this.#lanes.delete(lane.id);
+    return true;
+  }
+
+  async #runRecord(lane: Lane<K, V>, { record, handled }: HandedOver<ReceivedRecord<K, V>>): Promise<void> {
+    const consumer = this.#consumer;
+    this.#running++;
+    consumer.handled.start(handled, this.#cluster.dependencies.clock.monotonicMs());
+    try {
+      if (await this.#process(record, handled)) consumer.handled.finish(handled);
+      else consumer.handled.giveUp(handled);
+    } catch (error) {
+      consumer.handled.giveUp(handled);
+      this.#failure ??= { error };
+      consumer.wakeLoop();
+    }
+    this.#running--;
+    if (lane.waiting.length > 0) {
+      // While lanes follow up on their own records, the loop asks for none.
+      consumer.stillWorking();
+      this.#idleLanes.push(lane);
+    } else this.#lanes.delete(lane.id);
+    this.#startLanes();
   }
 
   /** Resolves with false if another member has to process the record. Rejects if all retries have failed. */
@@ -120,10 +207,12 @@ export class HandlerRunner<K, V> {
       let deadLetter: { readonly topic: string; readonly error: unknown } | undefined;
       try {
         await this.#handler(record);
-        if (handled.offset === stored.lastOffset) this.#releaseCopy(handled.batch);
+        if (handled.offset === stored.lastOffset && this.#options.order !== 'key') this.#releaseCopy(handled.batch);
         return true;
       } catch (error) {
+        handled.failure = { error };
         onError?.(error, record, failures);
+        if (this.#consumer.handled.isAbandoned) return false;
         // A record that cannot be deserialized would fail again on every retry.
         const isPermanent = error instanceof SluiceError && error.code === 'DESERIALIZATION_FAILED';
         if (failures > retries || isPermanent) {
@@ -152,7 +241,7 @@ export class HandlerRunner<K, V> {
     return copy;
   }
 
-  /** The handlers of a batch run one after the other, so none needs the copy after that of the last record. */
+  /** With order by partition, the handlers of a batch run one after the other, so none needs the copy after that of the last record. */
   #releaseCopy({ whole }: FetchedBatch): void {
     this.#spare = this.#copies.get(whole);
     this.#copies.delete(whole);

@@ -1,13 +1,16 @@
 /** A queue: a producer for its jobs, its workers, and the setup that both wait for. */
-import { SluiceError } from '../../common/base/errors.ts';
-import { onAbort, withTimeout } from '../../common/base/scheduling/waiting.ts';
+
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { onAbort } from '../../common/base/scheduling/waiting.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import { unlessAborted } from '../abort.ts';
 import { abortSignal, anObject, atLeast, checked, checkOptions, fields, iterable, optional } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
-import { ClientProducer, type OutgoingRecord, type Receipt } from '../public/client-producer.ts';
+import { type Finding, type Health, toHealth } from '../health.ts';
+import { ClientProducer, closableProducer, type OutgoingRecord, type Receipt } from '../public/client-producer.ts';
 import { json, type Serde, string } from '../public/serializers.ts';
 import { snapshotSerializer } from '../public/snapshots.ts';
+import { type Closable, Shutdown } from '../shutdown.ts';
 import { toHandler } from './handlers.ts';
 import { formatUid } from './job.ts';
 import { cancelJob, checkListOptions, getJob, listJobs } from './job-lookup.ts';
@@ -60,6 +63,11 @@ export class JobQueue<V, R = unknown> {
   #isQueue = false;
   #nextPartition: number;
   #isClosed = false;
+  #shutdown: Shutdown | undefined;
+  /** Calls of `process` that wait for the setup. */
+  #startingWorkers = 0;
+  /** How the last worker has ended, until `process` is called again. */
+  #workerEnd: Finding | undefined;
 
   /** Throws a SluiceError INVALID_OPTION. */
   constructor(cluster: Cluster, name: string, options: QueueOptions<V>) {
@@ -189,9 +197,15 @@ export class JobQueue<V, R = unknown> {
     if (this.#isClosed) throw this.#closedError();
     const signals = [this.#stopping.signal, options.signal];
     const isStopped = (): boolean => signals.some((signal) => signal?.aborted);
-    await unlessAborted(this.#setup.group(), signals).catch((error: unknown) => {
-      if (!isStopped()) throw error;
-    });
+    this.#workerEnd = undefined;
+    this.#startingWorkers++;
+    try {
+      await unlessAborted(this.#setup.group(), signals);
+    } catch (error) {
+      if (!isStopped()) throw this.#onWorkerFailed(error);
+    } finally {
+      this.#startingWorkers--;
+    }
     if (isStopped()) return;
     const worker = new Worker(this.#cluster, {
       ...options,
@@ -205,11 +219,34 @@ export class JobQueue<V, R = unknown> {
     const detach = options.signal && onAbort(options.signal, () => worker.stop(Infinity));
     try {
       await worker.done;
+      this.#workerEnd ??= ['stopped', 'its workers have been stopped'];
+    } catch (error) {
+      throw this.#onWorkerFailed(error);
     } finally {
       detach?.();
       stopAdopting();
       this.#workers.delete(worker);
     }
+  }
+
+  #onWorkerFailed(error: unknown): unknown {
+    this.#workerEnd = ['failed', messageOf(error)];
+    return error;
+  }
+
+  /** That of the worker which does worst. Workers that are being stopped do not count while others continue. */
+  health(stuckAfterMs: number | undefined): Health {
+    if (this.#workerEnd?.[0] === 'failed') return toHealth(this.#workerEnd, 0);
+    if (this.#stopping.signal.aborted) return toHealth(['closed', 'close() was called'], 0);
+    const all = [...this.#workers].map((worker) => worker.health(stuckAfterMs));
+    const active = all.filter(({ state }) => state !== 'stopped');
+    const worst =
+      active.find(({ ok }) => !ok) ?? active.find(({ state }) => state === 'working') ?? active[0] ?? all[0];
+    if (worst !== undefined) return worst;
+    if (this.#startingWorkers === 0) return toHealth(this.#workerEnd ?? ['starting', 'no worker has started yet'], 0);
+    const { brokers, lastFailure } = this.#cluster;
+    const cause = brokers.length === 0 ? lastFailure?.message : undefined;
+    return toHealth(['starting', cause ?? `it is setting up queue ${this.#name}`], 0);
   }
 
   async get(id: string): Promise<JobInfo<V, R> | undefined> {
@@ -273,19 +310,41 @@ export class JobQueue<V, R = unknown> {
   }
 
   /** The handlers that still run can add jobs. */
-  async stopWorkers(timeoutMs: number): Promise<void> {
+  readonly closable: Closable = {
+    stop: () => this.#stopWorkers(Infinity),
+    finishWork: () => this.#whenWorkersDone(),
+    giveUpWork: () => this.#stopWorkers(0),
+    flush: async () => {
+      await this.#preparing;
+      await this.#producer.flush();
+    },
+    leave: () => this.#whenWorkersDone(),
+    close: async () => {
+      this.#isClosed = true;
+      await this.#preparing;
+      await Promise.all([this.#producer.close(), this.#results.close()]);
+    },
+    abort: (timeoutMs) => {
+      this.#isClosed = true;
+      return Promise.all([closableProducer(this.#producer).abort(timeoutMs), this.#results.close()]);
+    },
+  };
+
+  #stopWorkers(timeoutMs: number): void {
     this.#stopping.abort();
     for (const worker of this.#workers) worker.stop(timeoutMs);
-    // `process` reports the failure of a worker.
-    await Promise.allSettled([...this.#workers].map(({ done }) => done));
+  }
+
+  /** `process` reports the failure of a worker. */
+  #whenWorkersDone(): Promise<unknown> {
+    return Promise.allSettled([...this.#workers].map(({ done }) => done));
   }
 
   async close(options?: QueueCloseOptions): Promise<void> {
-    const timeoutMs = checked('options', options, closeOptions)?.timeoutMs ?? Infinity;
-    await this.stopWorkers(timeoutMs);
-    this.#isClosed = true;
-    if (this.#preparing !== undefined) await withTimeout(this.#cluster.dependencies.clock, timeoutMs, this.#preparing);
-    await Promise.all([this.#producer.close({ timeoutMs }), this.#results.close()]);
+    const timeoutMs = checked('options', options, closeOptions)?.timeoutMs ?? undefined;
+    const { clock } = this.#cluster.dependencies;
+    this.#shutdown ??= new Shutdown(clock, { parts: () => [this.closable], addsLastSteps: true });
+    await this.#shutdown.close(timeoutMs);
   }
 
   #closedError(): SluiceError {

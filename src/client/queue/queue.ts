@@ -1,4 +1,5 @@
 /** The interface of a queue. `job-queue.ts` implements it, and is loaded only by programs that use a queue. */
+import type { Health, HealthOptions } from '../health.ts';
 import type { ProducerOptions } from '../producer/options.ts';
 import type { OutgoingRecord, Receipt } from '../public/client-producer.ts';
 import type { Serde } from '../public/serializers.ts';
@@ -32,6 +33,8 @@ export interface Queue<V, R = unknown> extends AsyncDisposable {
   /** No worker of the group gets jobs until `resume`. Workers finish the jobs that they have. */
   pause(): Promise<void>;
   resume(): Promise<void>;
+  /** Of the workers that `process` has started on this object, for a readiness probe. It sends no request. */
+  health(options?: HealthOptions): Health;
   /** Takes no more jobs, waits for the running ones, and gives the others back. A handler must not wait for it. */
   close(options?: QueueCloseOptions): Promise<void>;
 }
@@ -224,6 +227,6 @@ export interface ProcessOptions<V> {
 }
 
 export interface QueueCloseOptions {
-  /** After this time, the signals of running jobs fire and other workers get the jobs, at no cost of an attempt. Default: no limit of its own. */
+  /** After this time, the signals of running jobs fire and other workers get the jobs, at no cost of an attempt. `close` resolves at most a second later. Default: no limit of its own. */
   readonly timeoutMs?: number;
 }

@@ -1,4 +1,5 @@
 /** Runs the handler of a queue for the jobs that it acquires, and acknowledges each when the handler ends. */
+
 import type { Timer } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';
@@ -6,6 +7,7 @@ import { MAX_RESULT_BYTES } from '../../common/protocol/apis/job-limits.ts';
 import { jobHeadersOf } from '../../common/records/job-headers.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
+import { type Finding, type Health, inSeconds, toHealth } from '../health.ts';
 import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';
 import { isNotFound } from '../schemas/registry-errors.ts';
 import { type BatchSchemas, SchemaReads } from '../schemas/schema-reads.ts';
@@ -42,6 +44,8 @@ const MAX_TURN_MS = 10;
 const MAX_WAITING_MS = 500;
 /** Longer on Apache Kafka, where that costs the job an attempt. */
 const MAX_WAITING_ON_KAFKA_MS = 10_000;
+/** After this time without a schema, the worker reports that it is stuck. */
+const MAX_SCHEMA_WAIT_MS = 60_000;
 
 export class Worker<V> {
   /** Settles when the worker has stopped. */
@@ -68,6 +72,8 @@ export class Worker<V> {
   #hasWarned = false;
   #hasWarnedOfSchema = false;
   #failure: SluiceError | undefined;
+  /** Jobs that have timed out since a handler last ended in time. */
+  #timeoutsInRow = 0;
   #onStopping!: () => void;
   #onIdle: (() => void) | undefined;
   #onGivenUp!: () => void;
@@ -160,6 +166,30 @@ export class Worker<V> {
     this.#onStopping();
     // `done` rejects with the same error.
     void withTimeout(this.#cluster.dependencies.clock, timeoutMs, this.done, this.#onGivenUp).catch(() => undefined);
+  }
+
+  health(stuckAfterMs: number | undefined): Health {
+    return toHealth(this.#judge(stuckAfterMs), this.#fetcher.assignedPartitions ?? 0);
+  }
+
+  #judge(stuckAfterMs: number | undefined): Finding {
+    if (this.#failure !== undefined) return ['failed', this.#failure.message];
+    if (this.#isStopping) return ['stopped', 'its workers have been stopped'];
+    const nowMs = this.#cluster.dependencies.clock.monotonicMs();
+    const outage = this.#fetcher.outage(nowMs);
+    if (outage !== undefined) return outage;
+    const { assignedPartitions } = this.#fetcher;
+    if (assignedPartitions === undefined) return ['starting', `it is joining group ${this.#settings.groupId}`];
+    const [oldest] = this.#running;
+    const next = this.#waiting[this.#nextWaiting];
+    if (next?.schemas?.isLoading && nowMs - next.sinceMs > (stuckAfterMs ?? MAX_SCHEMA_WAIT_MS))
+      return ['stuck', `jobs have waited for the schema registry for ${inSeconds(nowMs - next.sinceMs)}`];
+    if (oldest === undefined)
+      return ['idle', assignedPartitions === 0 ? 'it has no partitions' : 'it is waiting for jobs'];
+    if (nowMs - oldest.sinceMs > (stuckAfterMs ?? Infinity))
+      return ['stuck', `job ${oldest.job.id} has run for ${inSeconds(nowMs - oldest.sinceMs)}`];
+    if (this.#timeoutsInRow >= this.#concurrency) return ['stuck', 'no job has ended since the last ones timed out'];
+    return ['working', 'it is running jobs'];
   }
 
   get #waitingCount(): number {
@@ -269,6 +299,7 @@ export class Worker<V> {
       thrown = await { error };
     }
     if (!this.#running.delete(entry)) return;
+    this.#timeoutsInRow = 0;
     this.#prefetch.onFinished(clock.monotonicMs() - entry.sinceMs);
     this.#acknowledge(job, result, thrown);
     this.#startJobs();
@@ -321,6 +352,7 @@ export class Worker<V> {
     for (const entry of this.#running) {
       // The set is in the order of the starts.
       if (nowMs - entry.sinceMs < timeoutMs) break;
+      this.#timeoutsInRow++;
       const remedy = 'Raise timeoutMs of process(), or find out why the handler hangs.';
       this.#giveUp(
         entry,

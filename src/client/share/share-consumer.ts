@@ -1,4 +1,5 @@
 /** A consumer in a share group, whose program acknowledges each record itself. */
+
 import type { SluiceError } from '../../common/base/errors.ts';
 import { onAbort } from '../../common/base/scheduling/waiting.ts';
 import {
@@ -19,6 +20,7 @@ import { aborted, invalidOption } from '../errors.ts';
 import type { Deserializers } from '../public/received-record.ts';
 import { buffer, type Deserializer, deserializer } from '../public/serializers.ts';
 import { type BatchSchemas, SchemaReads } from '../schemas/schema-reads.ts';
+import { type Closable, LOOP_TIMEOUT_MS } from '../shutdown.ts';
 import { ConsumerTracing } from '../tracing/consumer-tracing.ts';
 import { OpenTelemetry } from '../tracing/open-telemetry.ts';
 import { between, DEFAULT_MAX_BYTES, DEFAULT_MAX_WAIT_MS, MAX_RECORDS, MAX_WAIT_MS } from './limits.ts';
@@ -80,6 +82,7 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
   #fetcher: ShareFetcher | undefined;
   #tracing: ConsumerTracing | undefined;
   #failure: SluiceError | undefined;
+  #isStopping = false;
   #closing: Promise<void> | undefined;
 
   /** Throws a SluiceError INVALID_OPTION. */
@@ -126,7 +129,7 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
   async #take(limit: number, signal?: AbortSignal): Promise<ShareRecord<K, V>[]> {
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure;
-      if (this.#closing !== undefined) return [];
+      if (this.#isStopping) return [];
       if (signal?.aborted) throw aborted(signal);
       const schemas = this.#buffered[0]?.schemas;
       if (schemas?.failure !== undefined) this.#fail(schemas.failure);
@@ -203,16 +206,36 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
     return await (this.#tracing === undefined ? run() : this.#tracing.runInCurrent(run));
   }
 
+  /** A client that closes lets the program acknowledge the records that it has. */
+  readonly closable: Closable = {
+    stop: () => this.#stop(),
+    finishWork: async (hasDeadline) => {
+      await this.#returnBuffered();
+      await this.#fetcher?.whenAcknowledged(hasDeadline ? Infinity : LOOP_TIMEOUT_MS);
+    },
+    leave: () => this.close(),
+    abort: () => this.close(),
+  };
+
   close(): Promise<void> {
+    this.#stop();
     this.#closing ??= this.#close();
-    this.#wakeAll();
     return this.#closing;
   }
 
-  async #close(): Promise<void> {
+  #stop(): void {
+    this.#isStopping = true;
     this.#schemas?.close();
+    this.#wakeAll();
+  }
+
+  async #returnBuffered(): Promise<void> {
     await this.#fetcher?.stopFetching();
     for (const { lock } of this.#buffered.splice(0)) lock.handBack();
+  }
+
+  async #close(): Promise<void> {
+    await this.#returnBuffered();
     await this.#fetcher?.close();
     this.#tracing?.endCurrent();
   }

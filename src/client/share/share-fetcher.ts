@@ -3,6 +3,7 @@
  * that the program wants among the brokers. Like the consumer's fetcher it works in passes at the end of a turn, so that many
  * acknowledgements become one request.
  */
+
 import type { Timer } from '../../common/base/clock.ts';
 import { getOrCreate } from '../../common/base/collections/maps.ts';
 import type { SluiceError } from '../../common/base/errors.ts';
@@ -16,6 +17,7 @@ import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
 import { asSluiceError, brokerError, clientClosed, mayRetry } from '../errors.ts';
+import { Contact, type Finding } from '../health.ts';
 import { readAcquired } from './acquired-records.ts';
 import { LEADER_ERRORS, type LockedPartition, type SharedPartition } from './locked-partition.ts';
 import type { RecordLock } from './record-lock.ts';
@@ -72,6 +74,8 @@ export class ShareFetcher {
   /** Conditions that `close` and `stopFetching` wait for. Each pass checks them. */
   #waiters: { readonly isMet: () => boolean; readonly resolve: () => void }[] = [];
   #assignment: Assignment = [];
+  /** Since when a partition has had no known leader. */
+  readonly #leaders = new Contact();
   #routings = 0;
   #routeTimer: Timer | undefined;
   #routeFailures = 0;
@@ -99,6 +103,25 @@ export class ShareFetcher {
         void this.#route(false);
       })
       .catch((error: unknown) => this.#fail(error));
+  }
+
+  /** Undefined until the member has joined. */
+  get assignedPartitions(): number | undefined {
+    if (!this.#member.hasJoined) return undefined;
+    return this.#assignment.reduce((sum, { partitions }) => sum + partitions.length, 0);
+  }
+
+  outage(nowMs: number): Finding | undefined {
+    const ofBrokers = [...this.#sessions.values()].map((session) => session.outage(nowMs));
+    return (
+      this.#member.outage(nowMs) ?? ofBrokers.find(Boolean) ?? this.#leaders.outage(nowMs, 'the leader of a partition')
+    );
+  }
+
+  /** Resolves when the program has acknowledged all records that it has. */
+  whenAcknowledged(timeoutMs: number): Promise<void> {
+    const holdsRecords = ({ locks }: LockedPartition): boolean => [...locks.values()].some(({ isHeld }) => isHeld);
+    return this.#until(() => !this.#partitions().some(holdsRecords), timeoutMs);
   }
 
   readonly wakeUp = (): void => {
@@ -224,7 +247,11 @@ export class ShareFetcher {
       for (const session of this.#sessions.values()) session.moveTo(next, partition);
       next.want(partition);
     }
-    if (!isComplete) this.#routeLater();
+    if (isComplete) this.#leaders.reset();
+    else {
+      this.#leaders.onAttempt(this.#cluster.dependencies.clock.monotonicMs());
+      this.#routeLater();
+    }
     this.wakeUp();
   }
 

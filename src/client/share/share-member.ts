@@ -2,6 +2,7 @@
  * A member of a share group. Its heartbeats carry the subscription, and the responses its partitions. Members share
  * partitions and locks do not depend on membership, so nothing is revoked or confirmed.
  */
+
 import { SluiceError } from '../../common/base/errors.ts';
 import { backoffMs, sleep, withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { shareGroupHeartbeat } from '../../common/protocol/apis/share-group-heartbeat.ts';
@@ -12,6 +13,7 @@ import type { Cluster } from '../cluster.ts';
 import { consumerReaction } from '../consumer/group/reactions.ts';
 import { CoordinatorLink } from '../coordinator-link.ts';
 import { brokerError, mayRetry } from '../errors.ts';
+import type { Finding } from '../health.ts';
 import { requireShareGroups } from './broker-support.ts';
 
 type Response = ResponseBody<typeof shareGroupHeartbeat>;
@@ -36,12 +38,22 @@ export class ShareMember {
   readonly #link: CoordinatorLink;
   readonly #stop = new AbortController();
   #epoch = JOIN;
+  #hasJoined = false;
   #heartbeat: Promise<unknown> | undefined;
 
   constructor(cluster: Cluster, settings: MemberSettings) {
     this.#cluster = cluster;
     this.#settings = settings;
     this.#link = new CoordinatorLink(cluster, settings.groupId, settings.connectionName);
+  }
+
+  outage(nowMs: number): Finding | undefined {
+    return this.#link.contact.outage(nowMs, `the coordinator of group ${this.#settings.groupId}`);
+  }
+
+  /** Whether the coordinator has accepted it, at least once. */
+  get hasJoined(): boolean {
+    return this.#hasJoined;
   }
 
   /** Sends heartbeats until `leave` is called. Rejects if a retry cannot help. */
@@ -60,6 +72,7 @@ export class ShareMember {
         continue;
       }
       failures = 0;
+      this.#hasJoined = true;
       this.#epoch = response.memberEpoch;
       const assignment = response.assignment?.topicPartitions;
       if (assignment !== undefined) onAssignment(assignment);

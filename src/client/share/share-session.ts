@@ -8,6 +8,7 @@
  * Apache Kafka checks the epoch again when it responds to a fetch, and drops the records, still locked, if it has advanced. So
  * it gets one request at a time, and a fetch waits only briefly while there are locks to acknowledge.
  */
+
 import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { backoffMs } from '../../common/base/scheduling/waiting.ts';
@@ -21,6 +22,7 @@ import type { ResponseBody } from '../api-types.ts';
 import { type BrokerConnection, isSluice } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError, mayRetry } from '../errors.ts';
+import { Contact, type Finding } from '../health.ts';
 import { AcknowledgeType, toBatches } from './acknowledgements.ts';
 import type { Acquisition } from './acquired-records.ts';
 import { requireShareGroups } from './broker-support.ts';
@@ -97,6 +99,7 @@ export class ShareSession {
   readonly #connections: Record<Lane, BrokerConnection | undefined> = { fetch: undefined, acknowledge: undefined };
   /** Whether a lane is connecting, waiting for a response, or pausing after a failure. */
   readonly #isBusy: Record<Lane, boolean> = { fetch: false, acknowledge: false };
+  readonly #contact = new Contact();
   readonly #pace = new FetchPace();
   #isLingering = false;
   /** After a claim, the member fetches only when the leader knows how its earlier jobs have ended. */
@@ -138,6 +141,10 @@ export class ShareSession {
     next.partitions.get(key)?.loseAll('the partition has had another leader');
     next.partitions.set(key, moving);
     next.lockMs = this.lockMs;
+  }
+
+  outage(nowMs: number): Finding | undefined {
+    return this.#contact.outage(nowMs, `broker ${this.#broker}`, this.#settings.maxWaitMs);
   }
 
   get wantsRecords(): boolean {
@@ -187,6 +194,7 @@ export class ShareSession {
   /** Gives up locks that have ended. With `renews` it renews those that are past a third of their time. */
   checkLocks(nowMs: number, renews: boolean): void {
     this.#checkConnection();
+    if (!this.wantsRecords) this.#contact.reset();
     if (this.#isFetching && nowMs > this.#fetchOverdueAtMs) {
       // Other brokers must not wait for this one, and may lead its partitions by now.
       this.expectedRecords = 0;
@@ -253,9 +261,12 @@ export class ShareSession {
   async #occupy(lane: Lane, work: () => Promise<boolean>): Promise<void> {
     this.#isBusy[lane] = true;
     let pauses = true;
+    this.#contact.onAttempt(this.#cluster.dependencies.clock.monotonicMs());
     try {
       pauses = await work();
+      this.#contact.reset();
     } catch (error) {
+      this.#contact.onFailure(error);
       if (this.#isClosed) return;
       const isMissing = error instanceof SluiceError && error.code === 'BROKER_NOT_AVAILABLE';
       if (!mayRetry(error) && !isMissing) return this.#host.fail(error);

@@ -1,0 +1,57 @@
+/** Decides how a running consumer is doing. The most serious finding comes first. */
+import { partitionName } from '../../common/base/units.ts';
+import { type Finding, inSeconds } from '../health.ts';
+import type { AssignedPartition } from './assigned-partitions.ts';
+import type { MemberState } from './group/membership.ts';
+
+export const DEFAULT_STUCK_AFTER_MS = 60_000;
+
+/** Something that holds up records. */
+export interface Delay {
+  readonly what: string;
+  readonly durationMs: number;
+}
+
+export interface ConsumerView {
+  readonly nowMs: number;
+  readonly stuckAfterMs: number;
+  /** How long a broker may hold a fetch. */
+  readonly maxWaitMs: number;
+  readonly partitions: readonly AssignedPartition[];
+  /** Undefined without a subscription. */
+  readonly member: MemberState | undefined;
+  readonly coordinatorOutage: Finding | undefined;
+  /** Why it has neither joined its group nor found a position; undefined after that. */
+  readonly starting: string | undefined;
+  /** The record that the program has had for the longest time. */
+  readonly processing: Delay | undefined;
+  readonly schemaWait: Delay | undefined;
+}
+
+export function judgeConsumer(view: ConsumerView): Finding {
+  const { nowMs, partitions, member, processing, starting } = view;
+  const active = partitions.filter(({ paused, isRevoked }) => !paused && !isRevoked);
+  const outage = view.coordinatorOutage ?? active.map((each) => outageOf(each, view)).find(Boolean);
+  if (outage !== undefined) return outage;
+  if (starting !== undefined) return ['starting', starting];
+  const delays = [processing, view.schemaWait, ...active.map((each) => tierWaitOf(each, nowMs))];
+  const long = delays.find((each) => each !== undefined && each.durationMs > view.stuckAfterMs);
+  if (long !== undefined) return ['stuck', `${long.what} for ${inSeconds(long.durationMs)}`];
+  if (member !== undefined && member !== 'stable') return ['rebalancing', 'its group is rebalancing'];
+  if (processing !== undefined) return ['working', 'it is processing records'];
+  if (partitions.length === 0) return ['idle', 'it has no partitions'];
+  return ['idle', active.length === 0 ? 'its partitions are paused' : 'it is waiting for records'];
+}
+
+function outageOf(assigned: AssignedPartition, { nowMs, maxWaitMs }: ConsumerView): Finding | undefined {
+  const name = partitionName(assigned.topic, assigned.partition);
+  // A partition may wait for the fetch of others before its own.
+  const fetching = assigned.position?.contact.outage(nowMs, `partition ${name}`, 2 * maxWaitMs);
+  return fetching ?? assigned.lookup.outage(nowMs, `the start offset of ${name}`);
+}
+
+function tierWaitOf({ topic, partition, position }: AssignedPartition, nowMs: number): Delay | undefined {
+  if (position?.tierWaitSinceMs === undefined) return undefined;
+  const what = `${partitionName(topic, partition)} has waited for the broker's object store`;
+  return { what, durationMs: nowMs - position.tierWaitSinceMs };
+}

@@ -1,0 +1,237 @@
+/**
+ * The records that the handlers of `run` have got. They can finish in any order, but the offset to commit advances only to the
+ * first unfinished record of a partition:
+ *
+ *   offset   4     5        6     7        8     9
+ *            done  running  done  waiting  done  waiting
+ *                  ▲ commit                ▲ last started
+ *
+ * If the partition is given up now, 7 still runs and 9 does not. So the next member gets no record twice.
+ */
+import type { LeaderEpoch, Offset } from '../../common/base/units.ts';
+import { type AssignedPartition, type InProgress, markProcessed } from './assigned-partitions.ts';
+import type { FetchedBatch } from './fetched-batch.ts';
+import type { ReadPosition } from './read-position.ts';
+
+/** How many records may follow an unfinished one. They would all be processed again after a crash. */
+export const MAX_RECORDS_AHEAD = 10_000;
+
+export interface HandledHost {
+  /** Delivers the partition again from `assigned.delivered`. */
+  rewind(assigned: AssignedPartition): void;
+  onSettled(): void;
+  /** The partition is not held any more, or has no unfinished records. */
+  wakeReader(): void;
+}
+
+/** The unfinished records of one partition, since it has started at its position. */
+interface Window {
+  readonly assigned: AssignedPartition;
+  position: ReadPosition;
+  /** How many records may wait for a handler. With 0, the partition has one record at a time. */
+  readonly maxWaiting: number;
+  /** In the order of their offsets. Those that were given up stay. */
+  readonly unfinished: Set<HandledRecord>;
+  last: InProgress | undefined;
+  deliveredCount: number;
+  waiting: number;
+  givenUp: number;
+  firstGivenUp: Offset;
+  lastStarted: Offset;
+}
+
+export class HandledRecord {
+  readonly delivered: InProgress;
+  readonly window: Window;
+  /** The record that was delivered before, if it belongs to the window. */
+  readonly previous: { readonly next: Offset; readonly leaderEpoch: LeaderEpoch } | undefined;
+  readonly sequence: number;
+  /** Undefined while it waits. */
+  startedMs: number | undefined;
+  /** Of the last attempt. */
+  failure: { readonly error: unknown } | undefined;
+
+  constructor(delivered: InProgress, window: Window) {
+    this.delivered = delivered;
+    this.window = window;
+    this.previous = window.last;
+    this.sequence = window.deliveredCount++;
+  }
+
+  get batch(): FetchedBatch {
+    return this.delivered.batch;
+  }
+
+  get offset(): Offset {
+    return this.delivered.first;
+  }
+
+  /** Whether another member may process the record already, or soon. Then there is no point in another attempt. */
+  get isRevoked(): boolean {
+    return this.window.assigned.isRevoked || this.window.assigned.isLost;
+  }
+}
+
+export class HandledRecords {
+  /** Called when `decide` may have another result. */
+  onChange: (() => void) | undefined;
+  /** The consumer closes without them. Their results are ignored. */
+  isAbandoned = false;
+  /** Records that wait or run, also those from before a seek. */
+  readonly active = new Set<HandledRecord>();
+  readonly #windows = new Map<AssignedPartition, Window>();
+  readonly #host: HandledHost;
+
+  constructor(host: HandledHost) {
+    this.#host = host;
+  }
+
+  add(inProgress: InProgress, maxWaiting: number): HandledRecord {
+    const { assigned, position, batch, first, next, leaderEpoch } = inProgress;
+    let window = this.#windows.get(assigned);
+    if (window?.position !== position || window.maxWaiting !== maxWaiting) {
+      window = emptyWindow(assigned, position, maxWaiting);
+      this.#windows.set(assigned, window);
+    }
+    // `inProgress` changes with the next record of its batch.
+    const record = new HandledRecord({ assigned, position, batch, first, next, leaderEpoch }, window);
+    window.last = record.delivered;
+    window.unfinished.add(record);
+    window.waiting++;
+    this.active.add(record);
+    this.#updateHold(window);
+    return record;
+  }
+
+  /** What to do with a waiting record. `isStopping`: as few records as possible should start. */
+  decide({ window, offset, isRevoked }: HandledRecord, isStopping: boolean): 'start' | 'wait' | 'giveUp' {
+    const { assigned, position } = window;
+    if (this.isAbandoned || assigned.isLost || assigned.position !== position) return 'giveUp';
+    if (offset > window.firstGivenUp) return 'giveUp';
+    if (isStopping || isRevoked) return offset < window.lastStarted && !assigned.paused ? 'start' : 'giveUp';
+    return assigned.paused ? 'wait' : 'start';
+  }
+
+  start(record: HandledRecord, nowMs: number): void {
+    const { window } = record;
+    record.startedMs = nowMs;
+    window.waiting--;
+    window.lastStarted = Math.max(window.lastStarted, record.offset);
+    this.#updateHold(window);
+  }
+
+  finish(record: HandledRecord): void {
+    if (!this.active.delete(record)) return;
+    const { window } = record;
+    window.unfinished.delete(record);
+    if (this.#isCurrent(window)) {
+      const first = firstOf(window);
+      const processed = first === undefined ? window.last : first.previous;
+      if (processed !== undefined) markProcessed(window, processed);
+    }
+    this.#onSettled(window);
+  }
+
+  /** The record is not processed. It is delivered again, with all records after it. */
+  giveUp(record: HandledRecord): void {
+    if (!this.active.delete(record)) return;
+    const { window } = record;
+    if (record.startedMs === undefined) window.waiting--;
+    window.givenUp++;
+    window.firstGivenUp = Math.min(window.firstGivenUp, record.offset);
+    this.#onSettled(window);
+  }
+
+  #onSettled(window: Window): void {
+    const isOver = window.unfinished.size === window.givenUp;
+    if (isOver && window.givenUp > 0 && this.#isCurrent(window)) this.#redeliver(window);
+    if (isOver) window.last = undefined;
+    this.#updateHold(window);
+    this.#host.onSettled();
+    if (isOver) this.#host.wakeReader();
+  }
+
+  #redeliver(window: Window): void {
+    const { assigned, position } = window;
+    const first = firstOf(window)!;
+    this.#windows.delete(assigned);
+    position.isHeld = false;
+    if (window.maxWaiting === 0 && first.startedMs !== undefined) {
+      assigned.unconfirmed = first.delivered;
+    } else {
+      assigned.delivered = first.offset;
+      this.#host.rewind(assigned);
+    }
+  }
+
+  #isCurrent(window: Window): boolean {
+    return this.#windows.get(window.assigned) === window && window.assigned.position === window.position;
+  }
+
+  #updateHold(window: Window): void {
+    if (!this.#isCurrent(window)) return;
+    const { position, maxWaiting } = window;
+    const first = firstOf(window);
+    const wasHeld = position.isHeld;
+    position.isHeld =
+      first !== undefined &&
+      (window.waiting >= maxWaiting ||
+        window.givenUp > 0 ||
+        window.deliveredCount - first.sequence > MAX_RECORDS_AHEAD);
+    if (wasHeld && !position.isHeld) this.#host.wakeReader();
+  }
+
+  #unfinishedWindow(assigned: AssignedPartition): Window | undefined {
+    const window = this.#windows.get(assigned);
+    return window !== undefined && window.unfinished.size > 0 && this.#isCurrent(window) ? window : undefined;
+  }
+
+  hasUnfinished(assigned: AssignedPartition): boolean {
+    return this.#unfinishedWindow(assigned) !== undefined;
+  }
+
+  /** Whether records were delivered that no handler may have seen yet. */
+  runsAhead(assigned: AssignedPartition): boolean {
+    return (this.#unfinishedWindow(assigned)?.maxWaiting ?? 0) > 0;
+  }
+
+  /** Call before the partition gets a position that continues after its delivered records. */
+  move(assigned: AssignedPartition, position: ReadPosition): void {
+    const window = this.#unfinishedWindow(assigned);
+    if (window === undefined) return;
+    position.isHeld = window.position.isHeld;
+    window.position = position;
+  }
+
+  /** The partition continues elsewhere or is gone, so its unfinished records do not change its offsets any more. */
+  forget(assigned: AssignedPartition): void {
+    this.#windows.delete(assigned);
+    this.onChange?.();
+  }
+
+  /** The windows stay, so that no commit passes their records. */
+  abandon(): void {
+    this.isAbandoned = true;
+    this.active.clear();
+    this.onChange?.();
+  }
+}
+
+function firstOf({ unfinished }: Window): HandledRecord | undefined {
+  return unfinished.values().next().value;
+}
+
+function emptyWindow(assigned: AssignedPartition, position: ReadPosition, maxWaiting: number): Window {
+  return {
+    assigned,
+    position,
+    maxWaiting,
+    unfinished: new Set(),
+    last: undefined,
+    deliveredCount: 0,
+    waiting: 0,
+    givenUp: 0,
+    firstGivenUp: Infinity,
+    lastStarted: -1,
+  };
+}
