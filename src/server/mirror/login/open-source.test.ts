@@ -87,7 +87,8 @@ test("a token of a container's role ends with its credentials", async (context) 
   const role = { AccessKeyId: KEYS.accessKeyId, SecretAccessKey: KEYS.secretAccessKey, Token: 'session', Expiration };
   const agent = await startMockServer(context, (_, response) => response.end(JSON.stringify(role)));
   const env = { ...NO_AWS_SETUP, AWS_CONTAINER_CREDENTIALS_FULL_URI: agent };
-  const credentials = await ownCredentials(IAM.region, env, systemClock, () => context.signal).get();
+  const search = { env, clock: systemClock, signal: () => context.signal, user: 'mirror' } as const;
+  const credentials = await ownCredentials(IAM.region, search).get();
   const url = urlOf(await mskToken(IAM.region, credentials, Date.parse(Expiration) - 60_000));
   assert.ok(isSigned(url));
   assert.equal(url.searchParams.get('X-Amz-Expires'), '60');

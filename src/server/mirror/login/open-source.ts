@@ -10,12 +10,8 @@ import type { ClientDependencies } from '../../../client/dependencies.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { shownUrl } from '../../../common/base/text/url-credentials.ts';
 import type { Environment } from '../../config/config-providers.ts';
-import {
-  lastingCredentials,
-  mskRegionOf,
-  mskToken,
-  ownCredentials,
-} from '../../object-store/credentials/msk-tokens.ts';
+import { mskRegionOf } from '../../object-store/credentials/msk-hosts.ts';
+import { mskTokenSource } from '../../object-store/credentials/msk-tokens.ts';
 
 const KEYS_REMEDY = 'Use an access key: set sasl.username to its id and sasl.password to its secret.';
 
@@ -33,7 +29,6 @@ export function openSource(
   { tokenEndpoints, env = process.env }: BrokerSettings,
 ): Cluster {
   const { tls, sasl } = checked('login', login, mirrorLogin);
-  const { clock } = dependencies;
   const open = (credentials: SaslCredentials | undefined, connect = dependencies.connect): Cluster =>
     new Cluster(
       {
@@ -58,9 +53,10 @@ export function openSource(
   if (sasl?.mechanism !== 'AWS_MSK_IAM') return open(sasl);
 
   const { region, accessKeyId, secretAccessKey, sessionToken } = sasl;
+  const search = { env, clock: dependencies.clock, signal: () => cluster.closing, user: 'mirror' } as const;
   if (accessKeyId && secretAccessKey) {
     const keys = { accessKeyId, secretAccessKey, sessionToken };
-    return open({ mechanism: 'OAUTHBEARER', token: () => mskToken(region, keys, clock.wallMs()) });
+    return open({ mechanism: 'OAUTHBEARER', token: mskTokenSource(region, keys, search) });
   }
   if (accessKeyId || secretAccessKey || sessionToken) throw refusal('an access key needs both its id and its secret');
   // Whoever gets a token can use it at any cluster of the region, so one with the broker's role goes only to AWS.
@@ -68,9 +64,7 @@ export function openSource(
     throw refusal(
       "the brokers' own AWS credentials need TLS with the default authorities (no trust store) and the check of host names",
     );
-  const credentials = ownCredentials(region, env, clock, () => cluster.closing);
-  const token = async (): Promise<string> =>
-    mskToken(region, await lastingCredentials(credentials, clock), clock.wallMs());
+  const token = mskTokenSource(region, undefined, search);
   const cluster: Cluster = open({ mechanism: 'OAUTHBEARER', token }, async (options) => {
     if (mskRegionOf(options.host) === region) return dependencies.connect(options);
     throw refusal(`the brokers' own AWS credentials are only for Amazon MSK in ${region}, not for ${options.host}`);

@@ -9,13 +9,29 @@ import { type Credentials, presignUrl } from './sign-request.ts';
 
 const MAX_TOKEN_SECONDS = 900;
 const MIN_SESSION_MS = 120_000;
-/** It is a part of the principal, which must stay the same when a connection logs in again. */
-const SESSION_NAME = 'sluice-mirror';
-const MSK_HOST = /^(?:[a-z0-9-]+\.)+kafka(?:-serverless)?\.([a-z]{2}(?:-[a-z]+)+-\d+)\.amazonaws\.com(?:\.cn)?$/;
+/** The name of a session is a part of the principal, which must stay the same when a connection logs in again. */
+const USERS = {
+  mirror: { sessionName: 'sluice-mirror', failure: 'this broker cannot log in with IAM' },
+  command: { sessionName: 'sluice', failure: 'cannot log in with IAM' },
+} as const;
 
-/** Undefined unless the host is a broker of Amazon MSK. */
-export function mskRegionOf(host: string): string | undefined {
-  return MSK_HOST.exec(host.toLowerCase())?.[1];
+export interface CredentialSearch {
+  readonly env: Environment;
+  readonly clock: Clock;
+  /** Returns what ends a search. */
+  readonly signal: () => AbortSignal;
+  readonly user: keyof typeof USERS;
+}
+
+/** Returns a function that makes a token for each login. Without `keys`, it uses the credentials of this machine or pod. */
+export function mskTokenSource(
+  region: string,
+  keys: Credentials | undefined,
+  search: CredentialSearch,
+): () => Promise<string> {
+  const { clock } = search;
+  const own = ownCredentials(region, search);
+  return async () => mskToken(region, keys ?? (await lastingCredentials(own, clock)), clock.wallMs());
 }
 
 export async function mskToken(region: string, credentials: Credentials, nowMs: number): Promise<string> {
@@ -37,13 +53,8 @@ export async function lastingCredentials(cache: CredentialCache, clock: Pick<Clo
   return cache.get();
 }
 
-/** The credentials of this machine or pod. `signal` returns what ends a search. */
-export function ownCredentials(
-  region: string,
-  env: Environment,
-  clock: Clock,
-  signal: () => AbortSignal,
-): CredentialCache {
+export function ownCredentials(region: string, { env, clock, signal, user }: CredentialSearch): CredentialCache {
+  const { sessionName, failure } = USERS[user];
   return new CredentialCache(async () => {
     const settings = new AwsSettings(env);
     const connections = new HttpConnections(clock, env, settings.authorities);
@@ -54,11 +65,11 @@ export function ownCredentials(
         connections,
         clock,
         signal: signal(),
-        sessionName: SESSION_NAME,
+        sessionName,
       });
     } catch (cause) {
       const reason = messageOf(cause).replace(' for the bucket', '');
-      throw new SluiceError('AUTHENTICATION_FAILED', `this broker cannot log in with IAM: ${reason}`, {
+      throw new SluiceError('AUTHENTICATION_FAILED', `${failure}: ${reason}`, {
         cause,
         retriable: cause instanceof SluiceError && cause.retriable,
         remedy: cause instanceof SluiceError ? cause.remedy : undefined,

@@ -15,21 +15,26 @@ import { entryInFile } from '../../../server/config/jaas-sections.ts';
 import { disk } from '../../../server/system/files/disk.ts';
 import { type ClientProperties, checkedSettings, conflict, invalidSetting } from './client-settings.ts';
 import { readPem, tlsOptionsOf } from './client-tls.ts';
+import { AWS_MSK_IAM, iamTokenSource, withIamMechanism } from './iam-login.ts';
 
 export type Security = Pick<ClusterOptions, 'tls' | 'sasl'>;
 
 const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'];
-const MECHANISMS: readonly string[] = ['PLAIN', ...SCRAM_MECHANISMS, OAUTHBEARER];
+const MECHANISMS: readonly string[] = ['PLAIN', ...SCRAM_MECHANISMS, OAUTHBEARER, AWS_MSK_IAM];
 /** `${env:PW}`, `${PW}` or `{{ PW }}`, which a provider, a shell or a template should have replaced. */
 const PLACEHOLDER = /^(?:\$\{.*\}|\{\{.*\}\})$/;
 
-/** `origin` names the settings in errors. Throws SluiceError INVALID_CONFIG or KEY_STORE_UNREADABLE, without any secret. */
+/**
+ * `origin` names the settings in errors, and IAM finds its region in `brokers`. Throws SluiceError INVALID_CONFIG or
+ * KEY_STORE_UNREADABLE, without any secret.
+ */
 export function clientSecurity(
   written: ClientProperties,
   origin: string,
   environment: Environment = process.env,
+  brokers?: string,
 ): Security {
-  const properties = checkedSettings(written, origin);
+  const properties = checkedSettings(withIamMechanism(written), origin);
   const protocol = (properties.get('security.protocol') ?? 'PLAINTEXT').toUpperCase();
   if (!PROTOCOLS.includes(protocol)) {
     throw new SluiceError(
@@ -39,7 +44,7 @@ export function clientSecurity(
   }
   return {
     ...(protocol.endsWith('SSL') ? { tls: tlsOptionsOf(properties, origin) } : {}),
-    ...(protocol.startsWith('SASL') ? { sasl: saslOptions(origin, properties, environment) } : {}),
+    ...(protocol.startsWith('SASL') ? { sasl: saslOptions(origin, properties, environment, brokers) } : {}),
   };
 }
 
@@ -48,6 +53,7 @@ function saslOptions(
   origin: string,
   properties: ClientProperties,
   environment: Environment,
+  brokers: string | undefined,
 ): NonNullable<ClusterOptions['sasl']> {
   const mechanism = (properties.get('sasl.mechanism') ?? '').toUpperCase();
   const hasOwnUser = mechanism !== OAUTHBEARER && (properties.has('sasl.username') || properties.has('sasl.password'));
@@ -60,6 +66,8 @@ function saslOptions(
     throw invalidSetting(origin, name, 'is a placeholder; give the secret, or use config.providers in a file');
   }
   if (mechanism === OAUTHBEARER) return { mechanism, token: tokenSource(origin, properties, jaas) };
+  if (mechanism === AWS_MSK_IAM)
+    return { mechanism: OAUTHBEARER, token: iamTokenSource(properties, { origin, brokers, jaas }, environment) };
   const [username, password] = ['username', 'password'].map((part) => {
     const [own, inJaas] = [properties.get(`sasl.${part}`), jaas.get(part)];
     if (own !== undefined && inJaas !== undefined && own !== inJaas)

@@ -46,7 +46,16 @@ export function targetCluster(options: TargetOptions, environment: Environment =
   if (hasSecurity(address?.profile)) return { bootstrapServers, ...securityOfProfile(address!.profile!, environment) };
   const variables = environmentProperties(environment);
   if (variables.size === 0) return { bootstrapServers };
-  return { bootstrapServers, ...clientSecurity(withDefaults(variables), 'the SLUICE_ variables', environment) };
+  return targetAt(bootstrapServers, withDefaults(variables), 'the SLUICE_ variables', environment);
+}
+
+function targetAt(
+  brokers: string,
+  properties: ClientProperties,
+  origin: string,
+  environment: Environment,
+): TargetCluster {
+  return { bootstrapServers: brokers, ...clientSecurity(properties, origin, environment, brokers) };
 }
 
 function addressOf(options: TargetOptions, environment: Environment): Address | undefined {
@@ -62,13 +71,12 @@ function addressOf(options: TargetOptions, environment: Environment): Address | 
 
 function targetOfOption(path: string, address: Address | undefined, environment: Environment): TargetCluster {
   const properties = readClientProperties(path, environment);
-  const security = clientSecurity(properties, path, environment);
   // As in Kafka's tools, the option overrides the file.
-  if (address?.source === '--brokers') return { bootstrapServers: address.brokers, ...security };
+  if (address?.source === '--brokers') return targetAt(address.brokers, properties, path, environment);
   const brokers = brokersIn(properties, path);
   if (brokers !== undefined) {
     if (address?.source !== 'the current profile') checkSameCluster(path, brokers, address);
-    return { bootstrapServers: brokers, ...security };
+    return targetAt(brokers, properties, path, environment);
   }
   const profile = address?.source === '--profile' ? undefined : address?.profile;
   if (hasSecurity(profile) && profile!.commandConfig !== resolve(path)) {
@@ -77,7 +85,7 @@ function targetOfOption(path: string, address: Address | undefined, environment:
       remedy: 'Add bootstrap.servers to the file, or name the cluster with --brokers or --profile.',
     });
   }
-  return { bootstrapServers: address?.brokers ?? DEFAULT_BROKERS, ...security };
+  return targetAt(address?.brokers ?? DEFAULT_BROKERS, properties, path, environment);
 }
 
 function targetOfVariable(path: string, address: Address | undefined, environment: Environment): TargetCluster {
@@ -90,7 +98,7 @@ function targetOfVariable(path: string, address: Address | undefined, environmen
     return { bootstrapServers: address!.brokers, ...securityOfProfile(address!.profile!, environment) };
   }
   const bootstrapServers = address?.source === '--brokers' ? address.brokers : (brokers ?? address?.brokers);
-  return { bootstrapServers: bootstrapServers ?? DEFAULT_BROKERS, ...clientSecurity(properties, path, environment) };
+  return targetAt(bootstrapServers ?? DEFAULT_BROKERS, properties, path, environment);
 }
 
 /** Two lists with an address in common are the same cluster. */
@@ -131,10 +139,10 @@ export function securityOfProfile(
         },
       );
     }
-    return clientSecurity(properties, path, environment);
+    return clientSecurity(properties, path, environment, brokers);
   }
   if (security === undefined) return {};
-  return clientSecurity(withDefaults(new Map(Object.entries(security))), 'the profile', environment);
+  return clientSecurity(withDefaults(new Map(Object.entries(security))), 'the profile', environment, brokers);
 }
 
 function environmentProperties(environment: Environment): ClientProperties {

@@ -1,13 +1,12 @@
 /** Turns `--from-config` into a login that brokers can store: contents instead of paths. What it cannot carry is refused. */
 import type { MirrorLogin } from '../../../../client/admin/mirror-types.ts';
-import { parseBootstrapServers } from '../../../../client/bootstrap.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { prefixed } from '../../../../common/security/oauth/unsecured-tokens.ts';
-import { mskRegionOf } from '../../../../server/object-store/credentials/msk-tokens.ts';
 import { brokersIn, readClientProperties } from '../../connection/client-file.ts';
 import { clientSecurity, jaasEntry, tokenOptionsOf } from '../../connection/client-properties.ts';
 import { type ClientProperties, checkedSettings, invalidSetting } from '../../connection/client-settings.ts';
 import { tlsOptionsOf } from '../../connection/client-tls.ts';
+import { AWS_MSK_IAM, iamSettings, withIamMechanism } from '../../connection/iam-login.ts';
 import { REGISTRY_SETTINGS, registryOf } from './source-registry.ts';
 
 export interface SourceFlags {
@@ -27,10 +26,6 @@ const NOT_CARRIED = [
 /** A stored login has at most 32 KiB, and needs room for a certificate and its key. */
 const MAX_AUTHORITY_BYTES = 24 * 1024;
 const TRUST_SETTINGS = ['ssl.truststore.location', 'ssl.ca.location', 'ssl.ca.pem', 'ssl.truststore.certificates'];
-const IAM_CLASSES = 'software.amazon.msk.auth.iam.';
-const IAM_HANDLERS = ['sasl.client.callback.handler.class', 'sasl.login.callback.handler.class'];
-/** The other options of AWS's library choose another identity. */
-const IAM_OPTIONS = ['awsRegion', 'awsDebugCreds', 'awsMaxRetries', 'awsMaxBackOffTimeMs'];
 
 /** `present` is the address if neither a flag nor the file has one. The file's registry counts only with `usesRegistry`. */
 export async function readSource(
@@ -55,16 +50,17 @@ export async function readSource(
 
 /** The JAAS file of KAFKA_OPTS is not read, because it has the login for the other cluster. */
 export function loginOf(written: ClientProperties, origin: string, from: string): MirrorLogin {
-  const { host } = parseBootstrapServers(from)[0]!;
   for (const [name, value] of written)
     if (NOT_CARRIED.some((pattern) => pattern.test(`${name}=${value}`)))
       throw invalidSetting(origin, name, UNSUPPORTED);
-  const handlers = IAM_HANDLERS.filter((name) => written.get(name)?.startsWith(IAM_CLASSES));
-  const properties = checkedSettings(new Map([...written].filter(([name]) => !handlers.includes(name))), origin);
+  const properties = checkedSettings(withIamMechanism(written), origin);
   const mechanism = properties.get('sasl.mechanism')?.toUpperCase() ?? '';
   const jaas = jaasEntry(origin, properties, mechanism, {})?.options ?? new Map<string, string>();
-  if (mechanism === 'AWS_MSK_IAM' || handlers.length > 0)
-    return { tls: tlsOf(properties, origin), sasl: iamOf(properties, jaas, origin, host) };
+  if (mechanism === AWS_MSK_IAM) {
+    const unsupported = `${UNSUPPORTED}, and give the brokers that role or AWS_PROFILE`;
+    const settings = iamSettings(properties, { origin, brokers: from, jaas }, { unsupported });
+    return { tls: tlsOf(properties, origin), sasl: { mechanism, ...settings } };
+  }
   const { tls, sasl } = clientSecurity(properties, origin, {});
   const login = tls === undefined ? {} : { tls: tlsOf(properties, origin) };
   if (sasl === undefined) return login;
@@ -109,23 +105,5 @@ function endpointOf(properties: ClientProperties, jaas: ClientProperties, origin
     clientSecret: option('client.credentials.client.secret') ?? jaas.get('clientSecret')!,
     ...(scope && { scope }),
     extensions: prefixed(jaas, 'extension_', (value) => value),
-  };
-}
-
-function iamOf(properties: ClientProperties, jaas: ClientProperties, origin: string, host: string): Sasl {
-  if (properties.get('security.protocol')?.toUpperCase() !== 'SASL_SSL')
-    throw invalidSetting(origin, 'security.protocol', 'must be SASL_SSL for IAM');
-  for (const name of jaas.keys())
-    if (!IAM_OPTIONS.includes(name))
-      throw invalidSetting(origin, name, `${UNSUPPORTED}, and give the brokers that role or AWS_PROFILE`);
-  const region = jaas.get('awsRegion') ?? mskRegionOf(host);
-  if (region === undefined)
-    throw invalidSetting(origin, 'sasl.jaas.config', `needs awsRegion="...", because ${host} names no region`);
-  const [accessKeyId, secretAccessKey] = [properties.get('sasl.username'), properties.get('sasl.password')];
-  return {
-    mechanism: 'AWS_MSK_IAM',
-    region,
-    ...(accessKeyId && { accessKeyId }),
-    ...(secretAccessKey && { secretAccessKey }),
   };
 }
