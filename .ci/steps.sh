@@ -85,6 +85,10 @@ system_packages() { # system_packages PACKAGE... : installs these, and what the 
   compgen -G "/usr/lib/*/faketime/libfaketimeMT.so.1" >/dev/null || wanted+=(faketime)
   compgen -G "/usr/lib/*/libisal.so.2" >/dev/null || wanted+=(libisal2)
   command -v cc >/dev/null || wanted+=(gcc libc6-dev)
+  # For Confluent's JavaScript client, which its test compiles.
+  command -v g++ >/dev/null && command -v make >/dev/null || wanted+=(g++ make)
+  [ -f /usr/include/zstd.h ] && [ -f /usr/include/zlib.h ] && [ -f /usr/include/openssl/ssl.h ] ||
+    wanted+=(libzstd-dev zlib1g-dev libssl-dev)
   command -v zsh >/dev/null || wanted+=(zsh)
   command -v fish >/dev/null || wanted+=(fish)
   command -v javac >/dev/null || wanted+=(openjdk-17-jdk-headless)

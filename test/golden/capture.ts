@@ -16,7 +16,7 @@ import { type RecordedFrame, type RecordingProxy, startRecordingProxy } from '..
 import { projectRoot } from '../harness/system/paths.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 
-type CapturedClient = Exclude<ClientName, 'sluice' | 'sluice-kafkajs'>;
+type CapturedClient = Exclude<ClientName, 'sluice' | 'sluice-kafkajs' | 'platformatic-2'>;
 
 /** Client names and versions as the files state them. */
 const CLIENTS: Readonly<Record<CapturedClient, string>> = {

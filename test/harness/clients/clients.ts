@@ -1,10 +1,11 @@
 /**
  * The Kafka clients under test, with the features of each. `findClient` may download or build a client.
  */
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import zlib from 'node:zlib';
 import { kafkaClassPath } from '../kafka/kafka-jars.ts';
-import { codePath } from '../system/paths.ts';
+import { clientsDirectory, codePath } from '../system/paths.ts';
 import {
   type Available,
   findFranzGo,
@@ -17,6 +18,7 @@ import {
 import type { Acks, Client, CodecName, OperationName, ProgramClientOptions } from './client.ts';
 import { programClient } from './client.ts';
 import { KCAT_OPERATIONS, kcatClient } from './kcat.ts';
+import { findSuccessor } from './successors.ts';
 
 export type ClientName =
   | 'sluice'
@@ -26,7 +28,8 @@ export type ClientName =
   | 'franz-go'
   | 'java'
   | 'kafkajs'
-  | 'platformatic';
+  | 'platformatic'
+  | 'platformatic-2';
 /** Makes a client for the cluster at `bootstrap`. */
 export type ClientFactory = (bootstrap: string, settings?: Readonly<Record<string, string>>) => Client;
 
@@ -109,6 +112,13 @@ const CLIENT_FEATURES: Record<Exclude<ClientName, 'kcat'>, ClientFeatures> = {
     idempotence: true,
     headers: 'unique',
   },
+  'platformatic-2': {
+    operations: new Set([...ADMINISTRATION, 'produce', 'runTransactions']),
+    codecs: ALL_CODECS,
+    acks: ALL_ACKS,
+    idempotence: true,
+    headers: 'unique',
+  },
 };
 
 /** The operations that a client supports. This needs no installed client. */
@@ -162,11 +172,25 @@ function sluiceProgram(): Invocation {
 async function findSluiceKafkajsProgram(): Promise<Available<Invocation>> {
   const { value, reason } = await findNodeClient('kafkajs');
   if (value === undefined) return { reason };
-  const url = pathToFileURL(codePath('src/client/kafkajs/index.ts')).href;
+  const flags = redirectFlags('kafkajs', codePath('src/client/kafkajs/index.ts'));
+  return { value: { ...value, parameters: [...flags, ...value.parameters] } };
+}
+
+/** The program for @platformatic/kafka 1, with version 2 and its Node. */
+async function findPlatformatic2Program(): Promise<Available<Invocation>> {
+  const { value, reason } = await findSuccessor('platformatic');
+  if (value === undefined) return { reason };
+  const name = '@platformatic/kafka';
+  const flags = redirectFlags(name, join(value.directory, 'node_modules', name, 'dist', 'index.js'));
+  return { value: { command: value.node, parameters: [...flags, join(clientsDirectory, 'node', 'platformatic.js')] } };
+}
+
+/** Flags with which Node imports the file at `path` instead of a package. */
+function redirectFlags(name: string, path: string): string[] {
   const hook = `export const resolve = (specifier, context, next) =>
-    specifier === 'kafkajs' ? { url: '${url}', shortCircuit: true } : next(specifier, context);`;
+    specifier === '${name}' ? { url: '${pathToFileURL(path).href}', shortCircuit: true } : next(specifier, context);`;
   const register = `import { register } from 'node:module'; register(${JSON.stringify(dataUrl(hook))});`;
-  return { value: { ...value, parameters: ['--import', dataUrl(register), ...value.parameters] } };
+  return ['--import', dataUrl(register)];
 }
 
 function dataUrl(program: string): string {
@@ -185,6 +209,8 @@ async function findInvocation(name: Exclude<ClientName, 'kcat'>): Promise<Availa
       return findJavaClient(await kafkaClassPath());
     case 'sluice-kafkajs':
       return findSluiceKafkajsProgram();
+    case 'platformatic-2':
+      return findPlatformatic2Program();
     case 'kafkajs':
     case 'platformatic':
       return findNodeClient(name);

@@ -1,0 +1,3 @@
+import { successorSuite } from '../harness/clients/successor-suite.ts';
+
+await successorSuite('confluent');

@@ -1,0 +1,95 @@
+/** The tests of a client that succeeds KafkaJS. test/compat/clients/successors/service.js has the steps and their checks. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
+import { Client } from '../../../src/index.ts';
+import { startSecuredNodes } from '../sluice/secured-nodes.ts';
+import { runSuccessfully } from '../system/program.ts';
+import { requireToolchain } from '../system/toolchain.ts';
+import { findSuccessor, SUCCESSOR_SOURCES, type Successor } from './successors.ts';
+import { startTarget } from './target.ts';
+
+const STEPS = {
+  codecs: 'concurrent producers and consumers use each codec',
+  classic: 'a classic group shares partitions, and one member takes over',
+  consumer: 'a group with the consumer protocol does the same',
+  transactions: 'only committed transactions show their records and offsets',
+  admin: 'the admin client manages a topic',
+} as const;
+/** In the order of their numbers in a batch. */
+const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
+const ATTRIBUTES_POSITION = 21;
+const SETTINGS = {
+  'offsets.topic.num.partitions': '3',
+  'transaction.state.log.num.partitions': '3',
+  'group.initial.rebalance.delay.ms': '0',
+  'group.consumer.min.heartbeat.interval.ms': '200',
+  'group.consumer.heartbeat.interval.ms': '200',
+};
+
+export async function successorSuite(name: Successor): Promise<void> {
+  // Before the tests, so that the first build does not count for their time limits.
+  const found = await findSuccessor(name);
+  const run = (step: string, settings: object): Promise<unknown> => {
+    const parameters = [join(SUCCESSOR_SOURCES, 'service.js'), name, step, JSON.stringify(settings)];
+    return runSuccessfully(found.value!.node, parameters, { workingDirectory: found.value!.directory });
+  };
+  const runSteps = (context: TestContext, settings: object): Promise<unknown> =>
+    Promise.all(
+      Object.entries(STEPS).map(([step, title]) => context.test(title, async () => void (await run(step, settings)))),
+    );
+
+  test(`${name} with one broker`, { concurrency: true }, async (context) => {
+    if (requireToolchain(context, found) === undefined) return;
+    const broker = await startTarget({ settings: SETTINGS });
+    context.after(() => broker.remove());
+    await runSteps(context, { brokers: [broker.bootstrap], replicas: 1 });
+    // librdkafka silently sends plain batches to a broker that seems not to know a codec.
+    const stored = CODECS.map((codec) => {
+      const segment = readFileSync(join(broker.dataDirectory, `${codec}-0`, `${'0'.repeat(20)}.log`));
+      return CODECS[segment.readInt16BE(ATTRIBUTES_POSITION) & 7];
+    });
+    assert.deepEqual(stored, CODECS);
+  });
+
+  test(`${name} with three brokers with TLS, SASL and ACLs`, { concurrency: true }, async (context) => {
+    if (requireToolchain(context, found) === undefined) return;
+    const { addresses, caFile } = await startSecuredNodes(context, SETTINGS);
+    await grantRights(name, addresses, caFile);
+    const settings = { brokers: addresses, replicas: 3, caFile, username: 'shop', password: 'secret' };
+    await runSteps(context, settings);
+    await context.test('a missing right is reported', async () => void (await run('refused', settings)));
+  });
+}
+
+async function grantRights(name: Successor, brokers: string[], caFile: string): Promise<void> {
+  const sasl = { mechanism: 'PLAIN', username: 'admin', password: 'secret' } as const;
+  await using client = new Client({ brokers, tls: { ca: readFileSync(caFile) }, sasl });
+  const admin = client.admin();
+  const right = {
+    principal: 'User:shop',
+    host: '*',
+    patternType: 'literal',
+    resourceName: '*',
+    operation: 'all',
+    permission: 'allow',
+  } as const;
+  await admin.createAcls([
+    { ...right, resourceType: 'topic' },
+    { ...right, resourceType: 'group' },
+    { ...right, resourceType: 'transactionalId' },
+    { ...right, resourceType: 'cluster', resourceName: 'kafka-cluster', operation: 'describe' },
+    { ...right, resourceType: 'topic', resourceName: 'managed-by-others', operation: 'write', permission: 'deny' },
+  ]);
+  // This client sends the version of AddPartitionsToTxn that is meant for brokers. Kafka requires this right for it too.
+  if (name === 'platformatic')
+    await admin.createAcls([
+      { ...right, resourceType: 'cluster', resourceName: 'kafka-cluster', operation: 'clusterAction' },
+    ]);
+  // Each broker leads a partition. One that knows the topic also knows the ACLs, which are older.
+  const topic = 'managed-by-others';
+  await eventually(() => admin.createTopic({ name: topic, partitions: 3, replicationFactor: 3 }));
+  await client.producer().sendAll([0, 1, 2].map((partition) => ({ topic, partition, value: '' })));
+}

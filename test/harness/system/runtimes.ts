@@ -1,0 +1,36 @@
+/** Node, Bun and Deno in fixed versions. npm installs a missing one into the cache, once. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { cacheDirectory } from './paths.ts';
+import { runSuccessfully } from './program.ts';
+import { type Available, absent, buildOnce } from './toolchain.ts';
+
+export const RUNTIME_VERSIONS = { node: '24.24.0', bun: '1.5.0', deno: '2.9.6' } as const;
+export type Runtime = keyof typeof RUNTIME_VERSIONS;
+
+const INSTALL_TIMEOUT_MS = 300_000;
+const { platform, arch } = process;
+
+/** The package with the program for this machine, and the program's path in it. These packages need no install script. */
+const PROGRAMS: Readonly<Record<Runtime, readonly [string, string]>> = {
+  node: [`node-${platform === 'darwin' && arch === 'arm64' ? 'bin-' : ''}${platform}-${arch}`, 'bin/node'],
+  bun: [`@oven/bun-${platform}-${arch === 'arm64' ? 'aarch64' : arch}`, 'bin/bun'],
+  deno: [`@deno/${platform}-${arch}${platform === 'linux' ? '-glibc' : ''}`, 'deno'],
+};
+
+/** Returns the path of the program. */
+export async function findRuntime(runtime: Runtime): Promise<Available<string>> {
+  const version = RUNTIME_VERSIONS[runtime];
+  const [name, program] = PROGRAMS[runtime];
+  const directory = join(cacheDirectory(), `${runtime}-${version}`);
+  const install = ['install', '--ignore-scripts', '--no-audit', '--no-fund', `${name}@${version}`];
+  try {
+    await buildOnce(directory, (temporary) =>
+      runSuccessfully('npm', [...install, '--prefix', temporary], { timeoutMs: INSTALL_TIMEOUT_MS }),
+    );
+  } catch (error) {
+    return absent(`${runtime} ${version} cannot be installed: ${(error as Error).message}`);
+  }
+  const path = join(directory, 'node_modules', name, program);
+  return existsSync(path) ? { value: path } : absent(`${name} has no ${program}`);
+}
