@@ -10,16 +10,18 @@
  * usage: node dist/bench/client-ratios.js [--rounds N] [--records N] [--only LOAD,...] [--clients NAME,...]
  *          [--baseline DIRECTORY]
  */
-import { readFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Client } from '../src/index.ts';
 import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import { fill } from './clients/fill-topic.ts';
-import { kafkajs, sluiceKafkajs } from './clients/kafkajs.ts';
+import { confluent, kafkajs, sluiceKafkajs } from './clients/kafkajs.ts';
 import { cpuMs, type LoadedClient, PRODUCING } from './clients/loaded-client.ts';
 import { platformatic } from './clients/platformatic.ts';
 import { sluice } from './clients/sluice.ts';
+import { nodeFor } from './clients/successors.ts';
 import { machine, median, table } from './results.ts';
 
 const SIZES = [100, 1000] as const;
@@ -29,6 +31,7 @@ const WARM_UP_ROUNDS = 3;
 const BASELINE = 'baseline';
 const BASELINE_KAFKAJS = 'baseline/kafkajs';
 const RATIOS: readonly (readonly [string, string])[] = [
+  ['sluice', 'confluent'],
   ['sluice', 'platformatic'],
   ['sluice', 'kafkajs'],
   ['sluice/kafkajs', 'kafkajs'],
@@ -41,7 +44,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '20' },
     records: { type: 'string', default: '100000' },
     only: { type: 'string', default: [...Object.keys(PRODUCING), 'consume'].join() },
-    clients: { type: 'string', default: 'sluice,sluice/kafkajs,platformatic,kafkajs' },
+    clients: { type: 'string', default: 'sluice,sluice/kafkajs,confluent,platformatic,kafkajs' },
     baseline: { type: 'string' },
   },
 });
@@ -86,7 +89,7 @@ function ratiosOf(clients: ReadonlyMap<string, LoadedClient>): typeof RATIOS {
 }
 
 async function startClients(bootstrap: string): Promise<Map<string, LoadedClient>> {
-  const known = { sluice, 'sluice/kafkajs': sluiceKafkajs, platformatic, kafkajs };
+  const known = { sluice, 'sluice/kafkajs': sluiceKafkajs, confluent, platformatic, kafkajs };
   const clients = new Map<string, LoadedClient>();
   for (const [name, start] of Object.entries(known)) {
     if (values.clients.split(',').includes(name)) clients.set(name, await start(bootstrap));
@@ -101,6 +104,10 @@ async function startClients(bootstrap: string): Promise<Map<string, LoadedClient
   }
   return clients;
 }
+
+const node = await nodeFor(values.clients.split(','));
+if (realpathSync(node) !== realpathSync(process.execPath))
+  process.exit(spawnSync(node, process.argv.slice(1), { stdio: 'inherit' }).status ?? 1);
 
 // Each group has one member, so it need not wait for others.
 const broker = await startSluice({ settings: { 'group.initial.rebalance.delay.ms': '0' } });

@@ -1,6 +1,6 @@
 /**
- * Compares the client of this package, and sluice/kafkajs, with @platformatic/kafka and kafkajs. The broker runs on one
- * core, and the clients take turns on another. Prints a table of medians and all samples as JSON.
+ * Compares the client of this package, and sluice/kafkajs, with Confluent's, @platformatic/kafka and kafkajs. The broker
+ * runs on one core, and the clients take turns on another. Prints a table of medians and all samples as JSON.
  *
  * `--baseline DIRECTORY` adds the client of another commit that was built there. `--profile DIRECTORY` writes a CPU
  * profile of each client.
@@ -16,11 +16,13 @@ import { parseArgs, promisify } from 'node:util';
 import { Client } from '../src/index.ts';
 import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import { fill } from './clients/fill-topic.ts';
+import { nodeFor } from './clients/successors.ts';
 
-const CLIENTS = ['sluice', 'sluice/kafkajs', 'platformatic', 'kafkajs'] as const;
+const CLIENTS = ['sluice', 'sluice/kafkajs', 'confluent', 'platformatic', 'kafkajs'] as const;
 const BASELINE = 'baseline';
 /** Columns with the ratio of two clients. */
 const RATIOS: readonly (readonly [string, string])[] = [
+  ['sluice', 'confluent'],
   ['sluice', 'platformatic'],
   ['sluice', 'kafkajs'],
   ['sluice/kafkajs', 'kafkajs'],
@@ -79,6 +81,7 @@ function parse() {
 const program = join(import.meta.dirname, 'clients', `load${import.meta.filename.slice(-3)}`);
 
 interface Run {
+  readonly node: string;
   readonly client: string;
   readonly load: Load;
   readonly bytes: number;
@@ -90,7 +93,7 @@ interface Run {
   readonly baseline: string | undefined;
 }
 
-async function run({ client, load, bytes, bootstrap, topic, amount, profile, baseline }: Run): Promise<Sample> {
+async function run({ node, client, load, bytes, bootstrap, topic, amount, profile, baseline }: Run): Promise<Sample> {
   const flags =
     profile === undefined
       ? []
@@ -103,7 +106,7 @@ async function run({ client, load, bytes, bootstrap, topic, amount, profile, bas
         ];
   const source = client === BASELINE ? join(baseline!, 'dist', 'src', 'index.js') : client;
   const parameters = [...flags, program, source, load, String(bytes), bootstrap, topic, String(amount)];
-  const command = ['-c', String(CLIENT_CORE), process.execPath, ...parameters];
+  const command = ['-c', String(CLIENT_CORE), node, ...parameters];
   const { stdout } = await promisify(execFile)('taskset', command, { timeout: MAX_MS });
   const { records, ms, cpuMs } = JSON.parse(stdout) as { records: number; ms: number; cpuMs: number };
   const rates = { recordsPerSecond: (records / ms) * 1000, recordsPerCpuSecond: (records / cpuMs) * 1000 };
@@ -133,6 +136,7 @@ function table(samples: readonly Sample[], measure: Measure, { loads, clients }:
 
 async function main(): Promise<void> {
   const options = parse();
+  const node = await nodeFor(options.clients);
   // Each group has one member, so it need not wait for others.
   const broker = await startSluice({ settings: { 'group.initial.rebalance.delay.ms': '0' } });
   execFileSync('taskset', ['-a', '-p', '-c', String(BROKER_CORE), String(broker.child.pid)]);
@@ -152,7 +156,7 @@ async function main(): Promise<void> {
             const amount = load === 'consume' ? options.records : options.seconds;
             const { bootstrap } = broker;
             const { profile, baseline } = options;
-            const sample = await run({ client: name, load, bytes, bootstrap, topic, amount, profile, baseline });
+            const sample = await run({ node, client: name, load, bytes, bootstrap, topic, amount, profile, baseline });
             console.error(
               `${round + 1} ${name} ${load} ${bytes}: ${Math.round(sample.recordsPerSecond)} ${Math.round(sample.recordsPerCpuSecond)}`,
             );
@@ -165,7 +169,9 @@ async function main(): Promise<void> {
     await client.close();
     await broker.remove();
   }
-  console.log(`${options.rounds} rounds, ${cpus().length} cores, Node ${process.version}`);
+  console.log(
+    `${options.rounds} rounds, ${cpus().length} cores, Node ${execFileSync(node, ['--version']).toString().trim()}`,
+  );
   for (const measure of ['recordsPerSecond', 'recordsPerCpuSecond'] as const) {
     console.log(`\n${table(samples, measure, options)}`);
   }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { clientsDirectory } from '../../test/harness/system/paths.ts';
 import { Count, type LoadedClient, newGroupId } from './loaded-client.ts';
+import { installedSuccessor } from './successors.ts';
 
 /** The part of kafkajs that is used here. */
 interface KafkaJS {
@@ -10,7 +11,7 @@ interface KafkaJS {
   readonly Kafka: new (
     config: object,
   ) => {
-    producer(): {
+    producer(config?: object): {
       connect(): Promise<void>;
       send(record: { topic: string; messages: { value: Buffer }[] }): Promise<unknown>;
     };
@@ -35,9 +36,36 @@ export async function sluiceKafkajs(bootstrap: string, path?: string): Promise<L
   return load(loaded as KafkaJS, bootstrap);
 }
 
-function load({ Kafka, logLevel }: KafkaJS, bootstrap: string): LoadedClient {
-  const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING });
-  const producer = kafka.producer();
+/** The same program with Confluent's client. */
+export async function confluent(bootstrap: string): Promise<LoadedClient> {
+  const { directory } = await installedSuccessor('confluent');
+  const library = createRequire(join(directory, 'package.json'))('@confluentinc/kafka-javascript');
+  return load(library.KafkaJS, bootstrap, {
+    client: (kafkaJS) => ({ kafkaJS }),
+    producer: { 'linger.ms': 0 },
+    // By default, librdkafka pauses for a second whenever its queue is full.
+    consumer: (groupId) => ({ kafkaJS: { groupId, fromBeginning: true }, 'fetch.queue.backoff.ms': 10 }),
+    subscription: {},
+  });
+}
+
+/** Where the options of a client differ from those of KafkaJS. */
+interface Dialect {
+  client(config: object): object;
+  readonly producer?: object;
+  consumer(groupId: string): object;
+  readonly subscription: object;
+}
+
+const KAFKAJS: Dialect = {
+  client: (config) => config,
+  consumer: (groupId) => ({ groupId }),
+  subscription: { fromBeginning: true },
+};
+
+function load({ Kafka, logLevel }: KafkaJS, bootstrap: string, dialect = KAFKAJS): LoadedClient {
+  const kafka = new Kafka(dialect.client({ brokers: [bootstrap], logLevel: logLevel.NOTHING }));
+  const producer = kafka.producer(dialect.producer);
   let connecting: Promise<void> | undefined;
   return {
     send: async (topic, values) => {
@@ -47,9 +75,9 @@ function load({ Kafka, logLevel }: KafkaJS, bootstrap: string): LoadedClient {
     },
     consume: async (topic, records) => {
       const count = new Count(records);
-      const consumer = kafka.consumer({ groupId: newGroupId() });
+      const consumer = kafka.consumer(dialect.consumer(newGroupId()));
       await consumer.connect();
-      await consumer.subscribe({ topics: [topic], fromBeginning: true });
+      await consumer.subscribe({ topics: [topic], ...dialect.subscription });
       await new Promise<void>((resolve, reject) => {
         const eachMessage = async ({ message: { value } }: { message: { value: Buffer | null } }) => {
           if (count.add(value)) resolve();

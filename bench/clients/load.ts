@@ -4,7 +4,7 @@
  *
  * usage: load.js CLIENT LOAD BYTES BOOTSTRAP TOPIC SECONDS|RECORDS
  */
-import { kafkajs, sluiceKafkajs } from './kafkajs.ts';
+import { confluent, kafkajs, sluiceKafkajs } from './kafkajs.ts';
 import { cpuMs, type LoadedClient, PRODUCING, type Result } from './loaded-client.ts';
 import { platformatic } from './platformatic.ts';
 import { sluice } from './sluice.ts';
@@ -12,6 +12,7 @@ import { sluice } from './sluice.ts';
 const CLIENTS: Readonly<Record<string, (bootstrap: string) => Promise<LoadedClient>>> = {
   sluice,
   'sluice/kafkajs': sluiceKafkajs,
+  confluent,
   platformatic,
   kafkajs,
 };

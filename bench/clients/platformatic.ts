@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { clientsDirectory } from '../../test/harness/system/paths.ts';
 import { Count, type LoadedClient, newGroupId } from './loaded-client.ts';
+import { installedSuccessor } from './successors.ts';
 
 /** The part of @platformatic/kafka that is used here. */
 interface Platformatic {
@@ -21,7 +21,8 @@ interface Platformatic {
 const ALL = -1;
 
 export async function platformatic(bootstrap: string): Promise<LoadedClient> {
-  const path = join(clientsDirectory, 'node', 'node_modules', '@platformatic', 'kafka', 'dist', 'index.js');
+  const { directory } = await installedSuccessor('platformatic');
+  const path = join(directory, 'node_modules', '@platformatic', 'kafka', 'dist', 'index.js');
   const { Producer, Consumer } = (await import(pathToFileURL(path).href)) as Platformatic;
   const options = { clientId: 'bench', bootstrapBrokers: [bootstrap] };
   const producer = new Producer(options);
