@@ -9,7 +9,7 @@ export interface Result {
 export interface LoadedClient {
   /** Resolves when all in-sync replicas have acknowledged the records. */
   send(topic: string, values: readonly Buffer[]): Promise<unknown>;
-  /** Reads records one by one from the beginning. The time starts with the first record. */
+  /** Reads records one by one from the beginning. */
   consume(topic: string, records: number): Promise<Result>;
 }
 
@@ -34,14 +34,14 @@ export function newGroupId(): string {
   return `bench-${process.pid}-${++groups}`;
 }
 
-/** Counts records, and measures the time from the first to the last. */
+/** Counts records, and measures the time until the last. It starts before the first, because some clients decode many ahead. */
 export class Count {
   readonly #expected: number;
   #bytes = 0;
   #records = 0;
-  #startedMs = 0;
+  readonly #startedMs = performance.now();
   #endedMs = 0;
-  #startedCpuMs = 0;
+  readonly #startedCpuMs = cpuMs();
   #endedCpuMs = 0;
 
   constructor(expected: number) {
@@ -50,10 +50,6 @@ export class Count {
 
   /** Returns true for the last record. */
   add(value: Buffer | null): boolean {
-    if (this.#records === 0) {
-      this.#startedMs = performance.now();
-      this.#startedCpuMs = cpuMs();
-    }
     this.#bytes += value?.length ?? 0;
     if (++this.#records < this.#expected) return false;
     this.#endedMs = performance.now();
