@@ -59,7 +59,8 @@ async function produce(kafka, topic, codec, messages) {
   const producer = kafka.producer({ 'compression.codec': codec, 'enable.idempotence': true, 'linger.ms': 50 });
   await producer.connect();
   try {
-    await producer.send({ topic, messages });
+    // The client changes the objects that it gets.
+    await producer.send({ topic, messages: structuredClone(messages) });
   } finally {
     await producer.disconnect();
   }
