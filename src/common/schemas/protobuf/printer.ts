@@ -6,6 +6,7 @@ import { compareText } from '../../base/text/compare-text.ts';
 import { invalidSchema } from '../format.ts';
 import { defaultText, literalText } from './literals.ts';
 import {
+  allMessages,
   defaultJsonName,
   type Enum,
   type Field,
@@ -49,12 +50,15 @@ class Printer {
   readonly #file: ProtoFile;
   readonly #options: PrintOptions;
   readonly #lines: string[] = [];
+  /** The entries of maps that are printed as messages. */
+  readonly #spelledOut: ReadonlySet<Message | undefined>;
   #indent = '';
   #bytes = 0;
 
   constructor(file: ProtoFile, options: PrintOptions) {
     this.#file = file;
     this.#options = options;
+    this.#spelledOut = new Set(allMessages(file).flatMap(entriesToSpellOut));
   }
 
   print(): string {
@@ -143,7 +147,7 @@ class Printer {
       for (const field of fields) this.#field(field);
     };
     return {
-      declares: fields.filter((field) => field.isGroup || isMap(field)).map((field) => field.message!),
+      declares: fields.filter((field) => field.isGroup || this.#isShortMap(field)).map((field) => field.message!),
       print: head === undefined ? printFields : () => this.#block(head, printFields),
     };
   }
@@ -152,11 +156,18 @@ class Printer {
     const parts = optionTexts(field.options);
     if (field.jsonName !== defaultJsonName(field.name)) parts.unshift(`json_name = ${quote(field.jsonName)}`);
     if (field.defaultValue !== undefined) parts.unshift(`default = ${defaultText(field)}`);
-    const label = field.label === undefined || isMap(field) ? '' : `${field.label} `;
+    const label = field.label === undefined || this.#isShortMap(field) ? '' : `${field.label} `;
     const end = `= ${field.number}${inBrackets(parts)}`;
     if (field.isGroup)
       this.#block(`${label}group ${field.message!.name} ${end}`, () => this.#messageBody(field.message!));
-    else this.#line(`${label}${typeText(field)} ${field.name} ${end};`);
+    else {
+      const type = this.#spelledOut.has(field.message) ? field.typeName! : typeText(field);
+      this.#line(`${label}${type} ${field.name} ${end};`);
+    }
+  }
+
+  #isShortMap(field: Field): boolean {
+    return isMap(field) && !this.#spelledOut.has(field.message);
   }
 
   #enum(type: Enum): void {
@@ -225,6 +236,17 @@ class Printer {
     }
     this.#lines.push(this.#indent + text);
   }
+}
+
+/**
+ * Some readers count only the messages that stand in the text. So an entry that its author wrote as a message stays one
+ * if another message follows. Only a text has statements of options.
+ */
+function entriesToSpellOut({ messages }: Message): Message[] {
+  const last = messages.findLastIndex((message) => !message.isMapEntry);
+  return messages.filter(
+    (message, index) => index < last && message.isMapEntry && message.options.statements.length > 0,
+  );
 }
 
 /** The type of a field as a .proto text spells it. */

@@ -71,6 +71,25 @@ test("the spellings of Confluent's tools mean the same as those of protoc", () =
   );
 });
 
+test('an entry of a map that is written as a message keeps its position before other messages', () => {
+  const entry = (name: string) => `message ${name} { option map_entry = true; string key = 1; int32 value = 2; }`;
+  const fields = 'repeated BEntry b = 3; map<string, string> short = 2; repeated AEntry a = 1; repeated CEntry c = 4;';
+  const nested = `${entry('AEntry')} message Paid {} ${entry('BEntry')} message Refunded {} ${entry('CEntry')}`;
+  const schema = parse(proto3(`message M { ${fields} ${nested} }`));
+  for (const text of [schema.canonicalText(), schema.normalizedText()]) {
+    const names = Array.from(text.matchAll(/message (\w+)/g), ([, name]) => name);
+    assert.deepEqual(names, ['M', 'AEntry', 'Paid', 'BEntry', 'Refunded']);
+    const served = parse(text);
+    assert.equal(served.canonicalText(), text);
+    assert.deepEqual(served.codec({ message: 'M.Refunded' }).messageIndexes, [0, 4]);
+    assert.deepEqual((served.codec().decode(schema.codec().encode({ a: { x: 1 } })) as { a: object }).a, { x: 1 });
+  }
+  assert.doesNotMatch(
+    parse(parse(proto3('message M { map<string, int32> a = 1; message N {} }')).serializedText()).canonicalText(),
+    /Entry/,
+  );
+});
+
 test('well-known files need no reference, and every other import does', () => {
   parse(proto3(WELL_KNOWN_PATHS.map((path) => `import "${path}";`).join('')));
   for (const path of ['package.json', '../a.proto', 'google/protobuf/other.proto', '__proto__']) {
