@@ -7,7 +7,7 @@ export type {
   ErrorName as KafkaErrorName,
   SluiceErrorCode,
 } from '../common/base/error-codes.ts';
-export { SluiceError, type SluiceErrorDetails } from '../common/base/errors.ts';
+export { type SchemaIssue, SluiceError, type SluiceErrorDetails } from '../common/base/errors.ts';
 export type { LogLevel } from '../common/base/logging/logger.ts';
 export type { BrokerId, LeaderEpoch, Offset, Timestamp, TopicPartition } from '../common/base/units.ts';
 export type { Uuid } from '../common/base/uuid.ts';
@@ -188,5 +188,7 @@ export {
   protobuf,
   type SchemaOptions,
 } from './schemas/serdes.ts';
+export type { StandardSchema } from './schemas/standard-schema.ts';
+export type { SchemaInput, SchemaOutput } from './schemas/standard-types.ts';
 export type { ReceiveSettings, ShareConsumer, ShareConsumerOptions } from './share/share-consumer.ts';
 export type { RejectOptions, ReleaseOptions, ShareRecord } from './share/share-record.ts';

@@ -56,6 +56,7 @@ before(async () => {
   // The package around the build, whose declarations the compiler reads.
   symlinkSync(builtPath('..'), join(project, 'node_modules', 'sluice'), 'dir');
   symlinkSync(join(projectRoot, 'node_modules', '@types'), join(project, 'node_modules', '@types'), 'dir');
+  symlinkSync(join(projectRoot, 'node_modules', 'zod'), join(project, 'node_modules', 'zod'), 'dir');
   cpSync(join(projectRoot, 'test', 'integration', 'doc-examples', 'names.d.ts'), join(project, 'source', 'names.d.ts'));
   for (const { name, code } of examples) writeFileSync(join(project, name), code);
   const compilerOptions = {

@@ -224,9 +224,9 @@ export class ClientProducer<K, V> implements AsyncDisposable {
     return this.#schemas === undefined || this.#schemas.mayPass(checkedRecord(record));
   }
 
-  #defer(
-    records: readonly OutgoingRecord<K, V>[],
-    send: (records: OutgoingRecord<K, V>[]) => void,
+  #defer<R extends OutgoingRecord<K, V>>(
+    records: readonly R[],
+    send: (records: R[]) => void,
     fail: (error: SluiceError) => void,
   ): void {
     const transactions = this.#isTransactional ? this.#producer.transactions : undefined;

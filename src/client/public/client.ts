@@ -109,7 +109,8 @@ export class Client implements AsyncDisposable {
    * A queue of jobs in the topic with this name. Its code is loaded now, so that other programs do not need it. Because of
    * that, a wrong option is an error of the first call.
    */
-  queue<V = unknown, R = unknown>(name: string, options: QueueOptions<V> = {}): Queue<V, R> {
+  queue<V = unknown, R = unknown, Input = V>(name: string, options?: QueueOptions<V, Input>): Queue<V, R, Input>;
+  queue<V, R>(name: string, options: QueueOptions<V> = {}): Queue<V, R> {
     checked('name', name, text);
     checked('options', options, anObject);
     const loading = import('../queue/job-queue.ts').then(

@@ -4,6 +4,8 @@ import type { SluiceErrorCode } from '../../common/base/error-codes.ts';
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import type { RecordHeader } from '../../common/records/reader.ts';
 import { callback, checked, fields } from '../arguments.ts';
+import { isStandardSchema, parseWith, type StandardSchema, writeChecked } from '../schemas/standard-schema.ts';
+import type { SchemaInput, SchemaOutput } from '../schemas/standard-types.ts';
 import { newJsonWriter } from './json-text.ts';
 
 /** The topic and the part of the record that a serializer or deserializer is called for. */
@@ -30,8 +32,8 @@ export interface HeaderDeserializer<T> extends Deserializer<T> {
   deserializeWithHeaders(bytes: Buffer, headers: readonly RecordHeader[]): T;
 }
 
-/** A serializer and a deserializer in one, for producers and consumers. */
-export interface Serde<T> extends Serializer<T>, Deserializer<T> {}
+/** A serializer and a deserializer in one, for producers and consumers. Producers take `Input`, and consumers get `T`. */
+export interface Serde<T, Input = T> extends Serializer<Input>, Deserializer<T> {}
 
 /** UTF-8 text. */
 export const string: Readonly<Serde<string>> = Object.freeze({
@@ -47,9 +49,24 @@ export const buffer: Readonly<Serializer<Uint8Array> & Deserializer<Buffer>> = O
   deserialize: (bytes: Buffer) => bytes,
 });
 
+/**
+ * JSON text that producers and consumers check with a schema of zod, Valibot or another library with Standard Schema.
+ * Producers take its input and write it as given, and consumers get its output. Errors have the `issues`.
+ */
+export function json<S extends StandardSchema>(schema: S): Serde<SchemaOutput<S>, SchemaInput<S>>;
 /** JSON text. Nothing checks that received content is a `T`, unless `check` does: it returns the content or throws. */
-export function json<T>(check?: (content: unknown) => T): Serde<T> {
-  if (check !== undefined) checked('check', check, callback);
+export function json<T>(check?: (content: unknown) => T): Serde<T>;
+export function json<T>(check?: StandardSchema | ((content: unknown) => T)): Serde<T> {
+  // The schemas of ArkType are functions too.
+  if (isStandardSchema(check)) {
+    const codec = { write: newJsonWriter(), read: JSON.parse };
+    return {
+      serialize: (content) => writeChecked(check, content, codec),
+      deserialize: (bytes) => parseWith(check, parseJson(bytes)) as T,
+    };
+  }
+  if (check !== undefined)
+    checked('check', check, callback, 'Pass a function, or a schema of zod, Valibot or the like.');
   return {
     serialize: newJsonWriter(),
     deserialize: check === undefined ? (parseJson as (bytes: Buffer) => T) : (bytes) => check(parseJson(bytes)),
@@ -109,8 +126,10 @@ export function deserialized<T>(
 }
 
 function failed(code: SluiceErrorCode, { topic, part }: ContentPlace, cause: unknown): SluiceError {
+  const { issues } = Object(cause);
   return new SluiceError(code, `the ${part} of a record of topic ${topic}: ${messageOf(cause)}`, {
     cause,
+    issues: Array.isArray(issues) ? issues : undefined,
     remedy: 'Check that the serializer fits this content.',
   });
 }

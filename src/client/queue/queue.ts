@@ -5,12 +5,13 @@ import type { OutgoingRecord, Receipt } from '../public/client-producer.ts';
 import type { Serde } from '../public/serializers.ts';
 import type { Job } from './job.ts';
 
-export interface Queue<V, R = unknown> extends AsyncDisposable {
+/** Jobs are added with an `Input`, and handlers get a `V`. They differ if the schema of a library transforms values. */
+export interface Queue<V, R = unknown, Input = V> extends AsyncDisposable {
   readonly name: string;
   /** Resolves when the job is stored. Rejects like a producer's `send`, and with NEEDS_SLUICE. */
-  add(value: V, options?: AddOptions): Promise<AddedJob>;
+  add(value: Input, options?: AddOptions): Promise<AddedJob>;
   /** Adds many jobs in few requests. If some fail, it rejects after all have been tried. */
-  addAll(jobs: Iterable<NewJob<V>>): Promise<AddedJob[]>;
+  addAll(jobs: Iterable<NewJob<Input>>): Promise<AddedJob[]>;
   /**
    * Calls `handler` for jobs until the queue is closed, and then resolves. A job is done when the handler resolves, and is
    * tried again if it throws. Rejects only if the worker cannot continue, for example without the right to read.
@@ -26,7 +27,7 @@ export interface Queue<V, R = unknown> extends AsyncDisposable {
   /** Waits for what the handler returns. Rejects with JOB_FAILED, JOB_CANCELLED, JOB_NOT_FOUND or RESULT_NOT_KEPT. */
   result(id: string, options?: ResultOptions): Promise<R>;
   /** The brokers add one job for each time, however many programs declare it. Replaces a schedule with the same name. */
-  schedule(name: string, when: ScheduleTimes, value: V, options?: ScheduleOptions): Promise<void>;
+  schedule(name: string, when: ScheduleTimes, value: Input, options?: ScheduleOptions): Promise<void>;
   /** False if there is no such schedule. The jobs that it has added stay. */
   unschedule(name: string): Promise<boolean>;
   schedules(): Promise<ScheduleInfo[]>;
@@ -69,9 +70,9 @@ export interface NamedQueue<Jobs, R = unknown>
 
 export type JobHandler<V> = (job: Job<V>) => unknown;
 
-export interface QueueOptions<V> {
+export interface QueueOptions<V, Input = V> {
   /** Default `json()`. */
-  readonly value?: Serde<V>;
+  readonly value?: Serde<V, Input>;
   /** The share group of the workers. Every group gets every job. Default: the name of the queue. */
   readonly groupId?: string;
   /** How often a job is tried. Default: what the group has, at first 5. */

@@ -7,7 +7,7 @@ import { compileRules, type RuleCheck } from '../../common/schemas/rules.ts';
 import { type LoadedSchema, loadSchema, loadSchemaFiles } from './load-schema.ts';
 import type { FileSchema } from './record-decoder.ts';
 import type { SchemaLookup } from './registry-types.ts';
-import { parseWith, type StandardSchema } from './standard-schema.ts';
+import { type StandardSchema, writeChecked } from './standard-schema.ts';
 
 export type Framing = 'prefix' | 'header';
 
@@ -50,6 +50,10 @@ export class PartEncoder {
   readonly #headerName: string;
   readonly #header: SchemaHeader | undefined;
   readonly #prefix: Buffer | undefined;
+  readonly #bothWays = {
+    write: (value: unknown) => this.#encode(value),
+    read: (bytes: Buffer) => this.codec.decode(bytes.subarray(this.#prefix?.length)),
+  };
 
   /** Rejects with SCHEMA_NOT_FOUND, INVALID_SCHEMA, or another error of the registry. */
   static async open(part: 'key' | 'value', choice: RegisteredChoice | FileSchema): Promise<PartEncoder> {
@@ -94,7 +98,10 @@ export class PartEncoder {
 
   /** Encodes a value of a program. */
   encode(value: unknown): Buffer {
-    if (this.#standard !== undefined) parseWith(this.#standard, value);
+    return this.#standard === undefined ? this.#encode(value) : writeChecked(this.#standard, value, this.#bothWays);
+  }
+
+  #encode(value: unknown): Buffer {
     if (this.#prefix !== undefined && this.#checkRules === undefined && this.codec.encodeAfter)
       return this.codec.encodeAfter(this.#prefix, value);
     return this.#framed(this.codec.encode(value));

@@ -107,7 +107,7 @@ export class RegistryClient implements SchemaLookup {
   register(
     subject: string,
     schema: NewSchema,
-    query: Normalize & { readonly force?: boolean } = {},
+    query: Normalize & { readonly force?: boolean; readonly lenient?: boolean } = {},
   ): Promise<Registration> {
     const body = { ...toBody(schema), id: schema.id, version: schema.version, guid: schema.guid };
     return this.#call('POST', path(['subjects', subject, 'versions'], query), aRegistration, body);

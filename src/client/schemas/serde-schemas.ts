@@ -3,15 +3,17 @@ import { createHash, getFips } from 'node:crypto';
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import { stringifyExactJson } from '../../common/schemas/exact-json.ts';
 import { invalidSchema, type ResolvedReference, type SchemaCodec } from '../../common/schemas/format.ts';
+import { formatOf } from '../../common/schemas/formats.ts';
 import { type Frame, findPayload, formatGuid, type SchemaId } from '../../common/schemas/framing.ts';
 import { JsonSchema } from '../../common/schemas/json-schema/json-schema.ts';
 import type { ProtobufSchema } from '../../common/schemas/protobuf/protobuf-format.ts';
 import { compileRules, type RuleCheck } from '../../common/schemas/rules.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
-import { invalidOption } from '../errors.ts';
+import { asSluiceError, invalidOption } from '../errors.ts';
 import type { ContentPlace } from '../public/serializers.ts';
 import { generatedDecoder, withGeneratedFiles } from './generated-protobuf.ts';
+import { unadjustedJsonSchemaOf } from './library-json-schema.ts';
 import { contextPrefix, inContextOf, LoadedSchema, loadSchema, resolveReferences } from './load-schema.ts';
 import { noRegistry, ownRegistry } from './own-registry.ts';
 import { PartEncoder } from './record-encoder.ts';
@@ -19,7 +21,7 @@ import { RegistryClient } from './registry-client.ts';
 import type { SchemaReference, SchemaText, SchemaVersion } from './registry-types.ts';
 import { type CachedSchema, SchemaCache } from './schema-cache.ts';
 import type { InlineReference, SerdeSettings } from './serdes.ts';
-import { parseWith } from './standard-schema.ts';
+import { parseWith, type StandardSchema } from './standard-schema.ts';
 
 /** Decodes the records that name one schema. */
 export type FrameDecoder = (frame: Frame) => unknown;
@@ -74,17 +76,13 @@ export class SerdeSchemas {
 
   /** Registers the schema, or looks it up. */
   async encoderFor(topic: string): Promise<PartEncoder> {
-    const { type, schema, references, version, framing, message } = this.#settings;
+    const { type, schema, version, message, standard } = this.#settings;
     // A wrong message must fail before anything is registered.
     this.#own?.codec(message);
     const subject = this.#subjectOf(topic);
     if (schema !== undefined && version === undefined) {
-      const { id, guid } = await this.#register(subject, { schema, references }, framing === 'header');
-      if (isGuidOfText(guid, this.#own!)) return this.#newEncoder(subject, this.#own!, { id, guid });
-      // A version inherits rules from its subject, and the response to a registration does not show them.
-      const stored = { ...(await this.#registry.schemaById(id!, subject)), subject };
-      const ruleSet = stored.ruleSet && (await loadSchema(this.#registry, stored)).ruleSet;
-      return this.#newEncoder(subject, this.#own!, { id, guid, ruleSet });
+      const encoder = this.#registeredEncoder(subject, schema, this.#own!);
+      return standard === undefined ? encoder : encoder.catch((error) => this.#afterRefusal(subject, standard, error));
     }
     const found = await this.#registry.version(subject, version ?? 'latest');
     if (found.schemaType !== type)
@@ -92,17 +90,67 @@ export class SerdeSchemas {
     return this.#newEncoder(subject, await loadSchema(this.#registry, found), { id: found.id, guid: found.guid });
   }
 
+  async #registeredEncoder(subject: string, schema: string | object, loaded: LoadedSchema): Promise<PartEncoder> {
+    const { references, framing } = this.#settings;
+    const { id, guid } = await this.#register(subject, { schema, references }, framing === 'header');
+    if (isGuidOfText(guid, loaded)) return this.#newEncoder(subject, loaded, { id, guid });
+    // A version inherits rules from its subject, and the response to a registration does not show them.
+    const stored = { ...(await this.#registry.schemaById(id!, subject)), subject };
+    const ruleSet = stored.ruleSet && (await loadSchema(this.#registry, stored)).ruleSet;
+    return this.#newEncoder(subject, loaded, { id, guid, ruleSet });
+  }
+
+  /** Looks for another JSON Schema that describes the schema of a library. Throws `refusal` if there is none. */
+  async #afterRefusal(subject: string, standard: StandardSchema, refusal: unknown): Promise<PartEncoder> {
+    const unlessRetriable = (error: unknown): undefined => {
+      if (asSluiceError(error).retriable) throw error;
+    };
+    unlessRetriable(refusal);
+    const spellings = [this.#own!];
+    // The subject may hold the stricter text of the library's converter, and be read-only or allow nothing looser.
+    const text = textOf(unadjustedJsonSchemaOf(standard) ?? this.#settings.schema!);
+    if (text !== textOf(this.#settings.schema!)) {
+      const loaded = new LoadedSchema('JSON', { text });
+      spellings.push(loaded);
+      const encoder = await this.#registeredEncoder(subject, text, loaded).catch(unlessRetriable);
+      if (encoder !== undefined) return encoder;
+    }
+    const isIncompatible = asSluiceError(refusal).code === 'SCHEMA_INCOMPATIBLE';
+    const encoder = isIncompatible ? await this.#openEncoder(subject, spellings).catch(unlessRetriable) : undefined;
+    if (encoder === undefined) throw refusal;
+    return encoder;
+  }
+
+  /**
+   * Other registries do not know `lenient`, and refuse an optional property for an open object. But because that object
+   * is open, the latest version allows the records as it is.
+   */
+  async #openEncoder(subject: string, spellings: readonly LoadedSchema[]): Promise<PartEncoder | undefined> {
+    const config = await this.#registry.config(subject, { defaultToGlobal: true });
+    const found = await this.#registry.version(subject, 'latest');
+    if (config?.['compatibilityPolicy'] !== undefined || found.schemaType !== 'JSON') return undefined;
+    const latest = await loadSchema(this.#registry, found);
+    const reads = (reader: LoadedSchema, writer: LoadedSchema): boolean =>
+      formatOf('JSON').compare(reader.parsed, writer.parsed, { lenient: true }).length === 0;
+    if (!spellings.some((own) => reads(own, latest) && reads(latest, own))) return undefined;
+    warn(
+      `subject ${subject}: the registry refuses a change of optional properties, so records name version ${found.version}, ` +
+        'which allows them. To register the change, set compatibilityPolicy to LENIENT for the subject.',
+    );
+    return this.#newEncoder(subject, latest, { id: found.id, guid: found.guid });
+  }
+
   #newEncoder(subject: string, schema: LoadedSchema, { id, guid, ruleSet }: Partial<SchemaVersion>): PartEncoder {
     const { message, framing, skipRules, standard, checkFormats } = this.#settings;
     const json = schema.parsed instanceof JsonSchema ? schema.parsed : undefined;
     for (const line of json?.warnings(checkFormats) ?? []) warn(`subject ${subject}: ${line}`);
-    const codec = json?.codec({ checkFormats });
+    const codec = json?.codec({ checkFormats, prefersNumbers: standard !== undefined });
     return new PartEncoder(this.#part, schema, { message, framing, id, guid, codec, ruleSet, skipRules, standard });
   }
 
   /** Not every registry returns the version and the GUID of a registration. `isWhole` asks for them. */
   async #register(subject: string, definition: Definition, isWhole: boolean): Promise<Partial<SchemaVersion>> {
-    const { type, register = true, normalize } = this.#settings;
+    const { type, register = true, normalize, standard } = this.#settings;
     const references: SchemaReference[] = [];
     for (const each of definition.references ?? []) {
       if (!('schema' in each)) references.push(each);
@@ -114,7 +162,7 @@ export class SerdeSchemas {
     }
     const text: SchemaText = { schemaType: type, schema: textOf(definition.schema), references };
     if (register) {
-      const done = await this.#registry.register(subject, text, { normalize });
+      const done = await this.#registry.register(subject, text, { normalize, lenient: standard && true });
       // The encoder finds the warnings of a JSON Schema itself, with any registry.
       if (type !== 'JSON') for (const line of done.warnings ?? []) warn(`subject ${subject}: ${line}`);
       if (!isWhole || (done.version !== undefined && done.guid !== undefined)) return done;

@@ -20,10 +20,12 @@ import {
 } from '../arguments.ts';
 import { invalidOption } from '../errors.ts';
 import type { ContentPlace, Serde } from '../public/serializers.ts';
+import { jsonSchemaOf } from './library-json-schema.ts';
 import { isEsSchema, isJsType, messageNameOf, type ProtobufEsSchema, type ProtobufJsType } from './protobuf-types.ts';
 import { type RegistryOptions, registryAddresses } from './registry-options.ts';
 import type { SchemaReference, SchemaTypeName } from './registry-types.ts';
-import { isStandardSchema, jsonSchemaOf, type StandardSchema } from './standard-schema.ts';
+import { isStandardSchema, type StandardSchema } from './standard-schema.ts';
+import type { SchemaInput, SchemaOutput } from './standard-types.ts';
 
 export interface SchemaOptions<T = unknown> {
   /** A URL, several, or options. Default: the registry of the cluster, with the login of the client. Redirects are not followed. */
@@ -57,7 +59,7 @@ export interface SchemaOptions<T = unknown> {
 }
 
 export interface JsonSchemaOptions<T = unknown> extends SchemaOptions<T> {
-  /** A JSON Schema, or a schema of zod, Valibot or TypeBox. `T` is then the type of its output. */
+  /** A JSON Schema, or a schema of zod, Valibot or TypeBox, which then gives the types. */
   readonly schema?:
     | string
     | { readonly '~standard': { readonly types?: { readonly output: T } } }
@@ -113,11 +115,33 @@ export function protobuf<T>(options: ProtobufOptions<T> | GeneratedProtobufOptio
   return schemaSerde('PROTOBUF', named, { messageType });
 }
 
+/** Never for a JSON Schema, and for a schema whose type is a parameter. The other signature of `jsonSchema` takes those. */
+type KnownSchema<S> = S extends { readonly '~standard': { readonly types?: { readonly output: infer T } | undefined } }
+  ? '$schema' extends keyof S
+    ? never
+    : unknown extends T
+      ? never
+      : S
+  : never;
+
+/** Registers the schema of a library as a JSON Schema. Producers take its input, and consumers get its output. */
+export function jsonSchema<T>(
+  options: Omit<JsonSchemaOptions, 'schema' | 'check'> & {
+    readonly schema: KnownSchema<T>;
+    readonly check?: undefined;
+  },
+): T extends StandardSchema ? Serde<SchemaOutput<T>, SchemaInput<T>> : Serde<T>;
 /** JSON that is checked against a JSON Schema. `sluice schemas types` writes `T`. Throws INVALID_OPTION. */
+export function jsonSchema<T>(options?: JsonSchemaOptions<T>): Serde<T>;
 export function jsonSchema<T>(options: JsonSchemaOptions<T> = {}): Serde<T> {
   const standard = options?.schema;
-  if (!isStandardSchema(standard)) return schemaSerde('JSON', options);
+  if (!isLibrarySchema(standard)) return schemaSerde('JSON', options);
   return schemaSerde('JSON', { ...options, schema: jsonSchemaOf(standard) }, { standard });
+}
+
+/** The result of `z.toJSONSchema()` has `~standard` too, but it is a JSON Schema already. */
+function isLibrarySchema(schema: unknown): schema is StandardSchema {
+  return isStandardSchema(schema) && Object(schema).$schema === undefined;
 }
 
 export interface SerdeSettings extends Omit<JsonSchemaOptions, 'registry'> {
@@ -199,7 +223,7 @@ function schemaSerde<T>(
 /** As a JSON Schema, the internals of a validation library would accept every value. */
 function refuseLibraryObjects({ schema, references = [] }: Pick<SchemaOptions, 'schema' | 'references'>): void {
   const members = Object(schema);
-  if (isStandardSchema(schema) || ['parse', 'validate', 'Check'].some((name) => typeof members[name] === 'function')) {
+  if (isLibrarySchema(schema) || ['parse', 'validate', 'Check'].some((name) => typeof members[name] === 'function')) {
     throw invalidOption(
       'a schema is an object of a validation library',
       'Only jsonSchema() takes zod or Valibot, as its option schema. Convert other schemas first.',
@@ -208,7 +232,7 @@ function refuseLibraryObjects({ schema, references = [] }: Pick<SchemaOptions, '
   const parts = new Set([members]);
   for (const part of typeof schema === 'string' ? [] : parts) {
     for (const [name, inner] of Object.entries(part)) {
-      if (isStandardSchema(inner)) {
+      if (isLibrarySchema(inner)) {
         throw invalidOption(
           `${name} in the schema is an object of a validation library`,
           'Write the whole schema with that library, as in jsonSchema({ schema: z.object({ ... }) }).',

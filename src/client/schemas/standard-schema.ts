@@ -1,79 +1,78 @@
-/** The schemas of zod, Valibot and other libraries that implement Standard Schema (https://standardschema.dev). */
-import { messageOf } from '../../common/base/errors.ts';
-import { loadPackage } from '../../common/base/process/load-package.ts';
-import { invalidOption } from '../errors.ts';
-
-const TARGET = 'draft-2020-12';
-/** JSON Schema cannot express these. Valibot itself still runs them. */
-const VALIBOT_CHECKS = [
-  'check',
-  'check_items',
-  'every_item',
-  'some_item',
-  'partial_check',
-  'raw_check',
-  'brand',
-  'readonly',
-  'trim',
-  'trim_start',
-  'trim_end',
-  'to_lower_case',
-  'to_upper_case',
-  'normalize',
-];
+/**
+ * Runs the schemas of zod, Valibot and other libraries that implement Standard Schema (https://standardschema.dev).
+ * Records hold the input of a schema, so that its transformations take effect once, in the consumer.
+ */
+import type { SchemaIssue } from '../../common/base/errors.ts';
 
 export interface StandardSchema {
   readonly '~standard': {
     readonly vendor: string;
     readonly validate: (value: unknown) => Result | Promise<Result>;
-    readonly jsonSchema?: { readonly input: (options: { readonly target: typeof TARGET }) => object };
+    readonly types?: { readonly input: unknown; readonly output: unknown } | undefined;
   };
 }
 
 interface Result {
   readonly value?: unknown;
-  readonly issues?: readonly Issue[] | undefined;
+  readonly issues?: readonly SchemaIssue[] | undefined;
 }
 
-interface Issue {
-  readonly message: string;
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
-}
-
-/** The result of `z.toJSONSchema()` has `~standard` too, but it is a JSON Schema already. */
 export function isStandardSchema(schema: unknown): schema is StandardSchema {
-  const fields = Object(schema);
-  return typeof fields['~standard']?.validate === 'function' && fields.$schema === undefined;
+  return typeof Object(schema)['~standard']?.validate === 'function';
 }
 
-/** Records hold the input of a schema, so that its transformations run once, in the consumer. Throws INVALID_OPTION. */
-export function jsonSchemaOf(schema: StandardSchema): object {
-  const { vendor, jsonSchema } = schema['~standard'];
-  try {
-    if (jsonSchema !== undefined) return { ...jsonSchema.input({ target: TARGET }) };
-    if (vendor !== 'valibot') throw new Error('it does not implement Standard JSON Schema');
-    const converter = loadPackage('@valibot/to-json-schema') as {
-      toJsonSchema(schema: object, options: object): object;
-    };
-    return converter.toJsonSchema(schema, { target: TARGET, typeMode: 'input', ignoreActions: VALIBOT_CHECKS });
-  } catch (error) {
-    throw invalidOption(
-      `the schema of ${vendor} cannot be written as JSON Schema: ${messageOf(error).split('\n')[0]}`,
-      'Use only types that JSON has, with zod 4.2 or later, or with Valibot and @valibot/to-json-schema. Otherwise pass a JSON Schema.',
-    );
-  }
-}
-
-/** Returns the output of the schema, or throws an error that names the field. */
-export function parseWith(schema: StandardSchema, value: unknown): unknown {
+/** Returns the output of the schema, or throws an error that names the first field and has all `issues`. */
+export function parseWith(schema: StandardSchema, value: unknown, note = ''): unknown {
   const result = schema['~standard'].validate(value);
-  if (result instanceof Promise) {
+  if ('then' in result) {
     // zod also returns a promise if a check throws. Its rejection must not end the process.
-    result.catch(() => undefined);
+    result.then(undefined, () => undefined);
     throw new Error('a check of the schema is asynchronous or has thrown an error');
   }
-  if (result.issues === undefined) return result.value;
-  const { path = [], message = 'is not valid' } = result.issues[0] ?? {};
-  const steps = path.map((step) => String(typeof step === 'object' ? step.key : step));
-  throw new Error(`${['$', ...steps].join('.')}: ${message}`);
+  const { issues } = result;
+  if (issues === undefined) return result.value;
+  const { path = [], message = 'is not valid' } = issues[0] ?? {};
+  const steps = Array.from(path, (step) => String(typeof step === 'object' ? step.key : step));
+  const others = issues.length > 1 ? ` (and ${issues.length - 1} more)` : '';
+  throw Object.assign(new Error(`${['$', ...steps].join('.')}: ${message}${others}${note}`), { issues });
+}
+
+/** Returns the result of `write` if the schema accepts the value, and also what a consumer will `read`. */
+export function writeChecked<Written>(
+  schema: StandardSchema,
+  value: unknown,
+  codec: { write(value: unknown): Written; read(written: Written): unknown },
+): Written {
+  let written: Written;
+  // Writing comes first, because a transformation may change the value in place.
+  try {
+    written = codec.write(value);
+  } catch (error) {
+    parseWith(schema, value);
+    throw error;
+  }
+  const isUnchanged = survivesJson(value);
+  parseWith(schema, value);
+  if (!isUnchanged)
+    parseWith(
+      schema,
+      codec.read(written),
+      ', after the conversion to JSON. For a Date, use z.coerce.date() or the like',
+    );
+  return written;
+}
+
+/** The value has been written as JSON, so it has no cycles. */
+function survivesJson(value: unknown): boolean {
+  if (typeof value !== 'object')
+    return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
+  if (value === null) return true;
+  if ('toJSON' in value) return false;
+  if (Array.isArray(value)) {
+    for (const item of value) if (!survivesJson(item)) return false;
+    return true;
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  for (const name in value) if (!survivesJson((value as Record<string, unknown>)[name])) return false;
+  return true;
 }

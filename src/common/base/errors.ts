@@ -8,6 +8,13 @@ export interface SluiceErrorDetails {
   /** What the user can do about the error: one imperative sentence. */
   readonly remedy?: string;
   readonly cause?: unknown;
+  readonly issues?: readonly SchemaIssue[] | undefined;
+}
+
+/** What a schema of zod, Valibot or another library has found in a value. Each library adds fields of its own. */
+export interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
 /**
@@ -24,12 +31,15 @@ export class SluiceError extends Error {
   readonly code: SluiceErrorCode;
   readonly retriable: boolean;
   readonly remedy: string | undefined;
+  /** Only if the schema of a library has refused a key or a value. */
+  declare readonly issues?: readonly SchemaIssue[];
 
   constructor(code: SluiceErrorCode, message: string, details: SluiceErrorDetails = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.code = code;
     this.retriable = details.retriable ?? false;
     this.remedy = details.remedy;
+    if (details.issues !== undefined) this.issues = details.issues;
   }
 }
 

@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { z } from 'zod';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { findSchemaRegistry } from '../../../src/client/schemas/find-registry.ts';
 import { ownRegistry } from '../../../src/client/schemas/own-registry.ts';
-import { avro, Client } from '../../../src/index.ts';
+import { avro, Client, jsonSchema } from '../../../src/index.ts';
 import { startSecuredNodes } from '../../harness/sluice/secured-nodes.ts';
 import { SCHEMA_REGISTRY } from '../../harness/sluice/test-broker.ts';
 
@@ -30,11 +31,26 @@ test('concurrent producers, a consumer and the command line use the registry of 
   };
   await Promise.all(Array.from({ length: PRODUCERS }, (_, number) => produce(number)));
 
+  // Each release adds an optional field, and any of them may register first.
+  const releases = Array.from({ length: PRODUCERS }, (_, number) =>
+    jsonSchema({ schema: z.object({ count: z.coerce.number(), [`by${number}`]: z.number().optional() }) }),
+  );
+  await client.admin().createTopics([{ name: 'carts', partitions: 1, replicationFactor: 3 }]);
+  await Promise.all(
+    releases.map((value) => client.producer({ value }).send({ topic: 'carts', value: { count: '5' } })),
+  );
+
   await using cluster = new Cluster({ bootstrapServers: addresses[0]!, ...login('admin') });
   const registry = (await ownRegistry(cluster))!;
   await cluster.fetchMetadata([]);
   await nodes.kill(1);
   assert.equal((await registry.versions('orders-value')).length, PRODUCERS, 'another broker answers');
+  assert.equal((await registry.versions('carts-value')).length, PRODUCERS);
+  await using carts = client.consumer({ until: 'end', offsetReset: 'earliest', value: releases[0]! });
+  carts.assign([{ topic: 'carts', partition: 0 }]);
+  const values = [];
+  for await (const { value } of carts) values.push(value);
+  assert.deepEqual(values, Array(PRODUCERS).fill({ count: 5 }));
 
   await using consumer = client.consumer({ until: 'end', offsetReset: 'earliest', value: avro<{ count: number }>() });
   consumer.assign([{ topic, partition: 0 }]);

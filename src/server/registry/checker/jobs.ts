@@ -29,6 +29,8 @@ export interface Spellings extends Fingerprint {
   readonly normalized: string;
   /** JSON with sorted keys, which Karapace stores. */
   readonly sorted: string | undefined;
+  /** Protobuf that writes the entries of maps as messages: the texts with `map<K, V>` for all of them. */
+  readonly withShortMaps: readonly string[];
 }
 
 /** `backward`: the new schema reads data of the old one. */
@@ -51,7 +53,10 @@ const JOBS = {
     const canonical = schema.canonicalText();
     const normalized = schema.normalizedText();
     const sorted = source.type === 'PROTOBUF' ? undefined : withSortedKeys(source.text);
-    return { canonical, normalized, sorted, ...fingerprintOf(source.text, canonical, normalized) };
+    const hasEntries = source.type === 'PROTOBUF' && canonical.includes('option map_entry = true;');
+    const short = hasEntries ? parse({ ...source, text: schema.serializedText!() }) : undefined;
+    const withShortMaps = short === undefined ? [] : [short.canonicalText(), short.normalizedText()];
+    return { canonical, normalized, sorted, withShortMaps, ...fingerprintOf(source.text, canonical, normalized) };
   },
 
   /** Null for a text that another registry has accepted and Sluice cannot parse. */

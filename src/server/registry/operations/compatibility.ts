@@ -43,7 +43,7 @@ export async function findIncompatibilities(proposal: Proposal, versions: readon
     await proposal.spellings();
     return lines;
   }
-  const comparison = { proposed: proposal.source(), directions, lenient: config.compatibilityPolicy === 'LENIENT' };
+  const comparison = { proposed: proposal.source(), directions, lenient: proposal.isLenient };
   for (const { items, sources } of inBatches(versions.toReversed(), (each) => storedSourceOf(view, each))) {
     const results = await checker.run(subject, 'compare', { ...comparison, earlier: sources });
     for (const [index, { version }] of items.entries()) {

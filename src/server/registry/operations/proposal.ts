@@ -18,6 +18,8 @@ export interface ProposalOptions {
   readonly content: SchemaContent;
   /** Undefined leaves it to the config. */
   readonly normalize?: boolean | undefined;
+  /** Whether the policy is LENIENT if the config names none. */
+  readonly lenient?: boolean | undefined;
 }
 
 export class Proposal {
@@ -27,10 +29,11 @@ export class Proposal {
   readonly content: SchemaContent;
   readonly config: RegistryConfig;
   readonly normalize: boolean;
+  readonly isLenient: boolean;
   #spellings: Promise<Spellings> | undefined;
 
   /** Throws if a reference does not exist. */
-  constructor({ view, checker, subject, content, normalize }: ProposalOptions) {
+  constructor({ view, checker, subject, content, normalize, lenient = false }: ProposalOptions) {
     this.view = view;
     this.checker = checker;
     this.subject = subject;
@@ -38,6 +41,8 @@ export class Proposal {
     this.config = view.config(subject);
     // Clients send normalize=false unless they are told otherwise, so that must not switch the config off.
     this.normalize = normalize === true || this.config.normalize === true;
+    const policy = this.config.compatibilityPolicy;
+    this.isLenient = policy === undefined ? lenient : policy === 'LENIENT';
   }
 
   source(): TypedSource {
@@ -73,6 +78,17 @@ export class Proposal {
       if (this.normalize || !other.isOwnForm) return other.normalizedHash === own.normalizedHash;
       return other.canonicalHash === own.canonicalHash;
     });
+  }
+
+  /** For requests that cannot add a version: the same schema with `map<K, V>` where the request has a message for the entry. */
+  async findWithShortMaps(versions: readonly SchemaVersion[]): Promise<SchemaVersion | undefined> {
+    const { schemaType, otherFields } = this.content;
+    const candidates = versions.filter(
+      (each) => this.hasTypeAndReferencesOf(each) && hasGivenParts(each, otherFields, this.config),
+    );
+    if (schemaType !== 'PROTOBUF' || candidates.length === 0) return undefined;
+    const { withShortMaps } = await this.spellings();
+    return candidates.findLast(({ schema }) => withShortMaps.includes(schema));
   }
 
   /** The texts under which a registry may have stored the schema. Sluice stores the first. */

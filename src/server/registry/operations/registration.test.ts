@@ -8,6 +8,24 @@ function spaced({ schema }: { schema: string }): { schema: string } {
 }
 
 describe('registration', () => {
+  it('gives Protobuf with a spelled-out entry its own version, and else finds the one with a short map', async (t) => {
+    const registry = await TestRegistry.open(t);
+    const proto = (map: string) => ({
+      schemaType: 'PROTOBUF',
+      schema: `syntax = "proto3"; message M { ${map} message N {} }`,
+    });
+    const spelled = proto(
+      'repeated AEntry a = 1; message AEntry { option map_entry = true; string key = 1; string value = 2; }',
+    );
+    assert.equal(await registry.register('s', proto('map<string, string> a = 1;')), 1);
+    assert.equal((await registry.ok('POST /subjects/s', spelled)).id, 1);
+    await registry.ok('PUT /mode/s', { mode: 'READONLY' });
+    assert.equal(await registry.register('s', spelled), 1);
+    await registry.ok('PUT /mode/s', { mode: 'READWRITE' });
+    assert.equal(await registry.register('s', spelled), 2);
+    assert.equal((await registry.ok('POST /subjects/s', spelled)).id, 2);
+  });
+
   it('gives one schema one id under every subject and in every spelling', async (t) => {
     const registry = await TestRegistry.open(t);
     const first = await registry.ok('POST /subjects/a/versions', spaced(record('x')));

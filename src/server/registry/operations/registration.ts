@@ -19,6 +19,7 @@ export interface Registration {
   /** With an empty text, the latest schema gets new metadata or rules. */
   readonly content: SchemaContent;
   readonly normalize: boolean;
+  readonly lenient?: boolean;
   readonly version?: number | undefined;
   /** Only in the mode IMPORT, as are `guid` and `force`. */
   readonly id?: number | undefined;
@@ -34,12 +35,19 @@ export async function prepareRegistration(
   checker: SchemaChecker,
   registration: Registration,
 ): Promise<Decide> {
-  const { subject, id, normalize } = registration;
+  const { subject, id, normalize, lenient } = registration;
   const view = new StateView(state);
   const mode = effectiveMode(state, subject);
   let decide: Decide;
   try {
-    const proposal = new Proposal({ view, checker, subject, content: contentOf(view, registration), normalize });
+    const proposal = new Proposal({
+      view,
+      checker,
+      subject,
+      content: contentOf(view, registration),
+      normalize,
+      lenient,
+    });
     decide =
       mode === 'IMPORT' && id !== undefined
         ? await prepareImport(state, proposal, { ...registration, id })
@@ -70,7 +78,10 @@ async function prepareVersion(
   const { view, subject, content, config } = proposal;
   const live = liveOf(view.versions(subject));
   // Serializers register their schema at each start, so this works in every mode.
-  const existing = await proposal.find(version === undefined ? live : live.filter((each) => each.version === version));
+  const candidates = version === undefined ? live : live.filter((each) => each.version === version);
+  const canAdd = effectiveMode(state, subject) === 'READWRITE';
+  const existing =
+    (await proposal.find(candidates)) ?? (canAdd ? undefined : await proposal.findWithShortMaps(candidates));
   const isPinned = id !== undefined || version !== undefined;
   if (existing !== undefined && (id ?? existing.id) === existing.id && (isPinned || hasRulesOf(config, existing)))
     return () => unchanged(existing);

@@ -79,6 +79,7 @@ function register(call: Call): Promise<unknown> {
     subject,
     content: contentOf(call),
     normalize: flag(call, 'normalize'),
+    lenient: flag(call, 'lenient'),
     version: givenNumber(call, 'version'),
     id,
     guid: typeof body.guid === 'string' && GUID.test(body.guid) ? body.guid.toLowerCase() : undefined,
@@ -89,7 +90,8 @@ function register(call: Call): Promise<unknown> {
 async function lookUp(call: Call): Promise<object> {
   const { state, subject } = call;
   const versions = visibleVersions(subject, state.versions(subject), flag(call, 'deleted'));
-  const found = await proposalOf(call).find(versions);
+  const proposal = proposalOf(call);
+  const found = (await proposal.find(versions)) ?? (await proposal.findWithShortMaps(versions));
   if (found === undefined) throw schemaNotFound();
   return show(call, found);
 }
@@ -98,7 +100,8 @@ function proposalOf(call: Call): Proposal {
   const { state, checker, subject } = call;
   const content = contentOf(call);
   if (content.schema === '') throw invalidSchema('Empty schema');
-  return new Proposal({ view: new StateView(state), checker, subject, content, normalize: flag(call, 'normalize') });
+  const flags = { normalize: flag(call, 'normalize'), lenient: flag(call, 'lenient') };
+  return new Proposal({ view: new StateView(state), checker, subject, content, ...flags });
 }
 
 /** The first schema of a subject is compatible, so that a build can check before anything is registered. */
