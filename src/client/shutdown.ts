@@ -7,6 +7,7 @@
  * A step begins when all parts have finished the one before. So handlers can use every part, and what they have sent is
  * stored before their offsets are committed.
  */
+import { withTimeout } from '../common/base/scheduling/waiting.ts';
 import type { Clock, Timer } from '../common/base/clock.ts';
 import { warn } from './consumer/consumer-events.ts';
 
@@ -47,6 +48,8 @@ export const HANDLER_TIMEOUT_MS = 30_000;
 /** The time for the steps after the handlers, if those use all of theirs. */
 const LAST_STEPS_MS = 1000;
 const MAX_LAST_STEPS_SHARE = 0.1;
+/** How long producers may take after the deadline to report the records that have failed. */
+const MAX_ABORT_MS = 50;
 /** Longer than the limits above, so that only jobs lead to the warning. */
 const WARN_AFTER_MS = 2 * HANDLER_TIMEOUT_MS;
 
@@ -112,16 +115,20 @@ export class Shutdown {
       const step = this.#step(this.#deadline, (part) => part[name]?.());
       if (step !== undefined) await step;
     }
-    if (this.#deadline.isReached) {
-      for (const part of [...parts()])
-        part.abort?.(this.#timeoutMs)?.catch((error: unknown) => this.#failures.push(error));
-      // Lets producers report the records that have failed.
-      await new Promise<void>((resolve) => this.#clock.afterTurn(resolve));
-    }
+    if (this.#deadline.isReached) await this.#abort();
     this.#isOver = true;
     this.#handlersEnd.cancel();
     this.#deadline.cancel();
     await disconnect?.(Math.max(0, this.#deadline.atMs - this.#clock.monotonicMs()));
+  }
+
+  async #abort(): Promise<void> {
+    const aborting = [...this.#options.parts()].map((part) =>
+      part.abort?.(this.#timeoutMs)?.catch((error: unknown) => this.#failures.push(error)),
+    );
+    await withTimeout(this.#clock, MAX_ABORT_MS, Promise.all(aborting));
+    // The interrupted step may be the one that reports a failed record.
+    await new Promise<void>((resolve) => this.#clock.afterTurn(resolve));
   }
 
   #step(limit: Limit, run: (part: Closable) => Promise<unknown> | undefined): Promise<unknown> | undefined {

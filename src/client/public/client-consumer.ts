@@ -97,7 +97,7 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
     this.#deserializers = { key, value };
     this.#onClosed = onClosed;
     // The client's connections stay open, so a late commit may still arrive after the deadline.
-    const part = { ...this.#closable, flush: beforeCommit, abort: () => this.#leave() };
+    const part = { ...this.#closable, flush: beforeCommit, abort: () => void this.#leave() };
     this.#shutdown = new Shutdown(cluster.dependencies.clock, { parts: () => [part], addsLastSteps: true });
     this.#cluster = cluster;
     const schemas = SchemaReads.for(cluster, this.#deserializers, () => this.#consumer.wakeLoop());
@@ -284,7 +284,7 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
     leave: () => this.#leave(),
     abort: () => {
       this.#consumer.abort();
-      return this.#leave();
+      return void this.#leave();
     },
   };
 

@@ -343,7 +343,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
       abort: (timeoutMs) => {
         transactions?.abandon();
         this.#producer.failRest(timeoutMs);
-        return this.#close(0);
+        return this.#close(0, timeoutMs);
       },
     };
   }
@@ -352,10 +352,10 @@ export class ClientProducer<K, V> implements AsyncDisposable {
     closableProducer = (producer) => producer.#closable();
   }
 
-  async #close(timeoutMs: number): Promise<void> {
+  async #close(leftMs: number, timeoutMs = leftMs): Promise<void> {
     try {
-      if (this.#schemas !== undefined) await this.#schemas.close(timeoutMs);
-      await this.#producer.close({ timeoutMs });
+      if (this.#schemas !== undefined) await this.#schemas.close(leftMs, timeoutMs);
+      await this.#producer.close({ timeoutMs: leftMs });
     } finally {
       this.#pusher?.stop();
       this.#onClosed();

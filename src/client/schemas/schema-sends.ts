@@ -107,17 +107,15 @@ export class SchemaSends {
     };
   }
 
-  /** Refuses further records, and fails those that still wait after `timeoutMs`. Resolves with the time that is left. */
-  async close(timeoutMs: number): Promise<number> {
+  /** Refuses further records, and fails those that still wait after `leftMs`, which is the rest of `timeoutMs`. */
+  async close(leftMs: number, timeoutMs: number): Promise<void> {
     this.#isClosing = true;
     const { clock } = this.#cluster.dependencies;
-    const startedMs = clock.monotonicMs();
-    if (this.waiting !== undefined) await withTimeout(clock, timeoutMs, this.waiting);
+    if (this.waiting !== undefined) await withTimeout(clock, leftMs, this.waiting);
     this.#stop.abort(
       notAcknowledged(`records did not get their schema within ${timeoutMs} ms of closing the producer`, undefined),
     );
     await this.waiting;
-    return Math.max(0, Math.round(startedMs + timeoutMs - clock.monotonicMs()));
   }
 }
 

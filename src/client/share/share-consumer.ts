@@ -214,7 +214,7 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
       await this.#fetcher?.whenAcknowledged(hasDeadline ? Infinity : LOOP_TIMEOUT_MS);
     },
     leave: () => this.close(),
-    abort: () => this.close(),
+    abort: () => void this.close(),
   };
 
   close(): Promise<void> {
