@@ -27,9 +27,9 @@ const ALWAYS = /^(shop\/short|compat\/(differential|java|franz-go|confluent-kafk
 /** Which files test which code. The longest path that fits a changed file counts. A changed test file selects itself. */
 const TESTS_OF_PATHS: Readonly<Record<string, RegExp>> = {
   'src/': /^cluster\/(faults|real-clients|rolling-\w+)|kill-9/,
-  'src/client/': /sluice$|client-|mixed-groups|older-kafka|bundlers|module-formats|nestjs|real-clients/,
+  'src/client/': /sluice$|client-|mixed-groups|older-kafka|bundlers|module-formats|nestjs|real-clients|deploys/,
   'src/client/kafkajs/': /kafkajs/,
-  'src/client/queue/': /^queues\//,
+  'src/client/queue/': /^queues\/|deploys/,
   'src/client/schemas/': /^schemas\//,
   'src/client/share/': /^queues\//,
   'src/common/network/': /secured-|client-faults|refused-clients|overload/,

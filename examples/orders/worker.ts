@@ -33,8 +33,8 @@ const consumer = client.consumer({
   offsetReset: 'earliest',
 });
 
-// Finishes and commits the current order, and leaves the group, so that another worker continues at once.
-process.once('SIGTERM', () => void consumer.close({ timeoutMs: 20_000 }));
+// Finishes and commits the current orders, and leaves the group, so that another worker continues at once.
+process.once('SIGTERM', () => void client.close({ timeoutMs: 20_000 }));
 
 await consumer.run(async ({ value }) => value && ship(value), {
   concurrency: 4,
