@@ -108,7 +108,7 @@ export class SchemaSends {
   }
 
   /** Refuses further records, and fails those that still wait after `leftMs`, which is the rest of `timeoutMs`. */
-  async close(leftMs: number, timeoutMs: number): Promise<void> {
+  async close(leftMs: number, timeoutMs = leftMs): Promise<void> {
     this.#isClosing = true;
     const { clock } = this.#cluster.dependencies;
     if (this.waiting !== undefined) await withTimeout(clock, leftMs, this.waiting);
