@@ -178,6 +178,7 @@ test('the consumer names a wrong argument', () =>
       [[5], 'handler must be a function, not 5'],
       [[() => undefined, { retries: 'a' }], 'options.retries must be a whole number of at least 0, not "a"'],
     ],
+    health: [[[{ stuckAfterMs: 'a' }], 'options.stuckAfterMs must be a number of at least 0, not "a"']],
     close: [[[{ leave: 'yes' }], 'options.leave must be true or false, not "yes"']],
   }));
 
