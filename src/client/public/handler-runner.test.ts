@@ -131,7 +131,7 @@ class RandomHistory {
       await this.#apply(events[this.#random.below(events.length)]!);
       this.#checkCommits();
     }
-    this.#consumer.resume(this.#consumer.paused);
+    for (const place of this.#consumer.paused) this.#ifAssigned(() => this.#consumer.resume([place]));
     await world.until(() => this.#checkCommits() === PARTITIONS * RECORDS);
     await world.timeOf(Promise.all([this.#consumer.close(), this.#running]));
     assert.deepEqual(this.#faults, []);
