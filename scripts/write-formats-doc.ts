@@ -141,6 +141,9 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
       'job facts': 'Control batches of the type `0x534a` with the [state of jobs](job-ledger.md#facts).',
       'schedule owner':
         'Tag 0 of a schedule in the job facts. Without it, nobody checks the right and the quota of the schedule.',
+      'schedule that skips': 'Tags 1 and 2 of a schedule in the job facts. Without them, each time gets a job.',
+      'stack trace': 'Tags 0 and 1 of a change in the job facts. Without them, a job has only its last reason.',
+      'retried job': 'The header `sluice-job-retried`, by which a job that is sent again keeps its id.',
       'scheduled job': 'The base sequence `0x534c5343` and the header `sluice-job-scheduled`.',
       'job options': 'The headers `sluice-job-*` and `sluice-deliver-at`.',
       'delayed copy': 'The base sequence `0x534c4459` and the headers `sluice-delayed-*`.',

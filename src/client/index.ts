@@ -158,6 +158,7 @@ export type {
   AddedJob,
   AddOptions,
   Backoff,
+  FailedAttempt,
   JobHandler,
   JobInfo,
   JobPage,

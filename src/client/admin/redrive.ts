@@ -6,6 +6,7 @@ import { SluiceError } from '../../common/base/errors.ts';
 import { exactTimestampOf } from '../../common/base/exact-values.ts';
 import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../common/base/units.ts';
 import { type DeadLetter, isKeptHeader, parseDeadLetter } from '../../common/records/dead-letter.ts';
+import { retriedHeaders } from '../../common/records/job-headers.ts';
 import type { RecordView } from '../../common/records/reader.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
@@ -113,7 +114,11 @@ export async function redriveDeadLetters(cluster: Cluster, request: RedriveReque
 const TOPIC_CONFIG = 'errors.deadletterqueue.topic.name';
 
 /** Undefined if the group names none. */
-async function namedDeadLetterTopic(cluster: Cluster, name: string, signal?: AbortSignal): Promise<string | undefined> {
+export async function namedDeadLetterTopic(
+  cluster: Cluster,
+  name: string,
+  signal?: AbortSignal,
+): Promise<string | undefined> {
   const [described] = allOrThrow(
     await describeConfigs(cluster, [{ type: 'group', name, options: [TOPIC_CONFIG] }], { signal }),
   );
@@ -137,7 +142,11 @@ interface Bounds extends LogEnd {
 }
 
 /** The ends are fixed first, so that a record that fails again during the call is not sent again. */
-async function boundsOf(cluster: Cluster, partitions: TopicPartition[], signal?: AbortSignal): Promise<Bounds[]> {
+export async function boundsOf(
+  cluster: Cluster,
+  partitions: TopicPartition[],
+  signal?: AbortSignal,
+): Promise<Bounds[]> {
   const at = (place: 'earliest' | 'latest') => listOffsetsAt(cluster, partitions, place, { signal });
   const [starts, ends] = await Promise.all([at('earliest'), at('latest')]);
   return partitions.map((each, index) => ({
@@ -154,6 +163,8 @@ class Redrive {
   readonly #request: RedriveRequest;
   /** The group that the dead letters name, and that has the progress. */
   readonly #owner: string;
+  /** For each topic, whether it is a queue. */
+  readonly #queues = new Map<string, boolean>();
   readonly #otherQueues = new Set<string>();
   /** Whoever may write dead letters could name any topic in them. Only the partitions of the group count. */
   readonly #sources: ReadonlySet<string>;
@@ -272,7 +283,10 @@ class Redrive {
     const sendOne = async ({ key, value, headers }: RecordView, { record, letter }: FoundLetter): Promise<void> => {
       const { topic, partition } = letter;
       try {
-        await this.#producer.send({ topic, partition, timestamp, key, value, headers: headers.filter(isKeptHeader) });
+        const kept = headers.filter(isKeptHeader);
+        // A job keeps its id.
+        const sent = this.#queues.get(topic) ? retriedHeaders(kept, letter.offset) : kept;
+        await this.#producer.send({ topic, partition, timestamp, key, value, headers: sent });
         this.#sent++;
       } catch (error) {
         if (!(error instanceof SluiceError && REFUSED_RECORD.has(error.code))) throw error;
@@ -280,11 +294,21 @@ class Redrive {
       }
     };
     for (const ofSource of this.#bySource(letters, problems)) {
+      await this.#lookUpQueue(ofSource[0]!.letter.topic);
       const unsent = ofSource.filter((found) => this.#remember(found));
       await this.#visitRecords(unsent, problems, sendOne);
     }
     for (const [offset, reason] of problems) this.skip(bounds.partition, offset, reason);
     return offsets.filter((offset) => !problems.has(offset));
+  }
+
+  async #lookUpQueue(topic: string): Promise<void> {
+    if (this.#queues.has(topic)) return;
+    const { checkQueue } = await import('../queue/queue-definition.ts');
+    const definition = { topic, creates: false, adopts: false, topicConfigs: [], groupConfigs: [] };
+    const checking = checkQueue(this.#cluster, definition, this.#request.signal ?? this.#cluster.closing);
+    // If the topic is missing or forbidden, sending reports that.
+    this.#queues.set(topic, (await checking.catch(() => undefined))?.whyNot === null);
   }
 
   #bySource(letters: readonly FoundLetter[], problems: Map<Offset, string>): Iterable<FoundLetter[]> {

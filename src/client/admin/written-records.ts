@@ -2,10 +2,12 @@
  * The records that an interrupted redrive has written. They are recognized by the timestamp of their page and by their content,
  * so a job needs no extra header, and the user no right to use transactions.
  */
+
 import { createHash } from 'node:crypto';
 import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { partitionName, type Timestamp, type TopicPartition } from '../../common/base/units.ts';
 import { isKeptHeader } from '../../common/records/dead-letter.ts';
+import { JOB_RETRIED_HEADER } from '../../common/records/job-headers.ts';
 import type { RecordView } from '../../common/records/reader.ts';
 import type { Cluster } from '../cluster.ts';
 import { PartitionReader } from '../consumer/reader.ts';
@@ -61,7 +63,8 @@ export class WrittenRecords {
 
 function digestOf({ key, value, headers }: RecordView): string {
   const hash = createHash('sha256');
-  for (const part of [key, value, ...headers.filter(isKeptHeader).flatMap((header) => [header.key, header.value])])
+  const own = headers.filter((header) => isKeptHeader(header) && header.key !== JOB_RETRIED_HEADER);
+  for (const part of [key, value, ...own.flatMap((header) => [header.key, header.value])])
     hash.update(`${part?.length}:`).update(part ?? '');
   return hash.digest('base64');
 }

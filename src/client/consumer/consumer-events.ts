@@ -1,7 +1,9 @@
 /** Events of consumers, published through `node:diagnostics_channel`. They cost nothing without subscribers. */
+
 import { channel } from 'node:diagnostics_channel';
 import type { SluiceError } from '../../common/base/errors.ts';
 import type { Offset, TopicPartition } from '../../common/base/units.ts';
+import { withJsonInParts } from '../with-json.ts';
 import type { CommitPoint, OffsetToCommit } from './group/committed-offsets.ts';
 
 interface GroupEvent {
@@ -52,7 +54,7 @@ const CHANNELS = {
 } as const;
 
 export function publish<Name extends keyof ConsumerEvents>(name: Name, event: ConsumerEvents[Name]): void {
-  if (CHANNELS[name].hasSubscribers) CHANNELS[name].publish(event);
+  if (CHANNELS[name].hasSubscribers) CHANNELS[name].publish(withJsonInParts(event));
 }
 
 export function publishCommitted(groupId: string, offsets: readonly OffsetToCommit[]): void {

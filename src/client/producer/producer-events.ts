@@ -1,7 +1,9 @@
 /** Events of producers, published through `node:diagnostics_channel`. They cost nothing without subscribers. */
+
 import { channel } from 'node:diagnostics_channel';
 import type { SluiceError } from '../../common/base/errors.ts';
 import type { Offset, TopicPartition } from '../../common/base/units.ts';
+import { withJsonInParts } from '../with-json.ts';
 
 interface BatchEvent extends TopicPartition {
   /** Number of records in the batch. */
@@ -31,7 +33,7 @@ export function hasSubscribers(name: keyof ProducerEvents): boolean {
 }
 
 export function publish<Name extends keyof ProducerEvents>(name: Name, event: ProducerEvents[Name]): void {
-  if (CHANNELS[name].hasSubscribers) CHANNELS[name].publish(event);
+  if (CHANNELS[name].hasSubscribers) CHANNELS[name].publish(withJsonInParts(event));
 }
 
 export function publishAcknowledged(batch: BatchEvent, baseOffset: Offset): void {

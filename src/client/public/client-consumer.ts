@@ -32,6 +32,7 @@ import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
 import { consumerMetrics } from '../telemetry/standard-metrics.ts';
 import { ConsumerTracing } from '../tracing/consumer-tracing.ts';
 import { OpenTelemetry } from '../tracing/open-telemetry.ts';
+import { withJson } from '../with-json.ts';
 import { HandlerRunner, type RecordHandler, type RunOptions, runOptions } from './handler-runner.ts';
 import { ReceivedBatch } from './received-batch.ts';
 import { type Deserializers, ReceivedRecord } from './received-record.ts';
@@ -256,7 +257,7 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
   /** The committed offsets of the group, -1n for partitions without one. Default: of all assigned partitions. */
   async committed(partitions?: readonly TopicPartition[]): Promise<Required<CommitPoint>[]> {
     const found = await this.#consumer.committed(checkedPartitions(partitions));
-    return found.map(({ exactOffset, ...each }) => ({ ...each, offset: BigInt(exactOffset ?? each.offset) }));
+    return found.map(({ exactOffset, ...each }) => withJson({ ...each, offset: BigInt(exactOffset ?? each.offset) }));
   }
 
   /** For a readiness probe. It sends no request. */

@@ -32,6 +32,7 @@ import { type Closable, HANDLER_TIMEOUT_MS, Shutdown } from '../shutdown.ts';
 import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
 import { producerMetrics } from '../telemetry/standard-metrics.ts';
 import { type RecordSink, tracedProducer } from '../tracing/traced-producer.ts';
+import { withJson } from '../with-json.ts';
 import { type ClientConsumer, transactionalConsumer } from './client-consumer.ts';
 import type { ReceivedBatch } from './received-batch.ts';
 import { type Serializer, serialized, serializer } from './serializers.ts';
@@ -432,6 +433,6 @@ function headerList(headers: NonNullable<OutgoingRecord<unknown, unknown>['heade
 }
 
 function toReceipt({ topic, partition, offset, timestamp, isDuplicate }: InnerReceipt): Receipt {
-  const receipt = { topic, partition, offset: BigInt(offset), timestamp };
+  const receipt = withJson({ topic, partition, offset: BigInt(offset), timestamp });
   return isDuplicate ? Object.assign(receipt, { isDuplicate }) : receipt;
 }

@@ -2,24 +2,22 @@
  * The entry point: a program has one client per cluster. Producers, consumers and admin share its connections and metadata.
  * A connection is opened when it is first needed.
  */
-
-import { messageOf } from '../../common/base/errors.ts';
-import { Admin } from '../admin/admin.ts';
+import type { Admin } from '../admin/admin.ts';
 import { anObject, atLeast, checked, fields, optional, text } from '../arguments.ts';
 import { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import type { ConsumerOptions } from '../consumer/consumer-options.ts';
-import { type Health, type HealthOptions, stuckAfterMsOf, toHealth } from '../health.ts';
 import type { ClusterOptions } from '../options.ts';
 import type { ProducerOptions } from '../producer/options.ts';
 import type { NamedQueue, Queue, QueueOptions } from '../queue/queue.ts';
 import type { ShareConsumer, ShareConsumerOptions } from '../share/share-consumer.ts';
 import { type Closable, lazyClosable, Shutdown } from '../shutdown.ts';
+import { ClientAdmin } from './client-admin.ts';
 import { ClientConsumer, type ClientConsumerOptions, closableConsumer } from './client-consumer.ts';
 import { ClientProducer, type ClientProducerOptions, closableProducer } from './client-producer.ts';
 import { connectionWarning } from './connection-warning.ts';
-import { JobSnapshots } from './job-snapshots.ts';
-import { buffer, type Content, type Deserializer, json, type Serializer, unchanged } from './serializers.ts';
+import { QueueHandles } from './queue-handles.ts';
+import { buffer, type Content, type Deserializer, type Serializer, unchanged } from './serializers.ts';
 
 export interface ClientOptions extends Omit<ClusterOptions, 'bootstrapServers'> {
   /** `host:port`; several separated by commas, or as a list. The client finds the other brokers through any of them. */
@@ -50,6 +48,7 @@ export class Client implements AsyncDisposable {
   /** Producers, consumers and queues that are not closed yet. */
   readonly #open = new Map<object, Closable>();
   readonly #shutdown: Shutdown;
+  readonly #queues: QueueHandles;
 
   /** Does not connect yet. Throws a SluiceError INVALID_BOOTSTRAP_SERVERS or INVALID_OPTION. */
   constructor(options: ClientOptions) {
@@ -57,6 +56,10 @@ export class Client implements AsyncDisposable {
     this.#cluster = new Cluster({ ...clusterOptions, bootstrapServers: brokers });
     const hasConnected = (): boolean => this.#cluster.brokers.length > 0;
     this.#cluster.onRetry = connectionWarning(this.#cluster.dependencies.clock, hasConnected, warn);
+    this.#queues = new QueueHandles(this.#cluster, {
+      onOpened: (queue) => this.#open.set(queue, lazyClosable(queue.catch(() => undefined))),
+      onClosed: (queue) => this.#open.delete(queue),
+    });
     this.#shutdown = new Shutdown(this.#cluster.dependencies.clock, {
       parts: () => this.#open.values(),
       disconnect: (leftMs) => this.#cluster.close(leftMs),
@@ -106,59 +109,14 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * A queue of jobs in the topic with this name. Its code is loaded now, so that other programs do not need it. Because of
-   * that, a wrong option is an error of the first call.
+   * A queue of jobs in the topic with this name. Its code is loaded on first use, so a wrong option is an error of the first
+   * call. A queue without workers need not be closed.
    */
   queue<V = unknown, R = unknown, Input = V>(name: string, options?: QueueOptions<V, Input>): Queue<V, R, Input>;
   queue<V, R>(name: string, options: QueueOptions<V> = {}): Queue<V, R> {
     checked('name', name, text);
     checked('options', options, anObject);
-    const loading = import('../queue/job-queue.ts').then(
-      ({ JobQueue }) => new JobQueue<V, R>(this.#cluster, name, options),
-    );
-    const loaded = loading.catch(() => undefined);
-    let health = (_stuckAfterMs?: number): Health => toHealth(['starting', 'no worker has started yet'], 0);
-    loading.then(
-      (inner) => {
-        health = (stuckAfterMs) => inner.health(stuckAfterMs);
-      },
-      (error: unknown) => {
-        health = () => toHealth(['failed', messageOf(error)], 0);
-      },
-    );
-    const snapshots = new JobSnapshots<V>(name, options.value ?? json());
-    const queue: Queue<V, R> = {
-      name,
-      add: async (value, settings) => {
-        const job = [snapshots.value(value), snapshots.options(settings)] as const;
-        return (await loading).add(...job);
-      },
-      addAll: async (jobs) => {
-        const all = snapshots.jobs(jobs);
-        return (await loading).addAll(all);
-      },
-      process: (handler, settings) => loading.then((inner) => inner.process(handler, settings)),
-      get: (id) => loading.then((inner) => inner.get(id)),
-      cancel: (id) => loading.then((inner) => inner.cancel(id)),
-      list: (settings) => loading.then((inner) => inner.list(settings)),
-      result: (id, settings) => loading.then((inner) => inner.result(id, settings)),
-      schedule: async (schedule, when, value, settings) => {
-        const declaration = [snapshots.options(when), snapshots.value(value), snapshots.options(settings)] as const;
-        return (await loading).schedule(schedule, ...declaration);
-      },
-      unschedule: (schedule) => loading.then((inner) => inner.unschedule(schedule)),
-      schedules: () => loading.then((inner) => inner.schedules()),
-      pause: () => loading.then((inner) => inner.pause()),
-      resume: () => loading.then((inner) => inner.resume()),
-      health: (settings?: HealthOptions) => health(stuckAfterMsOf(settings)),
-      close: async (settings) => {
-        await (await loaded)?.close(settings);
-        this.#open.delete(queue);
-      },
-      [Symbol.asyncDispose]: () => queue.close(),
-    };
-    this.#open.set(queue, lazyClosable(loaded));
-    return queue;
+    return this.#queues.create(name, options);
   }
 
   /** The same as `queue`, with a type of value for each name of a job. */
@@ -193,7 +151,7 @@ export class Client implements AsyncDisposable {
   }
 
   admin(): Admin {
-    return new Admin(this.#cluster);
+    return new ClientAdmin(this.#cluster);
   }
 
   /**

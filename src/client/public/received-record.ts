@@ -2,11 +2,13 @@
  * Records as programs see them. Key, value and offset are own properties, because comparisons, spreading and cloning see no
  * others. A program's deserializer runs at the first access, and only then.
  */
+
 import { exactTimestampOf, timestampFields } from '../../common/base/exact-values.ts';
 import type { LeaderEpoch, Timestamp } from '../../common/base/units.ts';
 import { type RecordHeader, viewHeaders } from '../../common/records/reader.ts';
 import type { RecordCursor } from '../../common/records/record-cursor.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
+import { withoutBigints } from '../with-json.ts';
 import { buffer, type Deserializer, deserialized, parseJson, string } from './serializers.ts';
 
 /** The deserializers of one consumer. */
@@ -124,7 +126,7 @@ export class ReceivedRecord<K, V> {
     const { topic, partition, timestamp, exactTimestamp, headers } = this;
     const exact = exactTimestamp === undefined ? {} : { exactTimestamp: String(exactTimestamp) };
     const shown = headers.map(({ key, value }) => ({ key, value: forJson(value) }));
-    const contents = { key: forJson(this.key), value: forJson(this.value) };
+    const contents = { key: forJson(this.#shown('key')), value: forJson(this.#shown('value')) };
     return { topic, partition, offset: String(this.offset), timestamp, ...exact, ...contents, headers: shown };
   }
 
@@ -164,5 +166,5 @@ function view(bytes: Buffer, at: number, length: number): Buffer | null {
 
 function forJson(content: unknown): unknown {
   if (content instanceof Uint8Array) return Buffer.from(content).toString('base64');
-  return typeof content === 'bigint' ? String(content) : content;
+  return withoutBigints(content);
 }

@@ -1,6 +1,8 @@
-/** Finds, lists and cancels the jobs of a queue. */
+/** Finds, lists, counts, cancels and retries the jobs of a queue. */
 
-import { MAX_JOBS_PER_REQUEST } from '../../common/protocol/apis/job-limits.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { sleep } from '../../common/base/scheduling/waiting.ts';
+import { MAX_JOBS_PER_REQUEST, START_WINDOW_MS } from '../../common/protocol/apis/job-limits.ts';
 import { type DescribedJob, JobAction, JobState } from '../../common/protocol/apis/sluice-jobs.ts';
 import { jobHeadersOf, positionOf } from '../../common/records/job-headers.ts';
 import { anObject, checked, checkOptions, must, oneOf } from '../arguments.ts';
@@ -8,15 +10,18 @@ import { FetchedBatch } from '../consumer/fetched-batch.ts';
 import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';
 import { SchemaReads } from '../schemas/schema-reads.ts';
 import { between } from '../share/limits.ts';
+import { withJson } from '../with-json.ts';
 import { uidOf } from './job.ts';
 import type { JobInfo, JobPage, JobStateName, ListJobsOptions } from './queue.ts';
-import type { QueueLeaders } from './queue-leaders.ts';
+import type { JobsRequest, QueueLeaders } from './queue-leaders.ts';
+import { markLetterAsSent } from './retried-letters.ts';
 
 export interface FoundJob extends DescribedJob {
   readonly partition: number;
 }
 
 const STATES: readonly JobStateName[] = ['waiting', 'delayed', 'running', 'retrying', 'done', 'dead', 'cancelled'];
+const RETRIED_STATES: readonly JobStateName[] = ['delayed', 'retrying', 'dead'];
 const DEFAULT_LIMIT = 100;
 const LIST_OPTIONS = {
   state: oneOf(...STATES),
@@ -55,19 +60,68 @@ export async function findReplacedJob(
   return cursor?.next() && jobHeadersOf(cursor).id === id ? job : undefined;
 }
 
+/** Resolves when no worker can start the job any more. */
 export function cancelJob(leaders: QueueLeaders, id: string): Promise<boolean> {
   return search(leaders, id, async (partition) => {
-    let attempts = 0;
-    const { count } = await leaders.retrying({}, async () => {
-      const connection = await leaders.connection(partition);
-      attempts++;
-      return leaders.askOn(connection, partition, { action: JobAction.cancel, ids: [id] });
-    });
-    if (count > 0 || attempts === 1) return count > 0;
-    // An earlier attempt may have cancelled the job and lost its response.
-    const { jobs } = await leaders.ask(partition, { action: JobAction.wait, ids: [id] });
-    return jobs[0]?.state === JobState.cancelled;
+    const { count, waitMs, isRepeated } = await change(leaders, partition, { action: JobAction.cancel, ids: [id] });
+    if (count === 0 && !(isRepeated && (await stateIn(leaders, partition, id)) === 'cancelled')) return false;
+    const windowMs = isRepeated ? START_WINDOW_MS : Math.min(waitMs, START_WINDOW_MS);
+    if (windowMs > 0) await sleep(leaders.cluster.dependencies.clock, windowMs);
+    return true;
   });
+}
+
+export async function retryJob(leaders: QueueLeaders, id: string): Promise<boolean> {
+  // Several partitions can have had a job with the id.
+  const job = await findJob(leaders, id, JobAction.wait);
+  if (job === undefined || !RETRIED_STATES.includes(stateOf(job))) return false;
+  const request = { action: JobAction.retry, ids: [id], offset: job.offset };
+  const { count, isRepeated } = await change(leaders, job.partition, request).catch(needsUpgrade('retry'));
+  if (count === 0 && !isRepeated) return false;
+  const { cluster, topic, groupId: group } = leaders;
+  const { partition, offset, timeMs: diedMs } = job;
+  if (stateOf(job) === 'dead') await markLetterAsSent(cluster, { id, topic, group, partition, offset, diedMs });
+  return true;
+}
+
+export async function countJobs(leaders: QueueLeaders): Promise<Record<JobStateName, number>> {
+  const asked = (await leaders.partitions(true)).map((each) => leaders.ask(each, { action: JobAction.counts }));
+  const responses = await Promise.all(asked).catch(needsUpgrade('counts'));
+  const total = (state: JobStateName) => responses.reduce((sum, { counts }) => sum + (counts[JobState[state]] ?? 0), 0);
+  return Object.fromEntries(STATES.map((state) => [state, total(state)])) as Record<JobStateName, number>;
+}
+
+/** With `isRepeated`, an earlier attempt may have made the change and lost its response. */
+async function change(leaders: QueueLeaders, partition: number, request: JobsRequest) {
+  let attempts = 0;
+  const { count, waitMs } = await leaders.retrying({}, async () => {
+    const connection = await leaders.connection(partition);
+    attempts++;
+    return leaders.askOn(connection, partition, request);
+  });
+  return { count, waitMs, isRepeated: attempts > 1 };
+}
+
+async function stateIn(leaders: QueueLeaders, partition: number, id: string): Promise<JobStateName | undefined> {
+  const [job] = (await leaders.ask(partition, { action: JobAction.wait, ids: [id] })).jobs;
+  return job && stateOf(job);
+}
+
+/** An earlier release takes an action that it does not know for one of brokers. */
+function needsUpgrade(call: string): (error: unknown) => never {
+  return (error) => {
+    const isUnknown =
+      error instanceof SluiceError &&
+      (error.code === 'CLUSTER_AUTHORIZATION_FAILED' || /the action \d+ is unknown/.test(error.message));
+    if (!isUnknown) throw error;
+    throw new SluiceError(
+      'UNSUPPORTED_VERSION',
+      `${call} is unknown to a leader of the queue, which is an older Sluice`,
+      {
+        remedy: 'Finish the upgrade of the brokers.',
+      },
+    );
+  };
 }
 
 /** Visits the partitions that may have the job. If no visit succeeds, it looks for partitions that were added. */
@@ -142,7 +196,9 @@ async function describeJobs<V, R>(
       const batch = batchOf(topic, job);
       // `retrying` limits the time.
       while (batch !== undefined && reads?.isReady(batch) === false) await cluster.retrying(undefined, loaded);
-      infos.push({ ...describeState<R>(topic, job), ...(batch && describeRecord(batch, reads?.of(batch) ?? by)) });
+      infos.push(
+        withJson({ ...describeState<R>(topic, job), ...(batch && describeRecord(batch, reads?.of(batch) ?? by)) }),
+      );
     }
     return infos;
   } finally {
@@ -164,6 +220,9 @@ function describeState<R>(topic: string, job: FoundJob): JobInfo<never, R> {
     dueAt: state === 'delayed' || state === 'retrying' ? timeMs : undefined,
     finishedAt: isFinished(job) ? timeMs : undefined,
     reason: job.reason ?? undefined,
+    ...(job.failures.length > 0 && {
+      failures: job.failures.map(({ stack, ...each }) => (stack === null ? each : { ...each, stack })),
+    }),
     progress: fromJson(job.progress),
     result: fromJson(job.result) as R | undefined,
   };
@@ -175,8 +234,8 @@ function describeRecord<V>(batch: FetchedBatch, by: Deserializers<string, V>): P
   const options = jobHeadersOf(cursor);
   const record = new ReceivedRecord(batch, cursor, by);
   return {
-    // A job for later that was sent again has its first position as `job.id`, but `cancel` needs the present one.
-    id: options.id ?? `${record.partition}-${record.offset}`,
+    // The copy of a job for later has its first position as `job.id`, but `cancel` needs the present one.
+    id: options.id ?? `${record.partition}-${options.retried?.firstOffset ?? record.offset}`,
     uid: uidOf(record, options),
     name: options.name,
     key: record.key ?? undefined,

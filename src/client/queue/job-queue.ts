@@ -8,12 +8,14 @@ import { abortSignal, anObject, atLeast, checked, checkOptions, fields, iterable
 import type { Cluster } from '../cluster.ts';
 import { type Finding, type Health, toHealth } from '../health.ts';
 import { ClientProducer, closableProducer, type OutgoingRecord, type Receipt } from '../public/client-producer.ts';
+import { queueClosed } from '../public/queue-handles.ts';
 import { json, type Serde, string } from '../public/serializers.ts';
 import { snapshotSerializer } from '../public/snapshots.ts';
 import { type Closable, Shutdown } from '../shutdown.ts';
+import { withJson } from '../with-json.ts';
 import { toHandler } from './handlers.ts';
 import { formatUid } from './job.ts';
-import { cancelJob, checkListOptions, getJob, listJobs } from './job-lookup.ts';
+import { cancelJob, checkListOptions, countJobs, getJob, listJobs, retryJob } from './job-lookup.ts';
 import { JobProducer } from './job-producer.ts';
 import { type JobRecord, SCHEDULE_OPTIONS, shortText, toJobRecord } from './job-record.ts';
 import { JobResults } from './job-results.ts';
@@ -23,6 +25,7 @@ import type {
   JobHandler,
   JobInfo,
   JobPage,
+  JobStateName,
   ListJobsOptions,
   NewJob,
   ProcessOptions,
@@ -259,6 +262,15 @@ export class JobQueue<V, R = unknown> {
     return this.#asQueue('cancel', () => cancelJob(this.#leaders, id));
   }
 
+  async retry(id: string): Promise<boolean> {
+    checked('id', id, shortText);
+    return this.#asQueue('retry', () => retryJob(this.#leaders, id));
+  }
+
+  counts(): Promise<Record<JobStateName, number>> {
+    return this.#asQueue('counts', () => countJobs(this.#leaders));
+  }
+
   async list(options: ListJobsOptions): Promise<JobPage<V, R>> {
     checkListOptions(options);
     return this.#asQueue('list', () => listJobs(this.#leaders, { key: string, value: this.#serde }, options));
@@ -275,9 +287,15 @@ export class JobQueue<V, R = unknown> {
     checked('name', name, shortText);
     checkTimes(when);
     checkOptions(checked('options', options, anObject), SCHEDULE_OPTIONS);
-    const job = this.#toRecord(value, { ...options, name: options.name ?? name });
+    const { skipIfUnfinished, ...jobOptions } = options;
+    const job = this.#toRecord(value, { ...jobOptions, name: options.name ?? name });
     return this.#asQueue('schedule', () =>
-      putSchedule(this.#leaders, snapshotSerializer(this.#serde), { name, when, job }),
+      putSchedule(this.#leaders, snapshotSerializer(this.#serde), {
+        name,
+        when,
+        job,
+        skipIfUnfinished: skipIfUnfinished === true,
+      }),
     );
   }
 
@@ -348,7 +366,7 @@ export class JobQueue<V, R = unknown> {
   }
 
   #closedError(): SluiceError {
-    return new SluiceError('CLIENT_CLOSED', `queue ${this.#name} is closed`, { remedy: 'Call client.queue() again.' });
+    return queueClosed(this.#name);
   }
 }
 
@@ -359,5 +377,5 @@ function toAddedJob(
   const { topic, partition, offset, timestamp, isDuplicate = false } = receipt;
   const position = `${partition}-${offset}`;
   const uid = formatUid(topic, position, isDuplicate ? timestamp : (uidMs ?? timestamp));
-  return { id: id ?? position, uid, isDuplicate, topic, partition, offset, timestamp };
+  return withJson({ id: id ?? position, uid, isDuplicate, topic, partition, offset, timestamp });
 }

@@ -27,7 +27,7 @@ import {
   JOB_PRIORITY_HEADER,
   positionOf,
 } from '../../common/records/job-headers.ts';
-import { anObject, type Check, checked, checkOptions, either, fields, must, text } from '../arguments.ts';
+import { anObject, type Check, checked, checkOptions, either, fields, flag, must, text } from '../arguments.ts';
 import { invalidOption } from '../errors.ts';
 import type { ProducerRecord } from '../producer/producer-record.ts';
 import { between } from '../share/limits.ts';
@@ -69,7 +69,7 @@ const multiplier = must(
   (value) => typeof value === 'number' && value >= 1 && value <= MAX_BACKOFF_MULTIPLIER,
 );
 
-export const SCHEDULE_OPTIONS: Record<keyof ScheduleOptions, Check> = {
+const JOB_OPTIONS = {
   name: shortText,
   priority: between(FIRST_PRIORITY, LAST_PRIORITY),
   attempts: between(1, MAX_ATTEMPTS),
@@ -84,8 +84,10 @@ export const SCHEDULE_OPTIONS: Record<keyof ScheduleOptions, Check> = {
   ),
 };
 
+export const SCHEDULE_OPTIONS: Record<keyof ScheduleOptions, Check> = { ...JOB_OPTIONS, skipIfUnfinished: flag };
+
 const ADD_OPTIONS = {
-  ...SCHEDULE_OPTIONS,
+  ...JOB_OPTIONS,
   id: shortText,
   key: text,
   delayMs: must('a finite number', Number.isFinite),

@@ -1,4 +1,5 @@
 /** A job as its handler sees it. */
+
 import type { Timestamp } from '../../common/base/units.ts';
 import { MAX_PROGRESS_BYTES } from '../../common/protocol/apis/job-limits.ts';
 import { DELAYED_OFFSET_HEADER, DELAYED_UNTIL_HEADER, DELIVER_AT_HEADER } from '../../common/records/delivery-time.ts';
@@ -9,6 +10,7 @@ import type { ReceivedRecord } from '../public/received-record.ts';
 import { needsSluice } from '../share/broker-support.ts';
 import type { RecordLock } from '../share/record-lock.ts';
 import { checkedPause, type ReleaseOptions } from '../share/share-record.ts';
+import { withoutBigints } from '../with-json.ts';
 import { notAQueue } from './queue-leaders.ts';
 import { reasonOf } from './reason.ts';
 
@@ -52,6 +54,8 @@ export interface Decision {
   readonly action: 'retry' | 'reject' | 'postpone';
   readonly pauseMs: number | undefined;
   readonly reason: string | undefined;
+  /** What the handler has given as the reason. */
+  readonly error?: Error | undefined;
 }
 
 export class HeldJob<V> implements Job<V> {
@@ -80,7 +84,7 @@ export class HeldJob<V> implements Job<V> {
   }
 
   get id(): string {
-    return this.#options.id ?? addedPosition(this.record);
+    return this.#options.id ?? addedPosition(this.record, this.#options);
   }
 
   get uid(): string {
@@ -123,7 +127,12 @@ export class HeldJob<V> implements Job<V> {
   /** Takes any reason, because an error here would retry a job that must not run again. */
   reject(reason?: unknown): void {
     const text = reason === undefined || reason === null ? undefined : reasonOf(reason);
-    this.#decision = { action: 'reject', pauseMs: undefined, reason: text };
+    this.#decision = {
+      action: 'reject',
+      pauseMs: undefined,
+      reason: text,
+      error: reason instanceof Error ? reason : undefined,
+    };
   }
 
   postpone(options: PostponeOptions): void {
@@ -143,6 +152,12 @@ export class HeldJob<V> implements Job<V> {
     this.#lock.progress = json;
   }
 
+  toJSON(): Record<string, unknown> {
+    const { id, uid, name, priority, scheduledAt, key, attempt, timestamp } = this;
+    const record = this.record.toJSON();
+    return { id, uid, name, priority, scheduledAt, key, attempt, timestamp, value: withoutBigints(this.value), record };
+  }
+
   #requireQueue(call: string): void {
     const { isQueue, isOnSluice, topic } = this.#lock.partition;
     if (!isQueue) throw isOnSluice ? notAQueue(topic) : needsSluice(call, 'job queues');
@@ -160,9 +175,10 @@ export function toJson(value: unknown, maxBytes: number): Buffer {
   }
 }
 
-export function uidOf(record: ReceivedRecord<string, unknown>, { addedMs, dueMs }: JobHeaders): string {
+export function uidOf(record: ReceivedRecord<string, unknown>, options: JobHeaders): string {
+  const { addedMs, dueMs } = options;
   const time = addedMs ?? dueMs ?? record.header(DELAYED_UNTIL_HEADER)?.toString() ?? record.timestamp;
-  return formatUid(record.topic, addedPosition(record), time);
+  return formatUid(record.topic, addedPosition(record, options), time);
 }
 
 /** The time tells apart two jobs at one position, after a topic was created again or has lost its end. */
@@ -170,7 +186,7 @@ export function formatUid(topic: string, position: string, time: Timestamp | str
   return `${topic}:${position}:${time}`;
 }
 
-/** In a topic that is not a queue, a job for later is delivered as a copy at another offset. */
-function addedPosition(record: ReceivedRecord<string, unknown>): string {
-  return `${record.partition}-${record.header(DELAYED_OFFSET_HEADER) ?? record.offset}`;
+/** A job has another offset after a retry, and as the copy that a topic which is not a queue makes of a job for later. */
+function addedPosition(record: ReceivedRecord<string, unknown>, { retried }: JobHeaders): string {
+  return `${record.partition}-${record.header(DELAYED_OFFSET_HEADER) ?? retried?.firstOffset ?? record.offset}`;
 }

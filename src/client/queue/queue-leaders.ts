@@ -19,13 +19,13 @@ interface Outcome {
 export class QueueLeaders {
   readonly cluster: Cluster;
   readonly topic: string;
-  readonly #groupId: string;
+  readonly groupId: string;
   readonly #connections = new WeakMap<PartitionInfo, BrokerConnection>();
 
   constructor(cluster: Cluster, topic: string, groupId: string = topic) {
     this.cluster = cluster;
     this.topic = topic;
-    this.#groupId = groupId;
+    this.groupId = groupId;
   }
 
   /** With `isFresh` it asks the cluster, because the topic may have grown. */
@@ -40,7 +40,7 @@ export class QueueLeaders {
   }
 
   async askOn(connection: BrokerConnection, partition: number, request: JobsRequest): Promise<SluiceJobsResponse> {
-    const body = { topic: this.topic, partition, groupId: this.#groupId, ids: [], ...request };
+    const body = { topic: this.topic, partition, groupId: this.groupId, ids: [], ...request };
     const timeoutMs = this.cluster.options.connection.requestTimeoutMs + (request.maxWaitMs ?? 0);
     return this.checked(await connection.request(sluiceJobs, body, { timeoutMs }));
   }

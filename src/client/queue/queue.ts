@@ -17,11 +17,18 @@ export interface Queue<V, R = unknown, Input = V> extends AsyncDisposable {
    * tried again if it throws. Rejects only if the worker cannot continue, for example without the right to read.
    * An object has a handler for each name of a job.
    */
-  process(handler: JobHandler<V> | Readonly<Record<string, JobHandler<V>>>, options?: ProcessOptions<V>): Promise<void>;
+  process(
+    handler: JobHandler<V, R> | Readonly<Record<string, JobHandler<V, R>>>,
+    options?: ProcessOptions<V>,
+  ): Promise<void>;
   /** Undefined if the job is unknown, or finished and no longer kept. This and the calls up to `resume` need Sluice. */
   get(id: string): Promise<JobInfo<V, R> | undefined>;
-  /** No worker gets the job any more. If one holds it, its signal fires. False if it is unknown or finished. */
+  /** After true, the job does not start. If it runs already, its signal fires. False if it is unknown or finished. */
   cancel(id: string): Promise<boolean>;
+  /** Runs a dead job again with fresh attempts, or a delayed or retrying one now. It keeps its id. False for any other job. */
+  retry(id: string): Promise<boolean>;
+  /** How many jobs `list` has in each state. */
+  counts(): Promise<Record<JobStateName, number>>;
   /** One page of the jobs in a state, by partition and offset. */
   list(options: ListJobsOptions): Promise<JobPage<V, R>>;
   /** Waits for what the handler returns. Rejects with JOB_FAILED, JOB_CANCELLED, JOB_NOT_FOUND or RESULT_NOT_KEPT. */
@@ -51,7 +58,7 @@ export interface NamedQueue<Jobs, R = unknown>
     jobs: Iterable<{ [Name in keyof Jobs]: NewJob<Jobs[Name]> & { readonly name: Name } }[keyof Jobs]>,
   ): Promise<AddedJob[]>;
   process(
-    handlers: { readonly [Name in keyof Jobs]: JobHandler<Jobs[Name]> },
+    handlers: { readonly [Name in keyof Jobs]: JobHandler<Jobs[Name], R> },
     options?: ProcessOptions<Jobs[keyof Jobs]>,
   ): Promise<void>;
   schedule<Name extends keyof Jobs & string>(
@@ -68,7 +75,11 @@ export interface NamedQueue<Jobs, R = unknown>
   ): Promise<void>;
 }
 
-export type JobHandler<V> = (job: Job<V>) => unknown;
+/** It returns the job's result, or nothing, as with `return job.retry()`. */
+// biome-ignore lint/suspicious/noExplicitAny: a handler that is declared without a result fits every queue
+export type JobHandler<V, R = any> = (job: Job<V>) => Returned<R> | PromiseLike<Returned<R>>;
+// biome-ignore lint/suspicious/noConfusingVoidType: `undefined` would refuse the calls that return void
+type Returned<R> = R | void;
 
 export interface QueueOptions<V, Input = V> {
   /** Default `json()`. */
@@ -172,8 +183,17 @@ export interface JobInfo<V, R = unknown> {
   readonly finishedAt?: number;
   /** Why the last attempt has failed. */
   readonly reason?: string;
+  /** The last 10 failed attempts, oldest first; in a list only the last one. Missing if there are none. */
+  readonly failures?: readonly FailedAttempt[];
   readonly progress?: unknown;
   readonly result?: R;
+}
+
+export interface FailedAttempt {
+  readonly attempt: number;
+  readonly reason: string;
+  /** Up to 2000 characters, if the handler has thrown an error or given one to `reject`. */
+  readonly stack?: string;
 }
 
 export interface ListJobsOptions {
@@ -201,13 +221,17 @@ export interface ResultOptions {
 export type ScheduleTimes = { readonly cron: string; readonly timeZone?: string } | { readonly everyMs: number };
 
 /** For the jobs of a schedule. Their `name` is that of the schedule by default. */
-export type ScheduleOptions = Pick<AddOptions, 'name' | 'priority' | 'attempts' | 'backoff' | 'headers'>;
+export interface ScheduleOptions extends Pick<AddOptions, 'name' | 'priority' | 'attempts' | 'backoff' | 'headers'> {
+  /** A time gets no job while the schedule's previous job is unfinished. Default false. */
+  readonly skipIfUnfinished?: boolean;
+}
 
 export interface ScheduleInfo {
   readonly name: string;
   readonly cron?: string;
   readonly timeZone?: string;
   readonly everyMs?: number;
+  readonly skipIfUnfinished?: boolean;
   /** Milliseconds since the epoch. */
   readonly nextAt: number;
   /** Set while it skips its times, because the user who declared it lacks Write or is above a quota. */

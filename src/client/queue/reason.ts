@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 
 /** Causes can form a cycle. */
 const MAX_CAUSES = 3;
+const MAX_MESSAGE_IN_STACK = 200;
 
 /**
  * A handler can throw anything, even a value that cannot be converted to text. Node's errors often say little without their
@@ -25,4 +26,18 @@ function describe(error: unknown, causes: number): string {
   const detail = cause instanceof Error && causes > 0 ? describe(cause, causes - 1) : '';
   if (message === '') return detail || error.name;
   return message.includes(detail) ? message : `${message}: ${detail}`;
+}
+
+/** Undefined for anything but an error. A long message is cut, so that the frames fit into the limit. */
+export function stackOf(error: unknown): string | undefined {
+  try {
+    const stack = error instanceof Error ? error.stack : undefined;
+    if (typeof stack !== 'string') return undefined;
+    const framesAt = stack.indexOf('\n    at ');
+    return framesAt > MAX_MESSAGE_IN_STACK
+      ? `${stack.slice(0, MAX_MESSAGE_IN_STACK)}...${stack.slice(framesAt)}`
+      : stack;
+  } catch {
+    return undefined;
+  }
 }

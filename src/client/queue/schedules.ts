@@ -1,10 +1,12 @@
 /** Declares the schedules of a queue. The leader of its first partition keeps them, and adds their jobs. */
+
 import { SluiceError } from '../../common/base/errors.ts';
 import { MAX_SCHEDULE_BYTES, MIN_EVERY_MS } from '../../common/protocol/apis/job-limits.ts';
 import { JobAction } from '../../common/protocol/apis/sluice-jobs.ts';
 import { buildBatch } from '../../common/records/builder.ts';
 import { anObject, checked, checkOptions, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
+import { warn } from '../consumer/consumer-events.ts';
 import { invalidOption } from '../errors.ts';
 import { type ProducerRecord, recordBytes, toNewRecord } from '../producer/producer-record.ts';
 import { type Serializer, serialized, string } from '../public/serializers.ts';
@@ -19,6 +21,7 @@ export interface NewSchedule<V> {
   readonly name: string;
   readonly when: ScheduleTimes;
   readonly job: JobRecord<V>;
+  readonly skipIfUnfinished: boolean;
 }
 
 const PARTITION = 0;
@@ -40,7 +43,7 @@ export function checkTimes(when: Times): void {
 export async function putSchedule<V>(
   leaders: QueueLeaders,
   by: Serializer<V>,
-  { name, when, job }: NewSchedule<V>,
+  { name, when, job, skipIfUnfinished }: NewSchedule<V>,
 ): Promise<void> {
   const serializedJob = await serializeJob(leaders.cluster, by, job);
   const bytes = recordBytes(serializedJob);
@@ -51,7 +54,11 @@ export async function putSchedule<V>(
   }
   // Without a time, every worker declares the same bytes.
   const record = buildBatch({ records: [toNewRecord(serializedJob, 0)] });
-  await leaders.ask(PARTITION, { action: JobAction.schedule, schedule: { ...when, name, record } });
+  const schedule = { ...when, name, record, skipIfUnfinished };
+  const { count } = await leaders.ask(PARTITION, { action: JobAction.schedule, schedule });
+  if (skipIfUnfinished && count === 0) {
+    warn(`schedule ${name} skips no times, because its broker is an older Sluice. Declare it again after the upgrade.`);
+  }
 }
 
 export async function removeSchedule(leaders: QueueLeaders, name: string): Promise<boolean> {
@@ -60,8 +67,9 @@ export async function removeSchedule(leaders: QueueLeaders, name: string): Promi
 
 export async function listSchedules(leaders: QueueLeaders): Promise<ScheduleInfo[]> {
   const { schedules } = await leaders.ask(PARTITION, { action: JobAction.schedules });
-  return schedules.map(({ name, cron, timeZone, everyMs, nextMs: nextAt, problem }) => {
-    const info = cron === null ? { name, everyMs, nextAt } : { name, cron, timeZone: timeZone ?? 'UTC', nextAt };
+  return schedules.map(({ name, cron, timeZone, everyMs, nextMs: nextAt, problem, skipIfUnfinished }) => {
+    const times = cron === null ? { name, everyMs, nextAt } : { name, cron, timeZone: timeZone ?? 'UTC', nextAt };
+    const info = skipIfUnfinished ? { ...times, skipIfUnfinished } : times;
     return problem === null ? info : { ...info, problem };
   });
 }

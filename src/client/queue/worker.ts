@@ -3,7 +3,7 @@
 import type { Timer } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';
-import { MAX_RESULT_BYTES } from '../../common/protocol/apis/job-limits.ts';
+import { MAX_RESULT_BYTES, START_WINDOW_MS } from '../../common/protocol/apis/job-limits.ts';
 import { jobHeadersOf } from '../../common/records/job-headers.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
@@ -17,7 +17,7 @@ import { ShareFetcher } from '../share/share-fetcher.ts';
 import { HeldJob, toJson } from './job.ts';
 import { Prefetch } from './prefetch.ts';
 import type { JobHandler, ProcessOptions } from './queue.ts';
-import { reasonOf } from './reason.ts';
+import { reasonOf, stackOf } from './reason.ts';
 
 export interface WorkerSettings<V> extends ProcessOptions<V> {
   readonly topic: string;
@@ -236,6 +236,7 @@ export class Worker<V> {
       const lock = HeldJob.lockOf(entry.job);
       if (entry.schemas?.failure !== undefined) this.#stopWithoutSchema(entry.job, entry.schemas.failure);
       else if (lock.loss !== undefined || lock.expiresAtMs <= nowMs) lock.handBack();
+      else if (lock.startByMs < nowMs && lock.partition.isQueue) this.#askToStart(entry, nowMs);
       else if (lock.isHeld && this.#decode(entry.job)) void this.#runJob(entry);
     }
     if (this.#nextWaiting > this.#waitingCount) {
@@ -244,6 +245,24 @@ export class Worker<V> {
     }
     if (this.#running.size === 0 && this.#waitingCount === 0) this.#onIdle?.();
     this.#fetcher.wakeUp();
+  }
+
+  /** The job may have been cancelled. Other jobs start meanwhile, because its leader may be away. */
+  #askToStart(entry: Entry<V>, askedMs: number): void {
+    const lock = HeldJob.lockOf(entry.job);
+    if (!lock.isHeld || lock.isRenewing) {
+      lock.handBack();
+      return;
+    }
+    lock.askToStart(() => {
+      if (this.#isStopping) return lock.handBack();
+      entry.sinceMs = this.#cluster.dependencies.clock.monotonicMs();
+      // Even on the slowest network, jobs must start.
+      lock.startByMs = Math.max(askedMs + START_WINDOW_MS, entry.sinceMs + MAX_TURN_MS);
+      this.#waiting.push(entry);
+      this.#isSorted = false;
+      queueMicrotask(() => this.#startJobs());
+    });
   }
 
   readonly #nextTurn = (): void => {
@@ -290,6 +309,7 @@ export class Worker<V> {
     const { clock } = this.#cluster.dependencies;
     const { job } = entry;
     this.#running.add(entry);
+    HeldJob.lockOf(job).hasStarted = true;
     let thrown: { readonly error: unknown } | undefined;
     let result: unknown;
     try {
@@ -323,6 +343,7 @@ export class Worker<V> {
       return;
     }
     const reason = decision?.reason ?? (thrown && reasonOf(thrown.error));
+    if (lock.partition.isQueue) lock.stack = stackOf(decision?.error ?? thrown?.error);
     if (decision?.action === 'reject') lock.reject(reason, done);
     else if (decision?.action === 'postpone') lock.postpone(decision.pauseMs!, done);
     else lock.release(decision?.pauseMs, reason, done);

@@ -10,12 +10,16 @@ export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeT
 export interface Failure {
   readonly pauseMs: number;
   readonly reason: string | null;
+  readonly stack?: string | null;
   /** Sluice does not count this delivery. */
   readonly isUnattempted?: boolean;
+  readonly isUnstarted?: boolean;
 }
 
-/** Marks the release of a record that the program has not seen. */
+/** Marks a release that is not the fault of the record. */
 export const UNATTEMPTED: Failure = { pauseMs: -1, reason: null, isUnattempted: true };
+/** Marks the release or renewal of a record that the program has not seen. */
+export const UNSTARTED: Failure = { ...UNATTEMPTED, isUnstarted: true };
 
 /** Called once: without an error if the broker has confirmed the acknowledgement. */
 export type OnAcknowledged = (error: SluiceError | undefined) => void;
@@ -35,6 +39,7 @@ export interface AcknowledgementBatch {
   readonly acknowledgeTypes: readonly number[];
   readonly failure: Failure | null;
   readonly unattempted: boolean;
+  readonly unstarted: boolean;
   readonly details: JobDetails[];
   readonly releasedDelivery: number;
 }
@@ -58,8 +63,9 @@ export function toBatches(acknowledgements: AcknowledgedRange[]): Acknowledgemen
       firstOffset,
       lastOffset,
       acknowledgeTypes: [type],
-      failure: failure === UNATTEMPTED ? null : failure,
+      failure: failure === UNATTEMPTED || failure === UNSTARTED ? null : failure,
       unattempted: failure?.isUnattempted === true,
+      unstarted: failure === UNSTARTED,
       details: details === undefined ? [] : [details],
       releasedDelivery,
     };

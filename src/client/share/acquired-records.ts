@@ -18,6 +18,7 @@ export interface Acquisition {
   readonly bytes: Buffer;
   readonly ranges: readonly AcquiredRange[];
   readonly expiresAtMs: number;
+  readonly startByMs: number;
 }
 
 export type OnRecord = (batch: FetchedBatch, cursor: RecordCursor, lock: RecordLock) => void;
@@ -71,6 +72,7 @@ export function readAcquired(partition: LockedPartition, acquisition: Acquisitio
         next = offset + 1;
         partition.locks.get(offset)?.lose('the broker has delivered the record again');
         const lock = new RecordLock(partition, offset, range.deliveryCount, expiresAtMs);
+        lock.startByMs = acquisition.startByMs;
         partition.locks.set(offset, lock);
         onRecord(batch, cursor, lock);
       }

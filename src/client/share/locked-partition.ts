@@ -45,7 +45,7 @@ const RENEWALS_DISABLED = /not enabled|share\.renew\.acknowledge\.enable/;
 
 /** With a reason of the greatest length in each, a request stays below a few megabytes. */
 const MAX_ACKNOWLEDGEMENTS_PER_REQUEST = 2000;
-const MAX_RESULT_BYTES_PER_REQUEST = 1024 * 1024;
+const MAX_DETAIL_BYTES_PER_REQUEST = 1024 * 1024;
 /** How long after the time of its lock a job waits for a leader. Its topic may be deleted. */
 const MAX_OUTAGE_MS = 60 * 60_000;
 
@@ -268,8 +268,10 @@ export class LockedPartition implements SharedPartition, LockOwner {
 function countForRequest(waiting: readonly Acknowledgement[]): number {
   const most = Math.min(waiting.length, MAX_ACKNOWLEDGEMENTS_PER_REQUEST);
   let count = 0;
-  for (let bytes = 0; count < most && bytes < MAX_RESULT_BYTES_PER_REQUEST; count++)
-    bytes += waiting[count]!.details?.result?.length ?? 0;
+  for (let bytes = 0; count < most && bytes < MAX_DETAIL_BYTES_PER_REQUEST; count++) {
+    const { details, failure } = waiting[count]!;
+    bytes += details?.result?.length ?? failure?.stack?.length ?? 0;
+  }
   return count;
 }
 

@@ -1,9 +1,9 @@
 /** The lock that a broker has given this member on one record. */
 import { SluiceError } from '../../common/base/errors.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
-import { MAX_REASON_LENGTH } from '../../common/protocol/apis/delivery-failure.ts';
+import { MAX_REASON_LENGTH, MAX_STACK_LENGTH } from '../../common/protocol/apis/delivery-failure.ts';
 import type { JobDetails } from '../../common/protocol/apis/queue-tags.ts';
-import { AcknowledgeType, type Failure, type OnAcknowledged, UNATTEMPTED } from './acknowledgements.ts';
+import { AcknowledgeType, type Failure, type OnAcknowledged, UNATTEMPTED, UNSTARTED } from './acknowledgements.ts';
 
 /** The partition of a lock, at the broker that has given it. */
 export interface LockOwner extends TopicPartition {
@@ -20,6 +20,11 @@ export class RecordLock {
   /** Counted from the response, so the lock has surely ended at the broker by then. */
   expiresAtMs: number;
   isRenewing = false;
+  /** Of a job. If it is cancelled, the caller is told after this time that it does not start. */
+  startByMs = 0;
+  hasStarted = false;
+  /** Of the error that has ended the attempt. */
+  stack: string | undefined = undefined;
   /** Of a job. The next acknowledgement carries them. */
   progress: Buffer | null = null;
   result: Buffer | null = null;
@@ -66,16 +71,16 @@ export class RecordLock {
   }
 
   release(pauseMs: number | undefined, reason: string | undefined, done?: OnAcknowledged): void {
-    this.#finish(AcknowledgeType.RELEASE, failureOf(pauseMs, reason), done);
+    this.#finish(AcknowledgeType.RELEASE, failureOf(pauseMs, reason, this.stack), done);
   }
 
   reject(reason: string | undefined, done?: OnAcknowledged): void {
-    this.#finish(AcknowledgeType.REJECT, failureOf(undefined, reason), done);
+    this.#finish(AcknowledgeType.REJECT, failureOf(undefined, reason, this.stack), done);
   }
 
-  /** Releases a record that the program has not seen. */
+  /** Releases a record without an attempt. */
   handBack(): void {
-    this.#finish(AcknowledgeType.RELEASE, UNATTEMPTED, undefined);
+    this.#finish(AcknowledgeType.RELEASE, this.hasStarted ? UNATTEMPTED : UNSTARTED, undefined);
   }
 
   /** Releases a job for later, without an attempt. */
@@ -105,6 +110,12 @@ export class RecordLock {
     }
     this.isRenewing = true;
     this.partition.acknowledge(this, AcknowledgeType.RENEW, null, done);
+  }
+
+  /** Renews the lock of a job that is past `startByMs`, and learns whether it was cancelled. */
+  askToStart(done: OnAcknowledged): void {
+    this.isRenewing = true;
+    this.partition.acknowledge(this, AcknowledgeType.RENEW, UNSTARTED, done);
   }
 
   /** Returns the error that the signal has as its reason. */
@@ -143,7 +154,11 @@ export class RecordLock {
   }
 }
 
-function failureOf(pauseMs: number | undefined, reason: string | undefined): Failure | null {
+function failureOf(pauseMs: number | undefined, reason: string | undefined, stack: string | undefined): Failure | null {
   if (pauseMs === undefined && reason === undefined) return null;
-  return { pauseMs: pauseMs ?? -1, reason: reason?.slice(0, MAX_REASON_LENGTH) ?? null };
+  return {
+    pauseMs: pauseMs ?? -1,
+    reason: reason?.slice(0, MAX_REASON_LENGTH) ?? null,
+    stack: stack?.slice(0, MAX_STACK_LENGTH) ?? null,
+  };
 }

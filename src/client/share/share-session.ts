@@ -14,6 +14,7 @@ import { SluiceError } from '../../common/base/errors.ts';
 import { backoffMs } from '../../common/base/scheduling/waiting.ts';
 import type { BrokerId } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
+import { START_WINDOW_MS } from '../../common/protocol/apis/job-limits.ts';
 import type { QueueStatus } from '../../common/protocol/apis/queue-tags.ts';
 import { shareAcknowledge } from '../../common/protocol/apis/share-acknowledge.ts';
 import { shareFetch } from '../../common/protocol/apis/share-fetch.ts';
@@ -319,7 +320,8 @@ export class ShareSession {
       const timeoutMs = this.#cluster.options.connection.requestTimeoutMs + maxWaitMs;
       const body = this.#fetchBody(request, claims, { maxRecords, maxWaitMs });
       this.#isFetching = true;
-      this.#fetchOverdueAtMs = this.#cluster.dependencies.clock.monotonicMs() + maxWaitMs + OVERDUE_MS;
+      const sentMs = this.#cluster.dependencies.clock.monotonicMs();
+      this.#fetchOverdueAtMs = sentMs + maxWaitMs + OVERDUE_MS;
       this.expectedRecords = this.hasBacklog ? maxRecords : 0;
       let response: FetchResponse;
       try {
@@ -347,7 +349,7 @@ export class ShareSession {
         for (const each of partitions) this.partitions.get(keyOf(topicId, each))!.isInSession = false;
       }
       this.#confirmClaims(claims, response);
-      const count = this.#isClosed ? 0 : this.#readRecords(response);
+      const count = this.#isClosed ? 0 : this.#readRecords(response, sentMs + START_WINDOW_MS);
       if (maxRecords > 0) this.#onFetched(count, maxRecords);
       if (maxWaitMs > 0 && count === 0) this.#reportLimits(response);
       return pauses;
@@ -430,7 +432,7 @@ export class ShareSession {
   }
 
   /** Returns the number of acquired offsets. */
-  #readRecords(response: FetchResponse): number {
+  #readRecords(response: FetchResponse, startByMs: number): number {
     const expiresAtMs = this.#cluster.dependencies.clock.monotonicMs() + this.lockMs;
     let count = 0;
     for (const { topicId, partitions } of response.responses) {
@@ -448,7 +450,7 @@ export class ShareSession {
         } else if (each.acquiredRecords.length > 0) {
           for (const { firstOffset, lastOffset } of each.acquiredRecords) count += lastOffset - firstOffset + 1;
           const bytes = each.records ?? Buffer.alloc(0);
-          this.#host.onAcquired(partition, { bytes, ranges: each.acquiredRecords, expiresAtMs });
+          this.#host.onAcquired(partition, { bytes, ranges: each.acquiredRecords, expiresAtMs, startByMs });
         }
       }
     }

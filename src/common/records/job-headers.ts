@@ -24,6 +24,8 @@ export const JOB_BACKOFF_HEADER = 'sluice-job-backoff';
 export const JOB_SCHEDULED_HEADER = 'sluice-job-scheduled';
 /** When a job for a fixed time was added. Its uid has this time, because a queue that is created again can repeat the other. */
 export const JOB_ADDED_HEADER = 'sluice-job-added';
+/** `FIRST,LAST`: the offsets at which a job that was sent again was added, and has died last. The first is in its id. */
+export const JOB_RETRIED_HEADER = 'sluice-job-retried';
 
 export interface JobHeaders {
   id?: string;
@@ -35,6 +37,7 @@ export interface JobHeaders {
   dueMs?: Timestamp;
   addedMs?: Timestamp;
   scheduled?: { name: string; atMs: Timestamp };
+  retried?: { firstOffset: Offset; lastOffset: Offset };
 }
 
 export interface JobBackoff {
@@ -47,6 +50,7 @@ export interface JobBackoff {
 const MAX_VALUE_BYTES = MAX_JOB_ID_BYTES + 16;
 const POSITION = /^(\d+)-(\d+)$/;
 const SCHEDULED = /^(\d{1,15}):(.+)$/s;
+const RETRIED = /^(\d{1,15}),(\d{1,15})$/;
 const DIGIT_ZERO = 0x30;
 const NO_HEADERS: Readonly<JobHeaders> = Object.freeze(defaults());
 
@@ -116,6 +120,8 @@ export function jobHeadersOf(cursor: RecordCursor): Readonly<JobHeaders> {
     } else if (isKey(bytes, keyAt, keyLength, JOB_ADDED_HEADER)) {
       const addedMs = parseDigits(bytes, from, to);
       if (Number.isSafeInteger(addedMs)) job.addedMs = addedMs;
+    } else if (isKey(bytes, keyAt, keyLength, JOB_RETRIED_HEADER)) {
+      job.retried = parseRetried(bytes.toString('latin1', from, to));
     }
   });
   if (isDelayed) job.dueMs = deliveryTimeOf(cursor) || undefined;
@@ -147,6 +153,23 @@ export function positionOf(id: string): { partition: number; offset: Offset } | 
   return match === null ? undefined : { partition: Number(match[1]), offset: Number(match[2]) };
 }
 
+/** The headers of a job that is sent again after it has died at `offset`. */
+export function retriedHeaders<Header extends { readonly key: string; readonly value: Buffer | null }>(
+  headers: readonly Header[],
+  offset: Offset,
+): (Header | { key: string; value: Buffer })[] {
+  const before = parseRetried(String(headers.findLast(({ key }) => key === JOB_RETRIED_HEADER)?.value));
+  return [
+    ...headers.filter(({ key }) => key !== JOB_RETRIED_HEADER && key !== DELIVER_AT_HEADER),
+    { key: JOB_RETRIED_HEADER, value: Buffer.from(`${before?.firstOffset ?? offset},${offset}`) },
+  ];
+}
+
+function parseRetried(text: string): JobHeaders['retried'] {
+  const match = RETRIED.exec(text);
+  return match === null ? undefined : { firstOffset: Number(match[1]), lastOffset: Number(match[2]) };
+}
+
 export function formatBackoff({ delayMs, multiplier, maxDelayMs }: JobBackoff): string {
   return `${delayMs},${multiplier},${maxDelayMs}`;
 }
@@ -170,6 +193,7 @@ function defaults(): JobHeaders {
     dueMs: undefined,
     addedMs: undefined,
     scheduled: undefined,
+    retried: undefined,
   };
 }
 

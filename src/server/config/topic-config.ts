@@ -123,7 +123,9 @@ function tieredTopicProblem(broker: BrokerConfig, config: TopicConfig): string |
   }
   if (config.get('cleanup.policy').includes('compact')) return refuse('not allowed with cleanup.policy=compact');
   if (config.get('sluice.delayed.delivery.enable')) {
-    return refuse('not allowed with sluice.delayed.delivery.enable, because waiting records must stay on local disks');
+    return refuse(
+      'not allowed with sluice.delayed.delivery.enable, because waiting records must stay on local disks. A queue can set that to false',
+    );
   }
   return tierLimitProblem(config, 'ms') ?? tierLimitProblem(config, 'bytes');
 }
@@ -158,5 +160,11 @@ export function validateTopicChange(
   // Share groups have passed over the records that wait, and would never get them.
   const name = 'sluice.delayed.delivery.enable';
   if (!isTurnedOff(name)) return undefined;
+  if (isOn(current, QUEUE_CONFIG)) {
+    // Its workers need no copies. Without a value, the leader would turn them on again.
+    return next.has(name)
+      ? undefined
+      : `${name}: cannot be removed. To end the copies of delayed jobs, set it to false`;
+  }
   return `${name}: cannot be turned off, because waiting records would be lost; records without the header are not delayed`;
 }

@@ -146,7 +146,7 @@ export const topicOptions = {
   ),
   'sluice.delayed.delivery.enable': bool(
     { default: false },
-    'Whether share groups get a record with the header sluice-deliver-at only at that time. It cannot be turned off again, and the topic cannot be compacted.',
+    'Whether share groups get a record with the header sluice-deliver-at only at that time. Only a queue can turn it off again, and the topic cannot be compacted or tiered.',
   ),
   'sluice.key.schema.payload.validation': bool(
     { default: false },

@@ -30,6 +30,8 @@ export interface TopicPolicy {
   readonly fixedPartitions?: string;
   /** Retention deletes only below the offsets that all of these have given to `LogUpkeep.retainFrom`. */
   readonly retentionHolds?: readonly string[];
+  /** The config of this hold is false, and so not lost. */
+  readonly endedHold?: string;
   /** A tiered log keeps its local and its remote segments. */
   readonly keepsSegments?: boolean;
   /** By partition. Records up to this leader epoch are cut on purpose, so a truncation keeps no copy of them. */
@@ -38,6 +40,11 @@ export interface TopicPolicy {
 
 export function holdPolicy(hold: string): (value: string) => TopicPolicy {
   return (value) => (is(value, 'true') ? { retentionHolds: [hold] } : {});
+}
+
+/** A queue may turn delayed delivery off. */
+export function delaysPolicy(value: string): TopicPolicy {
+  return is(value, 'true') ? { retentionHolds: ['delays'] } : { endedHold: 'delays' };
 }
 
 /** After a power failure, a job must not be dead without its dead letter. */

@@ -1,4 +1,4 @@
-/** Reports the replicas whose topics have lost a config that nobody can turn off. A mark in the log remembers each of them. */
+/** Reports the replicas whose topics have lost a config that nobody can remove. A mark in the log remembers each of them. */
 import { partitionName, type TopicPartition } from '../../common/base/units.ts';
 import type { Problem } from '../system/problem.ts';
 import type { TopicPolicy } from './config-policies.ts';
@@ -25,7 +25,9 @@ export class MarkedConfigs {
     const { config, marks } = replica.log;
     const present = MARKED.filter(({ hold }) => config.policy.retentionHolds?.includes(hold));
     for (const { name, isMarkedAtOnce } of present) if (isMarkedAtOnce) marks.add(name);
-    const lost = MARKED.filter((each) => !present.includes(each) && marks.names.includes(each.name));
+    const lost = MARKED.filter(
+      (each) => !present.includes(each) && each.hold !== config.policy.endedHold && marks.names.includes(each.name),
+    );
     if (lost.length > 0) this.#lost.set(replica, lost);
     else this.#lost.delete(replica);
   }

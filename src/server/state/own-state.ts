@@ -7,6 +7,7 @@ import type { ProblemKind } from '../system/problem.ts';
 import {
   attachedPolicy,
   deadLetterPolicy,
+  delaysPolicy,
   holdPolicy,
   mirroredPolicy,
   restorePolicy,
@@ -61,7 +62,7 @@ const QUEUE: Rules = {
 };
 const DELAYS: Rules = {
   ...SWITCH,
-  policy: holdPolicy('delays'),
+  policy: delaysPolicy,
   whenLost: {
     check: 'delay-config-lost',
     summary: 'Topics have lost delayed delivery: waiting records are not delivered, and new ones are delivered at once',
@@ -131,6 +132,9 @@ export const OWN_STATE = {
   record: [
     ['job facts', 'queues', 'control batch', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
     ['schedule owner', 'queues', 'tagged field', 'next', 'both', 'accepted', 'never', 'never', 'kept'],
+    ['schedule that skips', 'queues', 'tagged field', 'next', 'both', 'accepted', 'never', 'never', 'kept'],
+    ['stack trace', 'queues', 'tagged field', 'next', 'both', 'accepted', 'never', 'never', 'kept'],
+    ['retried job', 'queues', 'headers', 'next', 'both', 'never', 'never', 'never', 'kept'],
     ['scheduled job', 'queues', 'special value', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
     ['job options', 'queues', 'headers', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
     ['delayed copy', 'queues', 'special value', 'a6113bd7', 'both', 'never', 'never', 'never', 'kept'],

@@ -24,7 +24,7 @@ export const reports: State<Notes> = {
     await visit.admin.createQueue(NAME, { keepIdsMs: KEEP_MS, keepFinishedMs: KEEP_MS });
     // It fires only if an action lets days pass.
     const cron = `0 ${new Date(Date.now() + DAY_MS / 2).getUTCHours()} * * *`;
-    await visit.writer.queue(NAME, { setup: false }).schedule('daily', { cron }, 'report');
+    await visit.writer.queue(NAME, { setup: false }).schedule('daily', { cron }, 'report', { skipIfUnfinished: true });
     const notes = { done: [], cancelled: [], waiting: [], nextAt: Infinity };
     await check(visit, notes);
     return notes;
@@ -41,6 +41,7 @@ async function check({ writer, reader, timeoutMs }: Visit, notes: Notes): Promis
     schedules.map(({ name, problem }) => problem ?? name),
     ['daily'],
   );
+  assert.ok(schedules[0]!.skipIfUnfinished, 'the schedule skips no times any more');
   for (const state of ['done', 'cancelled', 'waiting'] as const) {
     for (const id of notes[state]) {
       const job = await worker.get(id);
@@ -57,9 +58,11 @@ async function check({ writer, reader, timeoutMs }: Visit, notes: Notes): Promis
   assert.ok(await adding.cancel(cancelled), `${cancelled} cannot be cancelled`);
   const ran: string[] = [];
   const times: number[] = [];
-  const working = worker.process(
-    ({ id, scheduledAt }) => (scheduledAt === undefined ? ran.push(id) : times.push(scheduledAt)) && id,
-  );
+  const working = worker.process(({ id, scheduledAt }) => {
+    if (scheduledAt === undefined) ran.push(id);
+    else times.push(scheduledAt);
+    return id;
+  });
   await Promise.race([working, worker.result(last, { timeoutMs })]);
   await worker.close();
   assertSame('jobs', ran, [...notes.waiting, last]);

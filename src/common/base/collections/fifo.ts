@@ -12,6 +12,10 @@ export class Fifo<T> {
     return this.#items[this.#head];
   }
 
+  toArray(): T[] {
+    return this.#items.slice(this.#head) as T[];
+  }
+
   push(item: T): void {
     this.#items.push(item);
   }

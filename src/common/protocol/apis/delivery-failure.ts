@@ -5,6 +5,7 @@ import { bool, int32, string, struct } from '../schema.ts';
 export const MAX_PAUSE_MS = 24 * 60 * 60 * 1000;
 /** The broker cuts a longer reason. */
 export const MAX_REASON_LENGTH = 1000;
+export const MAX_STACK_LENGTH = 2000;
 
 /**
  * Why the released or rejected records of an acknowledgement have failed, and how long the released ones wait for their next
@@ -12,7 +13,12 @@ export const MAX_REASON_LENGTH = 1000;
  */
 export const deliveryFailure = struct(
   '0+',
-  { pauseMs: int32('0+', { default: -1 }), reason: string('0+', { nullable: '0+', default: null }) },
+  {
+    pauseMs: int32('0+', { default: -1 }),
+    reason: string('0+', { nullable: '0+', default: null }),
+    /** Only queues keep it. */
+    stack: string('0+', { nullable: '0+', default: null, tag: 0 }),
+  },
   { nullable: '0+', tag: OWN_TAG, default: null },
 );
 

@@ -9,6 +9,10 @@ export const MAX_JOBS_PER_REQUEST = 1000;
 export const MAX_PAGE_BYTES: number = 4 * 1024 * 1024;
 /** How long one request waits for a job to finish. */
 export const MAX_JOB_WAIT_MS = 30_000;
+/** A worker starts a job only within this time after it has asked for it. So a cancellation need not wait for the worker. */
+export const START_WINDOW_MS = 1000;
+/** `get` returns the latest ones. */
+export const MAX_SHOWN_FAILURES = 10;
 export const MAX_SCHEDULES = 1000;
 export const MAX_SCHEDULE_BYTES: number = 16 * 1024;
 export const MIN_EVERY_MS = 100;

@@ -29,6 +29,9 @@ export type JobDetails = DecodedFields<typeof DETAILS>;
 /** The delivery that a release ends, or 0. It tells a repeated release from that of the next delivery. */
 export const releasedDelivery = int16('0+', { tag: OWN_TAG + 3, default: 0 });
 
+/** No handler has had these jobs. A release then returns their permits, and a renewal gives them `START_WINDOW_MS` again. */
+export const unstarted = bool('0+', { tag: OWN_TAG + 4, default: false });
+
 const STATUS = {
   /** The jobs that the request has claimed, renewed or acknowledged, and that the member no longer holds. */
   lost: array('0+', { offset: int64('0+'), isCancelled: bool('0+') }),

@@ -14,7 +14,7 @@ import {
   uuid,
 } from '../schema.ts';
 import { deliveryFailure, unattempted } from './delivery-failure.ts';
-import { jobDetails, queueStatus, releasedDelivery } from './queue-tags.ts';
+import { jobDetails, queueStatus, releasedDelivery, unstarted } from './queue-tags.ts';
 
 const request = message('ShareAcknowledgeRequest', '1-2', '0+', {
   groupId: string('0+', { nullable: '0+', default: null }),
@@ -33,6 +33,7 @@ const request = message('ShareAcknowledgeRequest', '1-2', '0+', {
         unattempted,
         details: jobDetails,
         releasedDelivery,
+        unstarted,
       }),
     }),
   }),

@@ -15,7 +15,7 @@ import {
   uuid,
 } from '../schema.ts';
 import { deliveryFailure, unattempted } from './delivery-failure.ts';
-import { heldOffsets, jobDetails, keepsLocks, queueStatus, releasedDelivery } from './queue-tags.ts';
+import { heldOffsets, jobDetails, keepsLocks, queueStatus, releasedDelivery, unstarted } from './queue-tags.ts';
 
 const request = message('ShareFetchRequest', '1-2', '0+', {
   groupId: string('0+', { nullable: '0+', default: null }),
@@ -41,6 +41,7 @@ const request = message('ShareFetchRequest', '1-2', '0+', {
         unattempted,
         details: jobDetails,
         releasedDelivery,
+        unstarted,
       }),
       heldOffsets,
     }),

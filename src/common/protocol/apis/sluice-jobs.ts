@@ -2,6 +2,7 @@
 import {
   api,
   array,
+  bool,
   bytes,
   type Decoded,
   type DecodedFields,
@@ -38,8 +39,9 @@ export const JobAction = {
   /** As `get`, without records, once one of `ids` is finished or unknown, or another request arrives on the connection. */
   wait: 2,
   schedules: 3,
-  /** `count` is the number of `ids` that were cancelled. */
+  /** `count` is the number of `ids` that were cancelled. For `waitMs`, a worker may still start one of them. */
   cancel: 4,
+  /** `count` is 1 if the schedule has `skipIfUnfinished`, which an earlier release ignores. */
   schedule: 5,
   /** `ids` are names of schedules, and `count` is the number that were removed. */
   unschedule: 6,
@@ -47,9 +49,14 @@ export const JobAction = {
   summary: 7,
   reset: 8,
   forget: 9,
+  /** A negative `limit` returns permits that were granted `maxWaitMs` ago. */
   permits: 10,
   /** For a restore: the group gets the state that it had when the log ended at `offset`. */
   rewind: 11,
+  /** `counts` has the number of jobs in each `JobState`. */
+  counts: 12,
+  /** Runs the job with the first of `ids`, if it is still at `offset`: a dead one again, or one that is not due now. `count` is then 1. */
+  retry: 13,
 } as const;
 export type JobAction = (typeof JobAction)[keyof typeof JobAction];
 
@@ -61,6 +68,7 @@ const SCHEDULE = {
   timeZone: string('0+', NULLABLE),
   /** 0 with `cron`. */
   everyMs: int64('0+', { default: 0 }),
+  skipIfUnfinished: bool('0+', { default: false, tag: 1 }),
 };
 
 const request = message('SluiceJobsRequest', '0', '0+', {
@@ -93,6 +101,8 @@ const JOB = {
   result: bytes('0+', NULLABLE),
   /** A batch of one. Null if the record is deleted. */
   record: bytes('0+', NULLABLE),
+  /** Oldest first. A list has only the latest. */
+  failures: array('0+', { attempt: int16('0+'), reason: string('0+'), stack: string('0+', NULLABLE) }, { tag: 0 }),
 };
 
 const response = message('SluiceJobsResponse', '0', '0+', {
@@ -109,6 +119,7 @@ const response = message('SluiceJobsResponse', '0', '0+', {
   offset: int64('0+', { default: -1 }),
   count: int64('0+', { default: 0 }),
   waitMs: int32('0+', { default: 0 }),
+  counts: array('0+', int64('0+'), { tag: 0 }),
 });
 
 export const sluiceJobs = api({ key: 0x5362, name: 'SluiceJobs', request, response });

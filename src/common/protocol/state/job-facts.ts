@@ -34,6 +34,9 @@ const SCHEDULE = {
   record: bytes('0+', OPTIONAL),
   /** The client that has declared it last. Null if a release without this field has stored the schedule. */
   owner: struct('0+', { principal: string('0+'), host: string('0+'), clientId: string('0+') }, { ...OPTIONAL, tag: 0 }),
+  skipIfUnfinished: bool('0+', { default: false, tag: 1 }),
+  /** Of its latest job, or -1. */
+  lastOffset: int64('0+', { default: -1, tag: 2 }),
 };
 
 export const TableEvent = { changes: 0, begin: 1, takeUnnamed: 2, reset: 3, forget: 4, catchUp: 5 } as const;
@@ -59,6 +62,9 @@ export const jobFacts = message('JobFacts', '0', '0+', {
       reason: string('0+', OPTIONAL),
       progress: bytes('0+', OPTIONAL),
       result: bytes('0+', OPTIONAL),
+      /** Both belong to `reason`. The second is the offset of the fact with the job's reason before, or 0. */
+      stack: string('0+', { ...OPTIONAL, tag: 0 }),
+      earlierReason: int64('0+', { default: 0, tag: 1 }),
     }),
   }),
   schedules: array('0+', SCHEDULE),

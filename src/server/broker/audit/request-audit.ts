@@ -31,7 +31,13 @@ export interface AuditedRequest extends Pick<RequestContext, 'header' | 'connect
 const MAX_COMMIT_BURST = 10;
 const COMMIT_INTERVAL_MS = 60_000;
 const COMMITS = sessionKey<{ groupId: string; count: number; updatedMs: number }>('audited commits');
-const JOB_CHANGES: readonly number[] = [JobAction.cancel, JobAction.schedule, JobAction.unschedule, JobAction.rewind];
+const JOB_CHANGES: readonly number[] = [
+  JobAction.cancel,
+  JobAction.retry,
+  JobAction.schedule,
+  JobAction.unschedule,
+  JobAction.rewind,
+];
 
 export class RequestAudit {
   readonly #log: AuditLog;

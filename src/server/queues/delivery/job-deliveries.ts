@@ -84,11 +84,19 @@ export class JobDeliveries {
     this.table = table;
     this.waiting = waiting;
     this.permits = permits;
-    this.locks = new JobLocks({ clock, table, waiting, settings, onEnded: this.#end, onStopped: this.#freeKey });
+    this.locks = new JobLocks({
+      clock,
+      table,
+      waiting,
+      settings,
+      onEnded: this.#end,
+      onStopped: this.#freeKey,
+      onUnstarted: (grantedMs) => permits.giveBack(1, grantedMs),
+    });
     this.picker = new JobPicker({ clock, source, waiting, batches, permits, onDeleted, wake });
     this.copy = new ShareStateCopy({ clock, key, ledger, table, states });
     this.archiving = new ArchivingJobs({ ledger, table, writer, settings, onDead: () => this.copy.noteChange() });
-    table.listener = { onAdded: this.#onAdded, onCancelled: this.#onCancelled, onClosed };
+    table.listener = { onAdded: this.#onAdded, onCancelled: this.#onCancelled, onDue: this.#onDue, onClosed };
     this.#continueBegun();
     this.update();
   }
@@ -162,6 +170,12 @@ export class JobDeliveries {
     if (!this.locks.cancel(before.offset) && holdsKey) this.#freeKey(before.offset);
   };
 
+  readonly #onDue = (before: JobRow): void => {
+    this.copy.noteChange();
+    this.waiting.remove(before);
+    this.#wait(this.table.row(before.offset)!);
+  };
+
   #wait(row: JobRow): void {
     this.waiting.add(row, row.timeMs === 0 ? 0 : this.#time.wallMs());
     if (row.timeMs === this.waiting.nextDueMs) this.#ringWhenDue();
@@ -179,6 +193,7 @@ export class JobDeliveries {
     const { kind, reason, quota } = ending;
     const nowMs = this.#time.wallMs();
     const change = changeFor(row, ending, this.#settings(), nowMs);
+    if (ending.stack !== undefined) change.stack = ending.stack;
     if (details?.progress !== undefined) change.progress = details.progress;
     if (details?.result !== undefined && kind === 'accepted') change.result = details.result;
     if (kind === 'released' || kind === 'rejected' || kind === 'unacknowledged') {

@@ -30,12 +30,16 @@ export interface JobLocksDependencies {
   readonly onEnded: (row: JobRow, ending: Ending, details: JobDetails | undefined) => void;
   /** The lock of a cancelled job has ended. */
   readonly onStopped: (offset: Offset) => void;
+  /** A member has returned a job that no handler has had. The time is monotonic. */
+  readonly onUnstarted: (deliveredMs: number) => void;
 }
 
 export interface Lock {
   /** As it was when the delivery began. */
   readonly row: JobRow;
   readonly holder: Holder;
+  /** Monotonic. Undefined if the lock was inherited or taken up again, which needs no permit. */
+  deliveredMs: number | undefined;
   /** Monotonic. NEVER until the response with the job may go out. */
   untilMs: number;
   /** What the end of that time means. */
@@ -89,7 +93,9 @@ export class JobLocks {
     const holder = member.keepsLocks ? member : undefined;
     this.#table.change(offset, { state: JobState.running, attempts, losses, timeMs: this.#time.wallMs(), holder });
     if (this.#expired.size > 0) this.#expired.delete(offset);
-    return this.#add(row, member);
+    const lock = this.#add(row, member);
+    lock.deliveredMs = this.#time.monotonicMs();
+    return lock;
   }
 
   /** The member gets these jobs now, unless it has disconnected meanwhile. */
@@ -173,11 +179,19 @@ export class JobLocks {
       const lock = this.#find(member, offset);
       if (lock === undefined ? !this.#isRepeated(offset, type) : lock.isCancelled) lost.push(this.#lost(offset, lock));
       if (lock === undefined) continue;
+      if (batch.unstarted === true) this.#noteUnstarted(lock, type);
       if (type === AcknowledgeType.renew) this.#renew(member, lock, details?.get(offset)?.progress);
       // This release has counted before. The job went out again in a response that the member never got.
       else if (releasedDelivery > 0 && releasedDelivery <= lock.row.attempts) this.#end(lock, UNATTEMPTED);
       else this.#end(lock, endingOf(member, type, batch), details?.get(offset));
     }
+  }
+
+  /** The time of a running job says how long a cancellation must wait. */
+  #noteUnstarted({ row: { offset }, deliveredMs, isCancelled }: Lock, type: number): void {
+    if (type === AcknowledgeType.release && deliveredMs !== undefined) this.#dependencies.onUnstarted(deliveredMs);
+    const row = type === AcknowledgeType.renew && !isCancelled ? this.#table.row(offset) : undefined;
+    if (row !== undefined) this.#table.change(offset, { ...row, timeMs: this.#time.wallMs() });
   }
 
   /** Whether the job is as this acknowledgement would have left it. */
@@ -204,7 +218,9 @@ export class JobLocks {
     const row = this.#table.row(offset);
     if (row?.state !== JobState.waiting || !waiting.hasTurn(row)) return undefined;
     waiting.remove(row);
-    return this.acquire(expired.row, member);
+    const again = this.acquire(expired.row, member);
+    again.deliveredMs = undefined;
+    return again;
   }
 
   /** Above the quota, the progress waits for a later renewal or the end. Nothing else limits how often it is sent. */
@@ -228,7 +244,15 @@ export class JobLocks {
   }
 
   #add(row: JobRow, holder: Holder): Lock {
-    const lock = { row, holder, untilMs: NEVER, expiry: UNATTEMPTED, isCancelled: false, unstoredProgress: undefined };
+    const lock = {
+      row,
+      holder,
+      deliveredMs: undefined,
+      untilMs: NEVER,
+      expiry: UNATTEMPTED,
+      isCancelled: false,
+      unstoredProgress: undefined,
+    };
     this.#locks.set(row.offset, lock);
     if (isSuspect(row)) this.#suspects.add(lock);
     return lock;

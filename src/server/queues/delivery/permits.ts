@@ -47,8 +47,8 @@ export class Permits {
     this.#dependencies = dependencies;
   }
 
-  /** Grants nothing unless this broker leads partition 0. */
-  take(topicId: Uuid, groupId: string, wanted: number): Grant {
+  /** Grants nothing unless this broker leads partition 0. A negative number returns permits that are `ageMs` old. */
+  take(topicId: Uuid, groupId: string, wanted: number, ageMs = 0): Grant {
     const { ledgers, settingsOf, clock, random } = this.#dependencies;
     const settings = settingsOf(groupId);
     const source = this.#firstPartition(topicId);
@@ -58,6 +58,7 @@ export class Permits {
     const windows = this.#windows.get(ledger) ?? new Map<string, RateWindow>();
     const window = windows.get(groupId) ?? recentDeliveries(ledger, groupId, settings, clock);
     this.#windows.set(ledger, windows.set(groupId, window));
+    if (wanted < 0) window.remove(-wanted, clock.monotonicMs() - ageMs);
     const { count, waitMs } = window.take(wanted, clock.monotonicMs(), settings);
     if (count >= wanted) return { count, waitMs: 0 };
     const jitterMs = random.fraction() * Math.min(MAX_JITTER_MS, settings.rateMs / 10);
@@ -66,10 +67,10 @@ export class Permits {
 
   supplyFor({ topicId, groupId }: SharePartitionKey, wake: () => void): PermitSupply {
     const { clock, settingsOf } = this.#dependencies;
-    const ask = (wanted: number) =>
+    const ask = (wanted: number, ageMs = 0) =>
       this.#firstPartition(topicId) === undefined
-        ? this.#askLeader(topicId, groupId, wanted)
-        : this.take(topicId, groupId, wanted);
+        ? this.#askLeader(topicId, groupId, wanted, ageMs)
+        : this.take(topicId, groupId, wanted, ageMs);
     return new PermitSupply({ clock, ask, wake, hasLimit: () => settingsOf(groupId).rateMax > 0 });
   }
 
@@ -78,13 +79,21 @@ export class Permits {
     return typeof source !== 'number' && source.isLeader ? source : undefined;
   }
 
-  async #askLeader(topicId: Uuid, groupId: string, limit: number): Promise<Grant> {
+  async #askLeader(topicId: Uuid, groupId: string, limit: number, maxWaitMs: number): Promise<Grant> {
     const { image, brokers } = this.#dependencies;
     const topic = image().topics.byId.get(topicId);
     const leader = topic?.partitions[0]?.leader ?? NO_LEADER;
     if (topic === undefined || leader === NO_LEADER) return { ...NOT_NOW, failure: 'partition 0 has no leader' };
     try {
-      const request = { topic: topic.name, partition: 0, groupId, action: JobAction.permits, ids: [], limit };
+      const request = {
+        topic: topic.name,
+        partition: 0,
+        groupId,
+        action: JobAction.permits,
+        ids: [],
+        limit,
+        maxWaitMs,
+      };
       const { errorCode, count, waitMs } = await brokers.request(leader, sluiceJobs, request, REQUEST);
       if (errorCode === ErrorCode.NONE) return { count, waitMs };
       return { ...NOT_NOW, failure: `broker ${leader} responds with ${errorName(errorCode)}` };
@@ -98,7 +107,7 @@ export class Permits {
 interface SupplyDependencies {
   readonly clock: Clock;
   readonly hasLimit: () => boolean;
-  readonly ask: (wanted: number) => Grant | Promise<Grant>;
+  readonly ask: (wanted: number, ageMs?: number) => Grant | Promise<Grant>;
   readonly wake: () => void;
 }
 
@@ -111,6 +120,9 @@ export class PermitSupply {
   #count = 0;
   #validUntilMs = 0;
   #mayAsk = true;
+  #isAsking = false;
+  /** Unused permits by the time of their grant, until the end of the turn. */
+  readonly #unused = new Map<number, number>();
 
   constructor(dependencies: SupplyDependencies) {
     this.#dependencies = dependencies;
@@ -129,9 +141,13 @@ export class PermitSupply {
   available(wanted: number): number {
     const { clock, hasLimit, ask, wake } = this.#dependencies;
     if (!hasLimit()) return wanted;
-    if (clock.monotonicMs() > this.#validUntilMs) this.#count = 0;
-    if (this.#count === 0 && this.#mayAsk) {
+    if (this.#count > 0 && clock.monotonicMs() > this.#validUntilMs) {
+      this.giveBack(this.#count, this.#validUntilMs - PERMIT_LIFE_MS);
+      this.#count = 0;
+    }
+    if (this.#count === 0 && this.#mayAsk && !this.#isAsking) {
       this.#mayAsk = false;
+      this.#isAsking = true;
       const grant = ask(wanted);
       if (grant instanceof Promise) void grant.then((granted) => this.#receive(granted)).then(wake);
       else this.#receive(grant);
@@ -143,11 +159,27 @@ export class PermitSupply {
     this.#count = Math.max(0, this.#count - count);
   }
 
+  /** Only jobs that start count for the limit. */
+  giveBack(count: number, grantedMs: number): void {
+    if (!this.#dependencies.hasLimit()) return;
+    if (this.#unused.size === 0) this.#dependencies.clock.afterTurn(() => void this.#returnUnused());
+    this.#unused.set(grantedMs, (this.#unused.get(grantedMs) ?? 0) + count);
+  }
+
+  async #returnUnused(): Promise<void> {
+    const { clock, ask } = this.#dependencies;
+    const unused = [...this.#unused];
+    this.#unused.clear();
+    await Promise.all(unused.map(([atMs, count]) => ask(-count, Math.floor(clock.monotonicMs() - atMs))));
+    if (!this.#isAsking) this.#alarm.ringIn(0);
+  }
+
   close(): void {
     this.#alarm.close();
   }
 
   #receive({ count, waitMs, failure }: Grant): void {
+    this.#isAsking = false;
     this.failure = failure;
     this.#count = count;
     this.#validUntilMs = this.#dependencies.clock.monotonicMs() + PERMIT_LIFE_MS;
@@ -158,7 +190,7 @@ export class PermitSupply {
 
 /** A sliding window. Deliveries that are close together share an entry, which has the time of the last one. */
 class RateWindow {
-  readonly #entries = new Fifo<{ atMs: number; count: number }>();
+  readonly #entries = new Fifo<{ sinceMs: number; atMs: number; count: number }>();
   #newest = { sinceMs: Number.NEGATIVE_INFINITY, atMs: 0, count: 0 };
   #total = 0;
 
@@ -168,6 +200,17 @@ class RateWindow {
     const count = Math.max(0, Math.min(wanted, rateMax - this.#total));
     if (count > 0) this.add(count, nowMs, rateMs);
     return { count, waitMs: (entries.first?.atMs ?? nowMs) + rateMs - nowMs };
+  }
+
+  /** Takes them from the latest entries up to `grantedMs`. If their entry has left the window, they no longer count anyway. */
+  remove(count: number, grantedMs: number): void {
+    let left = count;
+    for (const entry of this.#entries.toArray().reverse()) {
+      const removed = entry.sinceMs <= grantedMs + 1 ? Math.min(left, entry.count) : 0;
+      entry.count -= removed;
+      this.#total -= removed;
+      left -= removed;
+    }
   }
 
   add(count: number, atMs: number, rateMs: number): void {

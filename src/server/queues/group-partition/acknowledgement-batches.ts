@@ -12,8 +12,13 @@ export const AcknowledgeType = { gap: 0, accept: 1, release: 2, reject: 3, renew
 export interface AcknowledgementBatch extends OffsetRange {
   /** One for all offsets, or one for each. */
   readonly acknowledgeTypes: readonly number[];
-  readonly failure?: { readonly pauseMs: number; readonly reason: string | null } | null;
+  readonly failure?: {
+    readonly pauseMs: number;
+    readonly reason: string | null;
+    readonly stack?: string | null;
+  } | null;
   readonly unattempted?: boolean;
+  readonly unstarted?: boolean;
   readonly details?: readonly JobDetails[];
   readonly releasedDelivery?: number;
 }

@@ -1,5 +1,5 @@
 /** How a delivery can fail, and how long a failed record waits. */
-import { MAX_PAUSE_MS, MAX_REASON_LENGTH } from '../../../common/protocol/apis/delivery-failure.ts';
+import { MAX_PAUSE_MS, MAX_REASON_LENGTH, MAX_STACK_LENGTH } from '../../../common/protocol/apis/delivery-failure.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import type { WriteQuota } from '../write-quota.ts';
 import { type AcknowledgementBatch, AcknowledgeType } from './acknowledgement-batches.ts';
@@ -7,6 +7,7 @@ import { type AcknowledgementBatch, AcknowledgeType } from './acknowledgement-ba
 export interface Failure {
   readonly kind: 'released' | 'rejected' | 'unacknowledged' | 'returned';
   readonly reason?: string | undefined;
+  readonly stack?: string | undefined;
   /** Default: the pause of the group. */
   readonly pauseMs?: number | undefined;
   /** It pays for a dead letter. */
@@ -25,10 +26,11 @@ export const CLOSED: Failure = { kind: 'returned', reason: 'The worker closed wh
 
 /** `type` is release or reject. */
 export function failureOf(type: number, { failure }: AcknowledgementBatch, quota: WriteQuota | undefined): Failure {
-  const { pauseMs = -1, reason = null } = failure ?? {};
+  const { pauseMs = -1, reason = null, stack = null } = failure ?? {};
   return {
     kind: type === AcknowledgeType.reject ? 'rejected' : 'released',
     reason: reason?.slice(0, MAX_REASON_LENGTH),
+    stack: stack?.slice(0, MAX_STACK_LENGTH),
     pauseMs: pauseMs < 0 ? undefined : pauseMs,
     quota,
   };

@@ -37,11 +37,14 @@ interface SentJob {
 
 /** An open transaction keeps later jobs from being indexed. */
 const MAX_UNINDEXED_IDS = 100_000;
-const FULL = refuseAppend(
+export const FULL: AppendRefused = refuseAppend(
   ErrorCode.POLICY_VIOLATION,
   'the queue has as many jobs as sluice.queue.max.jobs or the memory allows',
 );
-const BEHIND = refuseAppend(ErrorCode.LEADER_NOT_AVAILABLE, 'the leader has not read the ids of all jobs yet');
+export const BEHIND: AppendRefused = refuseAppend(
+  ErrorCode.LEADER_NOT_AVAILABLE,
+  'the leader has not read the ids of all jobs yet',
+);
 
 /** The result counts once the ledger has committed. */
 export function addJobs(ledger: JobLedger, { records, probeIds, retryAgeMs }: NewJobs): AddedJob[] | AppendRefused {

@@ -56,18 +56,35 @@ export class FactWriter {
 
   addChange(table: Table, offset: Offset, change: JobChange): void {
     if (this.#isClosed) return;
-    const { state, attempts, losses, reason = null } = change;
+    const { state, attempts, losses, reason = null, stack = null } = change;
     const timeMs = Math.ceil(change.timeMs);
     const { changes } = this.#entryFor(table, state === JobState.running ? change.holder : undefined);
     // These may be views of a request.
     const progress = change.progress === undefined ? null : Buffer.from(change.progress);
     const result = change.result === undefined ? null : Buffer.from(change.result);
-    const next = { firstOffset: offset, count: 1, state, attempts, losses, timeMs, reason, progress, result };
+    const earlierReason = reason === null ? 0 : table.factWith('reason', offset);
+    const next = {
+      firstOffset: offset,
+      count: 1,
+      state,
+      attempts,
+      losses,
+      timeMs,
+      reason,
+      progress,
+      result,
+      stack,
+      earlierReason,
+    };
     const last = changes.at(-1);
     if (last !== undefined && continues(last, next)) last.count++;
     else {
       changes.push(next);
-      const detailBytes = Buffer.byteLength(reason ?? '') + (progress?.length ?? 0) + (result?.length ?? 0);
+      const detailBytes =
+        Buffer.byteLength(reason ?? '') +
+        Buffer.byteLength(stack ?? '') +
+        (progress?.length ?? 0) +
+        (result?.length ?? 0);
       this.#addPendingBytes(CHANGE_BYTES + detailBytes);
     }
   }
@@ -209,6 +226,8 @@ function continues(last: ChangeFact, next: ChangeFact): boolean {
     last.losses === next.losses &&
     last.timeMs === next.timeMs &&
     last.reason === next.reason &&
+    last.stack === next.stack &&
+    last.earlierReason === next.earlierReason &&
     last.progress === next.progress &&
     last.result === next.result
   );

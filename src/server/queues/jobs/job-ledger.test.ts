@@ -73,6 +73,7 @@ function randomStep(queue: TestLedger, random: Random): unknown {
         name: 's',
         cron: null,
         owner: null,
+        skipIfUnfinished: false,
         timeZone: null,
         everyMs: 1000,
         record: queue.batchOf([{}]),
@@ -218,7 +219,7 @@ describe('a group', () => {
       await queue.append(queue.batchOf([{}, later, later, later]));
       await copies(1, 2);
       await queue.append(queue.batchOf([{}, {}, {}]));
-      assert.equal(new JobQueries(queue.ledger, 't').cancel(['0-7']), 1);
+      assert.equal(new JobQueries(queue.ledger, 't').cancel(['0-7'])?.count, 1);
       const stateBatches = [
         { firstOffset: 5, lastOffset: 5, deliveryState: 0, deliveryCount: 2 },
         { firstOffset: 8, lastOffset: 99, deliveryState: 2, deliveryCount: 1 },
@@ -237,7 +238,7 @@ describe('a group', () => {
       withLedger({}, async (queue) => {
         await queue.add(['a', 'b', 'c', 'd']);
         await queue.finish([1]);
-        assert.equal(new JobQueries(queue.ledger, 't').cancel(['d']), 1);
+        assert.equal(new JobQueries(queue.ledger, 't').cancel(['d'])?.count, 1);
         await queue.settle(queue.ledger.forget('t'));
         if (hasSnapshot) await queue.settle(queue.ledger.snapshots.write());
         await queue.reload();
@@ -271,7 +272,7 @@ describe('a group', () => {
       await queue.append(queue.batchOf([{ [DELIVER_AT_HEADER]: queue.clock.wallMs() + HOUR }]));
       await queue.settle(queue.ledger.reset('t', 1));
       await queue.table();
-      assert.equal(new JobQueries(queue.ledger, 't').cancel(['a', 'c', '0-4']), 3);
+      assert.equal(new JobQueries(queue.ledger, 't').cancel(['a', 'c', '0-4'])?.count, 3);
       assert.deepEqual(await queue.unfinished('later'), [0, 2]);
       await queue.reload();
       assert.deepEqual(await queue.unfinished('later'), [0, 2]);

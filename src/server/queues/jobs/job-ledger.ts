@@ -68,7 +68,7 @@ export class JobLedger implements Ledger, LedgerParts {
       },
       onFailed: (message) => this.close(message),
     });
-    this.schedules = new Schedules(source, this.clock, this.writer, dependencies);
+    this.schedules = new Schedules(this, dependencies);
     let epoch = source.state.leaderEpoch;
     this.#stopListening = [
       source.reader.onReadable(() => this.#scheduleIndex()),

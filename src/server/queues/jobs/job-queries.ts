@@ -1,7 +1,7 @@
-/** Finds, lists and cancels jobs for one request. The caller waits for the ledger's commit before it responds. */
+/** Finds, lists, counts, cancels and retries jobs for one request. The caller waits for the ledger's commit before it responds. */
 
-import type { Offset, Timestamp } from '../../../common/base/units.ts';
-import { DEFAULT_PRIORITY, MAX_PAGE_BYTES } from '../../../common/protocol/apis/job-limits.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { DEFAULT_PRIORITY, MAX_PAGE_BYTES, START_WINDOW_MS } from '../../../common/protocol/apis/job-limits.ts';
 import { type DescribedJob, JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
@@ -12,7 +12,7 @@ import { hashId } from './id-index.ts';
 import type { JobLedger } from './job-ledger.ts';
 import { JobReader } from './job-reader.ts';
 import type { JobRow } from './ledger-types.ts';
-import { begunAttempts, isFinished, type Table, WAITING } from './table.ts';
+import { begunAttempts, isFinished, retriedId, shownState, type Table, WAITING } from './table.ts';
 
 interface Found {
   readonly id: string | null;
@@ -20,6 +20,7 @@ interface Found {
 }
 
 const ROWS_PER_STEP = 64;
+const COUNTED_ROWS_PER_STEP = 4096;
 const NOT_KEPT = Buffer.alloc(0);
 const UNINDEXED = { ...WAITING, priority: DEFAULT_PRIORITY, maxAttempts: 0, backoff: undefined, keyHash: 0 };
 
@@ -42,10 +43,13 @@ export class JobQueries {
     const { source, unindexedIds } = this.#ledger;
     const position = positionOf(id);
     if (position !== undefined && position.partition !== source.partition) return undefined;
-    const offset = position?.offset ?? unindexedIds.get(id);
-    if (offset === undefined) return table.rowWithId(hashId(id));
-    const end = position === undefined ? Infinity : source.highWatermark;
-    return offset >= table.indexedTo && offset < end ? { ...UNINDEXED, offset } : table.row(offset);
+    const rowAt = (offset: Offset, end: Offset): JobRow | undefined =>
+      offset >= table.indexedTo && offset < end ? { ...UNINDEXED, offset } : table.row(offset);
+    const first = position && rowAt(position.offset, source.highWatermark);
+    if (first !== undefined && first.state <= JobState.running) return first;
+    const key = position === undefined ? id : retriedId(position.offset);
+    const unindexed = unindexedIds.get(key);
+    return (unindexed === undefined ? table.rowWithId(hashId(key)) : rowAt(unindexed, Infinity)) ?? first;
   }
 
   /** Leaves out unknown ids. */
@@ -64,21 +68,46 @@ export class JobQueries {
     return unfinished.length < ids.length ? undefined : unfinished.map(({ row }) => row.offset);
   }
 
-  /** Acts on all groups. Returns how many it has cancelled, or undefined and does nothing if a table has yet to index one. */
-  cancel(ids: readonly string[]): number | undefined {
+  /** Acts on all groups. Returns undefined and does nothing if a table has yet to index one of the jobs. */
+  cancel(ids: readonly string[]): { count: number; waitMs: number } | undefined {
     const tables = [...this.#ledger.state.all.values()];
     if (tables.some((table) => ids.some((id) => (this.#rowIn(table, id)?.offset ?? -1) >= table.indexedTo)))
       return undefined;
     const cancelled = new Set<string>();
+    const nowMs = this.#ledger.clock.wallMs();
+    let waitMs = 0;
     for (const table of tables) {
       for (const id of ids) {
         const row = this.#rowIn(table, id);
         if (row?.state !== JobState.waiting && row?.state !== JobState.running) continue;
-        table.cancel(row, this.#ledger.clock.wallMs());
+        if (row.holder !== undefined) waitMs = Math.max(waitMs, row.timeMs + START_WINDOW_MS - nowMs);
+        table.cancel(row, nowMs);
         cancelled.add(id);
       }
     }
-    return cancelled.size;
+    return { count: cancelled.size, waitMs: Math.ceil(Math.min(waitMs, START_WINDOW_MS)) };
+  }
+
+  /** The table and row of a job that `retry` applies to. `offset` keeps a repeated request from retrying it twice. */
+  findRetriable(id: string, offset: Offset): { table: Table; row: JobRow } | undefined {
+    const table = this.#table;
+    const row = this.#rowIn(table, id);
+    const state = row?.offset === offset ? table.listedState(offset, this.#ledger.clock.wallMs()) : undefined;
+    const isRetriable = state === JobState.dead || state === JobState.delayed || state === JobState.retrying;
+    return isRetriable ? { table, row: row! } : undefined;
+  }
+
+  /** By `JobState`. */
+  async counts(): Promise<number[]> {
+    const { clock, source } = this.#ledger;
+    const table = this.#table;
+    const counts = Object.values(JobState).map(() => 0);
+    const budget = TurnBudget.of(clock);
+    for (let from = 0; from >= 0; from = table.addCounts(counts, from, COUNTED_ROWS_PER_STEP, clock.wallMs())) {
+      if (budget.isSpent()) await budget.next('counting jobs');
+    }
+    if (table.isFull) counts[JobState.waiting]! += Math.max(0, source.highWatermark - table.indexedTo);
+    return counts;
   }
 
   /** The result's offset continues the list, or is -1. */
@@ -90,34 +119,36 @@ export class JobQueries {
     const budget = TurnBudget.of(clock);
     let rows = 0;
     for (const row of table.rows(from)) {
-      if (shownState(row, nowMs) === state && !table.isExpired(row.offset)) found.push({ id: null, row });
+      if (table.listedState(row.offset, nowMs) === state) found.push({ id: null, row });
       if (found.length > limit) break;
       if (++rows % ROWS_PER_STEP === 0 && budget.isSpent()) await budget.next('listing jobs');
     }
-    const jobs = await this.describe(found.slice(0, limit), { withRecords: true, nowMs });
+    const jobs = await this.describe(found.slice(0, limit), { withRecords: true, maxFailures: 1, nowMs });
     return { jobs, offset: found[jobs.length]?.row.offset ?? -1 };
   }
 
   /** Ends early if the page is full. */
   async describe(
     found: readonly Found[],
-    { withRecords = false, nowMs = this.#ledger.clock.wallMs() },
+    { withRecords = false, maxFailures = 0, nowMs = this.#ledger.clock.wallMs() },
   ): Promise<DescribedJob[]> {
     const table = this.#table;
     const reader = new JobReader(this.#ledger);
     const details = found.map(({ row: { state, offset } }) =>
       state === JobState.done && table.isExpired(offset) ? undefined : reader.locateDetails(table, offset),
     );
+    const located = found.map(({ row }) => reader.locateFailures(table, row.offset, maxFailures));
     const jobs: DescribedJob[] = [];
     let bytes = 0;
     for (const [at, { id, row }] of found.entries()) {
       // Without records, only the limit of ids applies: a job that is left out would count as unknown.
       if (withRecords && bytes >= MAX_PAGE_BYTES) break;
       const { reason = null, progress = null, result = null } = (await details[at]?.()) ?? { result: NOT_KEPT };
+      const failures = maxFailures > 0 ? await located[at]!() : [];
       const { offset, priority, timeMs } = row;
       const stored = withRecords ? await recordOf(reader, offset) : undefined;
       const record = stored?.record ?? null;
-      const [state, attempts] = [shownState(row, nowMs), begunAttempts(row)];
+      const [state, attempts] = [shownState(row.state, row.attempts, timeMs, nowMs), begunAttempts(row)];
       jobs.push({
         id: id ?? stored?.id ?? null,
         offset,
@@ -129,16 +160,13 @@ export class JobQueries {
         progress,
         result,
         record,
+        failures,
       });
+      for (const each of failures) bytes += each.reason.length + (each.stack?.length ?? 0);
       bytes += (record?.length ?? 0) + (result?.length ?? 0);
     }
     return jobs;
   }
-}
-
-function shownState({ state, timeMs, attempts }: JobRow, nowMs: Timestamp): JobState {
-  if (state === JobState.waiting && timeMs > nowMs) return attempts > 0 ? JobState.retrying : JobState.delayed;
-  return state === JobState.archiving ? JobState.dead : state;
 }
 
 async function recordOf(reader: JobReader, offset: Offset) {

@@ -1,8 +1,9 @@
 /** Reads what a table leaves on disk: the records of jobs, and their details. One reader serves one request. */
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { Offset } from '../../../common/base/units.ts';
+import { type DescribedJob, JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { errorName } from '../../../common/protocol/error-codes.ts';
-import type { JobFacts } from '../../../common/protocol/state/job-facts.ts';
+import type { ChangeFact, JobFacts } from '../../../common/protocol/state/job-facts.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { matchesChecksum } from '../../../common/records/bounds.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
@@ -49,20 +50,45 @@ export class JobReader {
       const details: JobDetails = {};
       for (const [at, detail] of DETAILS.entries()) {
         if (factOffsets[at] === 0) continue;
-        const entries = (await this.#factsAt(factOffsets[at]!))?.tables ?? [];
-        // The table may have had another name then.
-        const own = entries.filter(({ group }) => group === table.group);
-        const change = (own.length > 0 ? own : entries)
-          .flatMap(({ changes }) => changes)
-          .findLast(
-            (each) => each[detail] !== null && each.firstOffset <= offset && offset < each.firstOffset + each.count,
-          );
+        const change = await this.#changeWith(detail, table, offset, factOffsets[at]!);
         if (change !== undefined) Object.assign(details, { [detail]: change[detail] });
         // An empty result is one that is not kept.
         else if (detail === 'result') details.result = Buffer.alloc(0);
       }
       return details;
     };
+  }
+
+  /** Like `locateDetails`, for the latest failed attempts. Each fact with a reason names the one before. */
+  locateFailures(table: Table, offset: Offset, limit: number): () => Promise<DescribedJob['failures']> {
+    let factOffset = table.factWith('reason', offset);
+    return async () => {
+      const failures: DescribedJob['failures'][number][] = [];
+      for (let left = limit; left > 0 && factOffset > 0; left--) {
+        const change = await this.#changeWith('reason', table, offset, factOffset);
+        if (change === undefined) break;
+        const { state, attempts: attempt, reason, stack } = change;
+        if (state !== JobState.cancelled) failures.unshift({ attempt: Math.max(1, attempt), reason: reason!, stack });
+        factOffset = change.earlierReason;
+      }
+      return failures;
+    };
+  }
+
+  async #changeWith(
+    detail: keyof JobDetails,
+    table: Table,
+    offset: Offset,
+    factOffset: Offset,
+  ): Promise<ChangeFact | undefined> {
+    const entries = (await this.#factsAt(factOffset))?.tables ?? [];
+    // The table may have had another name then.
+    const own = entries.filter(({ group }) => group === table.group);
+    return (own.length > 0 ? own : entries)
+      .flatMap(({ changes }) => changes)
+      .findLast(
+        (each) => each[detail] !== null && each.firstOffset <= offset && offset < each.firstOffset + each.count,
+      );
   }
 
   async #factsAt(offset: Offset): Promise<JobFacts | undefined> {

@@ -29,7 +29,7 @@ const TYPES = {
   reason: Float64Array,
   progress: Float64Array,
   result: Float64Array,
-  /** The finished job is kept only for its id. */
+  /** 1: the finished job is kept only for its id. 2: a later row has the same job. */
   isExpired: Uint8Array,
 };
 

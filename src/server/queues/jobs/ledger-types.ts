@@ -29,7 +29,10 @@ export interface JobStatus {
   holder?: Holder | undefined;
 }
 
-export interface JobChange extends JobStatus, JobDetails {}
+export interface JobChange extends JobStatus, JobDetails {
+  /** It is stored with `reason`. */
+  stack?: string | undefined;
+}
 
 export interface JobRow extends Readonly<JobStatus> {
   readonly offset: Offset;
@@ -45,6 +48,8 @@ export interface JobTableListener {
   /** It must not read the log, or change the table. A row from share state may also be archiving. */
   onAdded(row: JobRow): void;
   onCancelled(before: JobRow): void;
+  /** A job that has waited for its time is due at once. */
+  onDue(before: JobRow): void;
   /** Also after a reset, and if the group is forgotten. */
   onClosed(): void;
 }

@@ -15,6 +15,7 @@ function declare(queue: TestLedger, when: Partial<Declaration>): string | undefi
     timeZone: null,
     everyMs: 0,
     owner: null,
+    skipIfUnfinished: false,
     record: queue.batchOf([{}]),
     ...when,
   });
@@ -142,4 +143,22 @@ it('lets the schedules of a user above its quota take turns with their latest ti
     assert.ok(queue.clock.wallMs() - limited.at(-1)!.atMs <= 4000);
     assert.ok(checksOf(queue).includes('schedule-quota'));
     assert.deepEqual(queue.logger.warnings(), []);
+  }));
+
+it('skips its times while its previous job is unfinished, whoever leads', () =>
+  withLedger({}, async (queue) => {
+    for (let step = 0; step < 4; step++) {
+      assert.equal(declare(queue, { everyMs: MINUTE, skipIfUnfinished: true }), undefined);
+      await queue.pass(2 * MINUTE);
+      if (step === 1) await queue.settle(queue.ledger.snapshots.write());
+      await queue.reload();
+    }
+    assert.equal(timesOfJobs(queue).length, 1);
+    const table = queue.ledger.state.all.get(null)!;
+    for (const row of table.rows(0)) table.cancel(row, queue.clock.wallMs());
+    await queue.settle(queue.ledger.committed());
+    await queue.reload();
+    assert.equal(timesOfJobs(queue).length, 1, 'a skipped time gets no job later');
+    await queue.pass(3 * MINUTE);
+    assert.equal(timesOfJobs(queue).length, 2);
   }));

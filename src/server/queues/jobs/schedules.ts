@@ -7,7 +7,7 @@
 import type { Clock, Timer } from '../../../common/base/clock.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
-import type { Timestamp } from '../../../common/base/units.ts';
+import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import { MAX_JOB_ID_BYTES, MAX_SCHEDULE_BYTES, MAX_SCHEDULES } from '../../../common/protocol/apis/job-limits.ts';
 import { errorName } from '../../../common/protocol/error-codes.ts';
 import type { ScheduleFact, ScheduleOwner, SnapshotItem } from '../../../common/protocol/state/job-facts.ts';
@@ -25,9 +25,10 @@ import type { Partition } from '../../replication/partition.ts';
 import type { WriteQuota } from '../write-quota.ts';
 import type { FactWriter } from './fact-writer.ts';
 import { latestTime, type NextTime, skipMissed, timesOf } from './schedule-times.ts';
+import type { Tables } from './tables.ts';
 
-export type ScheduledTime = NonNullable<JobHeaders['scheduled']>;
-export type Declaration = Omit<ScheduleFact, 'lastMs'>;
+export type ScheduledTime = NonNullable<JobHeaders['scheduled']> & { readonly offset: Offset };
+export type Declaration = Omit<ScheduleFact, 'lastMs' | 'lastOffset'>;
 
 export interface SchedulesDependencies {
   readonly logger?: Logger;
@@ -69,11 +70,16 @@ export class Schedules {
   readonly #source: Partition;
   readonly #clock: Clock;
   readonly #writer: FactWriter;
+  readonly #tables: Tables;
   readonly #dependencies: SchedulesDependencies;
   readonly #byName = new Map<string, Schedule>();
   #timer: Timer | undefined;
 
-  constructor(source: Partition, clock: Clock, writer: FactWriter, dependencies: SchedulesDependencies) {
+  constructor(
+    { source, clock, writer, state }: { source: Partition; clock: Clock; writer: FactWriter; state: Tables },
+    dependencies: SchedulesDependencies,
+  ) {
+    this.#tables = state;
     this.#source = source;
     this.#clock = clock;
     this.#writer = writer;
@@ -86,7 +92,7 @@ export class Schedules {
 
   /** Returns why it is refused. The same declaration again changes only the owner, and other times count from now. */
   declare(declaration: Declaration): string | undefined {
-    const { name, cron, timeZone, everyMs, owner } = declaration;
+    const { name, cron, timeZone, everyMs, owner, skipIfUnfinished } = declaration;
     if (name === '' || Buffer.byteLength(name) > MAX_JOB_ID_BYTES)
       return `its name must have 1 to ${MAX_JOB_ID_BYTES} bytes`;
     const known = this.#byName.get(name);
@@ -101,8 +107,19 @@ export class Schedules {
     } catch (error) {
       return messageOf(error);
     }
-    if (!hasSameTimes || !record.equals(known.record!) || !isSameOwner(owner, known.owner))
-      this.#store({ name, cron, timeZone, everyMs, lastMs, record, owner });
+    const hasSameJobs = hasSameTimes && record.equals(known.record!) && skipIfUnfinished === known.skipIfUnfinished;
+    if (!hasSameJobs || !isSameOwner(owner, known.owner))
+      this.#store({
+        name,
+        cron,
+        timeZone,
+        everyMs,
+        lastMs,
+        record,
+        owner,
+        skipIfUnfinished,
+        lastOffset: known?.lastOffset ?? -1,
+      });
     return undefined;
   }
 
@@ -162,10 +179,11 @@ export class Schedules {
     return this.#dependencies.scheduleUserOf?.(owner, this.#source.topic);
   }
 
-  noteJob({ name, atMs }: ScheduledTime): void {
+  noteJob({ name, atMs, offset }: ScheduledTime): void {
     const schedule = this.#byName.get(name);
     if (schedule === undefined) return;
     schedule.lastMs = Math.max(schedule.lastMs, atMs);
+    schedule.lastOffset = offset;
     schedule.nextMs = undefined;
   }
 
@@ -182,7 +200,7 @@ export class Schedules {
     let jobs = 0;
     for (const schedule of this.#inOrderOfTurn()) {
       try {
-        const isDue = nextMsOf(schedule) <= nowMs;
+        const isDue = nextMsOf(schedule) <= nowMs && !this.#skips(schedule, nowMs);
         const heldMs = isDue ? heldBackMs(schedule) : 0;
         if (heldMs > 0) schedule.isHeldBack = true;
         else if (isDue && jobs < MAX_JOBS_IN_TURN) jobs += this.#addJobs(schedule, nowMs);
@@ -204,13 +222,23 @@ export class Schedules {
     return heldBack.length === 0 ? all : heldBack.concat(all.filter(({ isHeldBack }) => !isHeldBack));
   }
 
+  /** Passes over the times at which the previous job was unfinished. That is not stored: the next leader decides the same. */
+  #skips(schedule: Schedule, nowMs: Timestamp): boolean {
+    if (!schedule.skipIfUnfinished) return false;
+    const latestMs = latestTime(timesOfSchedule(schedule), nextMsOf(schedule), nowMs);
+    if (Math.min(this.#tables.finishedAtMs(schedule.lastOffset), nowMs + 1) <= latestMs) return false;
+    schedule.lastMs = latestMs;
+    schedule.nextMs = schedule.secondMs = undefined;
+    return true;
+  }
+
   #addJobs(schedule: Schedule, nowMs: Timestamp): number {
     const { key, value, headers } = [...readRecords(schedule.record!, 0)][0]!;
     const jobs = new BatchWriter();
     let { lastMs } = schedule;
     const dueMs = nextMsOf(schedule);
-    const { isHeldBack, user } = schedule;
-    const firstMs = (isHeldBack ? latestTime : skipMissed)(schedule.next!, dueMs, nowMs);
+    const { isHeldBack, user, skipIfUnfinished } = schedule;
+    const firstMs = (isHeldBack || skipIfUnfinished ? latestTime : skipMissed)(schedule.next!, dueMs, nowMs);
     let atMs = firstMs;
     for (
       ;
@@ -231,7 +259,7 @@ export class Schedules {
     user?.quota.charge(bytes.length);
     schedule.isHeldBack = false;
     // `hindrances` reports the times that a held schedule skips, without a line for each job.
-    if (firstMs > dueMs && !isHeldBack) {
+    if (firstMs > dueMs && !isHeldBack && !skipIfUnfinished) {
       this.#dependencies.logger?.warn('A schedule has missed times that get no job', {
         topic: this.#source.log.topic,
         schedule: schedule.name,
@@ -240,6 +268,7 @@ export class Schedules {
       });
     }
     schedule.lastMs = lastMs;
+    schedule.lastOffset = outcome.lastOffset;
     schedule.nextMs = atMs;
     schedule.secondMs = undefined;
     return jobs.count;
@@ -285,7 +314,7 @@ export function scheduledTimesIn(bytes: Buffer, at: number): ScheduledTime[] {
   const times: ScheduledTime[] = [];
   for (const cursor = openRecords(bytes, at); cursor.next(); ) {
     const { scheduled } = jobHeadersOf(cursor);
-    if (scheduled !== undefined) times.push(scheduled);
+    if (scheduled !== undefined) times.push({ ...scheduled, offset: cursor.offset });
   }
   return times;
 }

@@ -24,10 +24,23 @@ const MIN_KEEP_FINISHED_MS = 5000;
 const MAX_COUNT = 255;
 /** As the `losses` of a cancelled job: a reset has skipped it, which concerns no other group. */
 const SKIPPED = MAX_COUNT;
+/** In the column `isExpired`. Earlier releases refuse further columns, and take this value for 0. */
+const RETRIED = 2;
 const MAX_BACKOFF_MS = 2 ** 31 - 1;
 
 export function isFinished(state: number): boolean {
   return state === JobState.done || state === JobState.dead || state === JobState.cancelled;
+}
+
+/** The id under which a table finds a job without an id of its own after a retry. No program can choose it. */
+export function retriedId(firstOffset: Offset): string {
+  return `0-${firstOffset}`;
+}
+
+/** Responses have states that a table does not store. */
+export function shownState(state: JobState, attempts: number, timeMs: Timestamp, nowMs: Timestamp): JobState {
+  if (state === JobState.waiting && timeMs > nowMs) return attempts > 0 ? JobState.retrying : JobState.delayed;
+  return state === JobState.archiving ? JobState.dead : state;
 }
 
 export class Table implements JobTable {
@@ -139,6 +152,35 @@ export class Table implements JobTable {
     return this.#rows.seek(offset) && this.#rows.get(Column.isExpired) === 1;
   }
 
+  /** The state in which lists and counts have the job. Undefined if they leave it out. */
+  listedState(offset: Offset, nowMs: Timestamp): JobState | undefined {
+    return this.#rows.seek(offset) ? this.#listedState(nowMs) : undefined;
+  }
+
+  #listedState(nowMs: Timestamp): JobState | undefined {
+    const rows = this.#rows;
+    const state = shownState(
+      rows.get(Column.state) as JobState,
+      rows.get(Column.attempts),
+      rows.get(Column.timeMs),
+      nowMs,
+    );
+    const mark = rows.get(Column.isExpired);
+    return mark === 1 || (mark === RETRIED && state === JobState.dead) ? undefined : state;
+  }
+
+  /** Adds up to `limit` rows to the counts by `listedState`. Returns the offset that continues, or -1. */
+  addCounts(counts: number[], from: Offset, limit: number, nowMs: Timestamp): Offset {
+    const rows = this.#rows;
+    let next = from;
+    for (let left = limit; left > 0; left--, next = rows.offset + 1) {
+      if (!rows.seekFrom(next)) return -1;
+      const state = this.#listedState(nowMs);
+      if (state !== undefined) counts[state]!++;
+    }
+    return next;
+  }
+
   details(offset: Offset): Promise<JobDetails> {
     return this.#owner.details(this, offset);
   }
@@ -156,8 +198,12 @@ export class Table implements JobTable {
     }
   }
 
-  add(offset: Offset, { id, priority, attempts, backoff }: JobHeaders, keyHash: number, status: JobStatus): void {
+  add(offset: Offset, headers: JobHeaders, keyHash: number, status: JobStatus): void {
+    const { priority, attempts, backoff, retried } = headers;
+    const id = headers.id ?? (retried && retriedId(retried.firstOffset));
     const rows = this.#rows;
+    if (retried !== undefined && rows.seek(retried.lastOffset) && rows.get(Column.isExpired) === 0)
+      rows.set(Column.isExpired, RETRIED);
     rows.append(offset);
     rows.set(Column.priority, priority);
     rows.set(Column.maxAttempts, attempts);
@@ -197,6 +243,12 @@ export class Table implements JobTable {
       reason,
     });
     this.listener?.onCancelled(row);
+  }
+
+  /** For a job that waits for its time. */
+  makeDue(row: JobRow, nowMs: Timestamp): void {
+    this.change(row.offset, { ...row, timeMs: Math.floor(nowMs) });
+    this.listener?.onDue(row);
   }
 
   /** Changes only the memory. Returns false if the job is unknown or finished. */

@@ -1,6 +1,6 @@
 /** The tables of one partition: how they begin and end, and how they follow the log. A leader and a replay use the same steps. */
 import type { Clock } from '../../../common/base/clock.ts';
-import type { Offset } from '../../../common/base/units.ts';
+import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import { type Seed, TableEvent, type TableFact } from '../../../common/protocol/state/job-facts.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
@@ -11,7 +11,7 @@ import type { StateLimit } from '../../system/state-limits.ts';
 import type { InflationBudget } from '../delay/inflation-budget.ts';
 import { visitBatches } from '../delay/visit-batches.ts';
 import { indexBatch } from './index-batch.ts';
-import { Table, type TableOwner } from './table.ts';
+import { isFinished, Table, type TableOwner } from './table.ts';
 
 export interface TablesDependencies {
   readonly clock: Clock;
@@ -61,6 +61,18 @@ export class Tables {
     let lowest = Infinity;
     for (const table of this.all.values()) lowest = Math.min(lowest, table[field]);
     return lowest;
+  }
+
+  /** Infinity for an unfinished job, and 0 for one that is forgotten. The queue's own group decides, or else all, as for ids. */
+  finishedAtMs(offset: Offset): Timestamp {
+    const own = this.all.get(this.nameOf(this.#source.topic));
+    let atMs = 0;
+    for (const table of own === undefined ? this.all.values() : [own]) {
+      const row = table.row(offset);
+      if (offset >= table.indexedTo || (row !== undefined && !isFinished(row.state))) return Infinity;
+      atMs = Math.max(atMs, row?.timeMs ?? 0);
+    }
+    return atMs;
   }
 
   create(group: string | null, seed: Seed): Table {

@@ -1,6 +1,10 @@
 /** SluiceJobs (21346), version 0: the jobs and schedules of one partition of a queue. A response shows only what is committed. */
 import { withTimeout } from '../../../../common/base/scheduling/waiting.ts';
-import { MAX_JOB_WAIT_MS, MAX_JOBS_PER_REQUEST } from '../../../../common/protocol/apis/job-limits.ts';
+import {
+  MAX_JOB_WAIT_MS,
+  MAX_JOBS_PER_REQUEST,
+  MAX_SHOWN_FAILURES,
+} from '../../../../common/protocol/apis/job-limits.ts';
 import { JobAction, type SluiceJobsRequest, sluiceJobs } from '../../../../common/protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import type { Encodable } from '../../../../common/protocol/schema.ts';
@@ -8,6 +12,7 @@ import { ResourceType } from '../../../../common/security/acl-types.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import type { JobLedger } from '../../../queues/jobs/job-ledger.ts';
 import { JobQueries } from '../../../queues/jobs/job-queries.ts';
+import { retryJob } from '../../../queues/jobs/retry-job.ts';
 import { WAITING_REQUEST_BYTES } from '../../admission/waiting-memory.ts';
 import { throttleOnArrival } from '../../quotas/throttle-response.ts';
 import { scheduleOwnerOf } from '../../schedule-users.ts';
@@ -27,8 +32,15 @@ interface Call {
   readonly queries: JobQueries;
 }
 
-const READS: unknown[] = [JobAction.get, JobAction.list, JobAction.wait, JobAction.schedules, JobAction.rewind];
-const WRITES: unknown[] = [JobAction.cancel, JobAction.schedule, JobAction.unschedule];
+const READS: unknown[] = [
+  JobAction.get,
+  JobAction.list,
+  JobAction.wait,
+  JobAction.schedules,
+  JobAction.rewind,
+  JobAction.counts,
+];
+const WRITES: unknown[] = [JobAction.cancel, JobAction.schedule, JobAction.unschedule, JobAction.retry];
 const OF_OFFSETS: unknown[] = [JobAction.summary, JobAction.reset, JobAction.forget];
 const ON_TOPIC = { resourceType: ResourceType.topic, name: 'topic' };
 const RIGHTS: Right[] = [
@@ -55,7 +67,10 @@ export const handleSluiceJobs = (services: BrokerServices) =>
       if (typeof ledger === 'number') return { ...EMPTY, errorCode: ledger };
       // Permits are not stored, so they wait for no commit.
       if (request.action === JobAction.permits) {
-        return { ...EMPTY, ...services.queues.permits.take(ledger.source.topicId, request.groupId, request.limit) };
+        return {
+          ...EMPTY,
+          ...services.queues.permits.take(ledger.source.topicId, request.groupId, request.limit, request.maxWaitMs),
+        };
       }
       try {
         await ledger.prepareQuery(request.groupId);
@@ -83,7 +98,7 @@ async function act(call: Call): Promise<Result> {
   switch (action) {
     case JobAction.get: {
       const found = queries.find(ids);
-      const jobs = await queries.describe(found, { withRecords: true });
+      const jobs = await queries.describe(found, { withRecords: true, maxFailures: MAX_SHOWN_FAILURES });
       return jobs.length < found.length ? invalid('these jobs are too large for one response') : { jobs };
     }
     case JobAction.list:
@@ -94,10 +109,18 @@ async function act(call: Call): Promise<Result> {
     case JobAction.schedules:
       return { schedules: ledger.schedules.list() };
     case JobAction.cancel: {
-      const count = charged(call, () => queries.cancel(ids));
+      const cancelled = charged(call, () => queries.cancel(ids));
       const errorMessage = 'the job waits behind a full queue or an open transaction';
-      return count === undefined ? { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, errorMessage } : { count };
+      return cancelled ?? { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, errorMessage };
     }
+    case JobAction.retry: {
+      const outcome = await retryJob(ledger, queries, ids[0] ?? '', offset);
+      if ('ok' in outcome) return { errorCode: outcome.errorCode, errorMessage: outcome.message };
+      charge(call, outcome.bytes);
+      return { count: outcome.count };
+    }
+    case JobAction.counts:
+      return { counts: await queries.counts() };
     case JobAction.schedule:
       return declare(call);
     case JobAction.unschedule:
@@ -110,12 +133,15 @@ async function act(call: Call): Promise<Result> {
 }
 
 /** Counts the facts that `change` writes like the bytes of a Produce. A small request can write many. */
-function charged<Outcome>({ ledger, context: { connection, usage } }: Call, change: () => Outcome): Outcome {
-  const before = ledger.factBytes;
+function charged<Outcome>(call: Call, change: () => Outcome): Outcome {
+  const before = call.ledger.factBytes;
   const outcome = change();
-  if (usage !== undefined && ledger.factBytes > before)
-    throttleOnArrival(connection, usage, usage.countProduced(ledger.factBytes - before));
+  charge(call, call.ledger.factBytes - before);
   return outcome;
+}
+
+function charge({ context: { connection, usage } }: Call, bytes: number): void {
+  if (usage !== undefined && bytes > 0) throttleOnArrival(connection, usage, usage.countProduced(bytes));
 }
 
 async function waitForJobs({ services, request, context, ledger, queries }: Call): Promise<void> {
@@ -145,7 +171,9 @@ async function declare(call: Call): Promise<Result> {
   if (refused !== undefined) return { errorCode: refused.errorCode, errorMessage: refused.message };
   if (ledger.isClosed) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
   const problem = charged(call, () => ledger.schedules.declare({ ...schedule, owner: scheduleOwnerOf(context) }));
-  return problem === undefined ? {} : invalid(`the schedule is invalid: ${problem}`);
+  return problem === undefined
+    ? { count: Number(schedule.skipIfUnfinished) }
+    : invalid(`the schedule is invalid: ${problem}`);
 }
 
 function invalid(errorMessage: string): Result {

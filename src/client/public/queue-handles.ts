@@ -1,0 +1,185 @@
+/**
+ * What `client.queue()` returns. A program may call it in each request and never close the result, so the client keeps nothing
+ * for a queue without workers. Queues with the same name and options share one `JobQueue`, and so one producer.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
+import { atLeast, checked, fields, optional } from '../arguments.ts';
+import type { Cluster } from '../cluster.ts';
+import { type Health, stuckAfterMsOf, toHealth } from '../health.ts';
+import type { JobQueue } from '../queue/job-queue.ts';
+import type { Queue, QueueCloseOptions, QueueOptions } from '../queue/queue.ts';
+import { JobSnapshots } from './job-snapshots.ts';
+import { json } from './serializers.ts';
+
+/** A `JobQueue`, which is loaded on first use so that other programs do not need its code. */
+export type LoadingQueue = Promise<JobQueue<unknown>>;
+
+export interface QueueOwner {
+  /** The client must close this queue, unless `onClosed` is called for it. */
+  onOpened(queue: LoadingQueue): void;
+  onClosed(queue: LoadingQueue): void;
+}
+
+interface Shared {
+  readonly name: string;
+  readonly options: QueueOptions<unknown>;
+  readonly queue: LoadingQueue;
+  calls: number;
+}
+
+/** Beyond these, the shared queue that was idle longest is closed. Its next call opens another. */
+const MAX_SHARED = 1000;
+const MAX_SHARED_WITH_NAME = 16;
+const closeOptions = optional(fields<QueueCloseOptions>({}, { timeoutMs: atLeast(0) }));
+
+export class QueueHandles {
+  readonly #cluster: Cluster;
+  readonly #owner: QueueOwner;
+  /** In the order of their last use. */
+  readonly #shared = new Set<Shared>();
+
+  constructor(cluster: Cluster, owner: QueueOwner) {
+    this.#cluster = cluster;
+    this.#owner = owner;
+  }
+
+  create<V, R>(name: string, given: QueueOptions<V>): Queue<V, R> {
+    const options = given as QueueOptions<unknown>;
+    const snapshots = new JobSnapshots(name, options.value ?? json());
+    /** The calls in progress, with the function that ends one that only waits. */
+    const calls = new Map<Promise<unknown>, (() => void) | undefined>();
+    let shared: Shared | undefined;
+    /** Workers have a queue of their own, because each sets up its group. */
+    let working: LoadingQueue | undefined;
+    let isClosed = false;
+    let health = (_stuckAfterMs?: number): Health =>
+      toHealth(
+        isClosed || this.#cluster.closing.aborted
+          ? ['closed', 'close() was called']
+          : ['starting', 'no worker has started yet'],
+        0,
+      );
+
+    const call = <T>(run: (queue: JobQueue<unknown>) => Promise<T>, { onlyWaits = false } = {}): Promise<T> => {
+      if (isClosed) return Promise.reject(queueClosed(name));
+      const isFirst = shared === undefined;
+      const used = shared !== undefined && this.#shared.delete(shared) ? shared : this.#find(name, options);
+      shared = used;
+      this.#shared.add(used);
+      used.calls++;
+      let running = used.queue.then(run);
+      // A new queue creates its topic, also if an earlier one has seen a topic that is deleted by now.
+      if (isFirst)
+        running = running.catch((error) => (isTopicGone(error) ? used.queue.then(run) : Promise.reject(error)));
+      return new Promise((resolve, reject) => {
+        calls.set(running, onlyWaits ? () => reject(queueClosed(name)) : undefined);
+        const end = (): void => {
+          used.calls--;
+          calls.delete(running);
+        };
+        running.then(end, end);
+        running.then(resolve, reject);
+      });
+    };
+
+    const close = async (settings?: QueueCloseOptions): Promise<void> => {
+      const { clock } = this.#cluster.dependencies;
+      const endMs = clock.monotonicMs() + (checked('options', settings, closeOptions)?.timeoutMs ?? Infinity);
+      // The handlers that still run can add jobs.
+      if (working !== undefined) await this.#close(working, settings);
+      isClosed = true;
+      if (shared === undefined || calls.size === 0) return;
+      const timeoutMs = Math.max(0, Math.ceil(endMs - clock.monotonicMs()));
+      if (shared.calls === calls.size && this.#shared.delete(shared))
+        return this.#close(shared.queue, timeoutMs < Infinity ? { timeoutMs } : {});
+      for (const end of calls.values()) end?.();
+      const sending = [...calls.keys()].filter((running) => calls.get(running) === undefined);
+      await withTimeout(clock, timeoutMs, Promise.allSettled(sending));
+    };
+
+    const queue: Queue<unknown> = {
+      name,
+      add: async (value, settings) => {
+        const job = [snapshots.value(value), snapshots.options(settings)] as const;
+        return call((inner) => inner.add(...job));
+      },
+      addAll: async (jobs) => {
+        const all = snapshots.jobs(jobs);
+        return call((inner) => inner.addAll(all));
+      },
+      process: async (handler, settings) => {
+        if (isClosed) throw queueClosed(name);
+        working ??= this.#open(name, options);
+        const inner = await working.catch((error: unknown) => {
+          health = () => toHealth(['failed', messageOf(error)], 0);
+          throw error;
+        });
+        health = (stuckAfterMs) => inner.health(stuckAfterMs);
+        return inner.process(handler, settings);
+      },
+      get: (id) => call((inner) => inner.get(id)),
+      cancel: (id) => call((inner) => inner.cancel(id)),
+      retry: (id) => call((inner) => inner.retry(id)),
+      counts: () => call((inner) => inner.counts()),
+      list: (settings) => call((inner) => inner.list(settings)),
+      result: (id, settings) => call((inner) => inner.result(id, settings), { onlyWaits: true }),
+      schedule: async (schedule, when, value, settings) => {
+        const declaration = [snapshots.options(when), snapshots.value(value), snapshots.options(settings)] as const;
+        return call((inner) => inner.schedule(schedule, ...declaration));
+      },
+      unschedule: (schedule) => call((inner) => inner.unschedule(schedule)),
+      schedules: () => call((inner) => inner.schedules()),
+      pause: () => call((inner) => inner.pause()),
+      resume: () => call((inner) => inner.resume()),
+      health: (settings) => health(stuckAfterMsOf(settings)),
+      close,
+      [Symbol.asyncDispose]: () => close(),
+    };
+    return queue as Queue<V, R>;
+  }
+
+  #find(name: string, options: QueueOptions<unknown>): Shared {
+    const named = [...this.#shared].filter((each) => each.name === name);
+    const known = named.find((each) => isSame(each.options, options));
+    if (known !== undefined) return known;
+    this.#closeIdle(named, MAX_SHARED_WITH_NAME);
+    this.#closeIdle([...this.#shared], MAX_SHARED);
+    return { name, options: { ...options }, queue: this.#open(name, options), calls: 0 };
+  }
+
+  /** Makes room for one more. */
+  #closeIdle(queues: readonly Shared[], max: number): void {
+    for (const each of queues.filter(({ calls }) => calls === 0).slice(0, Math.max(0, queues.length + 1 - max))) {
+      this.#shared.delete(each);
+      // It has nothing to send, and nobody waits for it.
+      this.#close(each.queue).catch(() => undefined);
+    }
+  }
+
+  #open(name: string, options: QueueOptions<unknown>): LoadingQueue {
+    const queue = import('../queue/job-queue.ts').then(({ JobQueue }) => new JobQueue(this.#cluster, name, options));
+    this.#owner.onOpened(queue);
+    return queue;
+  }
+
+  async #close(queue: LoadingQueue, settings?: QueueCloseOptions): Promise<void> {
+    // The calls have reported a wrong option.
+    await (await queue.catch(() => undefined))?.close(settings);
+    this.#owner.onClosed(queue);
+  }
+}
+
+/** A serializer can have state that no comparison sees. */
+function isSame(one: QueueOptions<unknown>, other: QueueOptions<unknown>): boolean {
+  return one.value === other.value && isDeepStrictEqual(one, { ...other });
+}
+
+function isTopicGone(error: unknown): boolean {
+  return error instanceof SluiceError && error.code.startsWith('UNKNOWN_TOPIC');
+}
+
+export function queueClosed(name: string): SluiceError {
+  return new SluiceError('CLIENT_CLOSED', `queue ${name} is closed`, { remedy: 'Call client.queue() again.' });
+}

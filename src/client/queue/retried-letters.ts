@@ -1,0 +1,78 @@
+/** After `retry`, the dead letter of a job counts as sent. Otherwise a redrive would run the job once more. */
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { sleep } from '../../common/base/scheduling/waiting.ts';
+import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
+import { parseDeadLetter } from '../../common/records/dead-letter.ts';
+import { groupOffsets } from '../admin/groups.ts';
+import { boundsOf, namedDeadLetterTopic } from '../admin/redrive.ts';
+import { redriveGroupOf, validProgress } from '../admin/redrive-progress.ts';
+import type { Cluster } from '../cluster.ts';
+import { warn } from '../consumer/consumer-events.ts';
+import { PartitionReader } from '../consumer/reader.ts';
+
+export interface RetriedJob extends TopicPartition {
+  readonly id: string;
+  readonly group: string;
+  readonly offset: Offset;
+  readonly diedMs: Timestamp;
+}
+
+/** The leader writes a dead letter after the job's death, but the clock of the next leader may be behind. */
+const MAX_CLOCK_SKEW_MS = 1000;
+const MAX_READ_LETTERS = 100_000;
+/** The dead letter of a job that has just died may not be written yet. */
+const PAUSES_MS = [0, 50, 250, 1000];
+
+/** Two calls that store their progress at once would refuse or overwrite each other. */
+const turns = new WeakMap<Cluster, Promise<void>>();
+
+/** Never rejects, because the job runs in any case. */
+export function markLetterAsSent(cluster: Cluster, job: RetriedJob): Promise<void> {
+  const turn = Promise.resolve(turns.get(cluster))
+    .then(() => mark(cluster, job))
+    .catch((error: unknown) =>
+      warn(
+        `job ${job.id} of queue ${job.topic} runs again, but a redrive would also send its dead letter: ${messageOf(error)}`,
+      ),
+    );
+  turns.set(cluster, turn);
+  return turn;
+}
+
+async function mark(cluster: Cluster, job: RetriedJob): Promise<void> {
+  const topic = await namedDeadLetterTopic(cluster, job.group);
+  if (topic === undefined) return;
+  const place = { topic, partition: job.partition % (await cluster.topic(topic)).partitions.length };
+  const offset = await findLetter(cluster, place, job);
+  const [bounds] = await boundsOf(cluster, [place]);
+  const committed = await groupOffsets(cluster, redriveGroupOf(job.group));
+  const stored = committed.find((each) => each.topic === topic && each.partition === place.partition);
+  const progress = await validProgress(cluster, stored, bounds!, undefined);
+  progress.nextOffset = Math.max(progress.nextOffset, bounds!.start);
+  progress.checkRoomFor([offset]);
+  progress.addSentAlone([offset]);
+  await progress.save(cluster, job.group, bounds!);
+}
+
+async function findLetter(cluster: Cluster, place: TopicPartition, job: RetriedJob): Promise<Offset> {
+  let left = MAX_READ_LETTERS;
+  for (const pauseMs of PAUSES_MS) {
+    if (left <= 0) break;
+    await sleep(cluster.dependencies.clock, pauseMs);
+    await using reader = await PartitionReader.open(cluster, {
+      partitions: [place],
+      from: { timestamp: job.diedMs - MAX_CLOCK_SKEW_MS },
+      until: 'end',
+      whenOutOfRange: 'earliest',
+      maxWaitMs: 0,
+    });
+    for await (const record of reader) {
+      const letter = parseDeadLetter(record.headers);
+      const isOfPartition =
+        letter?.group === job.group && letter.topic === job.topic && letter.partition === job.partition;
+      if (isOfPartition && letter.offset === job.offset) return record.offset;
+      if (--left <= 0) break;
+    }
+  }
+  throw new SluiceError('JOB_NOT_FOUND', `it was not found in topic ${place.topic}`);
+}

@@ -1,0 +1,74 @@
+/**
+ * Runs a job that is dead or not due yet. A dead job is appended again with a header that keeps its id. A finished row cannot
+ * change, because a replay may have evicted it, and retention does not wait for it.
+ */
+import type { Offset } from '../../../common/base/units.ts';
+import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { buildBatch } from '../../../common/records/builder.ts';
+import { JOB_ADDED_HEADER, jobHeadersOf, retriedHeaders } from '../../../common/records/job-headers.ts';
+import { viewRecord } from '../../../common/records/reader.ts';
+import type { RecordCursor } from '../../../common/records/record-cursor.ts';
+import { ALL_REPLICAS } from '../../replication/acknowledgements.ts';
+import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
+import { BEHIND, FULL } from './add-jobs.ts';
+import type { JobLedger } from './job-ledger.ts';
+import type { JobQueries } from './job-queries.ts';
+import { JobReader } from './job-reader.ts';
+import { retriedId } from './table.ts';
+
+export interface Retried {
+  readonly count: 0 | 1;
+  /** What it has added to the log. */
+  readonly bytes: number;
+}
+
+const NOT_RETRIED: Retried = { count: 0, bytes: 0 };
+const DELETED = refuseAppend(
+  ErrorCode.INVALID_REQUEST,
+  'retention has deleted the record of the job. Send its dead letter again: sluice queues redrive',
+);
+
+/** The result counts once the ledger has committed. Rejects if the log cannot be read. */
+export async function retryJob(
+  ledger: JobLedger,
+  queries: JobQueries,
+  id: string,
+  offset: Offset,
+): Promise<Retried | AppendRefused> {
+  const { source, state, clock, writer, unindexedIds } = ledger;
+  const found = queries.findRetriable(id, offset);
+  if (found === undefined) return NOT_RETRIED;
+  if (found.row.state === JobState.waiting) {
+    const before = ledger.factBytes;
+    found.table.makeDue(found.row, clock.wallMs());
+    return { count: 1, bytes: ledger.factBytes - before };
+  }
+  const cursor = await new JobReader(ledger).record(offset);
+  if (cursor === undefined) return DELETED;
+  writer.writePending();
+  if (ledger.isClosed || state.lowest('indexedTo') < ledger.idsKnownAt) return BEHIND;
+  const { id: ownId, retried } = jobHeadersOf(cursor);
+  const firstOffset = retried?.firstOffset ?? offset;
+  // During the read, another request may have retried the job, or added one with its id.
+  if (queries.findRetriable(ownId ?? `${source.partition}-${firstOffset}`, offset) === undefined) return NOT_RETRIED;
+  if (![...state.all.values()].every((table) => state.hasRoom(table, unindexedIds.size + 1))) return FULL;
+  const bytes = batchOf(cursor, clock.wallMs());
+  // The job may have fitted into its topic only because it was compressed.
+  const outcome = source.append(bytes, { origin: 'coordinator' }, ALL_REPLICAS);
+  if (!outcome.ok) return outcome;
+  // A failed write or flush closes the ledger.
+  outcome.durable?.catch(() => undefined);
+  unindexedIds.set(ownId ?? retriedId(firstOffset), outcome.firstOffset);
+  return { count: 1, bytes: bytes.length };
+}
+
+/** The job keeps the time in its uid. */
+function batchOf(cursor: RecordCursor, timestamp: number): Buffer {
+  const { addedMs, dueMs } = jobHeadersOf(cursor);
+  const { key, value, headers: own } = viewRecord(cursor);
+  const headers = retriedHeaders(own, cursor.offset);
+  if (addedMs === undefined)
+    headers.push({ key: JOB_ADDED_HEADER, value: Buffer.from(`${dueMs ?? cursor.timestamp}`) });
+  return buildBatch({ records: [{ key, value, headers, timestamp }] });
+}
