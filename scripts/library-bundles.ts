@@ -1,5 +1,5 @@
 /** Bundles entry points for programs, as CommonJS or as ES modules, with their types. */
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, posix, relative } from 'node:path';
 import type { Plugin } from 'rolldown';
 import { type Bundle, includePackages, isExternal } from './bundler.ts';
@@ -60,7 +60,18 @@ export function writeTypes(directory: string, entries: Entries): void {
     addReachableTypes(join(compiled, `${path}.d.ts`), files);
     writeReexport(path, join(directory, `${name}.d.ts`), join(directory, 'types', `${path}.js`));
   }
-  for (const file of files) cpSync(file, join(directory, 'types', relative(compiled, file)));
+  for (const file of files) {
+    const copy = join(directory, 'types', relative(compiled, file));
+    mkdirSync(dirname(copy), { recursive: true });
+    writeFileSync(copy, forTypeScript4(readFileSync(file, 'utf8')));
+  }
+}
+
+/** Many programs that use kafkajs have TypeScript 4. It knows neither paths that end in `.ts` nor `export type *`. */
+function forTypeScript4(declarations: string): string {
+  return declarations
+    .replaceAll(/((?:from |import\()['"]\.[^'"]+)\.ts(?=['"])/g, '$1.js')
+    .replaceAll(/^export type \*/gm, 'export *');
 }
 
 function addReachableTypes(file: string, found: Set<string>): void {

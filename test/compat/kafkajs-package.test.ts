@@ -83,7 +83,7 @@ describe('the package that replaces kafkajs', { concurrency: 1 }, () => {
     });
   });
 
-  test('runs a NestJS application', async (context) => {
+  test('runs a NestJS application, and has types for TypeScript 4.7', async (context) => {
     const app = join(directory, 'app');
     cpSync(join(clientsDirectory, 'nestjs'), app, { recursive: true });
     const npm = (...parameters: string[]) =>
@@ -96,6 +96,10 @@ describe('the package that replaces kafkajs', { concurrency: 1 }, () => {
     if (requireToolchain(context, installed) === undefined) return;
     rmSync(join(app, 'node_modules'), { recursive: true });
     await npm('ci', ...INSTALL_OPTIONS);
+    const options = ['--noEmit', '--strict', '--target', 'es2020', '--module', 'commonjs', '--types', 'node'];
+    await runSuccessfully(join(app, 'node_modules', '.bin', 'tsc'), [...options, 'typed.ts'], {
+      workingDirectory: app,
+    });
     const broker = await startTarget({
       settings: { 'group.initial.rebalance.delay.ms': '0', 'offsets.topic.replication.factor': '1' },
     });

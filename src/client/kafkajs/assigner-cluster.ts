@@ -9,8 +9,8 @@ import { type Isolation, listOffsets } from '../list-offsets.ts';
 import type { Cluster as AssignerCluster, Broker } from './kafkajs-cluster-types.ts';
 import { KafkaJSBrokerNotFound } from './kafkajs-errors.ts';
 import { groupDescription } from './kafkajs-groups.ts';
-import { partitionMetadata } from './kafkajs-partitioners.ts';
 import type { LazyCluster } from './lazy-cluster.ts';
+import { partitionMetadata } from './partition-metadata.ts';
 
 const LATEST = -1;
 const EARLIEST = -2;

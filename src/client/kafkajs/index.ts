@@ -7,7 +7,7 @@ import * as enums from './kafkajs-enums.ts';
 import * as errors from './kafkajs-errors.ts';
 import { Partitioners } from './kafkajs-partitioners.ts';
 
-export type { ConsumerEventPayloads } from './batch-runner.ts';
+export type { ConsumerEventPayloads } from './consumer-event-payloads.ts';
 export { Kafka } from './kafka.ts';
 export type * from './kafkajs-admin-types.ts';
 export { AssignerProtocol, PartitionAssigners } from './kafkajs-assigners.ts';

@@ -98,10 +98,10 @@ import type { AdminEvents, ListenToAdmin } from './kafkajs-event-types.ts';
 import { Instrumentation, type InstrumentationEvent } from './kafkajs-events.ts';
 import { groupDescription } from './kafkajs-groups.ts';
 import type { Logger } from './kafkajs-logger.ts';
-import { partitionMetadata } from './kafkajs-partitioners.ts';
 import type { FetchOffsetsPartition, GroupDescription, PartitionOffset } from './kafkajs-types.ts';
 import type { LazyCluster } from './lazy-cluster.ts';
 import { isOn, numberOr } from './loose-values.ts';
+import { partitionMetadata } from './partition-metadata.ts';
 import { invalidTopicError, protocolErrorDetails, toKafkaJSError } from './to-kafkajs-error.ts';
 
 const ADMIN_EVENTS: AdminEvents = {

@@ -2,19 +2,13 @@
  * The partition assigners of kafkajs, its own and those of programs. They encode the metadata of members and the assignments
  * themselves.
  */
-import type { ClassicAssignor } from '../consumer/assignors/assignor.ts';
-import type { Isolation } from '../list-offsets.ts';
-import { assignerCluster } from './assigner-cluster.ts';
-import type { Logger } from './kafkajs-logger.ts';
 import type {
-  Assigner,
   Assignment,
   ISerializer,
   MemberAssignment as MemberAssignmentType,
   MemberMetadata as MemberMetadataType,
   PartitionAssigner,
 } from './kafkajs-types.ts';
-import type { LazyCluster } from './lazy-cluster.ts';
 
 export type Encodable<T extends { userData: Buffer }> = Omit<T, 'userData'> & { userData?: Buffer };
 
@@ -148,37 +142,3 @@ const roundRobin: PartitionAssigner = ({ cluster }) => ({
 });
 
 export const PartitionAssigners: { roundRobin: PartitionAssigner } = { roundRobin };
-
-export interface AssignerParts {
-  readonly lazyCluster: LazyCluster;
-  readonly groupId: string;
-  readonly logger: Logger;
-  readonly isolation: Isolation;
-}
-
-/** Creates the assigners. `inOrder` sorts topics as the program subscribed to them. */
-export function createAssignors(
-  assigners: readonly PartitionAssigner[],
-  { lazyCluster, groupId, logger, isolation }: AssignerParts,
-  inOrder: (topics: readonly string[]) => string[],
-): ClassicAssignor[] {
-  const cluster = assignerCluster(lazyCluster, isolation);
-  return assigners.map((create) => toClassicAssignor(create({ cluster, groupId, logger }), inOrder));
-}
-
-function toClassicAssignor(assigner: Assigner, inOrder: (topics: readonly string[]) => string[]): ClassicAssignor {
-  return {
-    name: assigner.name,
-    cooperative: false,
-    userData: () => null,
-    assign: () => new Map(),
-    encoding: {
-      subscription: (topics) => assigner.protocol({ topics: inOrder(topics) }).metadata,
-      async assign(members, topics) {
-        const group = members.map(({ memberId, metadata: memberMetadata }) => ({ memberId, memberMetadata }));
-        const assigned = await assigner.assign({ members: group, topics: inOrder(topics) });
-        return assigned.map(({ memberId, memberAssignment: assignment }) => ({ memberId, assignment }));
-      },
-    },
-  };
-}

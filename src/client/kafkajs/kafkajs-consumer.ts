@@ -16,7 +16,9 @@ import type { ObservedConsumerOptions } from '../consumer/consumer-options.ts';
 import type { JoinedGroup } from '../consumer/group/group-settings.ts';
 import { groupByTopic } from '../group-by-topic.ts';
 import type { Isolation } from '../list-offsets.ts';
-import { BatchRunner, type ConsumerEventPayloads, type GroupMember } from './batch-runner.ts';
+import { BatchRunner } from './batch-runner.ts';
+import type { ConsumerEventPayloads, GroupMember } from './consumer-event-payloads.ts';
+import { createAssignors } from './create-assignors.ts';
 import {
   anObject,
   checkEventName,
@@ -28,7 +30,7 @@ import {
   validSeekOffset,
   validTopicPartition,
 } from './kafkajs-arguments.ts';
-import { createAssignors, PartitionAssigners } from './kafkajs-assigners.ts';
+import { PartitionAssigners } from './kafkajs-assigners.ts';
 import { KafkaJSNonRetriableError, type KafkaJSNumberOfRetriesExceeded } from './kafkajs-errors.ts';
 import type { ConsumerEvents, RequestEvent } from './kafkajs-event-types.ts';
 import { Instrumentation, type InstrumentationEvent } from './kafkajs-events.ts';

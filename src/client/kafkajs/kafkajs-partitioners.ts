@@ -2,8 +2,7 @@
 import type { Random } from '../../common/base/random.ts';
 import { systemRandom } from '../../common/base/random.ts';
 import { murmur2 } from '../../common/records/murmur2.ts';
-import type { TopicInfo } from '../metadata-cache.ts';
-import type { ICustomPartitioner, PartitionerArgs, PartitionMetadata } from './kafkajs-types.ts';
+import type { ICustomPartitioner, PartitionerArgs } from './kafkajs-types.ts';
 
 const SEED = 0x9747b28c;
 const MULTIPLIER = 0x5bd1e995;
@@ -56,16 +55,3 @@ export function legacyMurmur2(bytes: Uint8Array): number {
 export const DefaultPartitioner: ICustomPartitioner = () => byHash(murmur2, systemRandom);
 export const LegacyPartitioner: ICustomPartitioner = () => byHash(legacyMurmur2, systemRandom);
 export const Partitioners = { DefaultPartitioner, LegacyPartitioner, JavaCompatiblePartitioner: DefaultPartitioner };
-
-export function partitionMetadata({ partitions }: TopicInfo): PartitionMetadata[] {
-  return partitions.map(({ partition, leader, replicas, inSync, offline }) => ({
-    partitionErrorCode: leader < 0 ? LEADER_NOT_AVAILABLE : 0,
-    partitionId: partition,
-    leader,
-    replicas: [...replicas],
-    isr: [...inSync],
-    offlineReplicas: [...offline],
-  }));
-}
-
-const LEADER_NOT_AVAILABLE = 5;

@@ -24,21 +24,21 @@ import {
 import type { ListenToProducer, ProducerEvents } from './kafkajs-event-types.ts';
 import { Instrumentation, type InstrumentationEvent } from './kafkajs-events.ts';
 import type { Logger } from './kafkajs-logger.ts';
-import { DefaultPartitioner, partitionMetadata } from './kafkajs-partitioners.ts';
+import { DefaultPartitioner } from './kafkajs-partitioners.ts';
 import { beginTransaction } from './kafkajs-transaction.ts';
-import {
-  DEFAULT_RETRY,
-  type ICustomPartitioner,
-  type IHeaders,
-  type Message,
-  type ProducerBatch,
-  type ProducerConfig,
-  type ProducerRecord,
-  type RecordMetadata,
-  type TopicMessages,
+import type {
+  ICustomPartitioner,
+  IHeaders,
+  Message,
+  ProducerBatch,
+  ProducerConfig,
+  ProducerRecord,
+  RecordMetadata,
+  TopicMessages,
 } from './kafkajs-types.ts';
 import type { LazyCluster } from './lazy-cluster.ts';
-import { amountOr, isOn, limitOr, numberOr } from './loose-values.ts';
+import { amountOr, DEFAULT_RETRY, isOn, limitOr, numberOr } from './loose-values.ts';
+import { partitionMetadata } from './partition-metadata.ts';
 import { invalidTopicError, toKafkaJSError } from './to-kafkajs-error.ts';
 import type { TransactionOffsets } from './transaction-offsets.ts';
 

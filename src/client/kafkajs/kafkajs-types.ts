@@ -18,8 +18,6 @@ import type {
 
 export type * from './kafkajs-record-types.ts';
 
-export const DEFAULT_RETRY = { retries: 5, initialRetryTime: 300, maxRetryTime: 30_000 } as const;
-
 export type BrokersFunction = () => string[] | Promise<string[]>;
 
 export interface KafkaConfig {

@@ -7,7 +7,8 @@ import {
 } from './kafkajs-errors.ts';
 import type { Logger } from './kafkajs-logger.ts';
 import type { NetworkEvents } from './kafkajs-network-events.ts';
-import { type BrokersFunction, DEFAULT_RETRY, type RetryOptions } from './kafkajs-types.ts';
+import type { BrokersFunction, RetryOptions } from './kafkajs-types.ts';
+import { DEFAULT_RETRY } from './loose-values.ts';
 import { toKafkaJSError } from './to-kafkajs-error.ts';
 
 export interface LazyClusterOptions {

@@ -2,7 +2,7 @@
  * kafkajs checks few of its options, so programs pass what they read from the environment or from JSON: numbers as text,
  * and `undefined`, `null` or NaN for an option that is not set. These functions turn such values into typed ones.
  */
-import { DEFAULT_RETRY, type RetryOptions } from './kafkajs-types.ts';
+import type { RetryOptions } from './kafkajs-types.ts';
 
 /** The longest delay of a timer of Node, and the largest number in most fields of a request. */
 export const MAX_INT32 = 2 ** 31 - 1;
@@ -29,6 +29,8 @@ export function limitOr(value: unknown, fallback: number): number {
 export function isOn(value: unknown): boolean {
   return value === undefined || Boolean(value);
 }
+
+export const DEFAULT_RETRY = { retries: 5, initialRetryTime: 300, maxRetryTime: 30_000 } as const;
 
 export type ResolvedRetry = RetryOptions & Record<keyof typeof DEFAULT_RETRY, number>;
 
