@@ -18,8 +18,13 @@ test('jobs are retried once, cancelled in time and limited exactly, whichever br
     Promise.allSettled(clients.map((each) => each.close({ timeoutMs: 1000 }))).finally(() => cluster.close()),
   );
   const layout = { partitions: 3, replicationFactor: 3 };
+  {
+    await using root = new Client({ brokers: cluster.bootstrap });
+    await root.admin().createQueue('limited', { ...layout, rateLimit: { max: 200, perMs: 3_600_000 } });
+    await root.admin().createQueue('invoices', { ...layout, attempts: 1 });
+  }
 
-  const limited = clients[0]!.queue<number>('limited', { ...layout, rateLimit: { max: 200, perMs: 3_600_000 } });
+  const limited = clients[0]!.queue<number>('limited');
   await limited.addAll(numbers(600).map((value) => ({ value })));
   let started = 0;
   void limited.process(() => (++started === 100 ? sleep(1200) : undefined));
@@ -28,7 +33,7 @@ test('jobs are retried once, cancelled in time and limited exactly, whichever br
   assert.equal(started, 200);
   await limited.close();
 
-  const queues = clients.map((each) => each.queue<number>('invoices', { ...layout, attempts: 1 }));
+  const queues = clients.map((each) => each.queue<number>('invoices'));
   const [queue, other] = queues as [(typeof queues)[0], (typeof queues)[0]];
   const added = await queue.addAll(numbers(300).map((value) => ({ value })));
   const [cancelled, late, repaired] = [new Set<number>(), [] as number[], [] as number[]];
