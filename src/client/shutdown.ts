@@ -7,8 +7,9 @@
  * A step begins when all parts have finished the one before. So handlers can use every part, and what they have sent is
  * stored before their offsets are committed.
  */
-import { withTimeout } from '../common/base/scheduling/waiting.ts';
+
 import type { Clock, Timer } from '../common/base/clock.ts';
+import { withTimeout } from '../common/base/scheduling/waiting.ts';
 import { warn } from './consumer/consumer-events.ts';
 
 /** A part has only the steps that concern it. */
