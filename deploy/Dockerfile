@@ -9,8 +9,10 @@ COPY . .
 RUN npm pack
 WORKDIR /opt/sluice
 # The lock file fixes the versions of the dependencies, which an installation of the package would choose anew.
+# The package has no bytecode, and a new container would have to compile the broker at each start.
 RUN tar -xzf /source/sluice-*.tgz --strip-components=1 \
  && cp /source/package-lock.json . \
+ && cp /source/dist/bundle/cli/*.cache dist/bundle/cli/ \
  && npm ci --omit=dev --ignore-scripts
 
 FROM node:26-slim

@@ -7,7 +7,7 @@ import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plugin } from 'rolldown';
 import { writeCodeCache } from '../src/server/system/process/code-cache.ts';
-import { Bundle, isExternal, replaceLoads } from './bundler.ts';
+import { Bundle, isExternal, replaceLoads, withoutIndentation } from './bundler.ts';
 
 const source = join(import.meta.dirname, '..', 'src');
 const directory = join(import.meta.dirname, '..', 'bundle', 'cli');
@@ -55,7 +55,7 @@ function writeEntry(name: string, entry: string, plugins: Plugin[] = []): Promis
       external: isExternal,
       preserveEntrySignatures: 'allow-extension',
       checks: { ineffectiveDynamicImport: false },
-      plugins: [...plugins, loadLibraryFiles],
+      plugins: [...plugins, loadLibraryFiles, withoutIndentation],
     },
     // Code from a cache cannot use `import()`, and system/process/installation.ts redirects only `require`.
     { dir: directory, format: 'cjs', strict: true, comments: false, dynamicImportInCjs: false },

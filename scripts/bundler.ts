@@ -13,7 +13,7 @@ const RECORDS = join(import.meta.dirname, '..', 'bundled-packages');
  * Bundles contain these packages. Installed, they would take ten times the space, and the bundler of a program would not see them.
  * They still run only when they are first needed.
  */
-const INCLUDED_PACKAGES = /^(protobufjs|long|re2js|diff|@marcbachmann\/cel-js)(\/|$)/;
+const INCLUDED_PACKAGES = /^(protobufjs|long|re2js|diff|node-forge|@marcbachmann\/cel-js)(\/|$)/;
 
 /** Whether an import names a module of Node or a package that users install. */
 export function isExternal(id: string): boolean {
@@ -35,6 +35,20 @@ export function replaceLoads(replacement: (id: string) => string): Plugin {
 }
 
 export const includePackages: Plugin = replaceLoads((id) => `require('${id}')`);
+
+/**
+ * Saves a tenth of the size, and keeps the names and lines of stack traces. The sources are indented with spaces, so a tab at the
+ * start of a line is the bundler's, and never part of a string. Other projects may differ.
+ */
+export const withoutIndentation: Plugin = {
+  name: 'without-indentation',
+  generateBundle(_options, files) {
+    for (const file of Object.values(files)) {
+      if (file.type !== 'chunk' || file.moduleIds.some((id) => id.includes('node_modules'))) continue;
+      file.code = file.code.replaceAll(/^\t+/gm, '');
+    }
+  },
+};
 
 export class Bundle {
   readonly #name: BundleName | undefined;

@@ -2,11 +2,28 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, posix, relative } from 'node:path';
 import type { Plugin } from 'rolldown';
-import { type Bundle, includePackages, isExternal } from './bundler.ts';
+import { minifySync } from 'rolldown/utils';
+import { type Bundle, includePackages, isExternal, packageOf, withoutIndentation } from './bundler.ts';
 import type { Entries } from './packages.ts';
 
 /** The output of the compiler. */
 export const compiled: string = join(import.meta.dirname, '..', 'src');
+
+/** Each included package gets a file of its own, which is minified. The project's code stays readable in stack traces. */
+const LIBRARY_FILES = {
+  groups: [
+    { debugName: 'libraries', test: /node_modules/, name: (id: string) => `library-${basename(packageOf(id)!)}` },
+  ],
+};
+const minifyLibraries: Plugin = {
+  name: 'minify-libraries',
+  generateBundle(_options, files) {
+    for (const file of Object.values(files)) {
+      if (file.type !== 'chunk' || !file.name.startsWith('library-')) continue;
+      file.code = minifySync(file.fileName, file.code, { compress: false }).code;
+    }
+  },
+};
 
 const OWN_URL = 'require("url").pathToFileURL(__filename).href';
 
@@ -14,8 +31,13 @@ const OWN_URL = 'require("url").pathToFileURL(__filename).href';
 export async function writeCommonjs(bundle: Bundle, directory: string, entries: Entries): Promise<void> {
   rmSync(directory, { recursive: true, force: true });
   await bundle.write(
-    { input: inputOf(entries), platform: 'node', external: isExternal, plugins: [includePackages, movable(directory)] },
-    { dir: directory, format: 'cjs', exports: 'named', comments: false },
+    {
+      input: inputOf(entries),
+      platform: 'node',
+      external: isExternal,
+      plugins: [includePackages, movable(directory), minifyLibraries, withoutIndentation],
+    },
+    { dir: directory, format: 'cjs', exports: 'named', comments: false, codeSplitting: LIBRARY_FILES },
   );
   writeJson(join(directory, 'package.json'), { type: 'commonjs' });
 }
@@ -28,9 +50,20 @@ export async function writeModules(
 ): Promise<void> {
   rmSync(directory, { recursive: true, force: true });
   await bundle.write(
-    { input: inputOf(entries), platform: 'node', external: isExternal, plugins: [...plugins, includePackages] },
+    {
+      input: inputOf(entries),
+      platform: 'node',
+      external: isExternal,
+      plugins: [...plugins, includePackages, minifyLibraries, withoutIndentation],
+    },
     // The bundlers of programs need the annotations to leave out what is not used. No included package calls `require`.
-    { dir: directory, format: 'esm', comments: { legal: false, jsdoc: false }, polyfillRequire: false },
+    {
+      dir: directory,
+      format: 'esm',
+      comments: { legal: false, jsdoc: false },
+      polyfillRequire: false,
+      codeSplitting: LIBRARY_FILES,
+    },
   );
 }
 

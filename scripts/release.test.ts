@@ -12,8 +12,14 @@ const FILES = {
   'package.json': JSON.stringify({
     ...PACKAGE,
     files: ['*.out'],
-    scripts: { build: 'echo > built.out', check: 'echo' },
+    scripts: { packages: 'node pack.js', check: 'echo' },
   }),
+  'pack.js': `const fs = require('node:fs');
+    const scope = process.argv[3];
+    if (scope) fs.writeFileSync('package.json', JSON.stringify({ ...require('./package.json'), name: '@' + scope + '/sample' }));
+    fs.writeFileSync('built.out', '');
+    fs.mkdirSync('dist/packages', { recursive: true });
+    require('node:child_process').execSync('npm pack --pack-destination dist/packages');`,
   'package-lock.json': JSON.stringify({ ...PACKAGE, lockfileVersion: 3, packages: { '': PACKAGE } }),
   'CHANGELOG.md': '# Changelog\n\n## 1.2.3 (2026-01-02)\n\n- Something new.\n',
   '.gitignore': '*.out\n*.tgz\n',
@@ -54,6 +60,17 @@ test('a release tries the package of a fresh build, sets the tag, and can be pub
   const published: string[] = [];
   await run({ publish: async (path) => published.push(path) });
   assert.deepEqual(published, [tarball]);
+});
+
+test('a release with a scope tries and publishes the packages under it', async (t) => {
+  const { root, run } = makeRepository(t);
+  const published: string[] = [];
+  await run({
+    scope: 'acme',
+    tryPackage: async (project) => assert.ok(existsSync(join(project, 'node_modules', '@acme', 'sample'))),
+    publish: async (path) => published.push(path),
+  });
+  assert.deepEqual(published, [join(root, 'acme-sample-1.2.3.tgz')]);
 });
 
 test('a package that does not work is neither tagged nor published', async (t) => {

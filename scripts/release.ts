@@ -1,33 +1,42 @@
 /**
- * Releases the current commit: checks it, builds and packs a fresh clone, tries the installed package, and sets the tag.
+ * Releases the current commit: checks it, builds and packs a fresh clone, tries the installed packages, and sets the tag.
  *
- * usage: npm run release [-- --publish | --dry-run]
+ * usage: npm run release -- [--scope NAME] [--publish | --dry-run]
  */
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../src/server/system/files/temporary-directory.ts';
 import { projectRoot } from '../test/harness/system/paths.ts';
-import { runSuccessfully } from '../test/harness/system/program.ts';
+import { packageNames } from './packages.ts';
 import { runAsProgram } from './run-as-program.ts';
+import { npm, run } from './run-npm.ts';
 import { smokeTest } from './smoke-test.ts';
 
-const COMMAND_TIMEOUT_MS = 600_000;
 const INSTALL_OPTIONS = ['--ignore-scripts', '--no-audit', '--no-fund'];
 
 export interface ReleaseOptions {
   /** The repository. */
   readonly root: string;
-  /** Only builds and tries the package of the last commit, which need not be a release. */
+  /** Puts the names of the packages under this scope of the registry. */
+  readonly scope?: string | undefined;
+  /** Only builds and tries the packages of the last commit, which need not be a release. */
   readonly isDryRun?: boolean;
-  /** Rejects if the package does not work in this project, which has installed it. */
+  /** Rejects if the packages do not work in this project, which has installed them. */
   readonly tryPackage: (project: string, version: string) => Promise<void>;
   /** Without it, nothing leaves the machine. */
   readonly publish?: ((tarball: string) => Promise<unknown>) | undefined;
   readonly log: (message: string) => void;
 }
 
-export async function release({ root, isDryRun = false, tryPackage, publish, log }: ReleaseOptions): Promise<void> {
+export async function release({
+  root,
+  scope,
+  isDryRun = false,
+  tryPackage,
+  publish,
+  log,
+}: ReleaseOptions): Promise<void> {
   const commit = await git(root, 'rev-parse', 'HEAD');
   const { version } = JSON.parse(await git(root, 'show', `${commit}:package.json`));
   const tag = `v${version}`;
@@ -40,15 +49,19 @@ export async function release({ root, isDryRun = false, tryPackage, publish, log
   const folder = makeTemporaryDirectory('sluice-release');
   try {
     log(`Building ${version} from a clone of ${commit}`);
-    const name = await pack(root, commit, folder);
-    log(`Installing and trying ${name}`);
-    await tryPackage(await install(join(folder, name), folder), version);
-    if (isDryRun) return log('The package works. Nothing was tagged or published.');
-    cpSync(join(folder, name), join(root, name));
+    const tarballs = await pack(root, commit, folder, scope);
+    const names = tarballs.map((path) => basename(path));
+    log(`Installing and trying ${names.join(', ')}`);
+    await tryPackage(await install(tarballs, folder), version);
+    if (isDryRun) return log('The packages work. Nothing was tagged or published.');
+    for (const path of tarballs) cpSync(path, join(root, basename(path)));
     // An earlier run without --publish may have set the tag.
     if (tagged === '') await git(root, 'tag', '--annotate', '--message', `Sluice ${version}`, tag, commit);
-    await publish?.(join(root, name));
-    log(`${name} is ${publish === undefined ? 'ready, but not published' : 'published'}. Next: git push origin ${tag}`);
+    for (const name of names) {
+      await publish?.(join(root, name));
+      log(`${name} is ${publish === undefined ? 'ready; --publish publishes it' : 'published'}.`);
+    }
+    log(`Next: git push origin ${tag}`);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -69,27 +82,27 @@ async function findProblems(root: string, version: string): Promise<string[]> {
   return problems;
 }
 
-/** Returns the name of the tarball in `folder`. A clone has no ignored files, and no output of deleted sources. */
-async function pack(root: string, commit: string, folder: string): Promise<string> {
+/** Returns the paths of the tarballs. A clone has no ignored files, and no output of deleted sources. */
+async function pack(root: string, commit: string, folder: string, scope: string | undefined): Promise<string[]> {
   const clone = join(folder, 'clone');
   await git(folder, 'clone', '--no-checkout', root, clone);
   await git(clone, 'checkout', '--detach', commit);
   await npm(clone, 'ci', ...INSTALL_OPTIONS);
-  await npm(clone, 'run', 'build');
   await npm(clone, 'run', 'check');
-  // The package has no source maps, so its files must not refer to them.
-  await npm(clone, 'run', 'prepare', '--if-present');
-  // The script `prepare` compiles again, without source maps.
-  await npm(clone, 'pack', '--ignore-scripts=false', '--pack-destination', folder);
-  return readdirSync(folder).find((name) => name.endsWith('.tgz'))!;
+  await npm(clone, 'run', 'packages', '--', ...(scope === undefined ? [] : ['--scope', scope]));
+  const packages = join(clone, 'dist', 'packages');
+  // `sluice` comes first. If somebody else has its name, the registry refuses it, and nothing is published.
+  return readdirSync(packages)
+    .sort()
+    .map((name) => join(packages, name));
 }
 
-/** Returns a new project in `folder` that has installed the tarball. */
-async function install(tarball: string, folder: string): Promise<string> {
+/** Returns a new project in `folder` that has installed the tarballs. */
+async function install(tarballs: readonly string[], folder: string): Promise<string> {
   const project = join(folder, 'project');
   mkdirSync(project);
   writeFileSync(join(project, 'package.json'), '{ "private": true }\n');
-  await npm(project, 'install', ...INSTALL_OPTIONS, tarball);
+  await npm(project, 'install', ...INSTALL_OPTIONS, ...tarballs);
   return project;
 }
 
@@ -97,27 +110,20 @@ function git(folder: string, ...parameters: readonly string[]): Promise<string> 
   return run(folder, 'git', parameters);
 }
 
-/** On Windows, npm is a batch file that only a shell can start, but npm tells its scripts where its program is. */
-function npm(folder: string, ...parameters: readonly string[]): Promise<string> {
-  const program = process.env['npm_execpath'];
-  return program?.endsWith('npm-cli.js')
-    ? run(folder, process.execPath, [program, ...parameters])
-    : run(folder, 'npm', parameters);
-}
-
-async function run(workingDirectory: string, command: string, parameters: readonly string[]): Promise<string> {
-  const { stdout } = await runSuccessfully(command, parameters, { workingDirectory, timeoutMs: COMMAND_TIMEOUT_MS });
-  return stdout.toString().trimEnd();
-}
-
 async function main(): Promise<void> {
-  const { values } = parseArgs({ options: { publish: { type: 'boolean' }, 'dry-run': { type: 'boolean' } } });
+  const { values } = parseArgs({
+    options: { scope: { type: 'string' }, publish: { type: 'boolean' }, 'dry-run': { type: 'boolean' } },
+  });
   // `npm run release --dry-run` gives the option to npm, which passes it on in the environment.
   const isDryRun = values['dry-run'] === true || process.env['npm_config_dry_run'] === 'true';
   delete process.env['npm_config_dry_run'];
   if (isDryRun && values.publish) throw new Error('give --publish or --dry-run, not both');
-  const publish = values.publish ? (tarball: string) => npm(projectRoot, 'publish', tarball) : undefined;
-  await release({ root: projectRoot, isDryRun, tryPackage: smokeTest, publish, log: console.log });
+  const publish = values.publish
+    ? (tarball: string) => npm(projectRoot, 'publish', '--access', 'public', tarball)
+    : undefined;
+  const names = packageNames(values.scope);
+  const tryPackage = (project: string, version: string) => smokeTest(project, version, names);
+  await release({ root: projectRoot, scope: values.scope, isDryRun, tryPackage, publish, log: console.log });
 }
 
 await runAsProgram(import.meta, main);

@@ -1,4 +1,4 @@
-/** Tries each entry of an installed package once: the command, the console, and the library in both module formats. */
+/** Tries the installed packages: the command, the console, and each library in both module formats. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -7,11 +7,12 @@ import { SOFTWARE } from '../src/client/api-versions.ts';
 import { unusedPorts } from '../test/harness/system/ports.ts';
 import { endChild, endWithThisProcess, runSuccessfully } from '../test/harness/system/program.ts';
 import { waitUntilServing } from '../test/harness/system/running-broker.ts';
+import type { PackageNames } from './packages.ts';
 
 const TIMEOUT_MS = 60_000;
 
 /** Prints the record that it has written to a broker of its own. */
-const LIBRARY_PROGRAM = `async function main({ Client, startBroker, string }, { Kafka }) {
+const LIBRARY_PROGRAM = `async function main({ startBroker }, { Client, string }, { Kafka }) {
   const broker = await startBroker({ topics: { orders: 1 } });
   const producer = new Kafka({ brokers: [broker.bootstrapServers] }).producer();
   await producer.connect();
@@ -24,28 +25,38 @@ const LIBRARY_PROGRAM = `async function main({ Client, startBroker, string }, { 
   await broker.close();
 }`;
 
-export async function smokeTest(project: string, version: string): Promise<void> {
-  const installed = join(project, 'node_modules', 'sluice');
+/** `names` has the packages that the project has installed. */
+export async function smokeTest(
+  project: string,
+  version: string,
+  names: Pick<PackageNames, 'full'> & Partial<PackageNames>,
+): Promise<void> {
+  const installed = join(project, 'node_modules', names.full);
   const main = join(installed, JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8')).bin.sluice);
   const node = async (parameters: readonly string[], input = ''): Promise<string> => {
     const options = { workingDirectory: project, input, timeoutMs: TIMEOUT_MS };
     return (await runSuccessfully(process.execPath, parameters, options)).stdout.toString().trim();
   };
 
-  for (const name of ['LICENSE', 'NOTICE', 'dist/kafkajs/NOTICE']) {
-    assert.ok(existsSync(join(installed, name)), `the package lacks ${name}`);
+  for (const path of Object.values(names).flatMap((name) => [`${name}/LICENSE`, `${name}/NOTICE`])) {
+    assert.ok(existsSync(join(project, 'node_modules', path)), `${path} is missing`);
   }
   assert.equal(await node([main, '--version']), version);
   assert.equal(SOFTWARE.clientSoftwareVersion, version, 'src/client/api-versions.ts has another version');
-  const imports = `await main(await import('sluice'), await import('sluice/kafkajs'));`;
-  const requires = `main(require('sluice'), require('sluice/kafkajs'));`;
-  assert.equal(await node(['--input-type=module'], `${LIBRARY_PROGRAM}\n${imports}`), 'lamp');
-  assert.equal(await node(['--input-type=commonjs'], `${LIBRARY_PROGRAM}\n${requires}`), 'lamp');
+  const pairs = [names.full, names.client].filter(Boolean).map((name) => [name, `${name}/kafkajs`]);
+  if (names.kafkajs !== undefined) pairs.push([names.full, names.kafkajs]);
+  for (const [client, kafkajs] of pairs) {
+    for (const [type, load] of Object.entries({ module: 'await import', commonjs: 'require' })) {
+      const libraries = [names.full, client, kafkajs].map((name) => `${load}('${name}')`).join(', ');
+      assert.equal(await node([`--input-type=${type}`], `${LIBRARY_PROGRAM}\nmain(${libraries});`), 'lamp');
+    }
+  }
 
   const [port, httpPort] = await unusedPorts(2);
   const start = ['start', '--port', `${port}`, '--set', `sluice.http.listener=localhost:${httpPort}`];
   const child = spawn(process.execPath, [main, ...start, '--log-level', 'error'], {
     cwd: project,
+    env: { ...process.env, CACHE_DIRECTORY: project },
     stdio: ['ignore', 'ignore', 'inherit'],
   });
   endWithThisProcess(child);

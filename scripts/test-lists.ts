@@ -66,6 +66,7 @@ export const LONG_UNIT_TESTS: readonly string[] = [
 
 /** The files of shared processes that take longest, the slowest first. The runner spreads them over the processes. */
 export const SLOW_FILES: readonly string[] = [
+  'integration/packages.',
   'integration/recover-quorum.',
   'integration/restored-controllers.',
   'integration/option-table.',

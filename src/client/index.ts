@@ -179,15 +179,13 @@ export type {
 export type { ProtobufEsFile, ProtobufEsSchema, ProtobufJsType } from './schemas/protobuf-types.ts';
 export type { RegistryAuth, RegistryOptions } from './schemas/registry-options.ts';
 export type { SchemaReference } from './schemas/registry-types.ts';
+export type { InlineReference, JsonSchemaOptions, SchemaOptions } from './schemas/serde-settings.ts';
 export {
   avro,
   type GeneratedProtobufOptions,
-  type InlineReference,
-  type JsonSchemaOptions,
   jsonSchema,
   type ProtobufOptions,
   protobuf,
-  type SchemaOptions,
 } from './schemas/serdes.ts';
 export type { StandardSchema } from './schemas/standard-schema.ts';
 export type { SchemaInput, SchemaOutput } from './schemas/standard-types.ts';

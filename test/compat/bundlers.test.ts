@@ -1,29 +1,25 @@
-/** Programs that are bundled have no native packages. Each codec works, or the error names the package. */
+/** Programs that are bundled have no native packages. Each codec works. */
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import zlib from 'node:zlib';
 import { Client } from '../../src/client/public/client.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { startBroker } from '../../src/testing/embedded.ts';
 import { hasNodeTools, requireTool, toolsDirectory } from '../harness/clients/node-tools.ts';
-import { projectRoot } from '../harness/system/paths.ts';
+import { unpack, writeTarballs } from '../harness/system/packages.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
 
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'] as const;
-const NO_ZSTD = 'zstd needs Node 22.15 or the package @toondepauw/node-zstd, which cannot be loaded';
-const hasZstd = 'zstdCompressSync' in zlib;
 /** CommonJS packages such as kafkajs need it in an ES module. */
 const BANNER = "import { createRequire as cr } from 'node:module'; const require = cr(import.meta.url);";
 
 const home = makeTemporaryDirectory('sluice-bundlers');
 const app = join(home, 'app');
-for (const part of ['package.json', 'dist/src', 'dist/commonjs']) {
-  const filter = (path: string): boolean => !/\.test\.|\.d\.ts$/.test(path);
-  cpSync(join(projectRoot, part), join(app, 'node_modules', 'sluice', part), { recursive: true, filter });
-}
-cpSync(join(projectRoot, 'dist', 'kafkajs'), join(app, 'node_modules', 'kafkajs'), { recursive: true });
+const tarballs = await writeTarballs(home);
+await unpack(tarballs.full, app, 'sluice');
+await unpack(tarballs.client, app, 'sluice-client');
+await unpack(tarballs.kafkajs, app, 'kafkajs');
 const broker = await startBroker();
 const client = new Client({ brokers: broker.bootstrapServers });
 after(async () => {
@@ -56,6 +52,8 @@ for (const [bundler, name] of [
   ['esbuild-cjs', 'kafkajs'],
   ['esbuild-esm', 'kafkajs'],
   ['esbuild-esm', 'sluice'],
+  ['esbuild-cjs', 'sluice-client'],
+  ['esbuild-esm', 'sluice-client/kafkajs'],
   ['nft', 'sluice/kafkajs'],
 ] as const) {
   test(`a program with ${name} sends and reads all codecs after ${bundler}`, async (context) => {
@@ -74,8 +72,8 @@ for (const [bundler, name] of [
       environment: { NODE_PATH: '' },
     });
     const works = ['sent', 'read '];
-    assert.deepEqual(JSON.parse(String(stdout)), [works, works, works, hasZstd ? works : [NO_ZSTD, NO_ZSTD]]);
-    for (const { compression, topic } of topics.slice(0, hasZstd ? 4 : 3)) {
+    assert.deepEqual(JSON.parse(String(stdout)), [works, works, works, works]);
+    for (const { compression, topic } of topics) {
       await using consumer = client.consumer({ offsetReset: 'earliest', until: 'end' });
       consumer.assign([{ topic, partition: 0 }]);
       const stored: string[] = [];

@@ -9,6 +9,7 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
+import { packageNames } from '../../scripts/packages.ts';
 import { smokeTest } from '../../scripts/smoke-test.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import type { History } from '../../src/tools/console/api/api-types.ts';
@@ -53,15 +54,26 @@ test('npm start runs the demo, and the charts of its console show it', { timeout
 test('the package installs as a command, and as the clients of a project', { timeout }, async (context) => {
   const { folder, clone, run } = await freshClone(context);
   await run(commandFor('the command'), clone);
-  await run('mkdir project && cp sluice/*.tgz project', folder);
+  await run('npm run packages', clone);
+  await run('mkdir project && cp sluice/dist/packages/*.tgz project', folder);
   rmSync(clone, { recursive: true });
   assert.equal(await run('prefix/bin/sluice --version', folder), version);
-  await smokeTest(join(folder, 'prefix', 'lib'), version);
+  await smokeTest(join(folder, 'prefix', 'lib'), version, { full: packageNames().full });
 
   const project = join(folder, 'project');
   await run('npm init --yes', project);
   await run(commandFor('the [clients]'), project);
-  await smokeTest(project, version);
+  await run(`npm install ./sluice-${version}.tgz ./sluice-kafkajs-*.tgz`, project);
+  await smokeTest(project, version, packageNames());
+});
+
+test('the package installs from a git URL', { timeout }, async (context) => {
+  const { folder, clone, run } = await freshClone(context);
+  const project = join(folder, 'project');
+  mkdirSync(project);
+  await run(`npm init --yes && npm install git+file://${clone}`, project);
+  rmSync(clone, { recursive: true });
+  await smokeTest(project, version, { full: packageNames().full });
 });
 
 test('the archive has a command that runs without the clone', { timeout }, async (context) => {

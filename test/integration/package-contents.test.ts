@@ -5,8 +5,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { dirname, join, posix, relative } from 'node:path';
 import { before, test } from 'node:test';
 import { importGraph } from '../../scripts/import-cycles.ts';
+import { FULL_ENTRIES, packageNames } from '../../scripts/packages.ts';
 import { readSourceFiles } from '../../scripts/source-files.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { filesIn } from '../../src/server/system/process/installed-files.ts';
 import { builtPath, projectRoot } from '../harness/system/paths.ts';
 
 const manifest = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
@@ -50,28 +52,42 @@ test('the package has every file that its manifest names', () => {
   );
 });
 
-test('the package has no tests, simulations or source maps', () => {
+test('the package has no tests, simulations, source maps or bytecode', () => {
   assert.deepEqual(
-    packed.filter((path) => /\.test(-support)?\.|simulat|^dist\/test\/|\.map$/.test(path)),
+    packed.filter((path) => /\.test(-support)?\.|simulat|^dist\/test\/|\.(map|cache)$/.test(path)),
     [],
   );
 });
 
-test('each module in the package has all its imports there, and is not only for tests', () => {
-  const modules = new Set(packed.flatMap((path) => /^dist\/(src\/.*)\.js$/.exec(path)?.[1]?.concat('.ts') ?? []));
-  modules.delete('src/kafkajs/index.ts');
-  assert.ok(modules.size > 500, `${modules.size} modules`);
+test('no module of the product imports test code, or is only for tests', () => {
   const graph = importGraph(readSourceFiles());
-  const importsOf = (paths: readonly string[]) => new Set(paths.flatMap((path) => graph.get(path)!));
-  assert.deepEqual(
-    [...importsOf([...modules])].filter((path) => !modules.has(path)),
-    [],
-  );
   const isTest = (path: string) => /^test\/|\.test(-support)?\.ts$/.test(path);
+  const modules = [...graph.keys()].filter((path) => path.startsWith('src/') && !isTest(path));
+  assert.ok(modules.length > 500, `${modules.length} modules`);
+  const importsOf = (paths: readonly string[]) => new Set(paths.flatMap((path) => graph.get(path)!));
+  assert.deepEqual([...importsOf(modules)].filter(isTest), []);
   const ofTests = importsOf([...graph.keys()].filter(isTest));
   const ofOthers = importsOf([...graph.keys()].filter((path) => !isTest(path)));
+  const entries = Object.values(FULL_ENTRIES).map((path) => `src/${path}.ts`);
   assert.deepEqual(
-    [...modules].filter((path) => ofTests.has(path) && !ofOthers.has(path)),
+    modules.filter((path) => ofTests.has(path) && !ofOthers.has(path) && !entries.includes(path)),
+    [],
+  );
+});
+
+test('no document or message has a command that installs one of the names from a registry', () => {
+  const names = Object.values(packageNames()).join('|');
+  const command = new RegExp(
+    `\\b(npx|bunx|(npm|pnpm|yarn|bun|deno) (i|install|add|exec|dlx|x|run))( +-\\S+)* +(npm:)?(${names})(?![\\w-])`,
+  );
+  assert.match('npm install -g sluice@latest', command);
+  const documents = ['docs', 'deploy', 'examples', 'src'].flatMap((folder) => filesIn(join(projectRoot, folder)));
+  const files = [
+    ...documents,
+    ...['README.md', 'CONTRIBUTING.md', 'scripts/client-readme.md'].map((name) => join(projectRoot, name)),
+  ];
+  assert.deepEqual(
+    files.filter((path) => command.test(readFileSync(path, 'utf8'))),
     [],
   );
 });

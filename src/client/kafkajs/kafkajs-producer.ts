@@ -4,7 +4,7 @@ import { type Int64, parseInt64 } from '../../common/base/bytes/int64.ts';
 import { systemClock } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
-import { CODECS, type CodecName, requireCodec } from '../../common/records/compression/codecs.ts';
+import { CODECS, type CodecName } from '../../common/records/compression/codecs.ts';
 import { shown } from '../arguments.ts';
 import { brokerError } from '../errors.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
@@ -14,7 +14,6 @@ import { type DeliveryCallback, Producer, type Receipt } from '../producer/produ
 import type { ProducerRecord as InnerRecord, RecordUnit } from '../producer/producer-record.ts';
 import { anObject, checkEventName, valid } from './kafkajs-arguments.ts';
 import type { Producer as KafkaJSProducerInterface, Transaction } from './kafkajs-client-types.ts';
-import { findRegisteredCodec } from './kafkajs-codecs.ts';
 import {
   KafkaJSConnectionError,
   KafkaJSError,
@@ -153,7 +152,6 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
     const settings = settingsOf(batch);
     try {
       const producer = transactional ?? this.#producerFor(settings);
-      if (findRegisteredCodec(settings.compression) === undefined) requireCodec(settings.compression);
       // All calls of a transaction use one producer, so each brings its own codec.
       const unit = { codec: transactional === undefined ? undefined : settings.compression || undefined };
       const records: InnerRecord[] = [];

@@ -10,7 +10,6 @@ import {
   KafkaJSConnectionError,
   KafkaJSError,
   KafkaJSNonRetriableError,
-  KafkaJSNotImplemented,
   KafkaJSOffsetOutOfRange,
   KafkaJSProtocolError,
   KafkaJSRequestTimeoutError,
@@ -44,7 +43,6 @@ export function toKafkaJSError(error: unknown): KafkaJSError {
     if (error.cause === undefined) return new KafkaJSSASLAuthenticationError(error, { cause: error });
     return new KafkaJSConnectionError(error, { code: systemCodeOf(error), cause: error });
   }
-  if (error.code === 'CODEC_UNAVAILABLE') return new KafkaJSNotImplemented(error, { cause: error });
   if (Object.hasOwn(ErrorCode, error.code)) return toProtocolError(error);
   return new KafkaJSError(error, { retriable: error.retriable, cause: error });
 }

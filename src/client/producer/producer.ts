@@ -7,7 +7,6 @@ import { SluiceError } from '../../common/base/errors.ts';
 import { onAbort } from '../../common/base/scheduling/waiting.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
-import { requireCodec } from '../../common/records/compression/codecs.ts';
 import { shown } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { aborted, asSluiceError, clientClosed, mayRetry, permanentBrokerError } from '../errors.ts';
@@ -142,7 +141,6 @@ export class Producer implements AsyncDisposable {
     this.#cluster = cluster;
     this.#options = resolveProducerOptions(options);
     // Batches are compressed later, where an error would have no caller.
-    if (cluster.dependencies.findCodec?.(this.#options.codec) === undefined) requireCodec(this.#options.codec);
     this.#partitioner = choosePartitioner(
       this.#options.partitioner,
       cluster.dependencies.random,

@@ -1,10 +1,10 @@
 /** A client that has only producers. It has the same options and behaviour as `Client`. */
-import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { anObject, atLeast, checked, fields, optional } from '../arguments.ts';
 import { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
+import { type Closable, Shutdown } from '../shutdown.ts';
 import type { Client, ClientCloseOptions, ClientOptions } from './client.ts';
-import { ClientProducer, type ClientProducerOptions } from './client-producer.ts';
+import { ClientProducer, type ClientProducerOptions, closableProducer } from './client-producer.ts';
 import { connectionWarning } from './connection-warning.ts';
 import { unchanged } from './serializers.ts';
 
@@ -12,7 +12,8 @@ const closeOptions = optional(fields<ClientCloseOptions>({}, { timeoutMs: atLeas
 
 export class ProducingClient implements AsyncDisposable {
   readonly #cluster: Cluster;
-  readonly #open = new Set<ClientProducer<never, never>>();
+  readonly #open = new Map<object, Closable>();
+  readonly #shutdown: Shutdown;
 
   /** Does not connect yet. Throws a SluiceError INVALID_BOOTSTRAP_SERVERS or INVALID_OPTION. */
   constructor(options: ClientOptions) {
@@ -20,6 +21,10 @@ export class ProducingClient implements AsyncDisposable {
     this.#cluster = new Cluster({ ...clusterOptions, bootstrapServers: brokers });
     const hasConnected = (): boolean => this.#cluster.brokers.length > 0;
     this.#cluster.onRetry = connectionWarning(this.#cluster.dependencies.clock, hasConnected, warn);
+    this.#shutdown = new Shutdown(this.#cluster.dependencies.clock, {
+      parts: () => this.#open.values(),
+      disconnect: (leftMs) => this.#cluster.close(leftMs),
+    });
   }
 
   /** Without a serializer, keys or values are strings and bytes. Throws a SluiceError INVALID_OPTION. */
@@ -27,7 +32,7 @@ export class ProducingClient implements AsyncDisposable {
     checked('options', options, anObject);
     const complete = { ...options, key: options.key ?? unchanged, value: options.value ?? unchanged };
     const producer = new ClientProducer<never, never>(this.#cluster, complete, () => void this.#open.delete(producer));
-    this.#open.add(producer);
+    this.#open.set(producer, closableProducer(producer));
     return producer;
   }) as Client['producer'];
 
@@ -36,14 +41,7 @@ export class ProducingClient implements AsyncDisposable {
    * acknowledged fail with DELIVERY_TIMED_OUT.
    */
   async close(options?: ClientCloseOptions): Promise<void> {
-    const timeoutMs = checked('options', options, closeOptions)?.timeoutMs ?? Infinity;
-    const { clock } = this.#cluster.dependencies;
-    const deadlineMs = clock.monotonicMs() + timeoutMs;
-    const failures: unknown[] = [];
-    const closing = [...this.#open].map((each) => each.close({ timeoutMs }).catch((error) => failures.push(error)));
-    await withTimeout(clock, timeoutMs, Promise.all(closing));
-    await this.#cluster.close(Math.max(0, deadlineMs - clock.monotonicMs()));
-    if (failures.length > 0) throw failures[0];
+    await this.#shutdown.close(checked('options', options, closeOptions)?.timeoutMs ?? undefined);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,6 @@
 /** Copies a value so that an encoder later finds what it would find now. Unlike `structuredClone`, keeps Buffers and classes. */
 import { inspect, types } from 'node:util';
-import type { SerdeSettings } from './serdes.ts';
+import type { SerdeSettings } from './serde-settings.ts';
 
 /** An instance can refer to much of the program, and getters can make new ones. One that exceeds both limits is not copied. */
 const MAX_OBJECTS = 10_000;

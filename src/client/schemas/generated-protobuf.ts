@@ -7,7 +7,7 @@ import { protobufFormat } from '../../common/schemas/protobuf/protobuf-format.ts
 import { WELL_KNOWN_PATHS } from '../../common/schemas/protobuf/well-known.ts';
 import { invalidOption } from '../errors.ts';
 import { isEsSchema, type ProtobufEsFile, type ProtobufEsSchema } from './protobuf-types.ts';
-import type { InlineReference, SerdeSettings } from './serdes.ts';
+import type { InlineReference, SerdeSettings } from './serde-settings.ts';
 
 /** Replaces a descriptor of protobuf-es with the texts of its file and imports. Given references take precedence. */
 export function withGeneratedFiles(settings: SerdeSettings): SerdeSettings {

@@ -1,7 +1,7 @@
 /** Loads the code for schemas, and finds the registry, when the first record needs them. */
 import { unlessAborted } from '../abort.ts';
 import type { SerdeContext, SerdeSchemas } from './serde-schemas.ts';
-import type { SerdeSettings } from './serdes.ts';
+import type { SerdeSettings } from './serde-settings.ts';
 
 export class LazySchemas {
   /** Undefined until `open` has succeeded. */
@@ -17,9 +17,9 @@ export class LazySchemas {
 
   /** After a failure, the next call tries again. */
   async open(): Promise<SerdeSchemas> {
-    this.#opening ??= import('./serde-schemas.ts').then(({ SerdeSchemas }) =>
-      SerdeSchemas.open(this.#settings, this.#context),
-    );
+    this.#opening ??= this.#settings
+      .loadCode()
+      .then((code) => (code as { SerdeSchemas: typeof SerdeSchemas }).SerdeSchemas.open(this.#settings, this.#context));
     try {
       this.opened = await unlessAborted(this.#opening, [this.#context.signal]);
       return this.opened;

@@ -20,7 +20,7 @@ import { PartEncoder } from './record-encoder.ts';
 import { RegistryClient } from './registry-client.ts';
 import type { SchemaReference, SchemaText, SchemaVersion } from './registry-types.ts';
 import { type CachedSchema, SchemaCache } from './schema-cache.ts';
-import type { InlineReference, SerdeSettings } from './serdes.ts';
+import type { InlineReference, SerdeSettings } from './serde-settings.ts';
 import { parseWith, type StandardSchema } from './standard-schema.ts';
 
 /** Decodes the records that name one schema. */

@@ -19,57 +19,14 @@ import {
   wholeNumber,
 } from '../arguments.ts';
 import { invalidOption } from '../errors.ts';
-import type { ContentPlace, Serde } from '../public/serializers.ts';
+import type { Serde } from '../public/serializers.ts';
 import { jsonSchemaOf } from './library-json-schema.ts';
 import { isEsSchema, isJsType, messageNameOf, type ProtobufEsSchema, type ProtobufJsType } from './protobuf-types.ts';
 import { type RegistryOptions, registryAddresses } from './registry-options.ts';
 import type { SchemaReference, SchemaTypeName } from './registry-types.ts';
+import type { InlineReference, JsonSchemaOptions, SchemaOptions, SerdeSettings } from './serde-settings.ts';
 import { isStandardSchema, type StandardSchema } from './standard-schema.ts';
 import type { SchemaInput, SchemaOutput } from './standard-types.ts';
-
-export interface SchemaOptions<T = unknown> {
-  /** A URL, several, or options. Default: the registry of the cluster, with the login of the client. Redirects are not followed. */
-  readonly registry?: string | readonly string[] | RegistryOptions;
-  /**
-   * The text of the schema; for Avro and JSON Schema also an object. Producers write with it, and consumers of Avro and
-   * Protobuf get values of its shape. Without it, producers use `version`, and consumers the schema of each record.
-   */
-  readonly schema?: string | object;
-  /** What `schema` refers to. */
-  readonly references?: readonly (SchemaReference | InlineReference)[];
-  /** Whether producers register `schema`. With false it must be registered already. Default true. */
-  readonly register?: boolean;
-  /**
-   * Producers write with this version of the subject instead of `schema`. Default without `schema`: `'latest'`. A producer
-   * keeps the version that it finds first.
-   */
-  readonly version?: number | 'latest';
-  /** `'topic'` is TOPIC-key or TOPIC-value, `'record'` the full name of the record, `'topic-record'` both. Default `'topic'`. */
-  readonly subject?: 'topic' | 'record' | 'topic-record' | ((place: ContentPlace) => string);
-  /** Where producers name the schema. Consumers read both. Default `'prefix'`. */
-  readonly framing?: 'prefix' | 'header';
-  /** Whether the registry ignores differences in spelling when it looks for `schema`. Default false. */
-  readonly normalize?: boolean;
-  /** As in `json()`: gets received content, and returns it or throws. */
-  readonly check?: (content: unknown) => T;
-  /** With false, consumers check records neither against their JSON Schema nor against conditions. Default true. */
-  readonly validate?: boolean;
-  /** The names of rules of the schema that are not run. Any other rule that Sluice cannot run is an error. */
-  readonly skipRules?: readonly string[];
-}
-
-export interface JsonSchemaOptions<T = unknown> extends SchemaOptions<T> {
-  /** A JSON Schema, or a schema of zod, Valibot or TypeBox, which then gives the types. */
-  readonly schema?:
-    | string
-    | { readonly '~standard': { readonly types?: { readonly output: T } } }
-    | { readonly static: T }
-    | object;
-  /** Whether strings must match their `format`, such as `date-time`. Default false. */
-  readonly checkFormats?: boolean;
-  /** What consumers get for a fraction with more digits than a number holds. Default `'fail'`. */
-  readonly longNumbers?: 'fail' | 'round' | 'string';
-}
 
 export interface ProtobufOptions<T = unknown> extends SchemaOptions<T> {
   readonly schema?: string;
@@ -83,15 +40,6 @@ export type GeneratedProtobufOptions<T = unknown> = Omit<ProtobufOptions<T>, 'sc
     | { readonly schema: ProtobufEsSchema<T>; readonly message?: undefined }
     | { readonly schema: string; readonly message: ProtobufJsType<T> }
   );
-
-/** A schema that is registered, or looked up, together with the one that refers to it. */
-export interface InlineReference {
-  readonly name: string;
-  readonly schema: string | object;
-  /** Default: `name`. */
-  readonly subject?: string;
-  readonly references?: readonly (SchemaReference | InlineReference)[];
-}
 
 /** Avro. `sluice schemas types` writes `T`. Throws INVALID_OPTION. */
 export function avro<T>(options: SchemaOptions<T> = {}): Serde<T> {
@@ -142,16 +90,6 @@ export function jsonSchema<T>(options: JsonSchemaOptions<T> = {}): Serde<T> {
 /** The result of `z.toJSONSchema()` has `~standard` too, but it is a JSON Schema already. */
 function isLibrarySchema(schema: unknown): schema is StandardSchema {
   return isStandardSchema(schema) && Object(schema).$schema === undefined;
-}
-
-export interface SerdeSettings extends Omit<JsonSchemaOptions, 'registry'> {
-  /** What `schema` was made from. */
-  readonly standard?: StandardSchema;
-  readonly type: SchemaTypeName;
-  readonly registry: RegistryOptions | undefined;
-  readonly message?: string;
-  /** The generated code of `message`. */
-  readonly messageType?: ProtobufEsSchema | ProtobufJsType;
 }
 
 /** A program can have this package both as ES modules and as CommonJS. */
@@ -206,6 +144,7 @@ function schemaSerde<T>(
   if (type !== 'PROTOBUF') refuseLibraryObjects(options);
   const settings: SerdeSettings = {
     ...options,
+    loadCode: () => import('./serde-schemas.ts'),
     type,
     messageType,
     standard,

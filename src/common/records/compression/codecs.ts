@@ -4,7 +4,7 @@ import { CODECS } from './codec-numbers.ts';
 import { compressGzip, decompressGzip } from './gzip.ts';
 import { compressLz4, decompressLz4 } from './lz4.ts';
 import { compressSnappy, decompressSnappy } from './snappy.ts';
-import { compressZstd, decompressZstd, loadZstd } from './zstd.ts';
+import { compressZstd, decompressZstd } from './zstd.ts';
 
 export { CODECS, type CodecName } from './codec-numbers.ts';
 
@@ -16,11 +16,6 @@ const NAMES: readonly string[] = Object.keys(CODECS);
 /** The name of a codec in `compression.type`. */
 export function codecName(codec: number): string {
   return NAMES[codec] ?? `unknown codec ${codec}`;
-}
-
-/** Throws a SluiceError CODEC_UNAVAILABLE if the codec needs a package that is missing. Only zstd can. */
-export function requireCodec(codec: number): void {
-  if (codec === CODECS.zstd) loadZstd();
 }
 
 /**

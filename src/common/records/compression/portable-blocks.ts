@@ -20,7 +20,7 @@ export const portableLz4 = { compressSync: compressLz4Block, uncompressSync: dec
 type OnSequence = (from: number, to: number, distance: number, length: number) => void;
 
 /** Finds repetitions greedily, with a hash table of the last position of every four bytes. */
-function findSequences(plain: Buffer, onSequence: OnSequence): void {
+export function findSequences(plain: Buffer, onSequence: OnSequence): void {
   const positions = new Int32Array(1 << HASH_BITS);
   const matchLimit = plain.length - LAST_LITERAL_BYTES;
   let literalAt = 0;
@@ -137,7 +137,7 @@ function decompressLz4Block(block: Buffer, window: Buffer = Buffer.alloc(0)): Bu
 }
 
 /** Decompressed data. Throws a RangeError if the block refers to bytes that do not exist, or exceeds the size. */
-class BlockOutput {
+export class BlockOutput {
   readonly bytes: Buffer;
   end = 0;
 

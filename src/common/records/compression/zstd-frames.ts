@@ -15,6 +15,9 @@ export interface ZstdFrame {
   readonly end: number;
   /** Maximum decompressed size; 0 for a skippable frame. */
   readonly maxBytes: number;
+  readonly blocksAt: number;
+  /** The decompressed size, if the header declares it. */
+  readonly contentBytes?: number;
 }
 
 /** Reads the frame at `from`. Throws CorruptRecords if it is not a complete frame. */
@@ -23,7 +26,7 @@ export function readZstdFrame(bytes: Buffer, from: number): ZstdFrame {
   const magic = bytes.readUInt32LE(from);
   if ((magic & 0xffff_fff0) === SKIPPABLE_MAGIC) {
     const contentAt = requireBytes(bytes, from, 8);
-    return { end: requireBytes(bytes, contentAt, bytes.readUInt32LE(from + 4)), maxBytes: 0 };
+    return { end: requireBytes(bytes, contentAt, bytes.readUInt32LE(from + 4)), maxBytes: 0, blocksAt: contentAt };
   }
   if (magic !== MAGIC) throw new CorruptRecords('the data is not a zstd frame');
   const descriptor = bytes[from + 4]!;
@@ -33,12 +36,18 @@ export function readZstdFrame(bytes: Buffer, from: number): ZstdFrame {
   const windowBytes = singleSegment ? 0 : 1;
   const sizeAt = from + 5 + windowBytes + DICTIONARY_ID_BYTES[(descriptor & 3) as 0 | 1 | 2 | 3];
   const blocksAt = requireBytes(bytes, sizeAt + sizeBytes, 0);
-  const window = singleSegment ? readContentSize(bytes, sizeAt, sizeBytes) : windowBytesOf(bytes[from + 5]!);
+  const contentBytes = sizeBytes === 0 ? undefined : readContentSize(bytes, sizeAt, sizeBytes);
+  const window = singleSegment ? contentBytes! : windowBytesOf(bytes[from + 5]!);
   const blocks = readBlocks(bytes, blocksAt, Math.min(window, MAX_BLOCK_BYTES));
-  return { end: requireBytes(bytes, blocks.end, (descriptor & 0x04) === 0 ? 0 : 4), maxBytes: blocks.maxBytes };
+  return {
+    end: requireBytes(bytes, blocks.end, (descriptor & 0x04) === 0 ? 0 : 4),
+    maxBytes: blocks.maxBytes,
+    blocksAt,
+    contentBytes,
+  };
 }
 
-function readBlocks(bytes: Buffer, from: number, maxBlockBytes: number): ZstdFrame {
+function readBlocks(bytes: Buffer, from: number, maxBlockBytes: number): Pick<ZstdFrame, 'end' | 'maxBytes'> {
   let at = from;
   let maxBytes = 0;
   for (;;) {

@@ -1,11 +1,13 @@
 /**
  * zstd with or without a content size. It uses Node's own functions if they exist (22.15 and later), otherwise a native
- * library. That library has no output limit, so the block headers are checked before decompression.
+ * library, otherwise JavaScript. The last two have no output limit, so the block headers are checked before decompression.
  */
 import zlib from 'node:zlib';
-import { SluiceError, systemErrorCode } from '../../base/errors.ts';
+import { systemErrorCode } from '../../base/errors.ts';
 import { CorruptRecords } from '../corrupt-records.ts';
 import { nativeLibrary } from './native-library.ts';
+import { compressFrame } from './portable-zstd/compress.ts';
+import { decompressFrame as decompressPortably } from './portable-zstd/decompress.ts';
 import { readZstdFrame } from './zstd-frames.ts';
 
 const NATIVE_PACKAGE = '@toondepauw/node-zstd';
@@ -82,8 +84,9 @@ function nodeEngine(node: NodeZstd): ZstdEngine {
   };
 }
 
-function nativeEngine(): ZstdEngine {
-  const native = nativeLibrary<typeof import('@toondepauw/node-zstd')>(NATIVE_PACKAGE, failWithoutPackage)();
+function packageEngine(): ZstdEngine {
+  const native = nativeLibrary<typeof import('@toondepauw/node-zstd') | undefined>(NATIVE_PACKAGE, () => undefined)();
+  if (native === undefined) return { compress: compressFrame, decompress: decompressPortably, stopsAtLimit: false };
   const decoder = new native.Decoder();
   const encoders = new Map<number, import('@toondepauw/node-zstd').Encoder>();
   return {
@@ -100,16 +103,10 @@ function nativeEngine(): ZstdEngine {
   };
 }
 
-function failWithoutPackage(cause: unknown): never {
-  const message = `zstd needs Node 22.15 or the package ${NATIVE_PACKAGE}, which cannot be loaded`;
-  const remedy = `Use a newer Node, or install ${NATIVE_PACKAGE} beside the program. Bundlers leave it out.`;
-  throw new SluiceError('CODEC_UNAVAILABLE', message, { remedy, cause });
-}
-
 let engine: ZstdEngine | undefined;
 
-/** Prefers Node's own zstd, which needs no native package. Throws a SluiceError CODEC_UNAVAILABLE. */
-export function loadZstd(): ZstdEngine {
-  engine ??= 'zstdDecompressSync' in zlib ? nodeEngine(zlib as unknown as NodeZstd) : nativeEngine();
+/** Prefers Node's own zstd, which needs no native package. */
+function loadZstd(): ZstdEngine {
+  engine ??= 'zstdDecompressSync' in zlib ? nodeEngine(zlib as unknown as NodeZstd) : packageEngine();
   return engine;
 }

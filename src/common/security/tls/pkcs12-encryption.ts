@@ -113,12 +113,13 @@ function decipherBlocks(cipher: string, key: Buffer, vector: Buffer, encrypted: 
   return Buffer.concat([stream.update(encrypted), stream.final()]);
 }
 
-/** Node has no RC2. The library is loaded only for this, because it is large. */
+/** Node has no RC2. */
 function decipherRc2(key: Buffer, vector: Buffer, encrypted: Buffer): Buffer {
-  const forge = loadPackage('node-forge') as typeof Forge;
-  const stream = forge.rc2.createDecryptionCipher(key.toString('latin1'), key.length * 8);
+  const rc2 = loadPackage('node-forge/lib/rc2.js') as typeof Forge.rc2;
+  const util = loadPackage('node-forge/lib/util.js') as typeof Forge.util;
+  const stream = rc2.createDecryptionCipher(key.toString('latin1'), key.length * 8);
   stream.start(vector.toString('latin1'));
-  stream.update(forge.util.createBuffer(encrypted.toString('latin1')));
+  stream.update(util.createBuffer(encrypted.toString('latin1')));
   return Buffer.from(stream.output.getBytes(), 'latin1');
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../files/temporary-directory.ts';
@@ -22,4 +22,24 @@ test('a file runs the same without a code cache, with one, and with one that V8 
   call('writeCodeCache');
   assert.equal(call('runWithCodeCache'), 'true\ngrün program.js\n');
   assert.equal(call('runWithCodeCache', '--no-opt'), 'false\ngrün program.js\n');
+});
+
+test('a file without bytecode stores it for the user, and a changed file of the same length does not use it', (context) => {
+  const directory = makeTemporaryDirectory('sluice-code-cache');
+  context.after(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, 'program.js');
+  const run = (cache = directory): string => {
+    const script = `import(${JSON.stringify(MODULE)}).then((module) => {
+      console.log(String(module.runWithCodeCache(process.argv[1], 1)));
+      setTimeout(() => {}, 2);
+    })`;
+    const env = { ...process.env, CACHE_DIRECTORY: cache };
+    return execFileSync(process.execPath, ['-e', script, path], { encoding: 'utf8', env });
+  };
+  for (const version of [1, 2, 3, 4, 5]) {
+    writeFileSync(path, `console.log('${version}')`);
+    assert.deepEqual([run(), run()], [`${version}\nfalse\n`, `${version}\ntrue\n`]);
+  }
+  assert.equal(readdirSync(join(directory, 'sluice-code')).length, 4);
+  assert.equal(run(join(path, 'no directory')), '5\nfalse\n');
 });

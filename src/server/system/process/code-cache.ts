@@ -1,28 +1,54 @@
 /**
- * Runs a large CommonJS file from bytecode that the build has stored beside it, because compiling the file takes longer than
- * the rest of a broker's start. Bytecode fits only one release of Node. Other releases compile the file as usual.
+ * Runs a large CommonJS file from stored bytecode, which saves a quarter of a broker's start. Bytecode fits only one release of
+ * Node. A build stores it beside the file. The package has none, so a broker stores it in the user's cache at its first start.
  */
 import { isAscii } from 'node:buffer';
-import { closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  promises,
+  readdirSync,
+  readSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { createRequire, Module } from 'node:module';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { Script } from 'node:vm';
+import { cacheDirectory } from './cache-directory.ts';
+
+/** Each installation and each release of Node has a file of about 3 MB. */
+const MAX_USER_CACHES = 4;
 
 /** Node 20 has resizable buffers, but the types of ES2023 do not. */
 type Resizable = ArrayBuffer & { resize(bytes: number): void };
 const Resizable = ArrayBuffer as unknown as new (bytes: number, options: { maxByteLength: number }) => Resizable;
 
-/** Returns whether the stored bytecode was used. Other files can `require` the file afterwards. It cannot use `import()`. */
-export function runWithCodeCache(path: string): boolean {
-  const cache = readCodeCache(path);
+/**
+ * Returns whether stored bytecode was used. If not, that of the functions that have run within `saveAfterMs` is stored.
+ * Other files can `require` the file afterwards. It cannot use `import()`.
+ */
+export function runWithCodeCache(path: string, saveAfterMs?: number): boolean {
+  const built = readCodeCache(cachePath(path));
+  const userPath = built === undefined ? userCachePath(path) : undefined;
+  const cache = built ?? readUserCache(userPath);
   const script = compile(path, cache);
+  const isUsed = script.cachedDataRejected === false;
+  // An upgrade may have replaced the file while it was read.
+  if (!isUsed && saveAfterMs !== undefined && userPath !== undefined && userPath === userCachePath(path)) {
+    setTimeout(saveUserCache, saveAfterMs, script, userPath).unref();
+  }
   cache?.buffer.resize(0);
   const module = new Module(path);
   const require = createRequire(path);
   require.cache[path] = module;
   script.runInThisContext()(module.exports, require, module, path, dirname(path));
   module.loaded = true;
-  return script.cachedDataRejected === false;
+  return isUsed;
 }
 
 export async function writeCodeCache(path: string): Promise<void> {
@@ -46,10 +72,51 @@ function compile(path: string, cachedData: Buffer | undefined): Script {
 
 function readCodeCache(path: string): Buffer<Resizable> | undefined {
   try {
-    return readResizable(cachePath(path));
+    return readResizable(path);
   } catch {
-    // The package was built with another release of Node.
+    // There is none for this release of Node.
     return undefined;
+  }
+}
+
+/** V8 compares only the length of the source, so the name tells the versions of the file apart. */
+function userCachePath(path: string): string | undefined {
+  try {
+    const { ino, ctimeMs, size } = statSync(path);
+    return cachePath(join(cacheDirectory('sluice-code'), `${ino}-${ctimeMs}-${size}`));
+  } catch {
+    // The user has no home directory.
+    return undefined;
+  }
+}
+
+/** With `sudo`, the home directory may be that of another user, whose code must not run. */
+function readUserCache(path: string | undefined): Buffer<Resizable> | undefined {
+  return path !== undefined && isOwn(dirname(path)) && isOwn(path) ? readCodeCache(path) : undefined;
+}
+
+function isOwn(path: string): boolean {
+  try {
+    return statSync(path).uid === (process.getuid?.() ?? 0);
+  } catch {
+    return false;
+  }
+}
+
+/** A failure only makes the next start slower. V8 does not notice damage, so the file gets its name when it is on the disk. */
+async function saveUserCache(script: Script, path: string): Promise<void> {
+  const directory = dirname(path);
+  const temporary = `${path}.${process.pid}`;
+  try {
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    if (!isOwn(directory)) return;
+    const files = readdirSync(directory).map((name) => join(directory, name));
+    files.sort((left, right) => statSync(right).mtimeMs - statSync(left).mtimeMs);
+    for (const file of files.slice(MAX_USER_CACHES - 1)) rmSync(file);
+    await promises.writeFile(temporary, script.createCachedData(), { flush: true });
+    renameSync(temporary, path);
+  } catch {
+    await promises.rm(temporary, { force: true }).catch(() => undefined);
   }
 }
 

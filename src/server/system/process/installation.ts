@@ -24,12 +24,12 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { createRequire, isBuiltin, Module } from 'node:module';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { messageOf } from '../../../common/base/errors.ts';
 import { type Logger, silentLogger } from '../../../common/base/logging/logger.ts';
+import { cacheDirectory } from './cache-directory.ts';
 import { dependenciesOf, filesIn, type InstalledPackage, loadableFilesIn } from './installed-files.ts';
 
 /** The start of a process does not pay for the opening, and neither does a process that ends soon. */
@@ -237,12 +237,6 @@ function writeCopy({ descriptors, links }: OpenFiles, copy: string): void {
     mkdirSync(dirname(copy + path), { recursive: true });
     if (!existsSync(copy + path)) symlinkSync(copy + realPath, copy + path);
   }
-}
-
-/** Not the temporary directory: Node would look for a missing package in /tmp/node_modules, which every user can create. */
-function cacheDirectory(): string {
-  const { CACHE_DIRECTORY, XDG_CACHE_HOME } = process.env;
-  return join(CACHE_DIRECTORY?.split(':')[0] || XDG_CACHE_HOME || join(homedir(), '.cache'), 'sluice');
 }
 
 /** Threads make copies too, and so do child processes, which are killed before they can remove theirs. */
