@@ -7,7 +7,7 @@ import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plugin } from 'rolldown';
 import { writeCodeCache } from '../src/server/system/process/code-cache.ts';
-import { Bundle, isExternal, replaceLoads, withoutIndentation } from './bundler.ts';
+import { Bundle, isExternal, minifyLibraries, replaceLoads, withoutIndentation } from './bundler.ts';
 
 const source = join(import.meta.dirname, '..', 'src');
 const directory = join(import.meta.dirname, '..', 'bundle', 'cli');
@@ -44,18 +44,19 @@ function writeLibrary(name: string, id: string): Promise<void> {
     resolveId: (path) => (path === entry ? entry : undefined),
     load: (path) => (path === entry ? `module.exports = require('${id}');` : undefined),
   };
-  return writeEntry(name, entry, [virtualEntry]);
+  return writeEntries({ [name]: entry }, [virtualEntry]);
 }
 
-function writeEntry(name: string, entry: string, plugins: Plugin[] = []): Promise<void> {
+/** The entries of one call share the files with their common code. */
+function writeEntries(input: Record<string, string>, plugins: Plugin[] = []): Promise<void> {
   return bundle.write(
     {
-      input: { [name]: entry },
+      input,
       platform: 'node',
       external: isExternal,
       preserveEntrySignatures: 'allow-extension',
       checks: { ineffectiveDynamicImport: false },
-      plugins: [...plugins, loadLibraryFiles, withoutIndentation],
+      plugins: [...plugins, loadLibraryFiles, minifyLibraries, withoutIndentation],
     },
     // Code from a cache cannot use `import()`, and system/process/installation.ts redirects only `require`.
     { dir: directory, format: 'cjs', strict: true, comments: false, dynamicImportInCjs: false },
@@ -63,17 +64,19 @@ function writeEntry(name: string, entry: string, plugins: Plugin[] = []): Promis
 }
 
 rmSync(directory, { recursive: true, force: true });
-await writeEntry('main', join(source, 'tools', 'cli', 'launcher.js'));
-await writeEntry('program', join(source, 'tools', 'cli', 'main.js'), [withBroker]);
+await writeEntries({ main: join(source, 'tools', 'cli', 'launcher.js') });
+await writeEntries({ program: join(source, 'tools', 'cli', 'main.js') }, [withBroker]);
 // Loaded by file name from the same folder; see `fileBeside`.
-await writeEntry('write-worker', join(source, 'server', 'system', 'file-threads', 'write-worker.js'));
-await writeEntry('file-worker', join(source, 'server', 'system', 'file-threads', 'file-worker.js'));
-await writeEntry('cleaning-worker', join(source, 'server', 'storage', 'cleaner', 'cleaning-worker.js'));
-await writeEntry('record-worker', join(source, 'server', 'storage', 'record-work', 'record-worker.js'));
-await writeEntry('transfer-worker', join(source, 'server', 'storage', 'remote', 'transfer-worker.js'));
-await writeEntry('backup-worker', join(source, 'server', 'node', 'backups', 'backup-worker.js'));
-await writeEntry('schema-worker', join(source, 'server', 'registry', 'checker', 'schema-worker.js'));
-await writeEntry('console-worker', join(source, 'tools', 'console', 'api', 'schemas', 'console-worker.js'));
+await writeEntries({
+  'write-worker': join(source, 'server', 'system', 'file-threads', 'write-worker.js'),
+  'file-worker': join(source, 'server', 'system', 'file-threads', 'file-worker.js'),
+  'cleaning-worker': join(source, 'server', 'storage', 'cleaner', 'cleaning-worker.js'),
+  'record-worker': join(source, 'server', 'storage', 'record-work', 'record-worker.js'),
+  'transfer-worker': join(source, 'server', 'storage', 'remote', 'transfer-worker.js'),
+  'backup-worker': join(source, 'server', 'node', 'backups', 'backup-worker.js'),
+  'schema-worker': join(source, 'server', 'registry', 'checker', 'schema-worker.js'),
+  'console-worker': join(source, 'tools', 'console', 'api', 'schemas', 'console-worker.js'),
+});
 for (const [name, id] of libraries) await writeLibrary(name, id);
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
 const program = join(directory, 'program.js');

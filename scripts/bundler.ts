@@ -2,6 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { type InputOptions, type OutputOptions, type Plugin, rolldown } from 'rolldown';
+import { minifySync } from 'rolldown/utils';
 
 /** The folders of `dist` that the package ships and the bundler writes. */
 export const BUNDLES = ['bundle/cli', 'bundle/console', 'commonjs', 'kafkajs'] as const;
@@ -46,6 +47,17 @@ export const withoutIndentation: Plugin = {
     for (const file of Object.values(files)) {
       if (file.type !== 'chunk' || file.moduleIds.some((id) => id.includes('node_modules'))) continue;
       file.code = file.code.replaceAll(/^\t+/gm, '');
+    }
+  },
+};
+
+/** Files named `library-*` have only the code of other projects. */
+export const minifyLibraries: Plugin = {
+  name: 'minify-libraries',
+  generateBundle(_options, files) {
+    for (const file of Object.values(files)) {
+      if (file.type !== 'chunk' || !file.name.startsWith('library-')) continue;
+      file.code = minifySync(file.fileName, file.code, { compress: false }).code;
     }
   },
 };

@@ -2,8 +2,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, posix, relative } from 'node:path';
 import type { Plugin } from 'rolldown';
-import { minifySync } from 'rolldown/utils';
-import { type Bundle, includePackages, isExternal, packageOf, withoutIndentation } from './bundler.ts';
+import { type Bundle, includePackages, isExternal, minifyLibraries, packageOf, withoutIndentation } from './bundler.ts';
 import type { Entries } from './packages.ts';
 
 /** The output of the compiler. */
@@ -14,15 +13,6 @@ const LIBRARY_FILES = {
   groups: [
     { debugName: 'libraries', test: /node_modules/, name: (id: string) => `library-${basename(packageOf(id)!)}` },
   ],
-};
-const minifyLibraries: Plugin = {
-  name: 'minify-libraries',
-  generateBundle(_options, files) {
-    for (const file of Object.values(files)) {
-      if (file.type !== 'chunk' || !file.name.startsWith('library-')) continue;
-      file.code = minifySync(file.fileName, file.code, { compress: false }).code;
-    }
-  },
 };
 
 const OWN_URL = 'require("url").pathToFileURL(__filename).href';

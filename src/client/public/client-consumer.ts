@@ -1,10 +1,8 @@
 /** The consumer as programs use it, with typed keys and values and `bigint` offsets. `consumer/consumer.ts` does the work. */
 
-import { SluiceError } from '../../common/base/errors.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
 import {
   callback as aFunction,
-  anObject,
   anything,
   type Check,
   checked,
@@ -25,7 +23,6 @@ import type { ConsumerOptions } from '../consumer/consumer-options.ts';
 import type { CommitPoint } from '../consumer/group/committed-offsets.ts';
 import type { MakeRecord } from '../consumer/record-delivery.ts';
 import { type Health, type HealthOptions, stuckAfterMsOf } from '../health.ts';
-import type { TransactionalConsumer } from '../producer/transactions.ts';
 import { SchemaReads } from '../schemas/schema-reads.ts';
 import { type Closable, Shutdown } from '../shutdown.ts';
 import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
@@ -37,6 +34,7 @@ import { HandlerRunner, type RecordHandler, type RunOptions, runOptions } from '
 import { ReceivedBatch } from './received-batch.ts';
 import { type Deserializers, ReceivedRecord } from './received-record.ts';
 import { type Deserializer, deserializer } from './serializers.ts';
+import { transactionalConsumers } from './transactional-consumers.ts';
 
 export interface ClientConsumerOptions<K, V> extends ConsumerOptions {
   readonly key: Deserializer<K>;
@@ -60,17 +58,6 @@ const closeOptions = optional(fields<CloseOptions>({}, { leave: flag, timeoutMs:
 /** Checks an argument whose default is all assigned partitions. */
 function checkedPartitions(partitions: readonly TopicPartition[] | undefined): readonly TopicPartition[] | undefined {
   return partitions === undefined ? undefined : checked('partitions', partitions, topicPartitions);
-}
-
-const inner = new WeakMap<object, TransactionalConsumer>();
-
-/** The part of a consumer that transactions use. Throws INVALID_ARGUMENT. */
-export function transactionalConsumer(consumer: object): TransactionalConsumer {
-  const known = inner.get(checked('consumer', consumer, anObject));
-  if (known !== undefined) return known;
-  throw new SluiceError('INVALID_ARGUMENT', 'consumer must be a consumer of this package', {
-    remedy: 'Pass the result of client.consumer().',
-  });
 }
 
 /** Outside of the class, because programs see its members. */
@@ -108,7 +95,7 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
     };
     this.#consumer = new Consumer(cluster, options, makeRecord);
     if (schemas !== undefined) this.#consumer.holdBatchesUntil((batch) => schemas.isReady(batch));
-    inner.set(this, this.#consumer);
+    transactionalConsumers.set(this, this.#consumer);
     if (topics !== undefined) this.#consumer.subscribe(topics);
     this.#groupId = options.groupId;
     const metrics = consumerMetrics(() => this.#consumer.counters);

@@ -33,10 +33,11 @@ import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
 import { producerMetrics } from '../telemetry/standard-metrics.ts';
 import { type RecordSink, tracedProducer } from '../tracing/traced-producer.ts';
 import { withJson } from '../with-json.ts';
-import { type ClientConsumer, transactionalConsumer } from './client-consumer.ts';
+import type { ClientConsumer } from './client-consumer.ts';
 import type { ReceivedBatch } from './received-batch.ts';
 import { type Serializer, serialized, serializer } from './serializers.ts';
 import { snapshotSerializer } from './snapshots.ts';
+import { transactionalConsumer } from './transactional-consumers.ts';
 
 export interface ClientProducerOptions<K, V> extends ProducerOptions {
   readonly key: Serializer<K>;
