@@ -51,12 +51,15 @@ function parse(path: string): DeclarationFile {
   const known = files.get(path);
   if (known !== undefined) return known;
   const text = readFileSync(path, 'utf8').replace(/\/\*[\s\S]*?\*\//g, '');
-  const imports = new Map<string, [string, string]>();
+  const imports = new Map<string, readonly [string, string]>();
   for (const [, list, from] of text.matchAll(/^(?:import|export) (?:type )?\{([^}]*)\} from '(\.[^']+)'/gm)) {
     const target = resolve(dirname(path), from!.replace(/\.ts$/, '.d.ts'));
     for (const [, name, alias] of list!.matchAll(/(?:type )?(\w+)(?: as (\w+))?\s*(?:,|$)/g)) {
       imports.set(alias ?? name!, [target, name!]);
     }
+  }
+  for (const [, from] of text.matchAll(/^export \* from '(\.[^']+)\.ts'/gm)) {
+    for (const [name, origin] of parse(resolve(dirname(path), `${from}.d.ts`)).imports) imports.set(name, origin);
   }
   const declarations = new Map<string, string>();
   const starts = /^(?=(?:export |declare |import |interface |type |class ))/m;

@@ -30,8 +30,8 @@ test('a file without bytecode stores it for the user, and a changed file of the 
   const path = join(directory, 'program.js');
   const run = (cache = directory): string => {
     const script = `import(${JSON.stringify(MODULE)}).then((module) => {
-      console.log(String(module.runWithCodeCache(process.argv[1], 1)));
-      setTimeout(() => {}, 2);
+      console.log(String(module.runWithCodeCache(process.argv[1])));
+      module.saveCodeCache();
     })`;
     const env = { ...process.env, CACHE_DIRECTORY: cache };
     return execFileSync(process.execPath, ['-e', script, path], { encoding: 'utf8', env });

@@ -24,23 +24,27 @@ import { cacheDirectory } from './cache-directory.ts';
 /** Each installation and each release of Node has a file of about 3 MB. */
 const MAX_USER_CACHES = 4;
 
+/** The launcher and the file that it runs each have a copy of this module. */
+const SAVE = Symbol.for('sluice.saveCodeCache');
+const shared = globalThis as { [SAVE]?: () => Promise<void> };
+
 /** Node 20 has resizable buffers, but the types of ES2023 do not. */
 type Resizable = ArrayBuffer & { resize(bytes: number): void };
 const Resizable = ArrayBuffer as unknown as new (bytes: number, options: { maxByteLength: number }) => Resizable;
 
 /**
- * Returns whether stored bytecode was used. If not, that of the functions that have run within `saveAfterMs` is stored.
+ * Returns whether stored bytecode was used. If there is none, `saveCodeCache` can store it.
  * Other files can `require` the file afterwards. It cannot use `import()`.
  */
-export function runWithCodeCache(path: string, saveAfterMs?: number): boolean {
+export function runWithCodeCache(path: string): boolean {
   const built = readCodeCache(cachePath(path));
   const userPath = built === undefined ? userCachePath(path) : undefined;
   const cache = built ?? readUserCache(userPath);
   const script = compile(path, cache);
   const isUsed = script.cachedDataRejected === false;
   // An upgrade may have replaced the file while it was read.
-  if (!isUsed && saveAfterMs !== undefined && userPath !== undefined && userPath === userCachePath(path)) {
-    setTimeout(saveUserCache, saveAfterMs, script, userPath).unref();
+  if (!isUsed && userPath !== undefined && userPath === userCachePath(path)) {
+    shared[SAVE] = () => saveUserCache(script, userPath);
   }
   cache?.buffer.resize(0);
   const module = new Module(path);
@@ -49,6 +53,12 @@ export function runWithCodeCache(path: string, saveAfterMs?: number): boolean {
   script.runInThisContext()(module.exports, require, module, path, dirname(path));
   module.loaded = true;
   return isUsed;
+}
+
+/** Stores the bytecode of the functions that have run so far, if there was none. Call it before a flag of V8 changes. */
+export function saveCodeCache(): void {
+  void shared[SAVE]?.();
+  delete shared[SAVE];
 }
 
 export async function writeCodeCache(path: string): Promise<void> {

@@ -13,6 +13,7 @@ import { type RunningNode, startNode } from '../../../../server/node/node.ts';
 import { META_PROPERTIES_FILE } from '../../../../server/storage/directories/meta-properties.ts';
 import { openFileLimit } from '../../../../server/storage/directories/process-limits.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
+import { saveCodeCache } from '../../../../server/system/process/code-cache.ts';
 import { openInstallation } from '../../../../server/system/process/installation.ts';
 import { libc } from '../../../../server/system/process/libc.ts';
 import { ExitCode } from '../../exit-codes.ts';
@@ -108,6 +109,7 @@ export async function runBroker(
     ignoreSignals();
     throw error;
   });
+  saveCodeCache();
   letHeapGrow();
   void libc?.growDescriptorTable(openFileLimit(disk));
   const topics = options.container === true ? parseInitialTopics(process.env) : [];
