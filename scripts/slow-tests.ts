@@ -27,7 +27,8 @@ const ALWAYS = /^(shop\/short|compat\/(differential|java|franz-go|confluent-kafk
 /** Which files test which code. The longest path that fits a changed file counts. A changed test file selects itself. */
 const TESTS_OF_PATHS: Readonly<Record<string, RegExp>> = {
   'src/': /^cluster\/(faults|real-clients|rolling-\w+)|kill-9/,
-  'src/client/': /sluice$|client-|mixed-groups|older-kafka|bundlers|module-formats|runtimes|nestjs|real-clients|deploys/,
+  'src/client/':
+    /sluice$|client-|mixed-groups|older-kafka|bundlers|module-formats|runtimes|nestjs|real-clients|deploys/,
   'src/client/kafkajs/': /kafkajs/,
   'src/client/queue/': /^queues\/|deploys/,
   'src/client/schemas/': /^schemas\//,
