@@ -9,7 +9,8 @@ import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
-import { builtPath, clientsDirectory } from '../harness/system/paths.ts';
+import { writeTarballs } from '../harness/system/packages.ts';
+import { clientsDirectory } from '../harness/system/paths.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 import { runProgram, runSuccessfully } from '../harness/system/program.ts';
 import { findRuntime, type Runtime } from '../harness/system/runtimes.ts';
@@ -82,12 +83,7 @@ test('the packages work with Apache Kafka', async (context) => {
 });
 
 async function install(): Promise<void> {
-  const packed = await runSuccessfully(process.execPath, [builtPath('scripts/write-packages.js'), '--out', home]);
-  const [full, client, kafkajs] = packed.stdout
-    .toString()
-    .trim()
-    .split('\n')
-    .map((path) => `file:${path}`);
+  const { full, client, kafkajs } = await writeTarballs(home);
   for (const [name, { library, flags }] of Object.entries(INSTALLATIONS)) {
     const workingDirectory = join(home, name);
     mkdirSync(workingDirectory);
