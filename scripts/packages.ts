@@ -14,6 +14,7 @@ export const CLIENT_ENTRIES: Entries = {
 export const FULL_ENTRIES: Entries = {
   ...CLIENT_ENTRIES,
   index: 'index',
+  testing: 'testing/index',
 };
 
 /** Dependencies of `sluice` that make the client faster. None has an install script. */

@@ -1,7 +1,12 @@
 /** The public interface of `sluice`: the client, and a broker for tests. */
 
-import type { EmbeddedBroker, EmbeddedBrokerConfig, EmbeddedBrokerOptions, WaitOptions } from './testing/embedded.ts';
-import type { RequestFault } from './testing/request-faults.ts';
+import type {
+  EmbeddedBroker,
+  EmbeddedBrokerConfig,
+  EmbeddedBrokerOptions,
+  RequestFault,
+  WaitOptions,
+} from './testing/index.ts';
 
 export * from './client/index.ts';
 export type { BrokerOptionName, OtherOptionName } from './server/config/broker-options.ts';

@@ -1,7 +1,10 @@
 /** Faults that a test adds to an embedded broker, to see how its own program reacts. */
+import { systemClock } from '../common/base/clock.ts';
 import { SluiceError } from '../common/base/errors.ts';
 import { ErrorCode, type ErrorName } from '../common/protocol/error-codes.ts';
 import type { RequestInterceptor } from '../server/broker/requests/dispatch.ts';
+import { createHandlers } from '../server/broker/requests/handlers.ts';
+import type { BrokerServices } from '../server/broker/services.ts';
 
 export interface RequestFault {
   /** The names of the affected requests, such as `Produce` or `Fetch`. Default: all except ApiVersions. */
@@ -77,4 +80,9 @@ export class RequestFaults implements RequestInterceptor {
     if (disconnect) return 'close';
     return error === undefined ? undefined : ErrorCode[error];
   }
+}
+
+/** The requests that clients can send. Creating the handlers uses only the clock. */
+export function requestNames(): string[] {
+  return createHandlers({ clock: systemClock } as BrokerServices).map(({ api }) => api.name);
 }

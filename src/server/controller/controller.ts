@@ -162,6 +162,8 @@ export interface ControllerOptions {
   readonly config: () => BrokerConfig;
   /** Whether a broker without heartbeats is fenced. False if `syncLiveBrokers` reports which brokers are live. */
   readonly requiresHeartbeats?: () => boolean;
+  /** Default: 0. */
+  readonly firstProducerId?: number;
 }
 
 export class Controller {
@@ -173,6 +175,7 @@ export class Controller {
   /** For errors that every retry of a client or broker repeats. */
   readonly #problemLogger: Logger;
   readonly #config: () => BrokerConfig;
+  readonly #firstProducerId: number | undefined;
   readonly #quorum: MetadataQuorum;
   readonly #sessions: BrokerSessions;
   readonly #tasks: PeriodicTasks;
@@ -180,6 +183,7 @@ export class Controller {
   constructor(options: ControllerOptions, dependencies: ControllerDependencies) {
     const { quorum, random, logger, clock } = dependencies;
     this.#config = options.config;
+    this.#firstProducerId = options.firstProducerId;
     this.#quorum = quorum;
     const activation = (image: MetadataImage) => {
       const records = activationRecords(image, options.config());
@@ -467,7 +471,7 @@ export class Controller {
   /** Allocates a block of producer ids to a broker. */
   allocateProducerIds(broker: BrokerReference): Promise<AllocateProducerIdsResponse> {
     return this.#respond(
-      (image) => allocateProducerIds(image, broker),
+      (image) => allocateProducerIds(image, broker, this.#firstProducerId),
       ({ errorCode }) => ({ errorCode, producerIdStart: 0, producerIdLen: 0 }),
     );
   }

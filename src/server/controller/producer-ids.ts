@@ -1,5 +1,5 @@
 /** Allocates blocks of producer ids to brokers. Each block is allocated once. */
-import type { BrokerId } from '../../common/base/units.ts';
+import type { BrokerId, ProducerId } from '../../common/base/units.ts';
 import type { AllocateProducerIdsResponse } from '../../common/protocol/apis/allocate-producer-ids.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { MetadataImage } from '../metadata/image.ts';
@@ -13,10 +13,11 @@ const BLOCK_SIZE = 1000;
 export function allocateProducerIds(
   image: MetadataImage,
   { brokerId, brokerEpoch }: { readonly brokerId: BrokerId; readonly brokerEpoch: number },
+  firstProducerId: ProducerId = 0,
 ): Decision<AllocateProducerIdsResponse> {
   const stale = checkBrokerEpoch(image, brokerId, brokerEpoch);
   if (stale !== undefined) return refused(stale.errorCode);
-  const first = image.producerIds.next;
+  const first = Math.max(image.producerIds.next, firstProducerId);
   if (!Number.isSafeInteger(first + BLOCK_SIZE)) {
     return refused(ErrorCode.UNKNOWN_SERVER_ERROR);
   }

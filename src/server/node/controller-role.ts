@@ -40,13 +40,16 @@ export class ControllerRole {
   #configuring: Promise<unknown> = Promise.resolve();
 
   constructor(node: NodeContext, nodeQuorum: NodeQuorum) {
-    const { config, clock, logger, random, lifecycle } = node;
+    const { config, clock, logger, random, lifecycle, firstProducerId } = node;
     const { quorum, watch } = nodeQuorum;
     this.#node = node;
     this.#quorum = nodeQuorum;
     this.endpoints = nodeQuorum.isController ? endpointsOf(controllerListeners(node.staticConfig)) : [];
     const requiresHeartbeats = (): boolean => nodeQuorum.usesHeartbeats();
-    const controller = new Controller({ config, requiresHeartbeats }, { quorum, logger, random, clock });
+    const controller = new Controller(
+      { config, requiresHeartbeats, firstProducerId },
+      { quorum, logger, random, clock },
+    );
     this.controller = controller;
     const unsubscribe = quorum.onRoleChange((isActive) => controller.roleChanged(isActive));
     const stopWatching = watch?.watchBrokers((live) => controller.syncLiveBrokers(live));

@@ -2,7 +2,7 @@ import type { Clock } from '../../common/base/clock.ts';
 import type { FileSystem } from '../../common/base/files/file-system.ts';
 import type { Logger } from '../../common/base/logging/logger.ts';
 import type { Random } from '../../common/base/random.ts';
-import type { BrokerId } from '../../common/base/units.ts';
+import type { BrokerId, ProducerId } from '../../common/base/units.ts';
 import type { Transport } from '../../common/network/transport.ts';
 import type { AuditLog } from '../broker/audit/audit-log.ts';
 import type { ClusterNodes } from '../broker/membership/cluster-nodes.ts';
@@ -32,6 +32,7 @@ export interface NodeContext {
   readonly fileSystem: FileSystem;
   /** Other threads see the same files. */
   readonly hasRealDisk: boolean;
+  readonly firstProducerId: ProducerId;
   readonly transport: Transport;
   /** Replaces the store that the options name. */
   readonly openObjectStore: ((location: TierLocation) => ObjectStore) | undefined;

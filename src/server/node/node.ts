@@ -8,7 +8,7 @@ import { type Logger, loggingAs } from '../../common/base/logging/logger.ts';
 import { type Random, systemRandom } from '../../common/base/random.ts';
 import { openLoopProbe } from '../../common/base/scheduling/event-loop.ts';
 import { LongTurns } from '../../common/base/scheduling/long-turns.ts';
-import type { BrokerId } from '../../common/base/units.ts';
+import type { BrokerId, ProducerId } from '../../common/base/units.ts';
 import { nodeTransport, type Transport } from '../../common/network/transport.ts';
 import { AuditLog } from '../broker/audit/audit-log.ts';
 import { auditOutput } from '../broker/audit/audit-output.ts';
@@ -54,6 +54,10 @@ export interface NodeDependencies {
   readonly startWriteThread?: StartWriteThread | undefined;
   /** The same. */
   readonly fileThreads?: FileThreads | undefined;
+  /** Whether other threads see the files of `fileSystem`. Default: only with the default file system. */
+  readonly hasRealDisk?: boolean;
+  /** The lowest id that the controller gives to producers. Default: 0. */
+  readonly firstProducerId?: ProducerId;
   /** See `MountGuardDependencies`. */
   readonly stateDirectory?: string | undefined;
   readonly transport?: Transport;
@@ -95,6 +99,8 @@ export async function startNode(
     ownsProcess: false,
     random: systemRandom,
     fileSystem: realDisk,
+    hasRealDisk: dependencies.fileSystem === undefined || dependencies.fileSystem === realDisk,
+    firstProducerId: 0,
     ...(dependencies.fileSystem === undefined && !isWindows && { startWriteThread, fileThreads: workerFileThreads }),
     transport: nodeTransport,
     onServices: () => undefined,
@@ -175,7 +181,8 @@ class Node implements RunningNode {
       }),
       random,
       fileSystem: logs.fileSystem,
-      hasRealDisk: fileSystem === realDisk,
+      hasRealDisk: dependencies.hasRealDisk,
+      firstProducerId: dependencies.firstProducerId,
       transport,
       openObjectStore: dependencies.openObjectStore,
       lifecycle: new Lifecycle(),

@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
 import { Client } from '../../../src/client/public/client.ts';
 import type { MeasuredClient } from '../../../src/server/broker/client-metrics/client-metrics.ts';
-import { type EmbeddedBroker, type EmbeddedBrokerConfig, startBroker } from '../../../src/testing/embedded.ts';
+import { type EmbeddedBroker, type EmbeddedBrokerConfig, startBroker } from '../../../src/testing/index.ts';
 import { clientRoutes } from '../../../src/tools/console/api/views/clients.ts';
 import { openExampleHistory } from '../../console/example-data.ts';
 import { startTestBroker } from '../sluice/test-broker.ts';

@@ -1,0 +1,114 @@
+/** The options of `startCluster` and `startBroker`. */
+
+import type { Acl } from '../client/admin/acls.ts';
+import type { NewTopic } from '../client/admin/topics.ts';
+import {
+  anObject,
+  anything,
+  type Check,
+  checked,
+  checkOptions,
+  either,
+  fields,
+  flag,
+  listOf,
+  mapOf,
+  must,
+  oneOf,
+  text,
+  wholeNumber,
+} from '../client/arguments.ts';
+import type { LogLevel } from '../common/base/logging/logger.ts';
+import type { BrokerOptionName, BrokerOptionValue, OtherOptionName } from '../server/config/broker-options.ts';
+
+/** The value of an option, or its text as in a configuration file. */
+type OptionInput<Name extends BrokerOptionName> = NonNullable<BrokerOptionValue<Name>> | string;
+
+/** Broker options with Kafka's names. */
+export type EmbeddedBrokerConfig = { readonly [Name in BrokerOptionName]?: OptionInput<Name> | undefined } & {
+  readonly [Name in OtherOptionName]?: string | number | boolean | readonly string[] | undefined;
+};
+
+/** An ACL of the user who has it. Default: allows, from any host, for exactly this name. */
+export type UserAcl = Pick<Acl, 'resourceType' | 'resourceName' | 'operation'> &
+  Partial<Pick<Acl, 'patternType' | 'permission' | 'host'>>;
+
+/** A user who may do only what the ACLs allow. */
+export interface LimitedUser {
+  readonly password: string;
+  readonly acls: readonly UserAcl[];
+}
+
+export interface CommonOptions {
+  /** The address to listen on. Default: `localhost`, which only this machine can reach. */
+  readonly host?: string;
+  /** Topics to create, also after `reset`: names, or by name the number of partitions or the settings. */
+  readonly topics?: readonly string[] | Readonly<Record<string, number | Omit<NewTopic, 'name'>>>;
+  /** Options with Kafka's names, for example `{ 'num.partitions': 3 }`. They replace the defaults for tests. */
+  readonly config?: EmbeddedBrokerConfig;
+  /** By name: the password of a user who may do everything, or a password with ACLs. Clients must then log in. */
+  readonly users?: Readonly<Record<string, string | LimitedUser>>;
+  /** Whether clients must use TLS. The cluster creates its own certificates. Default: false. */
+  readonly tls?: boolean;
+  /** Serves a schema registry at `schemaRegistryUrl`: on a free port of localhost, or at `sluice.schema.registry.listener`. Default: false. */
+  readonly schemaRegistry?: boolean;
+  /** The minimum level of log messages on standard error. Default: no messages. */
+  readonly logLevel?: LogLevel;
+}
+
+export interface TestClusterOptions extends CommonOptions {
+  /** The number of brokers. Their ids begin with 1. Default: 1. */
+  readonly brokers?: number;
+}
+
+export interface EmbeddedBrokerOptions extends CommonOptions {
+  /** Default: a free port. */
+  readonly port?: number;
+  /** The data directory. Default: a temporary directory that `close` removes. */
+  readonly dataDir?: string;
+  /** Serves `/metrics` and `/health/…` at `httpUrl`: on a free port of localhost, or at `sluice.http.listener`. Default: false. */
+  readonly http?: boolean;
+}
+
+export type AllOptions = TestClusterOptions & EmbeddedBrokerOptions;
+
+/** All brokers share one event loop. */
+const MAX_BROKERS = 20;
+
+const userAcl = fields<UserAcl>(
+  { resourceType: text, resourceName: text, operation: text },
+  { patternType: text, permission: text, host: text },
+);
+const limitedUser = fields<LimitedUser>({ password: text, acls: listOf(userAcl) }, {});
+const user: Check = (value, name) => (typeof value === 'string' ? anything : limitedUser)(value, name);
+
+const COMMON_CHECKS = {
+  host: text,
+  topics: either('a list of names, or the number of partitions by name', listOf(text), anObject),
+  config: anObject,
+  users: mapOf(user),
+  tls: flag,
+  schemaRegistry: flag,
+  logLevel: oneOf('debug', 'info', 'warn', 'error', 'silent'),
+};
+
+/** Throws INVALID_OPTION. */
+export function checkClusterOptions(options: TestClusterOptions): void {
+  const isCount = (value: unknown): boolean =>
+    typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= MAX_BROKERS;
+  const brokers = must(`a whole number from 1 to ${MAX_BROKERS}`, isCount);
+  checkOptions(checked('options', options, anObject), { ...COMMON_CHECKS, brokers });
+}
+
+/** Throws INVALID_OPTION. */
+export function checkBrokerOptions(options: EmbeddedBrokerOptions): void {
+  const checks = { ...COMMON_CHECKS, port: wholeNumber(0), dataDir: text, http: flag };
+  checkOptions(checked('options', options, anObject), checks);
+}
+
+export function initialTopics({ topics = [] }: CommonOptions): NewTopic[] {
+  if (Array.isArray(topics)) return topics.map((name: string) => ({ name }));
+  return Object.entries(topics).map(([name, each]) =>
+    typeof each === 'object' ? { ...each, name } : { name, partitions: each },
+  );
+}

@@ -1,0 +1,100 @@
+/** The configuration of each node of a test cluster. */
+
+import { formatEndpoint } from '../common/base/endpoint.ts';
+import type { BrokerId } from '../common/base/units.ts';
+import type { AllOptions, EmbeddedBrokerConfig } from './cluster-options.ts';
+import type { ClusterSecurity } from './cluster-security.ts';
+
+type Properties = Readonly<Record<string, string>>;
+
+/** Several brokers have a controller of their own, so that a test can stop any of them. */
+export const CONTROLLER_ID: BrokerId = 3000;
+export const NODE_LISTENER = 'INTERNAL';
+export const LOOPBACK = '127.0.0.1';
+
+/** The most replicas that a topic gets by default. */
+const MAX_REPLICATION_FACTOR = 3;
+
+/** Waits that protect a large cluster from many small changes. */
+const WITHOUT_DELAYS = {
+  'group.initial.rebalance.delay.ms': '0',
+  'group.consumer.assignment.interval.ms': '0',
+  'group.share.assignment.interval.ms': '0',
+  'group.streams.assignment.interval.ms': '0',
+  'group.streams.initial.rebalance.delay.ms': '0',
+};
+
+/** With fewer partitions, the first group, transaction and queue start sooner. */
+const TEMPORARY_CONFIG = {
+  'offsets.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+};
+
+export interface ClusterLayout {
+  readonly options: AllOptions;
+  readonly security: ClusterSecurity;
+  /** It stays after a reset, because clients refuse a cluster whose id has changed. Undefined with the option `dataDir`. */
+  readonly clusterId: string | undefined;
+  /** Undefined if the only broker is the controller. */
+  readonly controllerPort: number | undefined;
+}
+
+export interface NodePlace {
+  readonly id: BrokerId;
+  readonly directory: string;
+  /** By listener name. A listener without one gets a free port. */
+  readonly ports: ReadonlyMap<string, number>;
+}
+
+export function nodeConfig(layout: ClusterLayout, place: NodePlace): Properties {
+  const { options, security, clusterId, controllerPort } = layout;
+  const { host = 'localhost', port = 0 } = options;
+  const { protocol } = security;
+  const forClients = `${protocol}://${formatEndpoint({ host, port: place.ports.get(protocol) ?? port })}`;
+  return {
+    listeners: forClients,
+    ...(protocol !== 'PLAINTEXT' && controllerPort === undefined && { 'inter.broker.listener.name': protocol }),
+    ...(controllerPort !== undefined && amongOthers(layout, place, forClients)),
+    'log.dirs': place.directory,
+    ...WITHOUT_DELAYS,
+    ...(clusterId !== undefined && { ...TEMPORARY_CONFIG, 'sluice.cluster.id': clusterId }),
+    ...security.nodeConfig(),
+    'sluice.http.listener': 'localhost:0',
+    ...(options.schemaRegistry === true && place.id !== CONTROLLER_ID && { 'sluice.schema.registry.enable': 'true' }),
+    'sluice.schema.registry.listener': 'localhost:0',
+    ...textsOf(options.config ?? {}),
+  };
+}
+
+function amongOthers({ options, security, controllerPort }: ClusterLayout, place: NodePlace, forClients: string) {
+  const { protocol, nodeProtocol } = security;
+  const controller = `${LOOPBACK}:${controllerPort}`;
+  const forNodes = `${NODE_LISTENER}://${LOOPBACK}:${place.ports.get(NODE_LISTENER) ?? 0}`;
+  const isController = place.id === CONTROLLER_ID;
+  const replicas = Math.min(options.brokers ?? 1, MAX_REPLICATION_FACTOR);
+  return {
+    'node.id': String(place.id),
+    'process.roles': isController ? 'controller' : 'broker',
+    listeners: isController ? `CONTROLLER://${controller}` : `${forClients},${forNodes}`,
+    'listener.security.protocol.map': `${protocol}:${protocol},${NODE_LISTENER}:${nodeProtocol},CONTROLLER:${nodeProtocol}`,
+    'inter.broker.listener.name': NODE_LISTENER,
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': `${CONTROLLER_ID}@${controller}`,
+    'default.replication.factor': String(replicas),
+    // A broker that stops tells its clients the new leaders for this time.
+    'broker.heartbeat.interval.ms': '100',
+    // All nodes stand still together, for example at a breakpoint. None of them has failed then.
+    'broker.session.timeout.ms': '3600000',
+    'replica.fetch.backoff.ms': '10',
+    // Leaders stay where a test has put them.
+    'auto.leader.rebalance.enable': 'false',
+  };
+}
+
+function textsOf(config: EmbeddedBrokerConfig): Properties {
+  const entries = Object.entries(config).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(
+    entries.map(([name, value]) => [name, Array.isArray(value) ? value.join(',') : String(value)]),
+  );
+}

@@ -1,0 +1,87 @@
+/** Reads whole topics of a test cluster. */
+
+import { anObject, checked, checkOptions, oneOf, text, wholeNumber } from '../client/arguments.ts';
+import { Cluster } from '../client/cluster.ts';
+import { PartitionReader } from '../client/consumer/reader.ts';
+import type { Isolation } from '../client/list-offsets.ts';
+import { ReceivedRecord } from '../client/public/received-record.ts';
+import { type Deserializer, deserializer, string } from '../client/public/serializers.ts';
+import { OWN_USER } from './cluster-security.ts';
+import { OWN_CLIENT_ID, type RunningCluster } from './running-cluster.ts';
+import { until } from './until.ts';
+
+export interface WaitOptions<K, V> {
+  /** Default: 1. */
+  readonly count?: number;
+  /** In real time, also under fake timers. Default: 4000, which is below the time that test runners give a test. */
+  readonly timeoutMs?: number;
+  /** Default: `read_committed`, so that a test does not pass on the records of an aborted transaction. */
+  readonly isolation?: Isolation;
+  readonly key?: Deserializer<K>;
+  readonly value?: Deserializer<V>;
+}
+
+const DEFAULT_WAIT_MS = 4000;
+
+export async function readRecords<K = string, V = string>(
+  running: RunningCluster,
+  topic: string,
+  deserializers: { readonly key?: Deserializer<K>; readonly value?: Deserializer<V> } = {},
+  reading: { readonly isolation?: Isolation; readonly signal?: AbortSignal } = {},
+): Promise<ReceivedRecord<K, V>[]> {
+  // Without a deserializer, the type is `string`.
+  const text = string as Deserializer<unknown>;
+  const key = deserializers.key ?? (text as Deserializer<K>);
+  const value = deserializers.value ?? (text as Deserializer<V>);
+  const records: ReceivedRecord<K, V>[] = [];
+  const { brokers, ...login } = running.clientSettings(OWN_USER).sluice;
+  const cluster = new Cluster({ ...login, bootstrapServers: brokers, clientId: OWN_CLIENT_ID });
+  try {
+    const reader = await PartitionReader.open(cluster, { partitions: [topic], until: 'end', ...reading });
+    for await (const batch of reader.batches()) {
+      const cursor = batch.cursor();
+      while (cursor.next()) {
+        if (batch.includes(cursor.offset)) records.push(new ReceivedRecord(batch, cursor, { key, value }));
+      }
+    }
+  } finally {
+    await cluster.close();
+  }
+  return records.sort((left, right) => left.partition - right.partition || Number(left.offset - right.offset));
+}
+
+export async function waitForRecords<K, V>(
+  running: RunningCluster,
+  topic: string,
+  options: WaitOptions<K, V> = {},
+): Promise<ReceivedRecord<K, V>[]> {
+  checked('topic', topic, text);
+  checkOptions(checked('options', options, anObject), {
+    count: wholeNumber(0),
+    timeoutMs: wholeNumber(0),
+    isolation: oneOf('read_uncommitted', 'read_committed'),
+    key: deserializer,
+    value: deserializer,
+  });
+  const { count = 1, timeoutMs = DEFAULT_WAIT_MS, isolation = 'read_committed' } = options;
+  let records: ReceivedRecord<K, V>[] = [];
+  const problem = async (): Promise<string | undefined> => {
+    running.checkOpen();
+    const { image } = running;
+    const signal = running.controller.running;
+    if (image?.topics.byName.has(topic) !== true) {
+      return count === 0
+        ? undefined
+        : `topic ${topic} ${image === undefined ? 'is on a stopped broker' : 'does not exist'}`;
+    }
+    try {
+      records = await readRecords(running, topic, options, { isolation, signal });
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+    return records.length >= count ? undefined : `topic ${topic} has ${records.length} of ${count} records`;
+  };
+  const remedy = 'Check that the program sends to this cluster and topic, or raise timeoutMs.';
+  await until(problem, { timeoutMs, remedy });
+  return records;
+}

@@ -1,0 +1,233 @@
+/** The nodes of a test cluster: starts and stops them, and knows when they agree. */
+
+import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
+import { join } from 'node:path';
+import { Client, type ClientOptions } from '../client/public/client.ts';
+import { type Clock, systemClock } from '../common/base/clock.ts';
+import { formatEndpoint } from '../common/base/endpoint.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import { systemRandom } from '../common/base/random.ts';
+import { Semaphore } from '../common/base/scheduling/semaphore.ts';
+import { sleep } from '../common/base/scheduling/waiting.ts';
+import type { BrokerId, ProducerId } from '../common/base/units.ts';
+import { newUuid } from '../common/base/uuid.ts';
+import type { MetadataImage } from '../server/metadata/image.ts';
+import { makeTemporaryDirectory } from '../server/system/files/temporary-directory.ts';
+import { type AllOptions, initialTopics } from './cluster-options.ts';
+import { type ClientSettings, ClusterSecurity, OWN_USER } from './cluster-security.ts';
+import { CONTROLLER_ID, LOOPBACK } from './node-config.ts';
+import { OpenPorts } from './node-transport.ts';
+import { RecentWarnings } from './recent-warnings.ts';
+import { RequestFaults, requestNames } from './request-faults.ts';
+import { whyUnsettled } from './settled.ts';
+import { TestNode } from './test-node.ts';
+import { until } from './until.ts';
+
+/** Of the requests that the methods of the cluster send. */
+export const OWN_CLIENT_ID = 'sluice-test-cluster';
+
+/** A test that stops brokers must not wait for pauses between retries. */
+const SHORT_BACKOFF = { retryBackoffMs: 5, retryBackoffMaxMs: 100 };
+const MAX_SETTLE_MS = 30_000;
+
+export class RunningCluster {
+  readonly options: AllOptions;
+  readonly clock: Clock = systemClock;
+  readonly faults = new RequestFaults(requestNames(), (ms) => sleep(systemClock, ms));
+  readonly warnings = new RecentWarnings();
+  readonly brokers: TestNode[] = [];
+  readonly #security: ClusterSecurity;
+  readonly #ports = new OpenPorts();
+  /** Starts, stops and resets happen one after the other. */
+  readonly #changes = new Semaphore(1);
+  /** Those that `openClient` has returned since the last reset. */
+  readonly #clients = new Set<Client>();
+  readonly #temporaryDirectories: string[] = [];
+  #separateController: TestNode | undefined;
+  #ownClient: Client | undefined;
+  /** A producer that outlives a reset keeps its id. The records of another one with that id would be dropped as duplicates. */
+  #firstProducerId: ProducerId = 0;
+  #closing: Promise<void> | undefined;
+
+  /** After a rejection nothing stays open. */
+  static async start(options: AllOptions): Promise<RunningCluster> {
+    const cluster = new RunningCluster(options);
+    try {
+      await cluster.#ports.holdDuring(async () => {
+        await cluster.#createNodes();
+        await cluster.#startEmpty();
+      });
+      return cluster;
+    } catch (error) {
+      await cluster.close();
+      throw error;
+    }
+  }
+
+  private constructor(options: AllOptions) {
+    this.options = options;
+    this.#security = new ClusterSecurity(options, () => this.#newDirectory());
+  }
+
+  get isClosed(): boolean {
+    return this.#closing !== undefined;
+  }
+
+  /** The node that is the controller. It is stopped only if it is the only broker. */
+  get controller(): TestNode {
+    return this.#separateController ?? this.brokers[0]!;
+  }
+
+  /** The latest metadata. Undefined while the only broker is stopped. */
+  get image(): MetadataImage | undefined {
+    return this.controller.services?.quorum.image();
+  }
+
+  get addresses(): string[] {
+    return this.brokers.map(({ address }) => formatEndpoint(address));
+  }
+
+  /** Has all rights. A reset replaces it. */
+  get ownClient(): Client {
+    this.#ownClient ??= this.openClient({ clientId: OWN_CLIENT_ID, tracing: false }, OWN_USER);
+    return this.#ownClient;
+  }
+
+  /** Throws INVALID_ARGUMENT. */
+  broker(id: BrokerId): TestNode {
+    const found = this.brokers.find((broker) => broker.id === id);
+    if (found !== undefined) return found;
+    throw new SluiceError('INVALID_ARGUMENT', `the cluster has no broker ${JSON.stringify(id)}`, {
+      remedy: `Use one of ${this.brokers.map((broker) => broker.id).join(', ')}.`,
+    });
+  }
+
+  clientSettings(user?: string): ClientSettings {
+    return this.#security.clientSettings(this.addresses, user);
+  }
+
+  /** The cluster closes it at a reset and at its end. */
+  openClient(options: Partial<ClientOptions> = {}, user?: string): Client {
+    this.checkOpen();
+    const client = new Client({
+      ...SHORT_BACKOFF,
+      pushMetrics: false,
+      ...this.clientSettings(user).sluice,
+      ...options,
+    });
+    this.#clients.add(client);
+    return client;
+  }
+
+  /** Throws CLIENT_CLOSED. */
+  checkOpen(): void {
+    if (this.isClosed) throw new SluiceError('CLIENT_CLOSED', 'the cluster is closed');
+  }
+
+  /** Runs `change` after the earlier ones, and resolves when the cluster has settled. Does nothing in a closed cluster. */
+  change(change: () => Promise<void>): Promise<void> {
+    return this.#changes.run(async () => {
+      if (this.isClosed) return;
+      await change();
+      await this.settle();
+    });
+  }
+
+  /** Resolves when all running brokers have the latest metadata and act on it, and their replicas are in sync. */
+  settle(): Promise<void> {
+    const problem = () => (this.isClosed ? undefined : whyUnsettled(this.controller, this.brokers));
+    return until(problem, { timeoutMs: MAX_SETTLE_MS });
+  }
+
+  /** New nodes with empty directories take over the addresses, so nothing can be left. */
+  async reset(): Promise<void> {
+    this.checkOpen();
+    if (this.options.dataDir !== undefined) {
+      throw new SluiceError('INVALID_ARGUMENT', `reset would delete the data in ${this.options.dataDir}`, {
+        remedy: 'Start the broker without the option dataDir.',
+      });
+    }
+    await this.change(() =>
+      this.#ports.holdDuring(async () => {
+        this.faults.clear();
+        await this.#closeClients();
+        this.#firstProducerId = Math.max(this.#firstProducerId, this.controller.nextProducerId);
+        await Promise.all(this.#nodes.map((node) => node.kill()));
+        for (const { directory } of this.#nodes) await empty(directory);
+        await this.#startEmpty();
+        this.warnings.clear();
+      }),
+    );
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#changes.run(async () => {
+      try {
+        await this.#closeClients();
+        // A single broker finishes the requests in flight. Several would hand their partitions to each other.
+        await Promise.all(this.#nodes.map((node) => (this.brokers.length === 1 ? node.stop() : node.kill())));
+      } finally {
+        for (const path of this.#temporaryDirectories) await unsyncedDisk.removeTree(path);
+      }
+    });
+    return this.#closing;
+  }
+
+  get #nodes(): TestNode[] {
+    return this.#separateController === undefined ? this.brokers : [...this.brokers, this.#separateController];
+  }
+
+  async #createNodes(): Promise<void> {
+    const { options } = this;
+    const { brokers = 1, dataDir, logLevel = 'silent' } = options;
+    const layout = {
+      options,
+      security: this.#security,
+      clusterId: dataDir === undefined ? newUuid(systemRandom) : undefined,
+      controllerPort: brokers === 1 ? undefined : await this.#ports.reserve(LOOPBACK),
+    };
+    const create = (id: BrokerId): TestNode =>
+      new TestNode(id, dataDir ?? this.#newDirectory(), {
+        layout,
+        ports: this.#ports,
+        clock: this.clock,
+        interceptor: this.faults,
+        createLogger: () => this.warnings.createLogger(logLevel, brokers === 1 ? undefined : id),
+        firstProducerId: () => this.#firstProducerId,
+      });
+    if (brokers > 1) this.#separateController = create(CONTROLLER_ID);
+    for (let id = 1; id <= brokers; id++) this.brokers.push(create(id));
+  }
+
+  #newDirectory(): string {
+    const path = makeTemporaryDirectory('sluice');
+    this.#temporaryDirectories.push(path);
+    return path;
+  }
+
+  async #startEmpty(): Promise<void> {
+    await this.#separateController?.start();
+    const starts = await Promise.allSettled(this.brokers.map((broker) => broker.start()));
+    for (const start of starts) if (start.status === 'rejected') throw start.reason;
+    await this.settle();
+    const topics = initialTopics(this.options);
+    if (this.options.users !== undefined) await this.#security.createUsers(this.ownClient.admin());
+    for (const outcome of topics.length === 0 ? [] : await this.ownClient.admin().createTopics(topics)) {
+      // A data directory of an earlier run has the topic already.
+      if (!outcome.ok && outcome.error.code !== 'TOPIC_ALREADY_EXISTS') throw outcome.error;
+    }
+    await this.settle();
+  }
+
+  /** Their data is about to vanish, so they need not commit or flush. */
+  async #closeClients(): Promise<void> {
+    const clients = [...this.#clients];
+    this.#clients.clear();
+    this.#ownClient = undefined;
+    await Promise.allSettled(clients.map((client) => client.close({ timeoutMs: 0 })));
+  }
+}
+
+async function empty(directory: string): Promise<void> {
+  for (const { name } of unsyncedDisk.list(directory)) await unsyncedDisk.removeTree(join(directory, name));
+}

@@ -1,0 +1,125 @@
+/** A real cluster in the process of a test, and what a test can do to it. */
+
+import { anObject, checked } from '../client/arguments.ts';
+import type { Client, ClientOptions } from '../client/public/client.ts';
+import type { ReceivedRecord } from '../client/public/received-record.ts';
+import type { Deserializer } from '../client/public/serializers.ts';
+import { formatEndpoint } from '../common/base/endpoint.ts';
+import type { BrokerId } from '../common/base/units.ts';
+import { checkClusterOptions, type TestClusterOptions } from './cluster-options.ts';
+import type { ClientSettings } from './cluster-security.ts';
+import { moveLeader } from './move-leader.ts';
+import { readRecords, type WaitOptions, waitForRecords } from './read-records.ts';
+import type { RequestFault } from './request-faults.ts';
+import { RunningCluster } from './running-cluster.ts';
+import type { TestNode } from './test-node.ts';
+
+export interface TestCluster extends AsyncDisposable {
+  /** `host:port` of all brokers, separated by commas. */
+  readonly bootstrapServers: string;
+  readonly brokers: readonly TestBroker[];
+  /** For example `http://localhost:41235`, if the option `schemaRegistry` is set. It is that of the first broker. */
+  readonly schemaRegistryUrl?: string;
+  /** Addresses, certificate and login, for each kind of client. Default: of the first of `users`. */
+  clientSettings(user?: string): ClientSettings;
+  /** A new client with these settings, which retries without long pauses. `reset` and `close` close it. */
+  client(options?: TestClientOptions): Client;
+  /** The ids begin with 1. */
+  broker(id: BrokerId): TestBroker;
+  /** Resolves to the new leader when the cluster has settled. Default: the next broker. */
+  moveLeader(topic: string, partition: number, id?: BrokerId): Promise<BrokerId>;
+
+  /** Reads all records of a topic, sorted by partition and offset. Keys and values are strings unless you pass deserializers. */
+  records(topic: string): Promise<ReceivedRecord<string, string>[]>;
+  records<K = string, V = string>(
+    topic: string,
+    deserializers: { readonly key?: Deserializer<K>; readonly value?: Deserializer<V> },
+  ): Promise<ReceivedRecord<K, V>[]>;
+  /** Like `records`, but waits until the topic exists and has at least `count` records. Rejects with REQUEST_TIMED_OUT. */
+  waitForRecords<K = string, V = string>(topic: string, options?: WaitOptions<K, V>): Promise<ReceivedRecord<K, V>[]>;
+
+  /** Delays requests, or makes them fail. Returns a function that removes the fault. */
+  addFault(fault: RequestFault): () => void;
+
+  /** The last warnings and errors of the brokers, oldest first. */
+  warnings(): string[];
+  /** Makes the cluster as it was after its start, at the same addresses. It closes all connections. */
+  reset(): Promise<void>;
+  /** Stops the brokers, and removes their data if it is temporary. */
+  close(): Promise<void>;
+}
+
+export interface TestClientOptions extends Partial<ClientOptions> {
+  /** One of the option `users`. Default: the first. */
+  readonly user?: string;
+}
+
+/** Each method resolves when the cluster has settled: partitions have their new leaders, and running replicas are in sync. */
+export interface TestBroker {
+  readonly id: BrokerId;
+  /** `host:port` */
+  readonly address: string;
+  readonly isRunning: boolean;
+  /** A controlled shutdown, as at a deploy: the broker hands over its partitions and finishes requests in flight. */
+  stop(): Promise<void>;
+  /** A crash: all connections end at once, and requests in flight get no response. */
+  kill(): Promise<void>;
+  /** Starts the broker again, with its data and at its address. */
+  start(): Promise<void>;
+}
+
+/**
+ * Starts a cluster in this process, with free ports and temporary data.
+ *
+ * ```ts
+ * await using cluster = await startCluster({ brokers: 3, topics: ['orders'] });
+ * const kafka = new Kafka(cluster.clientSettings().kafkajs);
+ * ```
+ */
+export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  checkClusterOptions(options);
+  return testCluster(await RunningCluster.start(options));
+}
+
+/** A plain object, so that programs can destructure it. */
+export function testCluster(running: RunningCluster): TestCluster {
+  const brokers = running.brokers.map((node) => testBroker(running, node));
+  const { schemaRegistryUrl } = running.brokers[0]!;
+  const close = (): Promise<void> => running.close();
+  return {
+    bootstrapServers: running.addresses.join(','),
+    brokers,
+    ...(schemaRegistryUrl !== undefined && { schemaRegistryUrl }),
+    clientSettings: (user) => running.clientSettings(user),
+    client: (options = {}) => {
+      const { user, ...others } = checked('options', options, anObject);
+      return running.openClient(others, user);
+    },
+    broker: (id) => brokers[running.brokers.indexOf(running.broker(id))]!,
+    moveLeader: (topic, partition, id) => moveLeader(running, topic, partition, id),
+
+    // An implementation cannot repeat the two signatures of the interface.
+    records: ((topic, deserializers) => readRecords(running, topic, deserializers)) as TestCluster['records'],
+    waitForRecords: (topic, options) => waitForRecords(running, topic, options),
+
+    addFault: (fault) => running.faults.add(checked('fault', fault, anObject)),
+
+    warnings: () => running.warnings.list(),
+    reset: () => running.reset(),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+function testBroker(running: RunningCluster, node: TestNode): TestBroker {
+  return {
+    id: node.id,
+    address: formatEndpoint(node.address),
+    get isRunning() {
+      return node.services !== undefined;
+    },
+    stop: () => running.change(() => node.stop()),
+    kill: () => running.change(() => node.kill()),
+    start: () => running.change(() => node.start()),
+  };
+}

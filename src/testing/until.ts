@@ -1,0 +1,28 @@
+import { systemClock } from '../common/base/clock.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import { sleep } from '../common/base/scheduling/waiting.ts';
+
+export interface UntilOptions {
+  /** In real time, also under fake timers. */
+  readonly timeoutMs: number;
+  readonly remedy?: string;
+}
+
+/** Most waits end within a few turns of the event loop. Longer ones look less often. */
+const MAX_PAUSE_MS = 20;
+const PAUSE_SHARE = 0.1;
+
+/** Resolves when `problem` returns undefined. Rejects with REQUEST_TIMED_OUT, whose message has the last problem. */
+export async function until(
+  problem: () => string | undefined | Promise<string | undefined>,
+  { timeoutMs, remedy }: UntilOptions,
+): Promise<void> {
+  const startedMs = systemClock.monotonicMs();
+  for (let seen = await problem(); seen !== undefined; seen = await problem()) {
+    const waitedMs = systemClock.monotonicMs() - startedMs;
+    if (waitedMs >= timeoutMs) throw new SluiceError('REQUEST_TIMED_OUT', `${seen} after ${timeoutMs} ms`, { remedy });
+    const pauseMs = Math.min(MAX_PAUSE_MS, waitedMs * PAUSE_SHARE);
+    if (pauseMs >= 1) await sleep(systemClock, pauseMs);
+    else await new Promise<void>((resolve) => systemClock.afterTurn(resolve));
+  }
+}
