@@ -7,6 +7,7 @@ import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { atLeast, checked, fields, optional } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
+import { queueClosed } from '../errors.ts';
 import { type Health, stuckAfterMsOf, toHealth } from '../health.ts';
 import type { JobQueue } from '../queue/job-queue.ts';
 import type { Queue, QueueCloseOptions, QueueOptions } from '../queue/queue.ts';
@@ -178,8 +179,4 @@ function isSame(one: QueueOptions<unknown>, other: QueueOptions<unknown>): boole
 
 function isTopicGone(error: unknown): boolean {
   return error instanceof SluiceError && error.code.startsWith('UNKNOWN_TOPIC');
-}
-
-export function queueClosed(name: string): SluiceError {
-  return new SluiceError('CLIENT_CLOSED', `queue ${name} is closed`, { remedy: 'Call client.queue() again.' });
 }
