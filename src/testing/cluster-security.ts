@@ -1,6 +1,5 @@
 /** What the options `users` and `tls` mean for the brokers of a test cluster, and for its clients. */
 
-import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
 import { join } from 'node:path';
 import type { Acl } from '../client/admin/acls.ts';
 import type { Admin } from '../client/admin/admin.ts';
@@ -12,6 +11,7 @@ import {
   createAuthority,
   createCertificate,
 } from '../common/security/tls/certificate-authority.ts';
+import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
 import type { CommonOptions } from './cluster-options.ts';
 
 /** The brokers and the methods of the cluster log in with this name. */

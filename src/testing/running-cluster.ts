@@ -1,6 +1,5 @@
 /** The nodes of a test cluster: starts and stops them, and knows when they agree. */
 
-import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
 import { join } from 'node:path';
 import { Client, type ClientOptions } from '../client/public/client.ts';
 import { type Clock, systemClock } from '../common/base/clock.ts';
@@ -13,6 +12,7 @@ import type { BrokerId, ProducerId } from '../common/base/units.ts';
 import { newUuid } from '../common/base/uuid.ts';
 import type { MetadataImage } from '../server/metadata/image.ts';
 import { makeTemporaryDirectory } from '../server/system/files/temporary-directory.ts';
+import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
 import { type AllOptions, initialTopics } from './cluster-options.ts';
 import { type ClientSettings, ClusterSecurity, OWN_USER } from './cluster-security.ts';
 import { CONTROLLER_ID, LOOPBACK } from './node-config.ts';

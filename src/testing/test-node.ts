@@ -8,9 +8,9 @@ import type { RequestInterceptor } from '../server/broker/requests/dispatch.ts';
 import type { BrokerServices } from '../server/broker/services.ts';
 import { loadBrokerConfig } from '../server/config/load-broker-config.ts';
 import { type RunningNode, startNode } from '../server/node/node.ts';
+import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
 import { type ClusterLayout, nodeConfig } from './node-config.ts';
 import { NodeTransport, type OpenPorts } from './node-transport.ts';
-import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
 
 export interface TestNodeDependencies {
   readonly layout: ClusterLayout;
