@@ -30,9 +30,13 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
     'a tagged field, which Kafka skips',
   'ShareFetchRequest.topics.partitions.acknowledgementBatches.unattempted: unknown to Kafka':
     'a tagged field, which Kafka skips',
+  'ShareFetchRequest.topics.partitions.acknowledgementBatches.unstarted: unknown to Kafka':
+    'a tagged field, which Kafka skips',
   'ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.failure: unknown to Kafka':
     'a tagged field, which Kafka skips',
   'ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.unattempted: unknown to Kafka':
+    'a tagged field, which Kafka skips',
+  'ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.unstarted: unknown to Kafka':
     'a tagged field, which Kafka skips',
   'ShareFetchRequest.topics.partitions.acknowledgementBatches.releasedDelivery: unknown to Kafka':
     'a tagged field, which Kafka skips',
