@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { Client, type ClientOptions } from '../client/public/client.ts';
-import { type Clock, systemClock } from '../common/base/clock.ts';
+import { systemClock } from '../common/base/clock.ts';
 import { formatEndpoint } from '../common/base/endpoint.ts';
 import { SluiceError } from '../common/base/errors.ts';
 import { systemRandom } from '../common/base/random.ts';
@@ -13,6 +13,7 @@ import { newUuid } from '../common/base/uuid.ts';
 import type { MetadataImage } from '../server/metadata/image.ts';
 import { makeTemporaryDirectory } from '../server/system/files/temporary-directory.ts';
 import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
+import { ClusterClock } from './cluster-clock.ts';
 import { type AllOptions, initialTopics } from './cluster-options.ts';
 import { type ClientSettings, ClusterSecurity, OWN_USER } from './cluster-security.ts';
 import { CONTROLLER_ID, LOOPBACK } from './node-config.ts';
@@ -32,7 +33,7 @@ const MAX_SETTLE_MS = 30_000;
 
 export class RunningCluster {
   readonly options: AllOptions;
-  readonly clock: Clock = systemClock;
+  readonly clock = new ClusterClock();
   readonly faults = new RequestFaults(requestNames(), (ms) => sleep(systemClock, ms));
   readonly warnings = new RecentWarnings();
   readonly brokers: TestNode[] = [];
@@ -154,6 +155,7 @@ export class RunningCluster {
         this.#firstProducerId = Math.max(this.#firstProducerId, this.controller.nextProducerId);
         await Promise.all(this.#nodes.map((node) => node.kill()));
         for (const { directory } of this.#nodes) await empty(directory);
+        this.clock.reset();
         await this.#startEmpty();
         this.warnings.clear();
       }),

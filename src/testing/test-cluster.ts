@@ -6,6 +6,7 @@ import type { ReceivedRecord } from '../client/public/received-record.ts';
 import type { Deserializer } from '../client/public/serializers.ts';
 import { formatEndpoint } from '../common/base/endpoint.ts';
 import type { BrokerId } from '../common/base/units.ts';
+import { advanceTime } from './advance-time.ts';
 import { checkClusterOptions, type TestClusterOptions } from './cluster-options.ts';
 import type { ClientSettings } from './cluster-security.ts';
 import { moveLeader } from './move-leader.ts';
@@ -40,6 +41,12 @@ export interface TestCluster extends AsyncDisposable {
 
   /** Delays requests, or makes them fail. Returns a function that removes the fault. */
   addFault(fault: RequestFault): () => void;
+
+  /**
+   * Moves the time of the brokers ahead. Resolves when delayed jobs, schedules, retention, compaction and transaction timeouts
+   * have caught up. Clients keep their sessions, and running jobs their locks.
+   */
+  advanceTime(ms: number): Promise<void>;
 
   /** The last warnings and errors of the brokers, oldest first. */
   warnings(): string[];
@@ -103,6 +110,8 @@ export function testCluster(running: RunningCluster): TestCluster {
     waitForRecords: (topic, options) => waitForRecords(running, topic, options),
 
     addFault: (fault) => running.faults.add(checked('fault', fault, anObject)),
+
+    advanceTime: (ms) => advanceTime(running, ms),
 
     warnings: () => running.warnings.list(),
     reset: () => running.reset(),
