@@ -15,9 +15,15 @@ import { runAsProgram } from './run-as-program.ts';
 const sharedBroker: Plugin = {
   name: 'shared-broker',
   resolveId: {
-    filter: { id: /\/embedded\.js$/ },
-    handler: () => ({ id: '../commonjs/embedded.js', external: 'absolute' }),
+    filter: { id: /\/(embedded|test-cluster)\.js$/ },
+    handler: (id) => ({
+      id: `../commonjs/${id.endsWith('embedded.js') ? 'embedded' : 'testing'}.js`,
+      external: 'absolute',
+    }),
   },
+  // An entry such as `testing/vitest` is one folder deeper.
+  renderChunk: (code, { fileName }) =>
+    fileName.includes('/') ? code.replaceAll('"../commonjs/', '"../../commonjs/') : null,
 };
 
 export async function bundleModules(dist: string): Promise<void> {

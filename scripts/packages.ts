@@ -15,6 +15,7 @@ export const FULL_ENTRIES: Entries = {
   ...CLIENT_ENTRIES,
   index: 'index',
   testing: 'testing/index',
+  'testing/vitest': 'testing/vitest',
 };
 
 /** Dependencies of `sluice` that make the client faster. None has an install script. */

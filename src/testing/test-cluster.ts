@@ -8,6 +8,7 @@ import { formatEndpoint } from '../common/base/endpoint.ts';
 import type { BrokerId } from '../common/base/units.ts';
 import { advanceTime } from './advance-time.ts';
 import { checkClusterOptions, type TestClusterOptions } from './cluster-options.ts';
+import { clusterReport } from './cluster-report.ts';
 import type { ClientSettings } from './cluster-security.ts';
 import { moveLeader } from './move-leader.ts';
 import { readRecords, type WaitOptions, waitForRecords } from './read-records.ts';
@@ -50,6 +51,8 @@ export interface TestCluster extends AsyncDisposable {
 
   /** The last warnings and errors of the brokers, oldest first. */
   warnings(): string[];
+  /** Topics, groups and warnings as text, to print after a failed test. It never rejects. */
+  report(): Promise<string>;
   /** Makes the cluster as it was after its start, at the same addresses. It closes all connections. */
   reset(): Promise<void>;
   /** Stops the brokers, and removes their data if it is temporary. */
@@ -114,6 +117,7 @@ export function testCluster(running: RunningCluster): TestCluster {
     advanceTime: (ms) => advanceTime(running, ms),
 
     warnings: () => running.warnings.list(),
+    report: () => clusterReport(running),
     reset: () => running.reset(),
     close,
     [Symbol.asyncDispose]: close,

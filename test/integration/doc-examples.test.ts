@@ -1,7 +1,7 @@
 /**
  * The JavaScript and TypeScript in README.md and docs/. A block of `js` or `ts` is a whole program: it runs in a project that has
  * installed the package, against a new broker. A block of `js fragment` or `ts fragment` is only type-checked, with the names in
- * doc-examples/names.d.ts.
+ * doc-examples/names.d.ts. Blocks for Vitest and Jest are run by ../compat/test-runners.test.ts.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -13,7 +13,7 @@ import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-
 import { startBroker } from '../../src/testing/embedded.ts';
 import { builtPath, projectRoot } from '../harness/system/paths.ts';
 
-const BLOCK = /^ *```(js|javascript|mjs|cjs|ts|typescript)\b(.*)\n([\s\S]*?)^ *```/gm;
+const BLOCK = /^ *```(js|javascript|mjs|cjs|ts|typescript)\b(?! vitest| jest)(.*)\n([\s\S]*?)^ *```/gm;
 /** Its blocks are the types of the output of commands. */
 const TYPES_PAGE = join('docs', 'cli.md');
 /** A comment after `console.log` that begins like this shows the output. */

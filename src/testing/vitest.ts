@@ -1,0 +1,58 @@
+/**
+ * `sluice/testing/vitest`: a cluster and a client for each test.
+ *
+ * It does not import Vitest. So it works with the version of the project, and beside the project's own fixtures.
+ */
+
+import type { Client } from '../client/public/client.ts';
+import type { TestClusterOptions } from './cluster-options.ts';
+import { startCluster, type TestCluster } from './test-cluster.ts';
+
+export interface ClusterFixtures {
+  /** Only this test uses it. It has no records, and only the topics of the options. */
+  cluster: TestCluster;
+  /** A client of `cluster`, with the first of `users`. */
+  client: Client;
+}
+
+/** The part of Vitest's context that the fixtures read. */
+interface TestContext {
+  readonly task: { readonly name: string; readonly fails?: boolean; readonly result?: { readonly state: string } };
+}
+
+type Fixture<Context, Value> = (context: Context, use: (value: Value) => Promise<void>) => Promise<void>;
+
+export interface ClusterFixtureDefinitions {
+  cluster: Fixture<TestContext, TestCluster>;
+  client: Fixture<Pick<ClusterFixtures, 'cluster'>, Client>;
+}
+
+/**
+ * Each test that names `cluster` or `client` gets a new cluster with these options. If it fails, `cluster.report()` is printed.
+ *
+ * ```ts
+ * import { test as base } from 'vitest';
+ * const test = base.extend<ClusterFixtures>(clusterFixtures({ topics: ['orders'] }));
+ * test('sends an order', async ({ cluster, client }) => { ... });
+ * ```
+ */
+export function clusterFixtures(options: TestClusterOptions = {}): ClusterFixtureDefinitions {
+  // Vitest finds what a fixture needs in the text of its first parameter, which must be destructured.
+  return {
+    cluster: async ({ task }, use) => {
+      // Unlike a shared cluster after a reset, a new one is out of reach of clients that an earlier test has left open.
+      const cluster = await startCluster(options);
+      try {
+        await use(cluster);
+        if (task.result?.state === 'fail' && task.fails !== true) {
+          console.error(`The cluster of "${task.name}":\n${await cluster.report()}`);
+        }
+      } finally {
+        await cluster.close();
+      }
+    },
+    client: async ({ cluster }, use) => {
+      await use(cluster.client());
+    },
+  };
+}
