@@ -1,14 +1,15 @@
 /** Reads whole topics of a test cluster. */
 
-import { anObject, checked, checkOptions, oneOf, text, wholeNumber } from '../client/arguments.ts';
+import { anObject, checked, checkOptions, fields, oneOf, text, wholeNumber } from '../client/arguments.ts';
 import { Cluster } from '../client/cluster.ts';
 import { PartitionReader } from '../client/consumer/reader.ts';
 import type { Isolation } from '../client/list-offsets.ts';
 import { ReceivedRecord } from '../client/public/received-record.ts';
 import { type Deserializer, deserializer, string } from '../client/public/serializers.ts';
+import { SchemaReads } from '../client/schemas/schema-reads.ts';
 import { OWN_USER } from './cluster-security.ts';
 import { OWN_CLIENT_ID, type RunningCluster } from './running-cluster.ts';
-import { until } from './until.ts';
+import { DEFAULT_WAIT_MS, until } from './until.ts';
 
 export interface WaitOptions<K, V> {
   /** Default: 1. */
@@ -21,7 +22,7 @@ export interface WaitOptions<K, V> {
   readonly value?: Deserializer<V>;
 }
 
-const DEFAULT_WAIT_MS = 4000;
+const MAX_SCHEMA_WAIT_MS = 30_000;
 
 export async function readRecords<K = string, V = string>(
   running: RunningCluster,
@@ -29,22 +30,30 @@ export async function readRecords<K = string, V = string>(
   deserializers: { readonly key?: Deserializer<K>; readonly value?: Deserializer<V> } = {},
   reading: { readonly isolation?: Isolation; readonly signal?: AbortSignal } = {},
 ): Promise<ReceivedRecord<K, V>[]> {
+  checked('topic', topic, text);
+  checked('deserializers', deserializers, fields<typeof deserializers>({}, { key: deserializer, value: deserializer }));
   // Without a deserializer, the type is `string`.
-  const text = string as Deserializer<unknown>;
-  const key = deserializers.key ?? (text as Deserializer<K>);
-  const value = deserializers.value ?? (text as Deserializer<V>);
+  const asText = string as Deserializer<unknown>;
+  const key = deserializers.key ?? (asText as Deserializer<K>);
+  const value = deserializers.value ?? (asText as Deserializer<V>);
   const records: ReceivedRecord<K, V>[] = [];
-  const { brokers, ...login } = running.clientSettings(OWN_USER).sluice;
-  const cluster = new Cluster({ ...login, bootstrapServers: brokers, clientId: OWN_CLIENT_ID });
+  const cluster = ownConnections(running);
+  const schemas = SchemaReads.for(cluster, { key, value }, () => undefined);
   try {
     const reader = await PartitionReader.open(cluster, { partitions: [topic], until: 'end', ...reading });
     for await (const batch of reader.batches()) {
+      if (schemas !== undefined) {
+        const problem = () => (schemas.isReady(batch) ? undefined : `the schemas of topic ${topic} are not loaded`);
+        await until(problem, { timeoutMs: MAX_SCHEMA_WAIT_MS, remedy: 'Check that the schema registry is running.' });
+      }
+      const ofBatch = schemas?.of(batch) ?? { key, value };
       const cursor = batch.cursor();
       while (cursor.next()) {
-        if (batch.includes(cursor.offset)) records.push(new ReceivedRecord(batch, cursor, { key, value }));
+        if (batch.includes(cursor.offset)) records.push(new ReceivedRecord(batch, cursor, ofBatch));
       }
     }
   } finally {
+    schemas?.close();
     await cluster.close();
   }
   return records.sort((left, right) => left.partition - right.partition || Number(left.offset - right.offset));
@@ -84,4 +93,11 @@ export async function waitForRecords<K, V>(
   const remedy = 'Check that the program sends to this cluster and topic, or raise timeoutMs.';
   await until(problem, { timeoutMs, remedy });
   return records;
+}
+
+/** For a `PartitionReader`. The caller closes them. */
+export function ownConnections(running: RunningCluster): Cluster {
+  running.checkOpen();
+  const { brokers, ...login } = running.clientSettings(OWN_USER).sluice;
+  return new Cluster({ ...login, bootstrapServers: brokers, clientId: OWN_CLIENT_ID });
 }

@@ -2,12 +2,10 @@
 
 import { join } from 'node:path';
 import { Client, type ClientOptions } from '../client/public/client.ts';
-import { systemClock } from '../common/base/clock.ts';
 import { formatEndpoint } from '../common/base/endpoint.ts';
 import { SluiceError } from '../common/base/errors.ts';
 import { systemRandom } from '../common/base/random.ts';
 import { Semaphore } from '../common/base/scheduling/semaphore.ts';
-import { sleep } from '../common/base/scheduling/waiting.ts';
 import type { BrokerId, ProducerId } from '../common/base/units.ts';
 import { newUuid } from '../common/base/uuid.ts';
 import type { MetadataImage } from '../server/metadata/image.ts';
@@ -16,10 +14,10 @@ import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
 import { ClusterClock } from './cluster-clock.ts';
 import { type AllOptions, initialTopics } from './cluster-options.ts';
 import { type ClientSettings, ClusterSecurity, OWN_USER } from './cluster-security.ts';
+import { RequestFaults } from './faults/request-faults.ts';
 import { CONTROLLER_ID, LOOPBACK } from './node-config.ts';
 import { OpenPorts } from './node-transport.ts';
 import { RecentWarnings } from './recent-warnings.ts';
-import { RequestFaults, requestNames } from './request-faults.ts';
 import { whyUnsettled } from './settled.ts';
 import { TestNode } from './test-node.ts';
 import { until } from './until.ts';
@@ -34,7 +32,7 @@ const MAX_SETTLE_MS = 30_000;
 export class RunningCluster {
   readonly options: AllOptions;
   readonly clock = new ClusterClock();
-  readonly faults = new RequestFaults(requestNames(), (ms) => sleep(systemClock, ms));
+  readonly faults = new RequestFaults(this);
   readonly warnings = new RecentWarnings();
   readonly brokers: TestNode[] = [];
   readonly #security: ClusterSecurity;
@@ -163,6 +161,7 @@ export class RunningCluster {
   }
 
   close(): Promise<void> {
+    this.faults.disturber?.end();
     this.#closing ??= this.#changes.run(async () => {
       try {
         await this.#closeClients();
@@ -193,7 +192,7 @@ export class RunningCluster {
         layout,
         ports: this.#ports,
         clock: this.clock,
-        interceptor: this.faults,
+        interceptor: this.faults.interceptorOf(id),
         createLogger: () => this.warnings.createLogger(logLevel, brokers === 1 ? undefined : id),
         firstProducerId: () => this.#firstProducerId,
       });

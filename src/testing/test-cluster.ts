@@ -1,20 +1,27 @@
 /** A real cluster in the process of a test, and what a test can do to it. */
 
+import type { QueueDescription } from '../client/admin/queues.ts';
 import { anObject, checked } from '../client/arguments.ts';
 import type { Client, ClientOptions } from '../client/public/client.ts';
+import type { Receipt } from '../client/public/client-producer.ts';
 import type { ReceivedRecord } from '../client/public/received-record.ts';
-import type { Deserializer } from '../client/public/serializers.ts';
+import type { Content, Deserializer } from '../client/public/serializers.ts';
 import { formatEndpoint } from '../common/base/endpoint.ts';
 import type { BrokerId } from '../common/base/units.ts';
 import { advanceTime } from './advance-time.ts';
 import { checkClusterOptions, type TestClusterOptions } from './cluster-options.ts';
 import { clusterReport } from './cluster-report.ts';
 import type { ClientSettings } from './cluster-security.ts';
+import { type Disturbance, type DisturbOptions, disturb } from './faults/disturb.ts';
+import type { AddedFault, RequestFault } from './faults/fault.ts';
 import { moveLeader } from './move-leader.ts';
+import { type ProduceOptions, produce, type TestRecord } from './produce.ts';
 import { readRecords, type WaitOptions, waitForRecords } from './read-records.ts';
-import type { RequestFault } from './request-faults.ts';
+import { rebalance } from './rebalance.ts';
 import { RunningCluster } from './running-cluster.ts';
 import type { TestNode } from './test-node.ts';
+import { type GroupWaitOptions, waitForGroup } from './wait-for-group.ts';
+import { type QueueWaitOptions, waitForQueue } from './wait-for-queue.ts';
 
 export interface TestCluster extends AsyncDisposable {
   /** `host:port` of all brokers, separated by commas. */
@@ -30,7 +37,15 @@ export interface TestCluster extends AsyncDisposable {
   broker(id: BrokerId): TestBroker;
   /** Resolves to the new leader when the cluster has settled. Default: the next broker. */
   moveLeader(topic: string, partition: number, id?: BrokerId): Promise<BrokerId>;
+  /** Makes the members of a consumer group give up their partitions. Resolves when they have their new ones. */
+  rebalance(group: string): Promise<void>;
 
+  /** Sends records, and creates the topic if it is missing. Keys and values are strings or bytes unless you pass serializers. */
+  produce<K = Content, V = Content>(
+    topic: string,
+    records: Iterable<TestRecord<NoInfer<K>, NoInfer<V>>>,
+    serializers?: ProduceOptions<K, V>,
+  ): Promise<Receipt[]>;
   /** Reads all records of a topic, sorted by partition and offset. Keys and values are strings unless you pass deserializers. */
   records(topic: string): Promise<ReceivedRecord<string, string>[]>;
   records<K = string, V = string>(
@@ -39,9 +54,15 @@ export interface TestCluster extends AsyncDisposable {
   ): Promise<ReceivedRecord<K, V>[]>;
   /** Like `records`, but waits until the topic exists and has at least `count` records. Rejects with REQUEST_TIMED_OUT. */
   waitForRecords<K = string, V = string>(topic: string, options?: WaitOptions<K, V>): Promise<ReceivedRecord<K, V>[]>;
+  /** Waits until a group has committed all records of its topics, or has the given lag or members. Rejects with REQUEST_TIMED_OUT. */
+  waitForGroup(id: string, options?: GroupWaitOptions): Promise<void>;
+  /** Waits until a queue has had jobs, and all are finished. Rejects with REQUEST_TIMED_OUT. */
+  waitForQueue(name: string, options?: QueueWaitOptions): Promise<QueueDescription>;
 
-  /** Delays requests, or makes them fail. Returns a function that removes the fault. */
-  addFault(fault: RequestFault): () => void;
+  /** Delays requests, makes them fail, or loses their responses. Returns a function that removes the fault. */
+  addFault(fault: RequestFault): AddedFault;
+  /** Until it is stopped, does what production may do to a correct client. */
+  disturb(options?: DisturbOptions): Disturbance;
 
   /**
    * Moves the time of the brokers ahead. Resolves when delayed jobs, schedules, retention, compaction and transaction timeouts
@@ -107,12 +128,17 @@ export function testCluster(running: RunningCluster): TestCluster {
     },
     broker: (id) => brokers[running.brokers.indexOf(running.broker(id))]!,
     moveLeader: (topic, partition, id) => moveLeader(running, topic, partition, id),
+    rebalance: (group) => rebalance(running, group),
 
+    produce: (topic, records, serializers) => produce(running, topic, records, serializers),
     // An implementation cannot repeat the two signatures of the interface.
     records: ((topic, deserializers) => readRecords(running, topic, deserializers)) as TestCluster['records'],
     waitForRecords: (topic, options) => waitForRecords(running, topic, options),
+    waitForGroup: (id, options) => waitForGroup(running, id, options),
+    waitForQueue: (name, options) => waitForQueue(running, name, options),
 
-    addFault: (fault) => running.faults.add(checked('fault', fault, anObject)),
+    addFault: (fault) => running.faults.add(fault),
+    disturb: (options) => disturb(running, options),
 
     advanceTime: (ms) => advanceTime(running, ms),
 

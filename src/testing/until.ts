@@ -8,6 +8,9 @@ export interface UntilOptions {
   readonly remedy?: string;
 }
 
+/** Below the time that test runners give a test. */
+export const DEFAULT_WAIT_MS = 4000;
+
 /** Most waits end within a few turns of the event loop. Longer ones look less often. */
 const MAX_PAUSE_MS = 20;
 const PAUSE_SHARE = 0.1;

@@ -3,6 +3,7 @@
 import { rmSync } from 'node:fs';
 import { silentLogger } from '../../../src/common/base/logging/logger.ts';
 import { until } from '../../../src/common/base/until.test-support.ts';
+import type { RequestInterceptor } from '../../../src/server/broker/requests/dispatch.ts';
 import { loadBrokerConfig } from '../../../src/server/config/load-broker-config.ts';
 import { startNode } from '../../../src/server/node/node.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
@@ -26,8 +27,8 @@ export async function startHeldBroker(settings: Readonly<Record<string, string>>
   });
   const waiting: ((decision: undefined) => void)[] = [];
   let heldApi: string | undefined;
-  const intercept = (api: string) =>
-    api === heldApi ? new Promise<undefined>((resolve) => waiting.push(resolve)) : undefined;
+  const intercept: RequestInterceptor['intercept'] = (api, request, route) =>
+    api === heldApi ? new Promise<undefined>((resolve) => waiting.push(resolve)).then(() => route(request)) : undefined;
   const broker = await startNode({ config }, { logger: silentLogger, interceptor: { isActive: true, intercept } });
   const untilHeld = () => until(() => waiting.length > 0, `a ${heldApi} request arrives`);
   const release = (): void => {

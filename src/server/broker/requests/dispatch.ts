@@ -55,12 +55,12 @@ export interface DispatchDependencies {
 export interface RequestInterceptor {
   /** False while it has nothing to decide. */
   readonly isActive: boolean;
-  /**
-   * Decides about a request before its handler, by the name of its API: an error code is the response, `close` closes the
-   * connection, and undefined handles the request as usual.
-   */
-  intercept(name: string): Promise<ErrorCode | 'close' | undefined> | undefined;
+  /** Gets each request before its handler, with the name of its API. Returns undefined if it is to be handled as usual. */
+  intercept(name: string, request: DecodedRequest, route: Route): Promise<Reply> | undefined;
 }
+
+/** Handles a request as usual. */
+export type Route = (request: DecodedRequest) => Reply | Promise<Reply>;
 
 export interface AccessControl {
   accessOf(connection: Connection): Access;
@@ -108,7 +108,7 @@ const MAX_CONTROLLER_CHANGES = 2;
 
 type Values = Readonly<Record<string, unknown>>;
 
-interface DecodedRequest {
+export interface DecodedRequest {
   readonly handler: Handler;
   readonly header: RequestHeader;
   readonly body: unknown;
@@ -126,6 +126,7 @@ class Dispatch {
     const api = this.#handlersByKey.get(apiKey)?.api;
     return api === undefined ? undefined : includesVersion(api.request.flexible, apiVersion);
   };
+  readonly #routeIntercepted: Route = (request) => this.#route(request);
 
   constructor(handlers: readonly Handler[], dependencies: DispatchDependencies, options: DispatchOptions) {
     this.#handlersByKey = new Map(handlers.map((handler) => [handler.api.key, handler]));
@@ -181,8 +182,7 @@ class Dispatch {
       if (expectsNoResponse(request)) usage.exempt();
       throttleWrite(connection, usage, api.key, frame.length);
     }
-    const intercepted = interceptor?.intercept(api.name);
-    const reply = intercepted === undefined ? this.#route(request) : this.#routeAfter(intercepted, request);
+    const reply = interceptor?.intercept(api.name, request, this.#routeIntercepted) ?? this.#route(request);
     if (usage !== undefined) throttleOnArrival(connection, usage, usage.countTime());
     return audit?.covers(api) === true ? audit.follow({ ...request, api }, reply) : reply;
   }
@@ -191,14 +191,6 @@ class Dispatch {
   #usageOf({ traits }: Handler, { clientId }: RequestHeader, connection: Connection): RequestUsage | undefined {
     if (traits.interBroker === true || !connection.authenticated) return undefined;
     return this.#options.quotas?.usageOf(connection, clientId ?? '');
-  }
-
-  async #routeAfter(intercepted: Promise<ErrorCode | 'close' | undefined>, request: DecodedRequest): Promise<Reply> {
-    const outcome = await intercepted;
-    if (outcome === undefined) return this.#route(request);
-    const { handler, header, body } = request;
-    if (outcome === 'close' || expectsNoResponse(request)) return 'close';
-    return replyOf(handler.api, header, errorResponse(handler.api, header.apiVersion, body, outcome));
   }
 
   /** Waits until the broker serves clients if the API requires it. Then handles or forwards the request. */
@@ -369,7 +361,7 @@ function recycle(request: DecodedRequest, { needsRequestUntil }: RequestContext)
 }
 
 /** Such a client notices a failure only if the connection closes. */
-function expectsNoResponse({ handler, body }: DecodedRequest): boolean {
+export function expectsNoResponse({ handler, body }: DecodedRequest): boolean {
   return handler.api.key === produce.key && (body as { readonly acks: number }).acks === 0;
 }
 

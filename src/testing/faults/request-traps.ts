@@ -1,0 +1,121 @@
+/**
+ * The actions of `disturb` that wait for a request. Clients always get on: after a failure, the next attempt does not fail in the
+ * same way.
+ */
+
+import type { OffsetCommitRequest } from '../../common/protocol/apis/offset-commit.ts';
+import type { ShareFetchRequest } from '../../common/protocol/apis/share-fetch.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { expectsNoResponse } from '../../server/broker/requests/dispatch.ts';
+import type { Reply } from '../../server/connections/reply-queue.ts';
+import { type FoundGroup, findGroup, removeMember } from '../groups.ts';
+import type { RunningCluster } from '../running-cluster.ts';
+import { disconnect, errorsFor, replyWith } from './fail-request.ts';
+import type { Arrival } from './request-faults.ts';
+import type { Values } from './split-request.ts';
+
+type Trap = 'lose-commit' | 'lose-response' | 'change-leader';
+type Report = (effect: string) => void;
+
+/** The requests that a client repeats without knowing whether the first attempt has worked. */
+const WRITES = ['Produce', 'SluiceAddJobs', 'EndTxn'];
+const ACCEPT = 1;
+
+export class RequestTraps {
+  /** The groups that have committed nothing since their last rebalance. */
+  readonly awaitsCommit = new Set<string>();
+  readonly #cluster: RunningCluster;
+  readonly #traps = new Map<Trap, Report>();
+  /** By client, broker and API: the traps that have hit since a request last passed. */
+  readonly #failures = new Map<string, Set<Trap>>();
+  /** By group: the partitions of a lost commit that were not committed again yet. */
+  readonly #lost = new Map<string, Set<string>>();
+  /** Each lost acknowledgement costs jobs an attempt, so a queue loses only one. */
+  readonly #hitQueues = new Set<string | null>();
+
+  constructor(cluster: RunningCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** A trap hits one request. It stays with the earlier action if it is set already. */
+  set(trap: Trap, report: Report): void {
+    if (!this.#traps.has(trap)) this.#traps.set(trap, report);
+  }
+
+  intercept(arrival: Arrival): Promise<Reply> | undefined {
+    const { name } = arrival.request.handler.api;
+    if (WRITES.includes(name)) return this.#onWrite(arrival);
+    if (name === 'OffsetCommit' || name === 'TxnOffsetCommit') return this.#onCommit(arrival);
+    return name === 'ShareAcknowledge' || name === 'ShareFetch' ? this.#onAcknowledgement(arrival) : undefined;
+  }
+
+  #spring(trap: Trap, effect: string): void {
+    this.#traps.get(trap)!(effect);
+    this.#traps.delete(trap);
+  }
+
+  #onWrite({ request, broker, route }: Arrival): Promise<Reply> | undefined {
+    // Such a producer accepts that records are lost, but its tests do not expect it.
+    if (expectsNoResponse(request)) return undefined;
+    const { name } = request.handler.api;
+    const what = `${name} of client ${request.header.clientId} at broker ${broker}`;
+    const failures = this.#failures.get(what) ?? new Set();
+    const possible: readonly Trap[] = name === 'EndTxn' ? ['lose-response'] : ['lose-response', 'change-leader'];
+    const trap = [...this.#traps.keys()].find((each) => possible.includes(each) && !failures.has(each));
+    if (trap === undefined) {
+      this.#failures.delete(what);
+      return undefined;
+    }
+    this.#failures.set(what, failures.add(trap));
+    if (trap === 'change-leader') {
+      // The only broker has no successor. Its clients see what they would see during an election.
+      this.#spring(trap, `refused ${what} with NOT_LEADER_OR_FOLLOWER`);
+      return replyWith(request, errorsFor(request, request.body as Values, ErrorCode.NOT_LEADER_OR_FOLLOWER));
+    }
+    this.#spring(trap, `lost the response to ${what}`);
+    return Promise.resolve(route(request)).then((reply) => disconnect(request, reply));
+  }
+
+  /** A broker never loses a commit that it has confirmed. The session of the member ends just before, as after a long pause. */
+  #onCommit({ request, route }: Arrival): Promise<Reply> | undefined {
+    const commit = request.body as OffsetCommitRequest;
+    const { groupId, memberId } = commit;
+    const found = findGroup(this.#cluster, groupId);
+    if (found === undefined || !['classic', 'consumer'].includes(found.group.type)) return undefined;
+    const advanced = found.group.members.has(memberId) ? this.#advancedBy(commit, found) : [];
+    if (advanced.length === 0) return undefined;
+    const lost = this.#lost.get(groupId) ?? new Set();
+    if (lost.size > 0 || !this.#traps.has('lose-commit')) {
+      for (const partition of advanced) lost.delete(partition);
+      this.awaitsCommit.delete(groupId);
+      return undefined;
+    }
+    this.#lost.set(groupId, new Set(advanced));
+    this.#spring('lose-commit', `removed a member of group ${groupId} before its commit for ${advanced.join(', ')}`);
+    const removal = removeMember(found, memberId);
+    // The coordinator has removed it already. Waiting for the replicas would let later commits overtake this one.
+    return Promise.all([route(request), removal]).then(([reply]) => reply);
+  }
+
+  /** The partitions in which the commit covers new records. */
+  #advancedBy({ groupId, topics }: OffsetCommitRequest, { shard }: FoundGroup): string[] {
+    return topics.flatMap(({ name, topicId, partitions }) => {
+      const topic = name || (this.#cluster.image?.topics.byId.get(topicId)?.name ?? '');
+      const before = (partition: number) => shard.context.offsets.get(groupId, topic, partition)?.offset ?? 0;
+      return partitions
+        .filter(({ partitionIndex, committedOffset }) => committedOffset > before(partitionIndex))
+        .map(({ partitionIndex }) => `${topic}-${partitionIndex}`);
+    });
+  }
+
+  /** The broker gives the jobs of a closed connection to the next worker. */
+  #onAcknowledgement({ request }: Arrival): Promise<Reply> | undefined {
+    const { groupId, topics } = request.body as ShareFetchRequest;
+    if (!this.#traps.has('lose-commit') || this.#hitQueues.has(groupId)) return undefined;
+    const batches = topics.flatMap(({ partitions }) => partitions.flatMap((each) => each.acknowledgementBatches));
+    if (!batches.some(({ acknowledgeTypes }) => acknowledgeTypes.includes(ACCEPT))) return undefined;
+    this.#hitQueues.add(groupId);
+    this.#spring('lose-commit', `lost an acknowledgement of group ${groupId}`);
+    return Promise.resolve(disconnect(request));
+  }
+}

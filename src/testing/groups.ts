@@ -1,0 +1,58 @@
+/** Looks at the groups of a test cluster in their coordinator, and changes them there. */
+
+import { ClassicGroup } from '../server/coordinator/group/classic/classic-group.ts';
+import type { Group } from '../server/coordinator/group/group.ts';
+import type { GroupCoordinator } from '../server/coordinator/group/group-coordinator.ts';
+import type { GroupShard } from '../server/coordinator/group/group-shard.ts';
+import { ConsumerGroups } from '../server/coordinator/group/modern/consumer/consumer-groups.ts';
+import type { RunningCluster } from './running-cluster.ts';
+
+export interface FoundGroup {
+  readonly coordinator: GroupCoordinator;
+  readonly shard: GroupShard;
+  readonly group: Group;
+}
+
+/** Undefined also while no broker has loaded the group. */
+export function findGroup(cluster: RunningCluster, id: string): FoundGroup | undefined {
+  for (const { services } of cluster.brokers) {
+    const shard = services?.groups.activeStateOf(id);
+    const group = shard?.context.groups.get(id);
+    if (group !== undefined) return { coordinator: services!.groups, shard: shard!, group };
+  }
+  return undefined;
+}
+
+/** Sorted by id. */
+export function allGroups(cluster: RunningCluster): Group[] {
+  const shards = cluster.brokers.flatMap(({ services }) => services?.groups.states() ?? []);
+  const groups = shards.flatMap(({ context }) => [...context.groups.values()]);
+  return groups.sort((left, right) => (left.groupId < right.groupId ? -1 : 1));
+}
+
+/** Whether every member has got its assignment. */
+export function isSettled(group: Group): boolean {
+  return (
+    group.isEmpty ||
+    (group.stateName === 'Stable' && !(group instanceof ClassicGroup && group.pendingSyncMembers.size > 0))
+  );
+}
+
+/** Removes a member, as the end of its session does. */
+export async function removeMember({ coordinator, group }: FoundGroup, memberId: string): Promise<void> {
+  const { groupId } = group;
+  const reason = 'the test has ended its session';
+  if (group instanceof ClassicGroup) {
+    await coordinator.leaveGroup(groupId, [{ memberId, groupInstanceId: null, reason }]);
+    return;
+  }
+  const fence = (shard: GroupShard) => {
+    const consumers = shard.of(ConsumerGroups);
+    const current = consumers.find(groupId);
+    const member = current?.members.get(memberId);
+    return member === undefined
+      ? { records: [], reply: undefined }
+      : consumers.fence(current!, [member], reason, undefined);
+  };
+  await coordinator.write(groupId, fence, () => undefined);
+}

@@ -1,0 +1,151 @@
+/** Waits until a consumer group has caught up, or has its members. */
+
+import { anObject, checked, checkOptions, text, wholeNumber } from '../client/arguments.ts';
+import { PartitionReader } from '../client/consumer/reader.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import { type Offset, partitionName } from '../common/base/units.ts';
+import { isInternalTopic } from '../server/config/system-topics.ts';
+import { allGroups, type FoundGroup, findGroup, isSettled } from './groups.ts';
+import { type PartitionBounds, partitionBounds } from './partition-bounds.ts';
+import { ownConnections } from './read-records.ts';
+import type { RunningCluster } from './running-cluster.ts';
+import { until } from './until.ts';
+
+export interface GroupWaitOptions {
+  /** At most this many records of its topics are not committed. Default: 0, unless `members` is set. */
+  readonly lag?: number;
+  /** Exactly this many members have their partitions. */
+  readonly members?: number;
+  /** In real time, also under fake timers. Default: 15000, because many clients commit only every 5 seconds. */
+  readonly timeoutMs?: number;
+}
+
+interface Position extends PartitionBounds {
+  readonly committed: Offset | undefined;
+  /** The first offset that the group still has to read. */
+  readonly next: Offset;
+}
+
+const DEFAULT_GROUP_WAIT_MS = 15_000;
+const MAX_SHOWN = 5;
+
+export async function waitForGroup(cluster: RunningCluster, id: string, options: GroupWaitOptions = {}): Promise<void> {
+  checked('id', id, text);
+  const count = wholeNumber(0);
+  checkOptions(checked('options', options, anObject), { lag: count, members: count, timeoutMs: count });
+  const { members, lag = members === undefined ? 0 : undefined, timeoutMs = DEFAULT_GROUP_WAIT_MS } = options;
+  const lags = new Lags(cluster);
+  const problem = async (): Promise<string | undefined> => {
+    cluster.checkOpen();
+    const found = findGroup(cluster, id);
+    if (found === undefined) {
+      const others = allGroups(cluster).map(({ groupId }) => groupId);
+      return `group ${id} does not exist${others.length === 0 ? '' : ` (the cluster has ${some(others)})`}`;
+    }
+    const { group } = found;
+    if (members !== undefined && (group.members.size !== members || !isSettled(group))) {
+      return `group ${id} has ${group.members.size} of ${members} members and is in state ${group.stateName}`;
+    }
+    return lag === undefined ? undefined : lags.problemOf(found, lag);
+  };
+  const remedy = 'Check that the consumer runs, reads from the earliest offset and commits, or raise timeoutMs.';
+  await until(problem, { timeoutMs, remedy });
+}
+
+/** The lag of one group during one wait. */
+class Lags {
+  readonly #cluster: RunningCluster;
+  /** They stay while the group is briefly empty. */
+  readonly #topics = new Set<string>();
+  /** By partition, the last range whose records were counted. */
+  readonly #counted = new Map<string, { readonly range: string; readonly records: number }>();
+
+  constructor(cluster: RunningCluster) {
+    this.#cluster = cluster;
+  }
+
+  async problemOf(found: FoundGroup, maxLag: number): Promise<string | undefined> {
+    const { groupId: id, type, members } = found.group;
+    if (type === 'share') {
+      throw new SluiceError('UNSUPPORTED_GROUP_TYPE', `${id} is a share group, which commits no offsets`, {
+        remedy: 'Use waitForQueue.',
+      });
+    }
+    const positions = await this.#positionsOf(found);
+    if (typeof positions === 'string') return positions;
+    let lag = 0;
+    const behind: string[] = [];
+    for (const position of positions) {
+      const records = await this.#recordsAfter(position);
+      const { topic, partition, committed, end } = position;
+      lag += records;
+      if (records > 0)
+        behind.push(`${partitionName(topic, partition)}: committed ${committed ?? 'nothing'}, end ${end}`);
+    }
+    return lag <= maxLag
+      ? undefined
+      : `group ${id} has ${members.size} members and a lag of ${lag} (${some(behind, '; ')})`;
+  }
+
+  /** Returns a text if they are not known yet. */
+  async #positionsOf({ coordinator, group }: FoundGroup): Promise<Position[] | string> {
+    const { groupId: id } = group;
+    // Only replicated commits count.
+    const offsets = await coordinator.read(
+      id,
+      ({ context }) => context.offsets.topics(id) ?? new Map<string, never>(),
+      () => undefined,
+    );
+    if (offsets === undefined) return `group ${id} has no coordinator`;
+    // A classic group knows its topics only when its members have joined.
+    if (offsets.size === 0 && !isSettled(group)) return `group ${id} is in state ${group.stateName}, without offsets`;
+    const positions: Position[] = [];
+    for (const topic of this.#cluster.image?.topics.byName.keys() ?? []) {
+      const isRead = !group.isEmpty && isSettled(group) && !isInternalTopic(topic) && group.isSubscribedTo(topic);
+      if (isRead || offsets.has(topic)) this.#topics.add(topic);
+      if (!this.#topics.has(topic)) continue;
+      const partitions = partitionBounds(this.#cluster, topic);
+      if (partitions === undefined) return `a partition of topic ${topic} has no leader`;
+      for (const bounds of partitions) {
+        const offset = offsets.get(topic)?.get(bounds.partition)?.offset;
+        const committed = offset === undefined ? undefined : Number(offset);
+        positions.push({ ...bounds, committed, next: Math.max(bounds.start, committed ?? 0) });
+      }
+    }
+    return positions.length > 0
+      ? positions
+      : `group ${id} has ${group.members.size} members and reads no topic that exists`;
+  }
+
+  /** Markers and aborted records have offsets too, and most clients commit no offset behind them. */
+  async #recordsAfter({ topic, partition, next, end }: Position): Promise<number> {
+    const { brokers, image } = this.#cluster;
+    if (next >= end || image?.topics.byName.has('__transaction_state') !== true) return Math.max(0, end - next);
+    const leader = brokers.find(({ id }) => id === image.topics.byName.get(topic)?.partitions[partition]?.leader);
+    const served = leader?.services?.replicas.find(topic, partition);
+    // The records of an open transaction may still be committed.
+    if (typeof served !== 'object' || served.lastStableOffset < end) return end - next;
+    const name = partitionName(topic, partition);
+    const range = `${next}-${end}`;
+    if (this.#counted.get(name)?.range === range) return this.#counted.get(name)!.records;
+    const connections = ownConnections(this.#cluster);
+    let records = 0;
+    try {
+      const bounds = { from: { offset: next }, until: () => end, isolation: 'read_committed' } as const;
+      const options = { partitions: [{ topic, partition }], ...bounds, signal: leader!.running };
+      for await (const _ of await PartitionReader.open(connections, options)) records++;
+    } catch (error) {
+      if (leader!.services !== undefined) throw error;
+      return end - next;
+    } finally {
+      await connections.close();
+    }
+    this.#counted.set(name, { range, records });
+    return records;
+  }
+}
+
+function some(items: readonly string[], separator = ', '): string {
+  const more = items.length > MAX_SHOWN ? [`${items.length - MAX_SHOWN} more`] : [];
+  return [...items.slice(0, MAX_SHOWN), ...more].join(separator);
+}

@@ -1,0 +1,81 @@
+/** Waits until the workers of a queue have finished its jobs. */
+
+import type { QueueDescription } from '../client/admin/queues.ts';
+import { anObject, checked, checkOptions, text, wholeNumber } from '../client/arguments.ts';
+import { SluiceError } from '../common/base/errors.ts';
+import { findGroup } from './groups.ts';
+import { type PartitionBounds, partitionBounds } from './partition-bounds.ts';
+import type { RunningCluster } from './running-cluster.ts';
+import { DEFAULT_WAIT_MS, until } from './until.ts';
+
+export interface QueueWaitOptions {
+  /** Exactly this many jobs wait for their time. Default: 0. */
+  readonly delayed?: number;
+  /** Exactly this many jobs pause before their next attempt. Default: 0. */
+  readonly retrying?: number;
+  /** That of the workers. Default: the name of the queue. */
+  readonly groupId?: string;
+  /** In real time, also under fake timers. Default: 4000. */
+  readonly timeoutMs?: number;
+}
+
+export async function waitForQueue(
+  cluster: RunningCluster,
+  name: string,
+  options: QueueWaitOptions = {},
+): Promise<QueueDescription> {
+  checked('name', name, text);
+  const count = wholeNumber(0);
+  checkOptions(checked('options', options, anObject), {
+    delayed: count,
+    retrying: count,
+    groupId: text,
+    timeoutMs: count,
+  });
+  const { groupId = name, timeoutMs = DEFAULT_WAIT_MS } = options;
+  let queue!: QueueDescription;
+  const problem = async (): Promise<string | undefined> => {
+    cluster.checkOpen();
+    const before = partitionBounds(cluster, name);
+    if (before === undefined) return `a partition of queue ${name} has no leader`;
+    if (before.length === 0) return `queue ${name} does not exist`;
+    if (before.every(({ end }) => end === 0)) return `queue ${name} has had no job`;
+    if (findGroup(cluster, groupId) === undefined) return `queue ${name} has had no worker in group ${groupId}`;
+    try {
+      queue = await cluster.ownClient.admin().describeQueue(groupId);
+    } catch (error) {
+      if (error instanceof SluiceError && (error.retriable || error.code === 'GROUP_ID_NOT_FOUND'))
+        return error.message;
+      throw error;
+    }
+    // The partitions are counted one after the other, and a handler can add a job in between.
+    const hasGrown = partitionBounds(cluster, name)?.some(({ end }, index) => end !== before[index]?.end) ?? true;
+    return whyUnfinished(name, queue, before, options) ?? (hasGrown ? `queue ${name} still gets jobs` : undefined);
+  };
+  const remedy =
+    'Check that a worker runs. For jobs that are delayed or retrying, call advanceTime, or pass their number.';
+  await until(problem, { timeoutMs, remedy });
+  return queue;
+}
+
+function whyUnfinished(
+  name: string,
+  { partitions: all, workers, failures, isPaused }: QueueDescription,
+  bounds: readonly PartitionBounds[],
+  { delayed = 0, retrying = 0 }: QueueWaitOptions,
+): string | undefined {
+  const partitions = all.filter(({ topic }) => topic === name);
+  for (const { partition, end } of bounds) {
+    const counts = partitions.find((each) => each.partition === partition);
+    if (end > 0 && (counts?.waiting ?? null) === null) {
+      return counts?.error?.message ?? `no worker has read partition ${partition} of queue ${name}`;
+    }
+  }
+  const sum = (state: 'waiting' | 'inProgress' | 'retrying' | 'delayed' | 'unwritten'): number =>
+    partitions.reduce((total, each) => total + (each[state] ?? 0), 0);
+  const inProgress = sum('inProgress') + sum('unwritten');
+  if (sum('waiting') + inProgress === 0 && sum('retrying') === retrying && sum('delayed') === delayed) return undefined;
+  const jobs = `${sum('waiting')} waiting, ${inProgress} in progress, ${sum('retrying')} retrying, ${sum('delayed')} delayed`;
+  const failure = failures[0]?.reason ? `; last failure: ${failures[0].reason}` : '';
+  return `queue ${name} ${isPaused ? 'is paused and ' : ''}has ${workers.length} workers and these jobs: ${jobs}${failure}`;
+}
