@@ -14,6 +14,8 @@ interface Fault {
   readonly value: unknown;
   /** Completes "must be ...". */
   readonly expected: string;
+  /** Completes "not ...", if that says more than the value. */
+  readonly found?: string;
 }
 
 /** Returns the first fault that it finds in a value, or undefined. */
@@ -59,8 +61,8 @@ function unknownOption(name: string, known: readonly string[]): SluiceError {
 /** Arguments whose wrong value may be a password or a private key. */
 const SECRET = /\b(sasl|tls|password)$/;
 
-function messageOf({ name, value, expected }: Fault): string {
-  const found = typeof value === 'string' && SECRET.test(name) ? 'text' : shown(value);
+function messageOf({ name, value, expected, found }: Fault): string {
+  found ??= typeof value === 'string' && SECRET.test(name) ? 'text' : shown(value);
   return `${name === '' ? 'the argument' : name} must be ${expected}, not ${found}`;
 }
 
@@ -152,6 +154,25 @@ export function fields<T>(
     firstFault(checks, ([field, check]) =>
       check((value as Record<string, unknown>)[field], name === '' ? field : `${name}.${field}`),
     );
+}
+
+/** Each is reported once, because a program may repeat its call often. */
+const warnings = new Set<string>();
+const MAX_WARNINGS = 100;
+
+/** The options of a call. An unknown one leads only to a warning, because released programs may pass it. */
+export function knownOptions<T>(checks: { readonly [Name in keyof T]-?: Check }): Check {
+  const known = fields<Record<string, unknown>>({}, checks);
+  return (value, name) => {
+    for (const [option, given] of isObject(value) ? Object.entries(value) : []) {
+      if (given === undefined || Object.hasOwn(checks, option) || warnings.size >= MAX_WARNINGS) continue;
+      const { remedy } = unknownOption(option, Object.keys(checks));
+      const warning = `the unknown option ${option} is ignored. ${remedy}`;
+      if (!warnings.has(warning)) process.emitWarning(warning, 'SluiceWarning');
+      warnings.add(warning);
+    }
+    return known(value, name);
+  };
 }
 
 /**

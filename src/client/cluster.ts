@@ -238,7 +238,7 @@ export class Cluster implements AsyncDisposable {
       },
     );
     return work.catch((error: unknown) => {
-      throw this.closing.aborted && !signal?.aborted ? clientClosed() : error;
+      throw this.closing.aborted && (signal === this.closing || !signal?.aborted) ? clientClosed() : error;
     });
   }
 

@@ -112,11 +112,11 @@ export function clientClosed(): SluiceError {
   return new SluiceError('CLIENT_CLOSED', 'the client is closed', { remedy: 'Create a new client.' });
 }
 
-/** The error of an operation that the caller aborted, with the reason of the signal as its cause. */
 export function queueClosed(name: string): SluiceError {
   return new SluiceError('CLIENT_CLOSED', `queue ${name} is closed`, { remedy: 'Call client.queue() again.' });
 }
 
+/** The error of an operation that the caller aborted, with the reason of the signal as its cause. */
 export function aborted(signal: AbortSignal): SluiceError {
   return new SluiceError('ABORTED', 'the operation was aborted', { cause: signal.reason });
 }

@@ -1,6 +1,6 @@
 /** What consumers and workers report to a readiness probe. It is computed from their state, without a request. */
 import { messageOf } from '../common/base/errors.ts';
-import { atLeast, checked, fields, optional } from './arguments.ts';
+import { atLeast, checked, knownOptions, optional } from './arguments.ts';
 
 export type HealthState =
   | 'working'
@@ -34,7 +34,7 @@ export const OUTAGE_GRACE_MS = 5000;
 
 const OK: readonly HealthState[] = ['working', 'idle', 'rebalancing'];
 const CONNECTED: readonly HealthState[] = [...OK, 'stuck'];
-const healthOptions = optional(fields<HealthOptions>({}, { stuckAfterMs: atLeast(0) }));
+const healthOptions = optional(knownOptions<HealthOptions>({ stuckAfterMs: atLeast(0) }));
 
 export type Finding = readonly [state: HealthState, reason: string];
 

@@ -36,6 +36,8 @@ export interface AssignedPartition extends TopicPartition {
   hasOpenRecords: boolean;
   /** Being revoked or lost: no further records are delivered. */
   isRevoked: boolean;
+  /** Since when, on the monotonic clock; Infinity before. */
+  revokedAtMs: number;
   /** Other members may have the partition already: nothing is committed any more. */
   isLost: boolean;
   /** The requests for the start offset. */
@@ -93,6 +95,7 @@ export class AssignedPartitions {
       paused: false,
       hasOpenRecords: false,
       isRevoked: false,
+      revokedAtMs: Infinity,
       isLost: false,
       lookup: new Contact(),
     };

@@ -148,6 +148,7 @@ export class AssignmentManager {
 
   #stopDelivery(assigned: AssignedPartition): void {
     assigned.isRevoked = true;
+    assigned.revokedAtMs = Math.min(assigned.revokedAtMs, this.#cluster.dependencies.clock.monotonicMs());
     if (assigned.position !== undefined) assigned.position.paused = true;
   }
 

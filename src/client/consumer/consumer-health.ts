@@ -21,8 +21,10 @@ export interface ConsumerView {
   /** Undefined without a subscription. */
   readonly member: MemberState | undefined;
   readonly coordinatorOutage: Finding | undefined;
-  /** Why it has neither joined its group nor found a position; undefined after that. */
+  /** Why it has not joined its group or does not know where it starts; undefined after that. */
   readonly starting: string | undefined;
+  /** Names the subscribed topics that do not exist. */
+  readonly missing: string | undefined;
   /** The record that the program has had for the longest time. */
   readonly processing: Delay | undefined;
   readonly schemaWait: Delay | undefined;
@@ -39,6 +41,7 @@ export function judgeConsumer(view: ConsumerView): Finding {
   if (long !== undefined) return ['stuck', `${long.what} for ${inSeconds(long.durationMs)}`];
   if (member !== undefined && member !== 'stable') return ['rebalancing', 'its group is rebalancing'];
   if (processing !== undefined) return ['working', 'it is processing records'];
+  if (view.missing !== undefined) return ['idle', view.missing];
   if (partitions.length === 0) return ['idle', 'it has no partitions'];
   return ['idle', active.length === 0 ? 'its partitions are paused' : 'it is waiting for records'];
 }

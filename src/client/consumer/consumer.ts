@@ -32,6 +32,7 @@ import type { CommittedOffset, OffsetToCommit } from './group/committed-offsets.
 import { ConsumerMember } from './group/consumer-member.ts';
 import { type GroupMembership, NO_MEMBER, type Subscription } from './group/membership.ts';
 import { re2PatternOf } from './group/re2-pattern.ts';
+import { GroupStart } from './group-start.ts';
 import type { HandledRecords } from './handled-records.ts';
 import { InitialPartitions } from './initial-partitions.ts';
 import { OffsetManager } from './offset-manager.ts';
@@ -72,6 +73,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   readonly #detach: () => void;
   #subscription: Subscription | undefined;
   #membership: GroupMembership | undefined;
+  #groupStart: GroupStart | undefined;
   #isStarted = false;
   /** How long the program has waited for records before its present wait, and when that began. */
   #waitedMs = 0;
@@ -84,6 +86,8 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   #closing: Promise<void> | undefined;
   /** Whether it has had its first assignment, which may be empty. */
   #hasJoined = false;
+  /** Whether it has found the start offsets of its first assignment. */
+  #hasPositions = false;
   /** Why no loop reads at the moment; undefined while one does. */
   #loopEnd: string | undefined;
 
@@ -136,6 +140,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   async #loadInitialPartitions(subscription: Subscription, next: () => void): Promise<void> {
     try {
       await this.#initial.load(subscription, this.#stop.signal);
+      this.#groupStart?.onSubscribed();
       next();
     } catch (error) {
       this.#fail(asSluiceError(error));
@@ -191,6 +196,11 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
 
   get handled(): HandledRecords {
     return this.#delivery.handled;
+  }
+
+  /** How long a rebalance waits for retries. The coordinator removes a member that takes `maxPollIntervalMs`. */
+  get rebalanceRetriesMs(): number {
+    return Math.min(HANDLER_TIMEOUT_MS, this.#options.maxPollIntervalMs / 2);
   }
 
   /** For `health`, until the next loop starts. */
@@ -324,6 +334,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
       member,
       coordinatorOutage: member && this.#link!.contact.outage(nowMs, `the coordinator of group ${this.#link!.key}`),
       starting: this.#whyStarting(),
+      missing: this.#groupStart?.missing,
       processing: this.#delivery.longestProcessing(),
       schemaWait: this.#delivery.schemaWait(),
     });
@@ -332,8 +343,15 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   #whyStarting(): string | undefined {
     const { brokers, lastFailure } = this.#cluster;
     if (brokers.length === 0) return lastFailure?.message ?? 'it is connecting';
-    this.#hasJoined ||= this.#membership === undefined || this.#membership.state === 'stable';
-    return this.#hasJoined ? undefined : `it is joining group ${this.#link!.key}`;
+    this.#noteProgress();
+    if (!this.#hasJoined) return `it is joining group ${this.#link!.key}`;
+    return this.#hasPositions ? this.#groupStart?.whyNotReady : 'it is finding its start offsets';
+  }
+
+  #noteProgress(): void {
+    const isStable = this.#membership === undefined || this.#membership.state === 'stable';
+    this.#hasJoined ||= isStable;
+    this.#hasPositions ||= isStable && this.#assigned.all.every(({ position }) => position !== undefined);
   }
 
   /** A member without partitions waits for some, because it takes over from members that fail. */
@@ -378,9 +396,11 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
       },
       revoke: (partitions: readonly TopicPartition[]) => assignmentManager.revoke(partitions),
       lose: (partitions: readonly TopicPartition[]) => assignmentManager.lose(partitions),
-      assign: (partitions: readonly TopicPartition[]) => {
+      beforeJoin: (): Promise<void> => groupStart.commitNewPartitions(),
+      assign: async (partitions: readonly TopicPartition[]): Promise<void> => {
         this.#hasJoined = true;
-        return assignmentManager.assign(partitions);
+        await assignmentManager.assign(partitions);
+        groupStart.check();
       },
       fail: (error: SluiceError) => this.#fail(error),
     };
@@ -388,6 +408,9 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     const membership = new Member(this.#cluster, this.#link!, group!, host);
     this.#membership = membership;
     this.#offsetManager.setMembership(membership);
+    const parts = { assigned, initial: this.#initial, offsetManager: this.#offsetManager, membership, subscription };
+    const groupStart = new GroupStart(this.#cluster, parts);
+    this.#groupStart = groupStart;
     this.#fetcher.onTopicRecreated = () => membership.topicsChanged();
     void this.#loadInitialPartitions(first, () => membership.start());
     const checkMs = Math.min(MAX_POLL_CHECK_MS, maxPollIntervalMs / 4);
@@ -399,7 +422,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
    * it returns.
    */
   #checkPollInterval(): void {
-    this.#hasJoined ||= this.#membership?.state === 'stable';
+    this.#noteProgress();
     if (this.#isSuspended || this.#delivery.processingMs() <= this.#options.maxPollIntervalMs) return;
     this.#isSuspended = true;
     this.#assignmentManager.discardAll();
@@ -567,6 +590,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   #fail(error: SluiceError): void {
     if (this.#isStopping || this.#failure !== undefined) return;
     this.#failure = error;
+    this.#groupStart?.stop();
     this.#assignmentManager.publishFailure(error);
     this.#fetcher.wakeReader();
   }
@@ -588,6 +612,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     this.#closingSignal.abort();
     this.#detach();
     this.#pollIntervalTimer?.cancel();
+    this.#groupStart?.stop();
     this.#fetcher.wakeReader();
   }
 
@@ -614,6 +639,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     if (this.#isSuspended) await this.#assignmentManager.lose(this.assignment);
     await this.#assignmentManager.revoke(this.assignment);
     await this.#offsetManager.stop();
+    if (!this.#isSuspended) await this.#groupStart?.commitNewPartitions();
     await this.#membership?.close(leave);
     this.#stop.abort();
     this.#fetcher.stop();

@@ -66,7 +66,7 @@ export class HandledRecord {
     return this.delivered.first;
   }
 
-  /** Whether another member may process the record already, or soon. Then there is no point in another attempt. */
+  /** Whether another member may process the record already, or soon. */
   get isRevoked(): boolean {
     return this.window.assigned.isRevoked || this.window.assigned.isLost;
   }
@@ -77,6 +77,7 @@ export class HandledRecords {
   onChange: (() => void) | undefined;
   /** The consumer closes without them. Their results are ignored. */
   isAbandoned = false;
+  readonly #abandoning = new AbortController();
   /** Records that wait or run, also those from before a seek. */
   readonly active = new Set<HandledRecord>();
   readonly #windows = new Map<AssignedPartition, Window>();
@@ -84,6 +85,16 @@ export class HandledRecords {
 
   constructor(host: HandledHost) {
     this.#host = host;
+  }
+
+  get abandoned(): AbortSignal {
+    return this.#abandoning.signal;
+  }
+
+  /** Whether later records have started, which would run again if this one were given up. */
+  holdsBackCommit({ window, offset }: HandledRecord): boolean {
+    if (this.isAbandoned || window.assigned.isLost || !this.#isCurrent(window)) return false;
+    return offset < window.lastStarted && offset < window.firstGivenUp;
   }
 
   add(inProgress: InProgress, maxWaiting: number): HandledRecord {
@@ -212,6 +223,7 @@ export class HandledRecords {
   /** The windows stay, so that no commit passes their records. */
   abandon(): void {
     this.isAbandoned = true;
+    this.#abandoning.abort();
     this.active.clear();
     this.onChange?.();
   }

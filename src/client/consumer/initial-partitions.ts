@@ -72,6 +72,13 @@ export class InitialPartitions {
     });
   }
 
+  /** The topics of a loaded subscription that did not exist when the consumer first saw them. */
+  missingOf(subscription: Subscription): string[] {
+    if (subscription.kind !== 'topics') return [];
+    const isKnown = (name: string): boolean => this.#cluster.lastKnownTopic(name) !== undefined;
+    return subscription.topics.filter((name) => this.#topics.get(name)?.partitions === 0 && !isKnown(name));
+  }
+
   /** Whether the partition was created after the consumer first saw its topic. */
   isNewer({ topic, partition }: TopicPartition): boolean {
     const first = this.#topics.get(topic);

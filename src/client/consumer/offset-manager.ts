@@ -72,10 +72,22 @@ export class OffsetManager {
     if (!this.#options.autoCommit || this.#timer !== undefined) return;
     this.#timer = this.#cluster.dependencies.clock.every(this.#options.autoCommitIntervalMs, () => {
       prepare();
-      this.#autoCommitInFlight ??= this.#autoCommit().finally(() => {
-        this.#autoCommitInFlight = undefined;
-      });
+      void this.commitProcessed();
     });
+  }
+
+  /** A background commit, now. Never rejects. */
+  commitProcessed(): Promise<void> {
+    this.#autoCommitInFlight ??= this.#autoCommit().finally(() => {
+      this.#autoCommitInFlight = undefined;
+    });
+    return this.#autoCommitInFlight;
+  }
+
+  /** Whether the start of a partition depends on the time, and the consumer may commit it. See `GroupStart`. */
+  get commitsStart(): boolean {
+    const { autoCommit, offsetReset } = this.#options;
+    return autoCommit && offsetReset !== 'earliest' && offsetReset !== 'none';
   }
 
   async stop(): Promise<void> {
@@ -214,6 +226,11 @@ export class OffsetManager {
       for (const [index, { topic, partition }] of [...newer, ...older].entries()) {
         resets.set(partitionName(topic, partition), offsets.flat()[index]!);
       }
+    }
+    // Another member may have committed the start and reported ready meanwhile. Then these offsets could be too high.
+    if (missing.length > 0 && this.commitsStart && this.#membership !== undefined) {
+      for (const [index, { offset, leaderEpoch }] of (await this.committed(missing, signal)).entries())
+        Object.assign(missing[index]!, { committed: offset, leaderEpoch });
     }
     return known.map(({ topic, partition, committed, leaderEpoch }) => ({
       topic,

@@ -10,6 +10,7 @@ import {
   either,
   fields,
   flag,
+  knownOptions,
   listOf,
   optional,
   text,
@@ -53,7 +54,7 @@ const commitPoint = fields<CommitPoint>(
   { leaderEpoch: wholeNumber(-1), metadata: text },
 );
 const commitPoints = optional(listOf(commitPoint));
-const closeOptions = optional(fields<CloseOptions>({}, { leave: flag, timeoutMs: wholeNumber(0) }));
+const closeOptions = optional(knownOptions<CloseOptions>({ leave: flag, timeoutMs: wholeNumber(0) }));
 
 /** Checks an argument whose default is all assigned partitions. */
 function checkedPartitions(partitions: readonly TopicPartition[] | undefined): readonly TopicPartition[] | undefined {

@@ -14,6 +14,7 @@ import {
   either,
   fields,
   iterable,
+  knownOptions,
   optional,
 } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
@@ -402,7 +403,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   }
 }
 
-const closeOptions = optional(fields<ProducerCloseOptions>({}, { timeoutMs: atLeast(0) }));
+const closeOptions = optional(knownOptions<ProducerCloseOptions>({ timeoutMs: atLeast(0) }));
 const sendSettings = optional(fields<SendSettings>({}, { signal: abortSignal }));
 
 function abortable(settings: SendSettings | undefined): AbortableSend | undefined {

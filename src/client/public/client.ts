@@ -3,7 +3,7 @@
  * A connection is opened when it is first needed.
  */
 import type { Admin } from '../admin/admin.ts';
-import { anObject, atLeast, checked, fields, optional, text } from '../arguments.ts';
+import { anObject, atLeast, checked, knownOptions, optional, text } from '../arguments.ts';
 import { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import type { ConsumerOptions } from '../consumer/consumer-options.ts';
@@ -32,7 +32,7 @@ export interface ClientCloseOptions {
   readonly timeoutMs?: number;
 }
 
-const closeOptions = optional(fields<ClientCloseOptions>({}, { timeoutMs: atLeast(0) }));
+const closeOptions = optional(knownOptions<ClientCloseOptions>({ timeoutMs: atLeast(0) }));
 
 /** Consumer options without deserializers. */
 interface PlainConsumerOptions extends ConsumerOptions {
@@ -110,7 +110,7 @@ export class Client implements AsyncDisposable {
 
   /**
    * A queue of jobs in the topic with this name. Its code is loaded on first use, so a wrong option is an error of the first
-   * call. A queue without workers need not be closed.
+   * call. A queue without workers need not be closed. With a schema, pass no type arguments, and use `withResult`.
    */
   queue<V = unknown, R = unknown, Input = V>(name: string, options?: QueueOptions<V, Input>): Queue<V, R, Input>;
   queue<V, R>(name: string, options: QueueOptions<V> = {}): Queue<V, R> {

@@ -73,6 +73,52 @@ test('the records before a corrupt batch finish before run rejects', async () =>
   assert.equal(world.committed(), 3);
 });
 
+describe('a record between retries, after which others have finished,', () => {
+  async function failing(times: number, options = {}) {
+    const world = new SimulatedConsumers();
+    world.logs.append(TOPIC, 0, ['a:0', 'b:1', 'a:2', 'c:3']);
+    const consumer = world.consumer({ heartbeatIntervalMs: 100, ...options });
+    const done: number[] = [];
+    const handler = ({ offset }: { offset: bigint }): void => {
+      if (offset === 0n && times-- > 0) throw new Error('planned');
+      done.push(Number(offset));
+    };
+    const running = consumer.run(handler, { ...BY_KEY, retries: 1000, retryBackoffMs: 1500 });
+    await world.until(() => done.length === 2);
+    return { world, consumer, running, done };
+  }
+
+  test('is retried during close', async () => {
+    const { world, consumer, done } = await failing(2);
+    await world.timeOf(consumer.close({ timeoutMs: 20_000 }));
+    assert.deepEqual([done, world.committed()], [[1, 3, 0, 2], 4]);
+  });
+
+  test('is retried during a rebalance', async () => {
+    const { world, consumer, done } = await failing(2);
+    world.group.revokesNext = true;
+    await world.until(() => world.committed() === 4);
+    await world.timeOf(consumer.close());
+    assert.deepEqual(done, [1, 3, 0, 2]);
+  });
+
+  test('is given up when the time of close is over', async () => {
+    const { world, consumer, running } = await failing(Infinity);
+    const durationMs = await world.timeOf(Promise.all([consumer.close({ timeoutMs: 5000 }), running]));
+    assert.ok(durationMs >= 5000 && durationMs < 6000, `${durationMs} ms`);
+    assert.equal(world.committed(), 0);
+  });
+
+  test('is given up before the coordinator ends the rebalance', async () => {
+    const { world, consumer } = await failing(Infinity, { maxPollIntervalMs: 20_000 });
+    const { generation } = world.group;
+    world.group.revokesNext = true;
+    await world.brokers.pass(11_000);
+    assert.ok(world.group.generation > generation);
+    await world.timeOf(consumer.close({ timeoutMs: 0 }));
+  });
+});
+
 for (const order of ['key', 'partition'] as const) {
   describe(`with order by ${order}`, () => {
     test('rebalances, pauses, retries and deploys repeat no record', async () => {

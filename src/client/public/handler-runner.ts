@@ -12,7 +12,7 @@ import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import { exactTimestampOf } from '../../common/base/exact-values.ts';
 import { backoffMs, Sleeper, sleep } from '../../common/base/scheduling/waiting.ts';
 import type { Offset } from '../../common/base/units.ts';
-import { callback as aFunction, fields, oneOf, text, wholeNumber } from '../arguments.ts';
+import { callback as aFunction, knownOptions, oneOf, text, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Consumer } from '../consumer/consumer.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
@@ -47,18 +47,15 @@ export interface RunOptions<K = unknown, V = unknown> {
   readonly onError?: (error: unknown, record: ReceivedRecord<K, V>, failures: number) => void;
 }
 
-export const runOptions = fields<RunOptions>(
-  {},
-  {
-    concurrency: wholeNumber(1),
-    order: oneOf('partition', 'key'),
-    retries: wholeNumber(0),
-    retryBackoffMs: wholeNumber(0),
-    retryBackoffMaxMs: wholeNumber(0),
-    deadLetterTopic: text,
-    onError: aFunction,
-  },
-);
+export const runOptions = knownOptions<RunOptions>({
+  concurrency: wholeNumber(1),
+  order: oneOf('partition', 'key'),
+  retries: wholeNumber(0),
+  retryBackoffMs: wholeNumber(0),
+  retryBackoffMaxMs: wholeNumber(0),
+  deadLetterTopic: text,
+  onError: aFunction,
+});
 
 const DEFAULTS = { concurrency: 1, retries: 5, retryBackoffMs: 200, retryBackoffMaxMs: 10_000 };
 
@@ -68,6 +65,7 @@ const DEFAULTS = { concurrency: 1, retries: 5, retryBackoffMs: 200, retryBackoff
  */
 const WAITING_PER_HANDLER = 4;
 const MAX_WAITING = 1000;
+const MAX_SLEEP_MS = 1000;
 
 interface Lane<K, V> {
   readonly id: unknown;
@@ -200,7 +198,7 @@ export class HandlerRunner<K, V> {
   /** Resolves with false if another member has to process the record. Rejects if all retries have failed. */
   async #process(first: ReceivedRecord<K, V>, handled: HandledRecord): Promise<boolean> {
     const { retries, retryBackoffMs: firstMs, retryBackoffMaxMs: maxMs, deadLetterTopic, onError } = this.#options;
-    const { clock, random } = this.#cluster.dependencies;
+    const { random } = this.#cluster.dependencies;
     const stored = this.#copyOf(handled.batch);
     let record = first;
     for (let failures = 1; ; failures++) {
@@ -225,10 +223,30 @@ export class HandlerRunner<K, V> {
         await this.#sendDeadLetter(deadLetter.topic, record, deadLetter.error);
         return true;
       }
-      await sleep(clock, backoffMs({ firstMs, maxMs }, failures, random), { signals: [this.#consumer.closing] });
-      if (this.#consumer.closing.aborted || handled.isRevoked) return false;
+      if (!(await this.#waitForRetry(handled, backoffMs({ firstMs, maxMs }, failures, random)))) return false;
       this.#consumer.stillWorking();
     }
+  }
+
+  /**
+   * Resolves with false if the retry is left to the next owner of the partition. `close` and a rebalance do that, unless
+   * later records would then run twice and there is still time.
+   */
+  async #waitForRetry(record: HandledRecord, delayMs: number): Promise<boolean> {
+    const { clock } = this.#cluster.dependencies;
+    const { closing, handled, rebalanceRetriesMs } = this.#consumer;
+    const retryAtMs = clock.monotonicMs() + delayMs;
+    const mayRetry = (): boolean =>
+      (!closing.aborted && !record.isRevoked) ||
+      (handled.holdsBackCommit(record) && retryAtMs <= record.window.assigned.revokedAtMs + rebalanceRetriesMs);
+    while (mayRetry()) {
+      const leftMs = retryAtMs - clock.monotonicMs();
+      // A short sleep notices a rebalance. Even a backoff of 0 lets timers and sockets run.
+      const signals = [closing.aborted ? handled.abandoned : closing];
+      await sleep(clock, Math.max(0, Math.min(leftMs, MAX_SLEEP_MS)), { signals });
+      if (leftMs <= MAX_SLEEP_MS && !signals[0]!.aborted) return mayRetry();
+    }
+    return false;
   }
 
   #copyOf({ whole }: FetchedBatch): FetchedBatch {

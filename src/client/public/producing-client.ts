@@ -1,5 +1,5 @@
 /** A client that has only producers. It has the same options and behaviour as `Client`. */
-import { anObject, atLeast, checked, fields, optional } from '../arguments.ts';
+import { anObject, atLeast, checked, knownOptions, optional } from '../arguments.ts';
 import { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { type Closable, Shutdown } from '../shutdown.ts';
@@ -8,7 +8,7 @@ import { ClientProducer, type ClientProducerOptions, closableProducer } from './
 import { connectionWarning } from './connection-warning.ts';
 import { unchanged } from './serializers.ts';
 
-const closeOptions = optional(fields<ClientCloseOptions>({}, { timeoutMs: atLeast(0) }));
+const closeOptions = optional(knownOptions<ClientCloseOptions>({ timeoutMs: atLeast(0) }));
 
 export class ProducingClient implements AsyncDisposable {
   readonly #cluster: Cluster;

@@ -5,9 +5,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';
-import { atLeast, checked, fields, optional } from '../arguments.ts';
+import { atLeast, checked, knownOptions, optional } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
-import { queueClosed } from '../errors.ts';
+import { clientClosed, queueClosed } from '../errors.ts';
 import { type Health, stuckAfterMsOf, toHealth } from '../health.ts';
 import type { JobQueue } from '../queue/job-queue.ts';
 import type { Queue, QueueCloseOptions, QueueOptions } from '../queue/queue.ts';
@@ -33,7 +33,7 @@ interface Shared {
 /** Beyond these, the shared queue that was idle longest is closed. Its next call opens another. */
 const MAX_SHARED = 1000;
 const MAX_SHARED_WITH_NAME = 16;
-const closeOptions = optional(fields<QueueCloseOptions>({}, { timeoutMs: atLeast(0) }));
+const closeOptions = optional(knownOptions<QueueCloseOptions>({ timeoutMs: atLeast(0) }));
 
 export class QueueHandles {
   readonly #cluster: Cluster;
@@ -64,6 +64,7 @@ export class QueueHandles {
       );
 
     const call = <T>(run: (queue: JobQueue<unknown>) => Promise<T>, { onlyWaits = false } = {}): Promise<T> => {
+      if (this.#cluster.closing.aborted) return Promise.reject(clientClosed());
       if (isClosed) return Promise.reject(queueClosed(name));
       const isFirst = shared === undefined;
       const used = shared !== undefined && this.#shared.delete(shared) ? shared : this.#find(name, options);
@@ -102,7 +103,9 @@ export class QueueHandles {
 
     const queue: Queue<unknown> = {
       name,
-      add: async (value, settings) => {
+      withResult: <Result>() => queue as Queue<unknown, Result>,
+      add: async (value, settings, ...rest: unknown[]) => {
+        if (typeof value === 'string' && isPlainObject(rest[0])) throw nameBeforeValue();
         const job = [snapshots.value(value), snapshots.options(settings)] as const;
         return call((inner) => inner.add(...job));
       },
@@ -111,6 +114,7 @@ export class QueueHandles {
         return call((inner) => inner.addAll(all));
       },
       process: async (handler, settings) => {
+        if (this.#cluster.closing.aborted) throw clientClosed();
         if (isClosed) throw queueClosed(name);
         working ??= this.#open(name, options);
         const inner = await working.catch((error: unknown) => {
@@ -175,6 +179,18 @@ export class QueueHandles {
 /** A serializer can have state that no comparison sees. */
 function isSame(one: QueueOptions<unknown>, other: QueueOptions<unknown>): boolean {
   return one.value === other.value && isDeepStrictEqual(one, { ...other });
+}
+
+/** Unlike the collection that `map` and `forEach` pass as their third argument. */
+function isPlainObject(value: unknown): boolean {
+  return Object.prototype.toString.call(value) === '[object Object]';
+}
+
+/** BullMQ's order. The data could pass for options, and would be lost. */
+function nameBeforeValue(): SluiceError {
+  return new SluiceError('INVALID_ARGUMENT', 'add takes a value and options, not a name, data and options', {
+    remedy: 'Write add(data, { name, delayMs }).',
+  });
 }
 
 function isTopicGone(error: unknown): boolean {

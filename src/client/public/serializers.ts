@@ -3,7 +3,7 @@
 import type { SluiceErrorCode } from '../../common/base/error-codes.ts';
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import type { RecordHeader } from '../../common/records/reader.ts';
-import { callback, checked, fields } from '../arguments.ts';
+import { type Check, callback, checked, fields } from '../arguments.ts';
 import { isStandardSchema, parseWith, type StandardSchema, writeChecked } from '../schemas/standard-schema.ts';
 import type { SchemaInput, SchemaOutput } from '../schemas/standard-types.ts';
 import { newJsonWriter } from './json-text.ts';
@@ -83,8 +83,16 @@ export type Content = Uint8Array | string;
 
 export const unchanged: Serializer<Content> = { serialize: (content) => content };
 
-export const serializer = fields<Serializer<unknown>>({ serialize: callback }, {});
-export const deserializer = fields<Deserializer<unknown>>({ deserialize: callback }, {});
+export const serializer = notASchema(fields<Serializer<unknown>>({ serialize: callback }, {}));
+export const deserializer = notASchema(fields<Deserializer<unknown>>({ deserialize: callback }, {}));
+
+export function notASchema(check: Check): Check {
+  return (value, name) => {
+    const fault = check(value, name);
+    if (fault === undefined || !isStandardSchema(value)) return fault;
+    return { name, value, expected: 'a serializer such as json(Schema)', found: 'the schema itself' };
+  };
+}
 
 /** Throws a SluiceError SERIALIZATION_FAILED. */
 export function serialized<T>(

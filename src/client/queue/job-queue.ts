@@ -4,9 +4,18 @@ import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import { onAbort } from '../../common/base/scheduling/waiting.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import { unlessAborted } from '../abort.ts';
-import { abortSignal, anObject, atLeast, checked, checkOptions, fields, iterable, optional } from '../arguments.ts';
+import {
+  abortSignal,
+  anObject,
+  atLeast,
+  checked,
+  checkOptions,
+  iterable,
+  knownOptions,
+  optional,
+} from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
-import { queueClosed } from '../errors.ts';
+import { clientClosed, queueClosed } from '../errors.ts';
 import { type Finding, type Health, toHealth } from '../health.ts';
 import { ClientProducer, closableProducer, type OutgoingRecord, type Receipt } from '../public/client-producer.ts';
 import { json, type Serde, string } from '../public/serializers.ts';
@@ -42,7 +51,7 @@ import { QueueSetup } from './queue-setup.ts';
 import { checkTimes, listSchedules, putSchedule, removeSchedule } from './schedules.ts';
 import { Worker } from './worker.ts';
 
-const closeOptions = optional(fields<QueueCloseOptions>({}, { timeoutMs: atLeast(0) }));
+const closeOptions = optional(knownOptions<QueueCloseOptions>({ timeoutMs: atLeast(0) }));
 
 type Needs = Pick<JobRecord<unknown>, 'delayOption' | 'queueOption'>;
 
@@ -366,7 +375,7 @@ export class JobQueue<V, R = unknown> {
   }
 
   #closedError(): SluiceError {
-    return queueClosed(this.#name);
+    return this.#cluster.closing.aborted ? clientClosed() : queueClosed(this.#name);
   }
 }
 

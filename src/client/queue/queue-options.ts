@@ -19,7 +19,7 @@ import {
   wholeNumber,
 } from '../arguments.ts';
 import { invalidOption } from '../errors.ts';
-import type { Serde } from '../public/serializers.ts';
+import { notASchema, type Serde } from '../public/serializers.ts';
 import { between, MAX_RECORDS } from '../share/limits.ts';
 import { completeBackoff } from './backoff.ts';
 import type { Backoff, ProcessOptions, QueueOptions, RateLimit } from './queue.ts';
@@ -53,7 +53,7 @@ const aName = must('a name', (value) => typeof value === 'string' && value !== '
 /** Throws a SluiceError INVALID_OPTION. */
 export function checkQueueOptions(options: QueueOptions<unknown>): void {
   checkOptions(options, {
-    value: fields<Serde<unknown>>({ serialize: callback, deserialize: callback }, {}),
+    value: notASchema(fields<Serde<unknown>>({ serialize: callback, deserialize: callback }, {})),
     groupId: aName,
     attempts: wholeNumber(1),
     backoff: either(

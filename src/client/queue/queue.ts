@@ -8,6 +8,11 @@ import type { Job } from './job.ts';
 /** Jobs are added with an `Input`, and handlers get a `V`. They differ if the schema of a library transforms values. */
 export interface Queue<V, R = unknown, Input = V> extends AsyncDisposable {
   readonly name: string;
+  /**
+   * The same queue, with a type for the results of its jobs. Type arguments of `client.queue` would replace the input and output
+   * types of a schema; this keeps them.
+   */
+  withResult<Result>(): Queue<V, Result, Input>;
   /** Resolves when the job is stored. Rejects like a producer's `send`, and with NEEDS_SLUICE. */
   add(value: Input, options?: AddOptions): Promise<AddedJob>;
   /** Adds many jobs in few requests. If some fail, it rejects after all have been tried. */
@@ -49,7 +54,8 @@ export interface Queue<V, R = unknown, Input = V> extends AsyncDisposable {
 
 /** A queue whose jobs have names. `Jobs` has the type of the value for each name. */
 export interface NamedQueue<Jobs, R = unknown>
-  extends Omit<Queue<Jobs[keyof Jobs], R>, 'add' | 'addAll' | 'process' | 'schedule'> {
+  extends Omit<Queue<Jobs[keyof Jobs], R>, 'add' | 'addAll' | 'process' | 'schedule' | 'withResult'> {
+  withResult<Result>(): NamedQueue<Jobs, Result>;
   add<Name extends keyof Jobs & string>(
     value: Jobs[Name],
     options: AddOptions & { readonly name: Name },

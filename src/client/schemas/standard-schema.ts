@@ -2,6 +2,7 @@
  * Runs the schemas of zod, Valibot and other libraries that implement Standard Schema (https://standardschema.dev).
  * Records hold the input of a schema, so that its transformations take effect once, in the consumer.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { SchemaIssue } from '../../common/base/errors.ts';
 
 export interface StandardSchema {
@@ -52,14 +53,34 @@ export function writeChecked<Written>(
     throw error;
   }
   const isUnchanged = survivesJson(value);
-  parseWith(schema, value);
-  if (!isUnchanged)
-    parseWith(
-      schema,
-      codec.read(written),
-      ', after the conversion to JSON. For a Date, use z.coerce.date() or the like',
-    );
-  return written;
+  const output = parseWith(schema, value);
+  if (isUnchanged) return written;
+  const read = codec.read(written);
+  const path = findReplaced(value, output, read, parseWith(schema, read, AFTER_JSON));
+  if (path === undefined) return written;
+  const message = 'the schema replaces this value';
+  throw Object.assign(new Error(`${['$', ...path].join('.')}: ${message}${AFTER_JSON}`), {
+    issues: [{ message, path }],
+  });
+}
+
+const AFTER_JSON = ', after the conversion to JSON. For a Date, use z.coerce.date() or the like';
+
+/**
+ * The path of a part that the schema keeps as given, but replaces once it is JSON, as `z.date().catch()` does. The outputs cannot
+ * be compared as a whole, because a default may differ each time.
+ */
+function findReplaced(given: unknown, output: unknown, read: unknown, received: unknown): string[] | undefined {
+  if (survivesJson(given)) return undefined;
+  if (typeof given !== 'object' || 'toJSON' in given! || given instanceof Map || given instanceof Set) {
+    const isKept = isDeepStrictEqual(received, given) || isDeepStrictEqual(received, read);
+    return given !== undefined && !isKept && isDeepStrictEqual(output, given) ? [] : undefined;
+  }
+  for (const [name, part] of Object.entries(given!)) {
+    const path = findReplaced(part, Object(output)[name], Object(read)[name], Object(received)[name]);
+    if (path !== undefined) return [name, ...path];
+  }
+  return undefined;
 }
 
 /** The value has been written as JSON, so it has no cycles. */

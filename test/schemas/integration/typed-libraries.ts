@@ -49,6 +49,13 @@ export async function aNumberIsNotMultipliedTwice(): Promise<void> {
     await carts.add({ ...value });
   });
 
+  const totals = client.queue('totals', { value: json(Cart) }).withResult<number>();
+  (await totals.result('id')) satisfies number;
+  // @ts-expect-error: a type for results keeps the check
+  await totals.process(({ value }) => void totals.add(value));
+  // @ts-expect-error: the result is a number
+  await totals.process(() => 'text');
+
   const value = json(v.object({ price: v.pipe(v.number(), v.transform(toCents)) }));
   const producer = client.producer({ value });
   await producer.send({ topic, value: { price: 19.99 } });

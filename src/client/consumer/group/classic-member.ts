@@ -202,6 +202,7 @@ export class ClassicMember implements GroupMembership {
       const unwanted = this.#host.owned.filter(({ topic }) => !topics.includes(topic));
       if (unwanted.length > 0) await this.#host.revoke(unwanted);
     }
+    await this.#host.beforeJoin();
     await this.#loseIfLost();
   }
 

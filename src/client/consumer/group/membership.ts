@@ -28,6 +28,8 @@ export interface MembershipHost {
   revoke(partitions: readonly TopicPartition[]): Promise<void>;
   /** Removes partitions that other members may have already. */
   lose(partitions: readonly TopicPartition[]): Promise<void>;
+  /** The classic protocol waits for this before it joins, while the member can still commit. */
+  beforeJoin(): Promise<void>;
   /** Adds partitions. */
   assign(partitions: readonly TopicPartition[]): Promise<void>;
   /** Reports an error that a retry cannot solve. It ends the membership. */

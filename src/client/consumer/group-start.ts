@@ -1,0 +1,156 @@
+/**
+ * Commits where a group starts in partitions without a committed offset. `latest` is another offset each time that a member
+ * asks for it, so the next owner of such a partition would skip the records that were written meanwhile.
+ *
+ * A member is ready when every partition of its subscription has a committed offset, also those of other members. Brokers keep
+ * no offsets for a topic that does not exist, so the member is not ready before it does.
+ */
+import { messageOf } from '../../common/base/errors.ts';
+import { backoffMs, sleep, withTimeout } from '../../common/base/scheduling/waiting.ts';
+import type { TopicPartition } from '../../common/base/units.ts';
+import type { Cluster } from '../cluster.ts';
+import type { AssignedPartitions } from './assigned-partitions.ts';
+import type { GroupMembership, Subscription } from './group/membership.ts';
+import { subscribedTopics, topicLayout } from './group/subscribed-topics.ts';
+import type { InitialPartitions } from './initial-partitions.ts';
+import type { OffsetManager } from './offset-manager.ts';
+
+const CHECK_BACKOFF = { firstMs: 10, maxMs: 1000 };
+/** The owner of a partition gets this time to commit its start, because it may seek. Some clients never commit it. */
+const OWNER_TIMEOUT_MS = 3000;
+/** A rebalance or `close` waits this long for the commit of new partitions. */
+const HAND_OVER_TIMEOUT_MS = 2000;
+
+export interface GroupStartParts {
+  readonly assigned: AssignedPartitions;
+  readonly initial: InitialPartitions;
+  readonly offsetManager: OffsetManager;
+  readonly membership: GroupMembership;
+  readonly subscription: () => Subscription;
+}
+
+export class GroupStart {
+  readonly #cluster: Cluster;
+  readonly #parts: GroupStartParts;
+  #checking: AbortController | undefined;
+  #isStopped = false;
+  #isCommitted = false;
+  #missingTopics: readonly string[] = [];
+  #failure: unknown;
+
+  constructor(cluster: Cluster, parts: GroupStartParts) {
+    this.#cluster = cluster;
+    this.#parts = parts;
+  }
+
+  /** Names the subscribed topics that do not exist; undefined if all do. */
+  get missing(): string | undefined {
+    const topics = this.#missingTopics;
+    if (topics.length === 0) return undefined;
+    return `it cannot find ${topics.length === 1 ? 'topic' : 'topics'} ${topics.join(', ')}`;
+  }
+
+  /** Why the group could still skip a record that is written now; undefined if it cannot. */
+  get whyNotReady(): string | undefined {
+    if (this.#isCommitted || !this.#parts.offsetManager.commitsStart) return undefined;
+    if (this.missing !== undefined)
+      return `${this.missing}. Check the name, create the topic, or set createTopics or offsetReset: 'earliest'`;
+    return `it is committing where its group starts${this.#failure === undefined ? '' : `: ${messageOf(this.#failure)}`}`;
+  }
+
+  /** Call when `InitialPartitions` has loaded the subscription. */
+  onSubscribed(): void {
+    this.#isCommitted = false;
+    this.#missingTopics = this.#parts.initial.missingOf(this.#parts.subscription());
+    this.check();
+  }
+
+  /** Continues in the background until all topics exist and all partitions have an offset. */
+  check(): void {
+    this.#checking?.abort();
+    if (this.#isStopped || (!this.#parts.offsetManager.commitsStart && this.#missingTopics.length === 0)) return;
+    this.#checking = new AbortController();
+    void this.#checkUntilDone(this.#checking.signal);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#checking?.abort();
+  }
+
+  async #checkUntilDone(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#cluster.dependencies;
+    let stableSinceMs: number | undefined;
+    for (let checks = 1; ; checks++) {
+      await sleep(clock, backoffMs(CHECK_BACKOFF, checks), { signals: [signal, this.#cluster.closing] });
+      if (signal.aborted || this.#cluster.closing.aborted) return;
+      if (this.#parts.membership.state !== 'stable') continue;
+      stableSinceMs ??= clock.monotonicMs();
+      try {
+        const isDone = await this.#checkOnce(clock.monotonicMs() - stableSinceMs >= OWNER_TIMEOUT_MS, signal);
+        if (signal.aborted) return;
+        this.#failure = undefined;
+        this.#isCommitted ||= isDone;
+        if (isDone) return;
+      } catch (error) {
+        this.#failure = error;
+      }
+    }
+  }
+
+  async #checkOnce(areOwnersLate: boolean, signal: AbortSignal): Promise<boolean> {
+    const { assigned, initial, offsetManager } = this.#parts;
+    const partitions = await this.#findPartitions(signal);
+    if (!offsetManager.commitsStart) return this.#missingTopics.length === 0;
+    const open = await this.#withoutOffset(partitions, signal);
+    const others = open.filter((each) => assigned.get(each) === undefined);
+    if (others.length < open.length) await offsetManager.commitProcessed();
+    await this.#commitStart(areOwnersLate ? others : others.filter((each) => initial.isNewer(each)), signal);
+    return this.#missingTopics.length === 0 && (await this.#withoutOffset(open, signal)).length === 0;
+  }
+
+  /**
+   * Call before the member joins again or leaves. The next owner of a partition may have started after its creation, and then
+   * cannot know that it is new. Never rejects.
+   */
+  async commitNewPartitions(): Promise<void> {
+    const { initial, membership, offsetManager } = this.#parts;
+    if (!offsetManager.commitsStart || membership.identity.epoch <= 0) return;
+    const limit = new AbortController();
+    const commit = async (): Promise<void> => {
+      const newer = (await this.#findPartitions(limit.signal)).filter((each) => initial.isNewer(each));
+      await this.#commitStart(newer, limit.signal);
+    };
+    await withTimeout(this.#cluster.dependencies.clock, HAND_OVER_TIMEOUT_MS, commit()).catch((error: unknown) => {
+      this.#failure = error;
+    });
+    limit.abort();
+  }
+
+  async #findPartitions(signal: AbortSignal): Promise<TopicPartition[]> {
+    const subscription = this.#parts.subscription();
+    await this.#parts.initial.load(subscription, signal);
+    const topics = await subscribedTopics(this.#cluster, subscription);
+    const { counts } = await topicLayout(this.#cluster, topics);
+    if (!signal.aborted) this.#missingTopics = topics.filter((topic) => !counts.has(topic));
+    return [...counts].flatMap(([topic, length]) => Array.from({ length }, (_, partition) => ({ topic, partition })));
+  }
+
+  async #withoutOffset(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<TopicPartition[]> {
+    if (partitions.length === 0) return [];
+    const found = await this.#parts.offsetManager.committed(partitions, signal);
+    return found.filter(({ offset }) => offset < 0).map(({ topic, partition }) => ({ topic, partition }));
+  }
+
+  async #commitStart(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void> {
+    if (partitions.length === 0) return;
+    const { assigned, offsetManager } = this.#parts;
+    const starts = await offsetManager.findStartOffsets(partitions, signal);
+    // This member may have got a partition meanwhile, and then commits its own position.
+    const open = starts.filter((each) => each.committed < 0 && assigned.get(each)?.position === undefined);
+    await offsetManager.commit(
+      open.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
+      signal,
+    );
+  }
+}

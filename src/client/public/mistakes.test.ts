@@ -1,0 +1,66 @@
+/** Mistakes that the client reports before it connects. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import * as v from 'valibot';
+import { z } from 'zod';
+import { Client } from './client.ts';
+import { json } from './serializers.ts';
+
+const connect = (): Client => new Client({ brokers: '127.0.0.1:1' });
+const PLACE = { topic: 'orders', part: 'value' } as const;
+
+test('add refuses the order of BullMQ, but not the third argument of a callback', async () => {
+  const client = connect();
+  const add = client.queue('mails').add as (...all: unknown[]) => Promise<unknown>;
+  await client.close();
+  const refused = { code: 'INVALID_ARGUMENT', remedy: /add\(data, / };
+  await assert.rejects(add('welcome', { id: 'u1', name: 'Ada' }, { delay: 60_000 }), refused);
+  for (const third of [['welcome'], new Map(), undefined])
+    await assert.rejects(add('welcome', {}, third), { code: 'CLIENT_CLOSED' });
+});
+
+test('old and new queues of a closed client say that the client is closed', async () => {
+  const client = connect();
+  const old = client.queue('mails');
+  await Promise.all([old.close(), client.close()]);
+  const closed = { code: 'CLIENT_CLOSED', remedy: 'Create a new client.' };
+  for (const queue of [old, client.queue('mails')]) {
+    for (const call of [() => queue.add(1), () => queue.counts(), () => queue.process(() => 1)])
+      await assert.rejects(call, closed);
+  }
+});
+
+test('each close warns of an unknown option', async (t) => {
+  const warn = t.mock.method(process, 'emitWarning', () => undefined);
+  const client = connect();
+  await client.producer().close({ timeOutMs: 5 } as never);
+  await client.consumer().close({ timeoutMS: 5 } as never);
+  await client.queue('mails').close({ force: true } as never);
+  await client.close({ timeout: 5 } as never);
+  assert.equal(warn.mock.callCount(), 4);
+  assert.match(String(warn.mock.calls[3]!.arguments[0]), /option timeout is ignored.*timeoutMs/);
+});
+
+test('a schema in the place of a serializer leads to json(Schema)', async () => {
+  await using client = connect();
+  const options = { value: z.object({}) } as never;
+  const refused = { code: 'INVALID_OPTION', message: /json\(Schema\)/ };
+  assert.throws(() => client.producer(options), refused);
+  assert.throws(() => client.consumer(options), refused);
+  await assert.rejects(client.queue('mails', options).add({}), refused);
+});
+
+test('a valid value that would arrive as the fallback of its schema is refused', () => {
+  const due = new Date('2030-01-01');
+  const schemas = [
+    z.object({ due: z.date().catch(new Date(0)) }),
+    z.object({ due: z.date() }).nullable().catch(null),
+    v.object({ due: v.fallback(v.date(), new Date(0)) }),
+  ];
+  for (const schema of schemas)
+    assert.throws(() => json(schema).serialize({ due }, PLACE), /\$\.due: .*z\.coerce\.date/);
+  for (const kept of [z.coerce.date().catch(new Date(0)), z.unknown()]) {
+    const schema = z.object({ due: kept, id: z.number().default(Math.random) });
+    assert.equal(json(schema).serialize({ due }, PLACE), JSON.stringify({ due }));
+  }
+});
