@@ -67,7 +67,8 @@ function whyUnfinished(
   const partitions = all.filter(({ topic }) => topic === name);
   for (const { partition, end } of bounds) {
     const counts = partitions.find((each) => each.partition === partition);
-    if (end > 0 && (counts?.waiting ?? null) === null) {
+    // Until a worker has fetched, the leader counts no jobs for its group.
+    if (end > 0 && (counts?.startOffset ?? null) === null) {
       return counts?.error?.message ?? `no worker has read partition ${partition} of queue ${name}`;
     }
   }

@@ -5,10 +5,11 @@ import { systemClock } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { type Random, seededRandom, systemRandom } from '../../common/base/random.ts';
 import { sleep } from '../../common/base/scheduling/waiting.ts';
-import { partitionName } from '../../common/base/units.ts';
+import { type Offset, partitionName } from '../../common/base/units.ts';
 import { isInternalTopic } from '../../server/config/system-topics.ts';
 import { allGroups, isSettled } from '../groups.ts';
 import { moveLeader } from '../move-leader.ts';
+import { type PartitionBounds, partitionBounds } from '../partition-bounds.ts';
 import { rebalance } from '../rebalance.ts';
 import type { RunningCluster } from '../running-cluster.ts';
 import { RequestTraps } from './request-traps.ts';
@@ -66,6 +67,8 @@ class Disturber {
   readonly #ended = new AbortController();
   /** At most one move and one rebalance are under way. */
   readonly #underWay = new Map<Action['type'], Promise<void>>();
+  /** By partition, its end at its last move. */
+  readonly #movedAt = new Map<string, Offset>();
   #bug: unknown;
 
   constructor(cluster: RunningCluster, random: Random) {
@@ -121,9 +124,12 @@ class Disturber {
       report(`rebalanced group ${id}`);
       this.#track(action, rebalance(cluster, id, this.#ended.signal));
     } else if (action.type === 'change-leader' && cluster.brokers.filter(({ services }) => services).length > 1) {
-      const { topic, partition } = pick(this.#partitions()) ?? {};
-      if (topic === undefined || partition === undefined) return;
-      const moved = (id: number) => report(`moved the leader of ${partitionName(topic, partition)} to broker ${id}`);
+      const picked = pick(this.#partitionsToMove());
+      if (picked === undefined) return;
+      const { topic, partition, end } = picked;
+      const name = partitionName(topic, partition);
+      this.#movedAt.set(name, end);
+      const moved = (id: number) => report(`moved the leader of ${name} to broker ${id}`);
       this.#track(action, moveLeader(cluster, topic, partition).then(moved));
     } else {
       this.#traps.set(action.type, report);
@@ -137,10 +143,13 @@ class Disturber {
       .filter((id) => !this.#traps.awaitsCommit.has(id));
   }
 
-  #partitions(): { readonly topic: string; readonly partition: number }[] {
-    const topics = this.#cluster.image?.topics.byName;
-    const names = [...(topics?.keys() ?? [])].filter((name) => !isInternalTopic(name)).sort();
-    return names.flatMap((topic) => topics!.get(topic)!.partitions.map((_, partition) => ({ topic, partition })));
+  /** A partition moves again only after a write. A producer with long pauses would otherwise never find its leader. */
+  #partitionsToMove(): PartitionBounds[] {
+    const topics = [...(this.#cluster.image?.topics.byName.keys() ?? [])].filter((name) => !isInternalTopic(name));
+    return topics
+      .sort()
+      .flatMap((topic) => partitionBounds(this.#cluster, topic) ?? [])
+      .filter(({ topic, partition, end }) => this.#movedAt.get(partitionName(topic, partition)) !== end);
   }
 
   /** The test can delete the topic or stop a broker at the same time, so a change may fail. */

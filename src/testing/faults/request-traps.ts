@@ -3,10 +3,16 @@
  * same way.
  */
 
+import { FRAME_PREFIX_BYTES } from '../../common/network/frame-reader.ts';
 import type { OffsetCommitRequest } from '../../common/protocol/apis/offset-commit.ts';
 import type { ShareFetchRequest } from '../../common/protocol/apis/share-fetch.ts';
+import { joinParts } from '../../common/protocol/codec.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
-import { expectsNoResponse } from '../../server/broker/requests/dispatch.ts';
+import { decodeResponseFrame } from '../../common/protocol/frames.ts';
+import { formatPrincipal } from '../../common/security/principal.ts';
+import { principalOf } from '../../server/broker/requests/connection-principal.ts';
+import { type DecodedRequest, expectsNoResponse } from '../../server/broker/requests/dispatch.ts';
+import { hasError } from '../../server/broker/requests/request-errors.ts';
 import type { Reply } from '../../server/connections/reply-queue.ts';
 import { type FoundGroup, findGroup, removeMember } from '../groups.ts';
 import type { RunningCluster } from '../running-cluster.ts';
@@ -26,12 +32,12 @@ export class RequestTraps {
   readonly awaitsCommit = new Set<string>();
   readonly #cluster: RunningCluster;
   readonly #traps = new Map<Trap, Report>();
-  /** By client, broker and API: the traps that have hit since a request last passed. */
+  /** By client and API: the traps that have hit since a request last reached its leader. */
   readonly #failures = new Map<string, Set<Trap>>();
   /** By group: the partitions of a lost commit that were not committed again yet. */
   readonly #lost = new Map<string, Set<string>>();
-  /** Each lost acknowledgement costs jobs an attempt, so a queue loses only one. */
-  readonly #hitQueues = new Set<string | null>();
+  /** A share group loses only one acknowledgement, because records have a limit of deliveries. */
+  readonly #hitQueues = new Set<string>();
 
   constructor(cluster: RunningCluster) {
     this.#cluster = cluster;
@@ -59,14 +65,18 @@ export class RequestTraps {
     if (expectsNoResponse(request)) return undefined;
     const { name } = request.handler.api;
     const what = `${name} of client ${request.header.clientId} at broker ${broker}`;
-    const failures = this.#failures.get(what) ?? new Set();
+    const key = `${name} ${request.header.clientId}`;
+    const failures = this.#failures.get(key) ?? new Set();
     const possible: readonly Trap[] = name === 'EndTxn' ? ['lose-response'] : ['lose-response', 'change-leader'];
     const trap = [...this.#traps.keys()].find((each) => possible.includes(each) && !failures.has(each));
     if (trap === undefined) {
-      this.#failures.delete(what);
-      return undefined;
+      if (failures.size === 0) return undefined;
+      return Promise.resolve(route(request)).then((reply) => {
+        if (hasReachedLeader(request, reply)) this.#failures.delete(key);
+        return reply;
+      });
     }
-    this.#failures.set(what, failures.add(trap));
+    this.#failures.set(key, failures.add(trap));
     if (trap === 'change-leader') {
       // The only broker has no successor. Its clients see what they would see during an election.
       this.#spring(trap, `refused ${what} with NOT_LEADER_OR_FOLLOWER`);
@@ -108,14 +118,29 @@ export class RequestTraps {
     });
   }
 
-  /** The broker gives the jobs of a closed connection to the next worker. */
-  #onAcknowledgement({ request }: Arrival): Promise<Reply> | undefined {
-    const { groupId, topics } = request.body as ShareFetchRequest;
-    if (!this.#traps.has('lose-commit') || this.#hitQueues.has(groupId)) return undefined;
-    const batches = topics.flatMap(({ partitions }) => partitions.flatMap((each) => each.acknowledgementBatches));
-    if (!batches.some(({ acknowledgeTypes }) => acknowledgeTypes.includes(ACCEPT))) return undefined;
-    this.#hitQueues.add(groupId);
-    this.#spring('lose-commit', `lost an acknowledgement of group ${groupId}`);
-    return Promise.resolve(disconnect(request));
+  /** The locks of the worker end just before, as after a long pause. Unlike that, it costs the jobs of a queue no attempt. */
+  #onAcknowledgement({ request, broker }: Arrival): undefined {
+    const { groupId, memberId, topics } = request.body as ShareFetchRequest;
+    const queues = this.#cluster.broker(broker).services?.queues;
+    if (groupId === null || memberId === null || queues === undefined) return;
+    if (!this.#traps.has('lose-commit') || this.#hitQueues.has(groupId)) return;
+    for (const { topicId, partitions } of topics) {
+      const accepted = partitions.find(({ acknowledgementBatches }) =>
+        acknowledgementBatches.some(({ acknowledgeTypes }) => acknowledgeTypes.includes(ACCEPT)),
+      );
+      const shared = accepted && queues.partitions.open(groupId, topicId, accepted.partitionIndex);
+      if (shared === undefined || 'errorCode' in shared) continue;
+      const principal = formatPrincipal(principalOf(request.connection));
+      shared.releaseAll({ memberId, principal, keepsLocks: true }, 'closed');
+      this.#hitQueues.add(groupId);
+      this.#spring('lose-commit', `ended the locks of a worker of group ${groupId} before its acknowledgement`);
+      return;
+    }
   }
+}
+
+function hasReachedLeader({ handler: { api }, header: { apiVersion } }: DecodedRequest, reply: Reply): boolean {
+  if (typeof reply === 'string') return false;
+  const { body } = decodeResponseFrame(api, apiVersion, joinParts(reply).subarray(FRAME_PREFIX_BYTES));
+  return !hasError(api, apiVersion, body, ErrorCode.NOT_LEADER_OR_FOLLOWER);
 }
