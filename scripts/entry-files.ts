@@ -22,11 +22,12 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     consumer/group/committed-offsets consumer/group/group-settings consumer/group/membership
     consumer/group/partition-sets consumer/joined-batch consumer/options consumer/read-position consumer/reader
     producer/options producer/pending-batch producer/producer producer/producer-events producer/producer-record
-    public/client public/received-record public/serializers queue/job-queue queue/queue queue/queue-leaders
-    queue/queue-setup schemas/cluster-login schemas/find-registry schemas/internal-topics/internal-topics
-    schemas/load-schema schemas/own-registry schemas/record-decoder schemas/record-encoder schemas/registry-client
-    schemas/registry-contents schemas/registry-errors schemas/registry-import schemas/registry-options
-    schemas/registry-types schemas/schema-cache schemas/schema-diff schemas/serdes`,
+    public/client public/client-producer public/received-record public/serializers queue/job-queue queue/queue
+    queue/queue-leaders queue/queue-setup schemas/cluster-login schemas/find-registry
+    schemas/internal-topics/internal-topics schemas/load-schema schemas/own-registry schemas/record-decoder
+    schemas/record-encoder schemas/registry-client schemas/registry-contents schemas/registry-errors
+    schemas/registry-import schemas/registry-options schemas/registry-types schemas/schema-cache schemas/schema-diff
+    schemas/schema-reads schemas/serdes`,
   'server/backup': `automatic create job leader-log manifest open-backup-store point-in-time prune restore-partition
     save-settings series store verify parts/share-progress restore/announce restore/backup-source restore/restore
     restore/saved-batches restore/scope restore/settings tier/attach-tier tier/bucket-source tier/restore-tier
@@ -37,17 +38,18 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     authentication/outgoing-security authentication/sasl-authenticator authentication/sasl-settings
     authentication/tls-change authentication/tls-settings client-metrics/client-metrics features/feature
     features/problem-monitor membership/* quotas/client-quotas requests/connection-principal requests/dispatch
-    requests/fetch-sessions requests/handler-failures requests/handlers requests/in-place requests/internal-requests
-    requests/leader-counts requests/listener-apis requests/pipelining requests/queue-offsets requests/request-errors
-    requests/request-log requests/request-statistics requests/serving-gate requests/share-sessions
-    transactions/marker-writer transactions/transaction-verifier`,
+    requests/error-response requests/fetch-sessions requests/handler-failures requests/handlers requests/in-place
+    requests/internal-requests requests/leader-counts requests/listener-apis requests/pipelining
+    requests/queue-offsets requests/request-errors requests/request-log requests/request-statistics
+    requests/serving-gate requests/share-sessions transactions/marker-writer transactions/transaction-verifier`,
   'server/config': `* container/container-sources container/initial-topics options/http options/log options/sasl`,
   'server/connections': `client-places connection connection-limits connection-quotas listener peer-certificate probe
     reply-queue request-order session-slots nodes/*`,
   'server/controller': `activation api-error controller delegation-tokens duplicates eligible-leaders internal-topics
     log-directories partition-quota partition-rules queues reassignments registration replica-hosts storable-names
     topic-names`,
-  'server/coordinator': `pattern group/classic/classic-group group/group group/group-coordinator group/group-type
+  'server/coordinator': `pattern group/classic/classic-group group/classic/rebalance group/group
+    group/group-coordinator group/group-shard group/group-type group/modern/consumer/consumer-groups
     group/modern/consumer/describe group/modern/modern-group group/modern/partitions group/modern/request-error
     group/modern/share/describe group/modern/share/share-group-service group/modern/share/share-groups
     group/modern/streams/describe group/modern/streams/heartbeat group/modern/streams/status
@@ -77,7 +79,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'server/queues': `share-partitions write-quota dead-letters/broker-dead-letters delay/delayed-delivery
     delivery/permits group-partition/acknowledgement-batches group-partition/group-partition
     group-partition/share-fetch jobs/add-jobs jobs/job-ledger jobs/job-ledgers jobs/job-queries jobs/retry-job
-    jobs/schedules share/lost-states upkeep/*`,
+    jobs/schedule-times jobs/schedules share/lost-states upkeep/*`,
   'server/registry': `* checker/schema-checker restore/schemas-part store/cluster-store store/schema-coordinator
     store/schema-store validation/registry-endpoint validation/schema-codecs validation/topic-schemas`,
   'server/replication': `acknowledgements busy-followers fetch-partitions isr-proposals load-batches offset-lookup

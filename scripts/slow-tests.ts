@@ -62,7 +62,7 @@ const TESTS_OF_PATHS: Readonly<Record<string, RegExp>> = {
   'src/server/system/': /kill-9|-disk$|small-heap|overload/,
   'src/server/tier/': /^tiered-storage\//,
   'src/server/zookeeper/': /^zookeeper\//,
-  'src/testing/': /test-runners|disturbed-clients/,
+  'src/testing/': /test-runners|disturbed-clients|moved-time|module-formats/,
   'src/tools/cli/': /command-line|cluster-init|guide|readme|outage-views/,
   'src/tools/console/': /console/,
   'src/tools/repair/': /recovery-guide|mirrors\/cluster\/targets/,

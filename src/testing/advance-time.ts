@@ -1,8 +1,145 @@
-/** Moves the time of a test cluster. */
+/** Moves the time of a test cluster, and makes its brokers do at once what they would have done meanwhile. */
 
+import { checked, must } from '../client/arguments.ts';
+import { partitionName, type Timestamp } from '../common/base/units.ts';
+import type { BrokerServices } from '../server/broker/services.ts';
+import { isPrepared, type Transaction } from '../server/coordinator/transaction/transaction.ts';
+import type { JobLedger } from '../server/queues/jobs/job-ledger.ts';
+import { timesOf } from '../server/queues/jobs/schedule-times.ts';
+import type { Partition } from '../server/replication/partition.ts';
+import { Log } from '../server/storage/log/log.ts';
+import type { RecordAges } from './record-ages.ts';
 import type { RunningCluster } from './running-cluster.ts';
+import { until } from './until.ts';
 
-export function advanceTime(cluster: RunningCluster, ms: number): Promise<void> {
+const MAX_ADVANCE_MS = 100 * 366 * 86_400_000;
+/** For each schedule and call. The schedule treats later times as missed in an outage. */
+const MAX_SCHEDULED_JOBS = 1000;
+const MAX_CATCH_UP_MS = 30_000;
+
+const duration = must(
+  'milliseconds from 0 up to 100 years',
+  (value) => typeof value === 'number' && value >= 0 && value <= MAX_ADVANCE_MS,
+);
+
+export async function advanceTime(cluster: RunningCluster, ms: number): Promise<void> {
+  checked('ms', ms, duration);
   cluster.checkOpen();
-  return cluster.change(async () => cluster.clock.advance(ms));
+  await cluster.change(async () => {
+    const { clock, recordAges: ages } = cluster;
+    const brokers = cluster.brokers.flatMap(({ services }) => services ?? []);
+    const catchUp = (problem: (broker: BrokerServices) => string | undefined | Promise<string | undefined>) =>
+      until(
+        async () => {
+          clock.runWallTimers();
+          return (await Promise.all(brokers.map(problem))).find((found) => found !== undefined);
+        },
+        { timeoutMs: MAX_CATCH_UP_MS, remedy: 'Start the brokers that are stopped.' },
+      );
+    await catchUp(loadingQueue);
+
+    // Nothing else runs until the schedules have caught up, because their timers would skip the missed times.
+    const replicas = brokers.flatMap(replicasOf);
+    const endMs = clock.wallMs();
+    ages.endPeriod({ endMs, aheadMs: endMs - clock.unmoved.wallMs() }, replicas);
+    clock.advance(Math.ceil(ms));
+    const nowMs = clock.wallMs();
+    for (const replica of replicas) rollIfOld(replica, ages, nowMs);
+    const ledgers = brokers.flatMap(({ queues }) => [...queues.ledgers.loaded()]);
+    for (const ledger of ledgers) addScheduledJobs(ledger, nowMs);
+
+    await catchUp((broker) => timedOutTransaction(broker, nowMs));
+    await Promise.all(ledgers.map((ledger) => ledger.committed()));
+    // Retention spares delayed records until the leader has read their copies, which takes the second round.
+    for (let round = 0; round < 2; round++) {
+      const ends = new Map(replicas.map((replica) => [replica, replica.highWatermark]));
+      await catchUp((broker) => lateDelivery(broker, ends, nowMs));
+    }
+    await Promise.all(ledgers.map((ledger) => forgetOldJobs(ledger, ages, nowMs)));
+    for (const replica of replicas) {
+      replica.log.upkeep.applyRetention(clock.unmoved.wallMs());
+      if (replica.log.config.tier !== undefined) continue;
+      replica.log.upkeep.applyRetention(Infinity, expiredTo(replica, ages, nowMs));
+    }
+    await Promise.all(brokers.map(({ logs }) => logs.cleaner?.cleanNow()));
+  });
+}
+
+/** The internal topics need no retention or compaction in a test, and both take time. */
+function replicasOf({ replicas }: BrokerServices): Partition[] {
+  return [...replicas.partitions()].filter(({ topic, log }) => !topic.startsWith('__') && !log.offline);
+}
+
+function loadingQueue(broker: BrokerServices): string | undefined {
+  const loaded = new Set([...broker.queues.ledgers.loaded()].map(({ source }) => source));
+  const loading = replicasOf(broker).find(
+    (each) => each.isLeader && each.log.config.queue && !each.policy.writeRefusal && !loaded.has(each),
+  );
+  return loading && `queue ${partitionName(loading.topic, loading.partition)} is not loaded`;
+}
+
+/** A broker closes an old segment at the next append, by timestamps. Those of producers have not moved. */
+function rollIfOld(replica: Partition, ages: RecordAges, nowMs: Timestamp): void {
+  const { log } = replica;
+  const { active } = Log.partsOf(log).segments;
+  if (active.size === 0) return;
+  const { compactPolicy, segmentMs, minCompactionLagMs, maxCompactionLagMs } = log.config;
+  const firstAgeMs = nowMs - ages.timeOf(replica, active.baseOffset, active.firstTimestamp());
+  const lastAgeMs = nowMs - ages.timeOf(replica, log.endOffset - 1, active.retentionTimestamp());
+  // The cleaner judges the minimum lag by timestamps too, so it must not see younger records.
+  const isOld = compactPolicy
+    ? firstAgeMs >= Math.min(segmentMs, maxCompactionLagMs) && lastAgeMs >= minCompactionLagMs
+    : firstAgeMs >= segmentMs;
+  if (isOld || expiredTo(replica, ages, nowMs) >= log.endOffset) log.upkeep.roll();
+}
+
+/** The end of the segments that are older than `retention.ms`. */
+function expiredTo(replica: Partition, ages: RecordAges, nowMs: Timestamp): number {
+  const { config, upkeep, endOffset } = replica.log;
+  if (!config.deletePolicy || config.retentionMs < 0) return 0;
+  const kept = upkeep
+    .segmentSummaries()
+    .find((each) => nowMs - ages.timeOf(replica, each.nextOffset - 1, each.maxTimestamp) < config.retentionMs);
+  return kept?.baseOffset ?? endOffset;
+}
+
+function addScheduledJobs({ schedules }: JobLedger, nowMs: Timestamp): void {
+  const due: { readonly name: string; readonly atMs: Timestamp }[] = [];
+  for (const schedule of schedules.list()) {
+    const next = timesOf(schedule);
+    let atMs = schedule.nextMs;
+    for (let count = 0; count < MAX_SCHEDULED_JOBS && atMs >= 0 && atMs <= nowMs; count++, atMs = next(atMs)) {
+      due.push({ name: schedule.name, atMs });
+    }
+  }
+  for (const { name, atMs } of due.sort((one, other) => one.atMs - other.atMs)) schedules.runAt(name, atMs);
+  schedules.run();
+}
+
+async function timedOutTransaction({ transactions }: BrokerServices, nowMs: Timestamp): Promise<string | undefined> {
+  const isOverdue = (each: Transaction): boolean =>
+    (each.status === 'Ongoing' || isPrepared(each)) && each.startMs + each.timeoutMs < nowMs;
+  const found = await transactions.list(isOverdue);
+  if (typeof found === 'number') return 'the transactions are not loaded';
+  return found[0] && `the transaction of ${found[0].transactionalId} is not aborted`;
+}
+
+function lateDelivery(broker: BrokerServices, ends: ReadonlyMap<Partition, number>, nowMs: Timestamp) {
+  const late = replicasOf(broker).find((each) => {
+    if (!each.isLeader || !each.log.config.delaysDelivery || each.policy.writeRefusal !== undefined) return false;
+    const { nextDueMs = Infinity, indexedTo, problem } = broker.queues.delays.waiting(each);
+    // With too few replicas, or behind an open transaction, they would not be delivered in that time either.
+    if (problem !== undefined) return false;
+    return indexedTo < (ends.get(each) ?? 0) || (nextDueMs <= nowMs && each.lastStableOffset === each.highWatermark);
+  });
+  return late && `the delayed records of ${partitionName(late.topic, late.partition)} are not delivered`;
+}
+
+/** Retention spares everything from the last snapshot of the jobs on. */
+async function forgetOldJobs(ledger: JobLedger, ages: RecordAges, nowMs: Timestamp): Promise<void> {
+  const { source } = ledger;
+  await ledger.index();
+  ledger.maintain();
+  if (!ledger.isClosed && expiredTo(source, ages, nowMs) > source.log.upkeep.retainedFrom)
+    await ledger.snapshots.write();
 }

@@ -1,21 +1,82 @@
-import { type Clock, systemClock } from '../common/base/clock.ts';
+/**
+ * The clock of all nodes of a test cluster. Only its wall time moves: sessions, locks and the sync of replicas count by the
+ * monotonic time, which stays real.
+ */
+
+import { type Clock, systemClock, type Timer, type TimerOptions } from '../common/base/clock.ts';
+import type { Timestamp } from '../common/base/units.ts';
+import { MIN_TIME_MS } from '../common/records/delivery-time.ts';
+
+/** The fake `Date` of node:test begins in 1970, where brokers take a time for a delay. It then counts from here. */
+const EARLY_DATE_SHIFT_MS = Date.UTC(2020, 0);
 
 export class ClusterClock implements Clock {
+  readonly unmoved = systemClock;
   readonly monotonicMs = systemClock.monotonicMs;
-  readonly after = systemClock.after;
-  readonly every = systemClock.every;
   readonly afterTurn = systemClock.afterTurn;
+  /** Runs the pending timers with `followsWallClock`. */
+  readonly #wallTimers = new Set<() => void>();
   #aheadMs = 0;
+  #dateNow: typeof Date.now | undefined;
+  #isDateFake = false;
+  /** The last reading of a fake `Date`, and the difference between the running time and the monotonic one. */
+  #fake: { dateMs: Timestamp; originMs: number } | undefined;
 
-  wallMs(): number {
-    return systemClock.wallMs() + this.#aheadMs;
+  wallMs(): Timestamp {
+    if (Date.now !== this.#dateNow) {
+      this.#dateNow = Date.now;
+      this.#isDateFake = !String(Date.now).includes('[native code]') || Date.now.name !== 'now';
+      this.#fake = undefined;
+    }
+    return this.#aheadMs + (this.#isDateFake ? this.#runningFakeMs() : Date.now());
+  }
+
+  /** Follows the jumps of a fake `Date`, but runs on while that stands still. Otherwise no pause would ever end. */
+  #runningFakeMs(): Timestamp {
+    const shownMs = Date.now();
+    const dateMs = shownMs < MIN_TIME_MS ? shownMs + EARLY_DATE_SHIFT_MS : shownMs;
+    const nowMs = this.monotonicMs();
+    const keptMs = this.#fake !== undefined && dateMs >= this.#fake.dateMs ? this.#fake.originMs : -Infinity;
+    this.#fake = { dateMs, originMs: Math.max(keptMs, dateMs - nowMs) };
+    return Math.round(this.#fake.originMs + nowMs);
+  }
+
+  after(delayMs: number, callback: () => void, options?: TimerOptions): Timer {
+    if (options?.followsWallClock !== true) return systemClock.after(delayMs, callback, options);
+    const run = (): void => {
+      timer.cancel();
+      callback();
+    };
+    const timer = this.#follow(systemClock.after(delayMs, run, options), run);
+    return timer;
+  }
+
+  every(periodMs: number, callback: () => void, options?: TimerOptions): Timer {
+    const timer = systemClock.every(periodMs, callback, options);
+    return options?.followsWallClock === true ? this.#follow(timer, () => callback()) : timer;
+  }
+
+  #follow(timer: Timer, run: () => void): Timer {
+    this.#wallTimers.add(run);
+    return {
+      cancel: () => {
+        this.#wallTimers.delete(run);
+        timer.cancel();
+      },
+    };
   }
 
   advance(ms: number): void {
     this.#aheadMs += ms;
   }
 
+  /** Lets everything that waits for a wall time look at the clock now. */
+  runWallTimers(): void {
+    for (const run of [...this.#wallTimers]) if (this.#wallTimers.has(run)) run();
+  }
+
   reset(): void {
     this.#aheadMs = 0;
+    this.#fake = undefined;
   }
 }

@@ -18,6 +18,7 @@ import { RequestFaults } from './faults/request-faults.ts';
 import { CONTROLLER_ID, LOOPBACK } from './node-config.ts';
 import { OpenPorts } from './node-transport.ts';
 import { RecentWarnings } from './recent-warnings.ts';
+import { RecordAges } from './record-ages.ts';
 import { whyUnsettled } from './settled.ts';
 import { TestNode } from './test-node.ts';
 import { until } from './until.ts';
@@ -33,6 +34,7 @@ export class RunningCluster {
   readonly options: AllOptions;
   readonly clock = new ClusterClock();
   readonly faults = new RequestFaults(this);
+  readonly recordAges = new RecordAges();
   readonly warnings = new RecentWarnings();
   readonly brokers: TestNode[] = [];
   readonly #security: ClusterSecurity;
@@ -154,6 +156,7 @@ export class RunningCluster {
         await Promise.all(this.#nodes.map((node) => node.kill()));
         for (const { directory } of this.#nodes) await empty(directory);
         this.clock.reset();
+        this.recordAges.clear();
         await this.#startEmpty();
         this.warnings.clear();
       }),

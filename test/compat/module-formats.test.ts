@@ -45,15 +45,24 @@ describe('module formats', { concurrency: 1 }, () => {
   test('Jest and ts-jest run programs', async (context) => {
     if (requireToolchain(context, installed) === undefined) return;
     const { stderr } = await run('jest');
-    assert.match(stderr, /Tests: +3 passed, 3 total/);
+    assert.match(stderr, /Tests: +5 passed, 5 total/);
     assert.doesNotMatch(stderr, /did not exit/);
   });
 
   test('Vitest runs a broker under fake timers', async (context) => {
     if (requireToolchain(context, installed) === undefined) return;
     const { stdout } = await run('vitest', 'run', '--no-color');
-    assert.match(stdout.toString(), /Tests +1 passed/);
+    assert.match(stdout.toString(), /Tests +3 passed/);
   });
+
+  for (const order of ['before', 'after']) {
+    test(`all clients work if node:test fakes the timers ${order} the import`, async (context) => {
+      if (requireToolchain(context, installed) === undefined) return;
+      const parameters = ['fake-timers.node.mjs', order];
+      const { stdout } = await runSuccessfully(process.execPath, parameters, { workingDirectory: directory });
+      assert.equal(stdout.toString(), 'done\n');
+    });
+  }
 
   test('an esbuild bundle runs without node_modules', async (context) => {
     if (requireToolchain(context, installed) === undefined) return;

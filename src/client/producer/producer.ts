@@ -2,7 +2,9 @@
  * Sends records. `send` returns a promise for each record. `write` is cheaper and returns none: it returns false when the buffer
  * is full, `drained` waits for space, and `flush` waits for all records and reports failures.
  */
+
 import type { Int64 } from '../../common/base/bytes/int64.ts';
+import { queueMicrotask } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { onAbort } from '../../common/base/scheduling/waiting.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';

@@ -1,5 +1,6 @@
 /** The producer as programs use it, with typed keys and values and `bigint` offsets. `producer/producer.ts` does the work. */
 
+import { queueMicrotask } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { exactTimestampOf } from '../../common/base/exact-values.ts';
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';

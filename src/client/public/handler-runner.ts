@@ -8,6 +8,7 @@
  */
 
 import { assert } from '../../common/base/assert.ts';
+import { queueMicrotask } from '../../common/base/clock.ts';
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import { exactTimestampOf } from '../../common/base/exact-values.ts';
 import { backoffMs, Sleeper, sleep } from '../../common/base/scheduling/waiting.ts';

@@ -26,7 +26,7 @@ import { toHandler } from './handlers.ts';
 import { formatUid } from './job.ts';
 import { cancelJob, checkListOptions, countJobs, getJob, listJobs, retryJob } from './job-lookup.ts';
 import { JobProducer } from './job-producer.ts';
-import { type JobRecord, SCHEDULE_OPTIONS, shortText, toJobRecord } from './job-record.ts';
+import { type JobRecord, SCHEDULE_OPTIONS, shortText, toJobRecord, withClusterTime } from './job-record.ts';
 import { JobResults } from './job-results.ts';
 import type {
   AddedJob,
@@ -109,22 +109,29 @@ export class JobQueue<V, R = unknown> {
   }
 
   async add(value: V, options?: AddOptions): Promise<AddedJob> {
-    const record = this.#toRecord(value, options);
+    let record = this.#toRecord(value, options);
     try {
-      return toAddedJob(record, await this.#whenPrepared(record, () => this.#producer.send(this.#placed(record))));
+      const receipt = await this.#whenPrepared(record, (aheadMs) => {
+        record = withClusterTime(record, aheadMs);
+        return this.#producer.send(this.#placed(record));
+      });
+      return toAddedJob(record, receipt);
     } catch (error) {
       throw this.#afterFailure(error);
     }
   }
 
   async addAll(jobs: Iterable<NewJob<V>>): Promise<AddedJob[]> {
-    const records = Array.from(checked('jobs', jobs, iterable), (job, index) => {
+    let records = Array.from(checked('jobs', jobs, iterable), (job, index) => {
       const { value, ...options } = checked(`jobs[${index}]`, job, anObject, 'Pass each job as { value }.');
       return this.#toRecord(value, options);
     });
     const delayOption = records.find((record) => record.delayOption)?.delayOption;
     const queueOption = records.find((record) => record.queueOption)?.queueOption;
-    const send = (): Promise<Receipt[]> => this.#producer.sendAll(records.map((record) => this.#placed(record)));
+    const send = (aheadMs: number): Promise<Receipt[]> => {
+      if (aheadMs !== 0) records = records.map((record) => withClusterTime(record, aheadMs));
+      return this.#producer.sendAll(records.map((record) => this.#placed(record)));
+    };
     try {
       const receipts = await this.#whenPrepared({ delayOption, queueOption }, send);
       return receipts.map((receipt, index) => toAddedJob(records[index]!, receipt));
@@ -156,19 +163,20 @@ export class JobQueue<V, R = unknown> {
   }
 
   /** Calls `send` in the order of the calls, even if an earlier one needs more setup than a later one. */
-  #whenPrepared<T>({ delayOption, queueOption }: Needs, send: () => Promise<T>): Promise<T> {
+  #whenPrepared<T>({ delayOption, queueOption }: Needs, send: (aheadMs: number) => Promise<T>): Promise<T> {
     if (this.#isClosed) throw this.#closedError();
     this.#checkTopicId();
     const isPrepared =
       this.#hasTopic && (delayOption === undefined || this.#hasDelays) && (queueOption === undefined || this.#isQueue);
-    if (isPrepared && this.#preparing === undefined) return send();
+    if (isPrepared && this.#preparing === undefined) return send(0);
     const prepared = this.#prepare({ delayOption, queueOption });
     const turn = Promise.allSettled([prepared, this.#preparing]).then(async () => {
-      await prepared;
+      const aheadMs = await prepared;
       this.#hasTopic = true;
-      this.#hasDelays ||= delayOption !== undefined;
+      // The time of a test cluster may move before each job.
+      this.#hasDelays ||= delayOption !== undefined && !this.#setup.hasMovableTime;
       this.#isQueue ||= queueOption !== undefined;
-      return { sent: send() };
+      return { sent: send(aheadMs) };
     });
     const leave = (): void => {
       if (this.#preparing === preparing) this.#preparing = undefined;
@@ -178,10 +186,12 @@ export class JobQueue<V, R = unknown> {
     return turn.then(({ sent }) => sent);
   }
 
-  async #prepare({ delayOption, queueOption }: Needs): Promise<void> {
+  /** Resolves with how far the cluster's time is ahead. */
+  async #prepare({ delayOption, queueOption }: Needs): Promise<number> {
     const setup = this.#setup;
     if (queueOption !== undefined) await setup.require(queueOption);
     await Promise.all([setup.topic(), delayOption && setup.delays(delayOption)]);
+    return delayOption !== undefined && setup.hasMovableTime ? setup.clusterAheadMs() : 0;
   }
 
   #toRecord(value: V, options: AddOptions | undefined): JobRecord<V> {

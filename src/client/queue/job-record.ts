@@ -15,6 +15,7 @@ import {
   DELAYED_UNTIL_HEADER,
   DELIVER_AT_HEADER,
   deliveryTimeProblem,
+  MIN_TIME_MS,
 } from '../../common/records/delivery-time.ts';
 import {
   formatBackoff,
@@ -123,6 +124,14 @@ export function toJobRecord<V>(clock: Clock, topic: string, value: V, options: A
   return { topic, value, key, headers, id, uidMs: addedMs ?? dueMs ?? dueTimeIn(headers), delayOption, queueOption };
 }
 
+/** Makes `delayMs` count from the time of a test cluster. */
+export function withClusterTime<V>(record: JobRecord<V>, aheadMs: number): JobRecord<V> {
+  if (aheadMs === 0 || record.delayOption !== 'delayMs') return record;
+  const dueMs = record.uidMs! + aheadMs;
+  const headers = [...(record.headers as Header[]).slice(0, -1), { key: DELIVER_AT_HEADER, value: String(dueMs) }];
+  return { ...record, headers, uidMs: dueMs };
+}
+
 function delayOptionOf({ at, delayMs }: AddOptions): string | undefined {
   if (at !== undefined) return 'at';
   return delayMs !== undefined && delayMs > 0 ? 'delayMs' : undefined;
@@ -131,7 +140,9 @@ function delayOptionOf({ at, delayMs }: AddOptions): string | undefined {
 function dueTime(options: AddOptions, nowMs: Timestamp): Timestamp {
   const { at, delayMs } = options;
   const dueMs = Math.ceil(at === undefined ? nowMs + delayMs! : Number(at));
-  if (deliveryTimeProblem(dueMs, nowMs) === undefined) return dueMs;
+  // A delay is also valid under a fake Date that begins in 1970.
+  const shiftMs = at === undefined ? Math.max(0, MIN_TIME_MS - nowMs) : 0;
+  if (deliveryTimeProblem(dueMs + shiftMs, nowMs + shiftMs) === undefined) return dueMs;
   const problem = dueMs > nowMs ? 'is more than a year ahead' : 'looks like seconds, or like a delay';
   const remedy = 'Give delayMs as milliseconds from now, or at as a Date or milliseconds since 1970.';
   throw invalidOption(`${delayOptionOf(options)} ${Number(at ?? delayMs)} ${problem}`, remedy);

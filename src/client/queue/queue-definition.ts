@@ -14,6 +14,7 @@ interface Checked {
   readonly whyNot: string | null;
   readonly isCurrent: boolean;
   readonly deadLetterPrefix: string;
+  readonly movableTimeMs: number;
 }
 
 /** How long the setup waits for a single broker, which may be down. */
@@ -44,7 +45,12 @@ async function send(
   validateOnly: boolean,
 ): Promise<Checked> {
   if (!connection.versions.serves(sluiceDefineQueue)) {
-    return { whyNot: 'a broker is Apache Kafka or an older Sluice', isCurrent: false, deadLetterPrefix: '' };
+    return {
+      whyNot: 'a broker is Apache Kafka or an older Sluice',
+      isCurrent: false,
+      deadLetterPrefix: '',
+      movableTimeMs: -1,
+    };
   }
   const response = await connection.request(sluiceDefineQueue, { ...definition, validateOnly });
   if (response.errorCode === ErrorCode.NONE) return response;

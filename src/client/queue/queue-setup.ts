@@ -16,6 +16,8 @@ import { startAtEarliest } from './start-at-earliest.ts';
 const ADOPTION_RETRY_MS = 60_000;
 
 export class QueueSetup {
+  /** Whether the cluster is one for tests. It is known after `delays`. */
+  hasMovableTime = false;
   readonly #cluster: Cluster;
   readonly #topic: string;
   readonly #groupId: string;
@@ -24,6 +26,8 @@ export class QueueSetup {
   readonly #plain: PlainSetup;
   #isQueue = false;
   #adopting: Promise<string | null> | undefined;
+  #timeRequest: Promise<unknown> | undefined;
+  #nextTimeRequest: Promise<number> | undefined;
 
   constructor(cluster: Cluster, topic: string, options: QueueOptions<unknown>, signal: AbortSignal) {
     this.#cluster = cluster;
@@ -49,6 +53,20 @@ export class QueueSetup {
     await this.topic();
     if (!this.#isQueue && this.#options.setup === false) await this.#lookUp();
     if (!this.#isQueue) await this.#plain.delays(option);
+  }
+
+  /** How far a test cluster is ahead of this client. Calls share a request, but none that was sent before them. */
+  clusterAheadMs(): Promise<number> {
+    this.#nextTimeRequest ??= Promise.allSettled([this.#timeRequest]).then(async () => {
+      this.#timeRequest = this.#nextTimeRequest;
+      this.#nextTimeRequest = undefined;
+      const { clock } = this.#cluster.dependencies;
+      const sentMs = clock.wallMs();
+      const { movableTimeMs } = await checkQueue(this.#cluster, this.#definition({ adopts: false }), this.#signal);
+      const isSameTime = movableTimeMs < 0 || (sentMs <= movableTimeMs && movableTimeMs <= clock.wallMs());
+      return isSameTime ? 0 : movableTimeMs - sentMs;
+    });
+    return this.#nextTimeRequest;
   }
 
   readonly #lookUp = once(() => this.#define(this.#definition({ adopts: false })));
@@ -155,6 +173,7 @@ export class QueueSetup {
   /** Resolves with the reason if the topic is no queue. */
   async #define(definition: QueueDefinition): Promise<string | null> {
     const checked = await checkQueue(this.#cluster, definition, this.#signal);
+    this.hasMovableTime = checked.movableTimeMs >= 0;
     const whyNot = checked.whyNot ?? (checked.isCurrent ? null : await this.#send(definition));
     this.#isQueue ||= whyNot === null;
     return whyNot;

@@ -1,6 +1,6 @@
 /** Runs the handler of a queue for the jobs that it acquires, and acknowledges each when the handler ends. */
 
-import type { Timer } from '../../common/base/clock.ts';
+import { queueMicrotask, type Timer } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { MAX_RESULT_BYTES, START_WINDOW_MS } from '../../common/protocol/apis/job-limits.ts';

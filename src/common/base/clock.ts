@@ -3,7 +3,9 @@
  * timestamps that leave the process, because it may jump; measure all waits and ages with `monotonicMs`.
  */
 import { performance } from 'node:perf_hooks';
-import * as timers from 'node:timers';
+import { clearTimeout, setImmediate, setInterval, setTimeout } from './real-timers.ts';
+
+export { nextTick, queueMicrotask } from './real-timers.ts';
 
 export interface Timer {
   cancel(): void;
@@ -15,9 +17,13 @@ export interface TimerOptions {
    * callback resolves, and Node exits if nothing else is open. False is for periodic work that may be skipped at exit.
    */
   readonly keepsProcessAlive?: boolean;
+  /** The callback looks at the wall clock, and may run early. A test cluster runs it when its time moves. */
+  readonly followsWallClock?: boolean;
 }
 
 export interface Clock {
+  /** Only the clock of a test cluster has it: the clock of its clients, from which `wallMs` can move ahead. */
+  readonly unmoved?: Clock;
   /** Milliseconds since the Unix epoch, whole; may jump when the host's clock is set. */
   wallMs(): number;
   /** Milliseconds from an arbitrary start, fractional; never goes back. */
@@ -33,16 +39,12 @@ export interface Clock {
 /** setTimeout treats a longer delay as 1 ms. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
-/**
- * Test runners replace the global timers with fake ones, which would stop a broker or a client in the same process. These are
- * the real ones. `Date.now` is not, so that the timestamps of records follow the time of the test.
- */
-const { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate } = timers;
+/** For what must not jump with the time of a test cluster, such as logins. */
+export function unmovedClock<C extends Pick<Clock, 'wallMs' | 'unmoved'>>(clock: C): C | Clock {
+  return clock.unmoved ?? clock;
+}
 
-/** `process.nextTick`, unless Jest has replaced it before this module loads. Fake functions have one of these properties. */
-export const nextTick: (callback: () => void) => void =
-  'clock' in process.nextTick || 'mock' in process.nextTick ? setImmediate : process.nextTick;
-
+/** Its timers are real under fake timers. `Date.now` is not, so that the timestamps of records follow the time of the test. */
 export const systemClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
@@ -54,7 +56,7 @@ export const systemClock: Clock = {
   every: (periodMs, callback, options) => {
     const handle = setInterval(callback, Math.min(Math.max(1, periodMs), MAX_DELAY_MS));
     if (options?.keepsProcessAlive === false) handle.unref();
-    return { cancel: () => clearInterval(handle) };
+    return { cancel: () => clearTimeout(handle) };
   },
   afterTurn: (callback) => {
     setImmediate(callback);

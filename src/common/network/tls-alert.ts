@@ -5,8 +5,10 @@
  * Node lets OpenSSL accept every certificate and judges it after the handshake, so OpenSSL sends no alert by itself. If Node
  * lacks one of the internals below, the client is disconnected without an alert.
  */
+
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
+import { setImmediate } from '../base/real-timers.ts';
 
 interface SocketInternals {
   _rejectUnauthorized: boolean;

@@ -12,7 +12,7 @@ export const DELAYED_OFFSET_HEADER = 'sluice-delayed-offset';
 const HEADER_KEY = Buffer.from(DELIVER_AT_HEADER);
 const MAX_DELAY_DAYS = 366;
 /** In 1973. A lower number is a time in seconds, or a delay. */
-const MIN_TIME_MS = 1e11;
+export const MIN_TIME_MS = 1e11;
 const MAX_VALUE_BYTES = 40;
 const MAX_DIGITS = 15;
 const DIGIT_ZERO = 0x30;

@@ -1,6 +1,6 @@
 /** A node of a cluster: joins the quorum, starts its roles, and stops everything in the opposite order. */
 
-import { type Clock, systemClock } from '../../common/base/clock.ts';
+import { type Clock, systemClock, unmovedClock } from '../../common/base/clock.ts';
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import type { FileSystem } from '../../common/base/files/file-system.ts';
 import { limitLines } from '../../common/base/logging/limited-logger.ts';
@@ -279,7 +279,7 @@ class Node implements RunningNode {
     }
     node.mounts.remember(logger);
     const { clock, ownsProcess } = this.#dependencies;
-    if (clock === systemClock)
+    if (unmovedClock(clock) === systemClock)
       lifecycle.onStop(LongTurns.of(clock).watch({ clock, logger, ownsProcess, openProbe: openLoopProbe }));
     this.#isReady = true;
     http?.onReady(this);

@@ -1,4 +1,4 @@
-import { type Clock, systemClock } from '../../common/base/clock.ts';
+import { type Clock, systemClock, unmovedClock } from '../../common/base/clock.ts';
 import { type Random, systemRandom } from '../../common/base/random.ts';
 import type { Credentials } from './credentials/sign-request.ts';
 import { DirectoryObjectStore } from './directory-object-store.ts';
@@ -38,7 +38,8 @@ export interface ObjectStoreOptions extends WriteSettings {
 /** Does no I/O, so a store in trouble delays no start. Throws OBJECT_STORE_MISCONFIGURED for a malformed URL or setting. */
 export function openObjectStore(url: string, options: ObjectStoreOptions = {}): ObjectStore {
   const parsed = parseStoreUrl(url);
-  const { env = process.env, clock = systemClock, random = systemRandom } = options;
+  const { env = process.env, random = systemRandom } = options;
+  const clock = unmovedClock(options.clock ?? systemClock);
   if (parsed.kind === 'file') return new DirectoryObjectStore(url, parsed, { ...options, random });
   return new S3ObjectStore(url, parsed, { ...options, env, clock, random });
 }

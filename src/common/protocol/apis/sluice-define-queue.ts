@@ -1,5 +1,5 @@
 /** An API that Kafka does not have. docs/internals/queue-definition.md describes it. */
-import { api, array, bool, type Decoded, type Encodable, int16, int32, message, string } from '../schema.ts';
+import { api, array, bool, type Decoded, type Encodable, int16, int32, int64, message, string } from '../schema.ts';
 
 const CONFIG = {
   name: string('0+'),
@@ -34,6 +34,8 @@ const response = message('SluiceDefineQueueResponse', '0', '0+', {
   isCurrent: bool('0+', { default: false }),
   /** With `validateOnly`: how the name of a topic for dead letters must begin. */
   deadLetterPrefix: string('0+', { default: '' }),
+  /** With `validateOnly`: the time of a test cluster, which a test can move. -1 from any other cluster. */
+  movableTimeMs: int64('0+', { tag: 0, default: -1 }),
 });
 
 export const sluiceDefineQueue = api({ key: 0x5360, name: 'SluiceDefineQueue', request, response });

@@ -1,6 +1,6 @@
 /** Verifies tokens with the public keys of the identity provider that has signed them. */
 import type { JSONWebKeySet, JWTPayload } from 'jose';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, unmovedClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { TokenRefused, type TokenVerifier } from '../sasl/oauthbearer.ts';
 import { type Claims, parseToken, scopesOf, shownUser } from './json-web-token.ts';
@@ -34,7 +34,7 @@ export function signedTokenVerifier(
     if (token === undefined) throw new TokenRefused('it is not a JSON web token');
     const shown = shownUser(token.claims, rules.userClaim);
     if (!token.isSigned || token.header['alg'] === 'none') throw new TokenRefused('the token is not signed', shown);
-    const nowMs = clock.wallMs();
+    const nowMs = unmovedClock(clock).wallMs();
     try {
       const claims = await verify(text, await source.keys(), rules, nowMs).catch(async (error: unknown) => {
         const keys = isUnknownKey(error) ? await source.newerKeys() : undefined;

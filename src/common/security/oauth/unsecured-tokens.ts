@@ -2,7 +2,7 @@
  * Tokens without a signature (`alg: none`), which clients write themselves. Like Kafka, a broker accepts them if it has no keys
  * to verify signed ones. They are only for tests.
  */
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, unmovedClock } from '../../base/clock.ts';
 import { type BearerToken, type RefusalDetails, TokenRefused, type TokenVerifier } from '../sasl/oauthbearer.ts';
 import { parseToken, scopesOf, shownUser } from './json-web-token.ts';
 import { outsideValidity } from './token-times.ts';
@@ -32,7 +32,7 @@ export function unsecuredTokenVerifier(options: JaasOptions, { clock }: Dependen
     const { [userClaim]: user, exp, iat } = claims;
     if (typeof user !== 'string' || user === '') return refuse(`the token has no claim ${userClaim}`);
     if (typeof exp !== 'number') return refuse('the token has no claim exp');
-    const nowMs = clock.wallMs();
+    const nowMs = unmovedClock(clock).wallMs();
     if (exp * 1000 <= nowMs - skewMs) refuse(outsideValidity('exp', exp, nowMs), { isForClient: true });
     if (iat !== undefined) {
       if (typeof iat !== 'number' || iat >= exp) return refuse('the claim iat is invalid');
@@ -49,7 +49,7 @@ const DEFAULT_LIFETIME_SECONDS = '3600';
 
 /** Takes the options `unsecuredLogin...` of Kafka's OAuthBearerLoginModule. */
 export function createUnsecuredToken(options: JaasOptions, { clock }: Dependencies): BearerToken {
-  const seconds = clock.wallMs() / 1000;
+  const seconds = unmovedClock(clock).wallMs() / 1000;
   const lifetime = Number(options.get('unsecuredLoginLifetimeSeconds') ?? DEFAULT_LIFETIME_SECONDS);
   const claims = {
     ...prefixed(options, 'unsecuredLoginStringClaim_', (text) => text),

@@ -1,5 +1,5 @@
 /** Checks the header Authorization of an HTTP request against the users and the identity provider of a SASL listener. */
-import type { Clock } from '../../../common/base/clock.ts';
+import { type Clock, unmovedClock } from '../../../common/base/clock.ts';
 import { tokenHmac } from '../../../common/security/delegation-token.ts';
 import { type Principal, parsePrincipal, userPrincipal } from '../../../common/security/principal.ts';
 import { isSameSecret, SaslFailure } from '../../../common/security/sasl/exchange.ts';
@@ -68,7 +68,7 @@ export class HttpCredentials {
     const { authenticator, clock } = this.#dependencies;
     try {
       const { user, expiresAtMs } = await authenticator.tokenVerifier(this.#listener, tokens!)(token);
-      const untilMs = clock.monotonicMs() + Math.min(MAX_TOKEN_TRUST_MS, expiresAtMs - clock.wallMs());
+      const untilMs = clock.monotonicMs() + Math.min(MAX_TOKEN_TRUST_MS, expiresAtMs - unmovedClock(clock).wallMs());
       return { principal: userPrincipal(user), isCurrent: () => clock.monotonicMs() < untilMs };
     } catch (error) {
       if (!(error instanceof TokenRefused)) throw error;

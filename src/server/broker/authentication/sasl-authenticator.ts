@@ -2,7 +2,7 @@
  * Authenticates the clients of SASL listeners: SaslHandshake chooses the mechanism, and SaslAuthenticate carries its messages.
  * After a handshake of version 0, they arrive without a request header.
  */
-import type { Clock } from '../../../common/base/clock.ts';
+import { type Clock, unmovedClock } from '../../../common/base/clock.ts';
 import { formatEndpoint } from '../../../common/base/endpoint.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import { suppressRepeats } from '../../../common/base/logging/limited-logger.ts';
@@ -242,7 +242,7 @@ export class SaslAuthenticator {
       .getForListener(listenerName, 'connections.max.reauth.ms', session.mechanism);
     const limits = [
       ...(configured > 0 ? [configured] : []),
-      ...(expiresAtMs === undefined ? [] : [Math.max(1, expiresAtMs - clock.wallMs())]),
+      ...(expiresAtMs === undefined ? [] : [Math.max(1, expiresAtMs - unmovedClock(clock).wallMs())]),
     ];
     const lifetimeMs = limits.length === 0 ? 0 : Math.min(...limits);
     session.expiresMs = lifetimeMs === 0 ? Number.POSITIVE_INFINITY : clock.monotonicMs() + lifetimeMs;

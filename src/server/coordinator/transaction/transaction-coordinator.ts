@@ -111,7 +111,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     const expiryCheckMs = config.get('transaction.remove.expired.transaction.cleanup.interval.ms');
     const options = { keepsProcessAlive: false };
     this.#timers = [
-      clock.every(timeoutCheckMs, () => this.#abortTimedOut(), options),
+      clock.every(timeoutCheckMs, () => this.#abortTimedOut(), { ...options, followsWallClock: true }),
       clock.every(expiryCheckMs, () => this.#forgetExpired(), options),
     ];
   }

@@ -14,7 +14,7 @@ import {
 
 type Dependencies = ScheduleDependencies & { readonly nodeId: BrokerId };
 
-const NOTHING_WAITS: WaitingRecords = { count: 0, nextDueMs: undefined, problem: undefined };
+const NOTHING_WAITS: WaitingRecords = { count: 0, nextDueMs: undefined, indexedTo: Infinity, problem: undefined };
 
 const LATE: ProblemKind = {
   check: 'delayed-records',

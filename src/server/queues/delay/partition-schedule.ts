@@ -24,6 +24,8 @@ export interface WaitingRecords {
   readonly count: number;
   /** Undefined if no record waits. */
   readonly nextDueMs: Timestamp | undefined;
+  /** Later records are not counted yet. */
+  readonly indexedTo: Offset;
   /** Why the last attempt to read or deliver them failed. */
   readonly problem: string | undefined;
 }
@@ -45,6 +47,7 @@ const MAX_PAUSE_MS = 2000;
 /** Each jump of the clock into the past adds a round to the progress, until the clock has caught up. */
 const MAX_FUTURE_ROUNDS = 32;
 const IN_BACKGROUND = { keepsProcessAlive: false };
+const UNTIL_DUE = { keepsProcessAlive: false, followsWallClock: true };
 
 export class PartitionSchedule {
   readonly #partition: Partition;
@@ -67,8 +70,8 @@ export class PartitionSchedule {
   }
 
   get waiting(): WaitingRecords {
-    const { count, firstDueMs } = this.#index;
-    return { count, nextDueMs: count === 0 ? undefined : firstDueMs, problem: this.#problem };
+    const { count, firstDueMs, endOffset: indexedTo } = this.#index;
+    return { count, nextDueMs: count === 0 ? undefined : firstDueMs, indexedTo, problem: this.#problem };
   }
 
   get problem(): string | undefined {
@@ -89,7 +92,7 @@ export class PartitionSchedule {
       await sleep(clock, pauseMs, IN_BACKGROUND);
       const hasNews = partition.isLeader && partition.highWatermark > this.#index.endOffset;
       if (hasNews || sleepMs <= pauseMs || !this.#isRunning) continue;
-      await this.#sleeper.sleep(clock, sleepMs - pauseMs, IN_BACKGROUND);
+      await this.#sleeper.sleep(clock, sleepMs - pauseMs, UNTIL_DUE);
     }
     stopListening();
   }

@@ -1,4 +1,5 @@
 /** Writes the dead letters of a table's archiving jobs, and then makes them dead. */
+import { queueMicrotask } from '../../../common/base/clock.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';

@@ -3,6 +3,7 @@
  * commit waits for that: the response to the member, a dead letter, and the next job of a key.
  */
 
+import { queueMicrotask } from '../../../common/base/clock.ts';
 import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { QueueLimit } from '../../../common/protocol/apis/queue-tags.ts';

@@ -22,7 +22,7 @@ export class Alarm {
     this.#timer?.cancel();
     this.#atMs = Math.min(monotonicMs, nowMs + MAX_TIMER_MS);
     const delayMs = Math.max(1, Math.ceil(this.#atMs - nowMs));
-    this.#timer = this.#clock.after(delayMs, this.#ring, { keepsProcessAlive: false });
+    this.#timer = this.#clock.after(delayMs, this.#ring, { keepsProcessAlive: false, followsWallClock: true });
   }
 
   ringIn(delayMs: number): void {

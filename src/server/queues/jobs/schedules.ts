@@ -215,6 +215,13 @@ export class Schedules {
       this.#timer = this.#clock.after(Math.max(1, sleepMs), this.run, { keepsProcessAlive: false });
   };
 
+  /** Adds the job of a past time as if it were that time. A test cluster does so for the times that it jumps over. */
+  runAt(name: string, atMs: Timestamp): void {
+    const schedule = this.#byName.get(name);
+    if (schedule === undefined || nextMsOf(schedule) > atMs || heldBackMs(schedule) > 0) return;
+    if (!this.#skips(schedule, atMs)) this.#addJobs(schedule, atMs);
+  }
+
   /** Those that have waited longest come first. Otherwise the first schedule of an owner could use up the quota each time. */
   #inOrderOfTurn(): Schedule[] {
     const all = [...this.#byName.values()];

@@ -1,5 +1,5 @@
 /** Where schemas are parsed and compared. */
-import { type Clock, systemClock } from '../../../common/base/clock.ts';
+import { type Clock, systemClock, unmovedClock } from '../../../common/base/clock.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { clipText } from '../../../common/base/text/clip-text.ts';
@@ -48,7 +48,8 @@ export class SchemaChecker {
 
   constructor({ clock, logger, runner }: CheckerOptions) {
     this.#runner =
-      runner ?? (hasWorkerFiles && clock === systemClock ? inChildProcesses({ clock, logger }) : IN_PROCESS);
+      runner ??
+      (hasWorkerFiles && unmovedClock(clock) === systemClock ? inChildProcesses({ clock, logger }) : IN_PROCESS);
   }
 
   /** Rejects with a RegistryError. */

@@ -115,14 +115,24 @@ export class LogCleaner {
   /** Checks for dirty logs periodically. */
   start(): void {
     if (this.#stopped) return;
-    this.#timer = this.#clock.after(this.#options.settings().backoffMs, () => {
-      this.#running = this.cleanAll()
-        .catch((error: unknown) => this.#logger.error('Compaction failed', { error: messageOf(error) }))
-        .then(() => {
-          this.#running = undefined;
-          this.start();
-        });
-    });
+    this.#timer = this.#clock.after(this.#options.settings().backoffMs, () => this.#run());
+  }
+
+  /** Does the next periodic check now. Never rejects. */
+  async cleanNow(): Promise<void> {
+    while (this.#running !== undefined) await this.#running;
+    this.#timer?.cancel();
+    if (!this.#stopped) this.#run();
+    await this.#running;
+  }
+
+  #run(): void {
+    this.#running = this.cleanAll()
+      .catch((error: unknown) => this.#logger.error('Compaction failed', { error: messageOf(error) }))
+      .then(() => {
+        this.#running = undefined;
+        this.start();
+      });
   }
 
   /** Stops the running compaction. Never rejects. */

@@ -769,7 +769,7 @@ export class LogManager {
 
   /** Undefined until the logs are loaded. */
   get cleaner():
-    | Readonly<Pick<LogCleaner, 'compactions' | 'failures' | 'msSinceLastRun' | 'hasGivenUp' | 'heldMs'>>
+    | Readonly<Pick<LogCleaner, 'compactions' | 'failures' | 'msSinceLastRun' | 'hasGivenUp' | 'heldMs' | 'cleanNow'>>
     | undefined {
     return this.#cleaner;
   }

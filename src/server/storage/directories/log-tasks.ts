@@ -1,5 +1,5 @@
 /** The periodic tasks of a broker's logs: retention, flushes, checkpoints and the expiration of idle producers. */
-import type { Clock } from '../../../common/base/clock.ts';
+import { type Clock, unmovedClock } from '../../../common/base/clock.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import type { Offset } from '../../../common/base/units.ts';
@@ -57,7 +57,8 @@ export function startLogTasks(
   { firstRetentionMs = FIRST_RETENTION_MS, ...periods }: TaskTimes,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): () => void {
-  const retentionClock = new RetentionClock(clock);
+  // The timestamps of producers do not move with the time of a test cluster.
+  const retentionClock = new RetentionClock(unmovedClock(clock));
   let stopped = false;
   const eachLog = async (logs: Iterable<Log>, visit: (log: Log) => void): Promise<void> => {
     const budget = TurnBudget.of(clock);

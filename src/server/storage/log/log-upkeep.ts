@@ -74,15 +74,15 @@ export class LogUpkeep {
     this.#log = log;
   }
 
-  /** Deletes segments by the topic's retention; returns how many. */
-  applyRetention(nowMs: Timestamp): number {
+  /** Deletes segments by the topic's retention, but none that reaches beyond `upTo`. Returns how many. */
+  applyRetention(nowMs: Timestamp, upTo: Offset = Infinity): number {
     if (!this.#log.health.isUsable || this.#log.compaction.isRunning) return 0;
     let deleted = 0;
     try {
       for (const rule of retentionRules(this.#log)) {
         // The active segment stays while the writer thread uses it.
         const deletable = this.#log.segments.all.length - (this.#log.writes.hasJob ? 1 : 0);
-        const count = Math.min(this.#countExpired(rule, nowMs), deletable);
+        const count = Math.min(this.#countExpired(rule, nowMs, upTo), deletable);
         if (count > 0) this.#deleteOldest(count, rule);
         deleted += count;
       }
@@ -95,12 +95,12 @@ export class LogUpkeep {
   }
 
   /** How many of the oldest segments `rule` deletes. */
-  #countExpired(rule: RetentionRule, nowMs: Timestamp): number {
+  #countExpired(rule: RetentionRule, nowMs: Timestamp, limit: Offset = Infinity): number {
     const log = this.#log;
     const segments = log.segments.all;
     const isExpired = rule.isExpired(log, nowMs);
     const losesRecords = rule === SIZE || rule === TIME;
-    const upTo = Math.min(log.offsets.highWatermark, losesRecords ? this.retainedFrom : Infinity);
+    const upTo = Math.min(limit, log.offsets.highWatermark, losesRecords ? this.retainedFrom : Infinity);
     let count = 0;
     for (const segment of segments) {
       const next = segments[count + 1];

@@ -1,6 +1,6 @@
 /** Unpacks, reads and compresses large batches in threads. They start with their first job, and end when idle. */
 import type { Int64 } from '../../../common/base/bytes/int64.ts';
-import { type Clock, systemClock } from '../../../common/base/clock.ts';
+import { type Clock, systemClock, unmovedClock } from '../../../common/base/clock.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
@@ -42,7 +42,8 @@ export class RecordThreads {
   #restartMs = 0;
 
   /** All parts with the same clock share the threads. Simulated time has none. */
-  static of(clock: Clock): RecordThreads {
+  static of(given: Clock): RecordThreads {
+    const clock = unmovedClock(given);
     if (!instances.has(clock)) {
       const hasThreads = hasWorkerFiles && clock === systemClock;
       instances.set(

@@ -2,9 +2,12 @@
  * File threads on real disks. All directories share the workers, and a new one starts when calls wait. So healthy disks need
  * few, and a disk that hangs keeps only those that it has. If no worker can start, the event loop makes the calls.
  */
+
 import { performance } from 'node:perf_hooks';
 import { fileURLToPath } from 'node:url';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
+import { queueMicrotask } from '../../../common/base/clock.ts';
+import { clearTimeout, setInterval, setTimeout } from '../../../common/base/real-timers.ts';
 import { installedPath } from '../process/installation.ts';
 import { type CallMessage, decodeResult, encodeCall, performMessage, type ResultMessage } from './call-message.ts';
 import type { CallResult, FileCall, FileThreads, RunningCall } from './file-call.ts';

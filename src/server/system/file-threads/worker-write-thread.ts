@@ -2,6 +2,7 @@
 
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import { queueMicrotask } from '../../../common/base/clock.ts';
 import { installedPath } from '../process/installation.ts';
 import { alignedLength, Counter, WriteRound } from './write-round.ts';
 import type { FileJob, JobResult, StartWriteThread, WriteThread } from './write-thread.ts';

@@ -1,7 +1,9 @@
 /** On Windows, a file cannot be renamed or replaced while a virus scanner, the search index or a reader has it open. That soon ends. */
+
 import { renameSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { systemErrorCode } from '../../../common/base/errors.ts';
+import { setTimeout } from '../../../common/base/real-timers.ts';
 
 const PAUSES_MS = process.platform === 'win32' ? [1, 5, 20, 50, 100, 300, 500] : [];
 const BUSY_ERRORS: readonly (string | undefined)[] = ['EPERM', 'EACCES', 'EBUSY'];
@@ -22,7 +24,7 @@ export async function renameWhenFreeAsync(from: string, to: string): Promise<voi
     try {
       return await rename(from, to);
     } catch (error) {
-      await new Promise((resolve) => setTimeout(resolve, pauseOrThrow(error, attempt)));
+      await new Promise<void>((resolve) => setTimeout(resolve, pauseOrThrow(error, attempt)));
     }
   }
 }

@@ -7,6 +7,7 @@
  * `require` is redirected for all code, and the bundle has no `import()`. Code that gives the path of an installed file to
  * anything else passes it through `installedPath`.
  */
+
 import {
   closeSync,
   existsSync,
@@ -27,6 +28,7 @@ import { createRequire, isBuiltin, Module } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+import { queueMicrotask } from '../../../common/base/clock.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import { type Logger, silentLogger } from '../../../common/base/logging/logger.ts';
 import { cacheDirectory } from './cache-directory.ts';

@@ -46,7 +46,9 @@ function respondLocally(
   access: Access,
 ): SluiceDefineQueueResponse {
   const image = services.quorum.image();
-  const checked = checkQueue(image, request, { config: services.config(), access });
+  const { clock } = services;
+  const movableTimeMs = clock.unmoved === undefined ? -1 : clock.wallMs();
+  const checked = { ...checkQueue(image, request, { config: services.config(), access }), movableTimeMs };
   if (checked.isCurrent || !hasOldController(services)) return checked;
   if (!isQueue(topicConfigsOf(image, request.topic))) return { ...checked, whyNot: OLD_CONTROLLER };
   return apiError(ErrorCode.UNSUPPORTED_VERSION, `A queue cannot change while ${OLD_CONTROLLER}.`);

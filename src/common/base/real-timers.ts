@@ -1,0 +1,50 @@
+/**
+ * The timers of Node.js, also under those of a test runner. Fake timers would stop a broker or a client in the same process.
+ * Runners replace the globals, and some also the exports of `node:timers`, before or after this module loads.
+ */
+import type * as Net from 'node:net';
+import * as timers from 'node:timers';
+import { loadPackage } from './process/load-package.ts';
+
+interface Timers {
+  setTimeout(callback: () => void, delayMs: number): NodeJS.Timeout;
+  setInterval(callback: () => void, periodMs: number): NodeJS.Timeout;
+  /** For both kinds. */
+  clearTimeout(handle: NodeJS.Timeout | undefined): void;
+  setImmediate(callback: () => void): void;
+}
+
+/** Those of Jest and Vitest have one of these properties, and those of node:test are bound methods. */
+function isFake(timer: (...parameters: never[]) => unknown): boolean {
+  return 'clock' in timer || 'mock' in timer || timer.name.startsWith('bound #');
+}
+
+/** No export has the real functions any more, but the idle timer of a socket is an instance of their class. */
+function recoverTimers(): Timers {
+  const socket = new (loadPackage('node:net') as typeof Net).Socket().setTimeout(1);
+  const key = Object.getOwnPropertySymbols(socket).find(({ description }) => description === 'timeout')!;
+  const Timeout = Reflect.get(socket, key).constructor as new (...parameters: unknown[]) => NodeJS.Timeout;
+  socket.destroy();
+  const start = (callback: () => void, delayMs: number, repeats: boolean) =>
+    new Timeout(callback, delayMs, undefined, repeats, true).refresh();
+  return {
+    setTimeout: (callback, delayMs) => start(callback, delayMs, false),
+    setInterval: (callback, periodMs) => start(callback, periodMs, true),
+    clearTimeout: (handle) => void handle?.close(),
+    setImmediate: isFake(timers.setImmediate) ? (callback) => start(callback, 1, false) : timers.setImmediate,
+  };
+}
+
+export const { setTimeout, setInterval, clearTimeout, setImmediate }: Timers = [
+  timers.setTimeout,
+  timers.setInterval,
+  timers.setImmediate,
+].some(isFake)
+  ? recoverTimers()
+  : timers;
+
+export const nextTick: (callback: () => void) => void = isFake(process.nextTick) ? setImmediate : process.nextTick;
+
+export const queueMicrotask: (callback: () => void) => void = isFake(globalThis.queueMicrotask)
+  ? (callback) => void Promise.resolve().then(callback)
+  : globalThis.queueMicrotask;
