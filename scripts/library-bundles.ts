@@ -86,8 +86,16 @@ export function writeTypes(directory: string, entries: Entries): void {
   for (const file of files) {
     const copy = join(directory, 'types', relative(compiled, file));
     mkdirSync(dirname(copy), { recursive: true });
-    writeFileSync(copy, forTypeScript4(readFileSync(file, 'utf8')));
+    writeFileSync(copy, forTypeScript4(declarationsOf(file)));
   }
+}
+
+/** Only functions that no entry exports take this class, and its members would add 2 MB with the types of the whole broker. */
+function declarationsOf(file: string): string {
+  const isInternal = file === join(compiled, 'testing', 'running-cluster.d.ts');
+  return isInternal
+    ? 'export declare class RunningCluster {\n  private constructor();\n}\n'
+    : readFileSync(file, 'utf8');
 }
 
 /** Many programs that use kafkajs have TypeScript 4. It knows neither paths that end in `.ts` nor `export type *`. */
@@ -100,7 +108,7 @@ function forTypeScript4(declarations: string): string {
 function addReachableTypes(file: string, found: Set<string>): void {
   if (found.has(file)) return;
   found.add(file);
-  for (const [, specifier] of readFileSync(file, 'utf8').matchAll(/(?:from |import\()['"](\.[^'"]+)\.[jt]s['"]/g)) {
+  for (const [, specifier] of declarationsOf(file).matchAll(/(?:from |import\()['"](\.[^'"]+)\.[jt]s['"]/g)) {
     addReachableTypes(join(dirname(file), `${specifier}.d.ts`), found);
   }
 }
