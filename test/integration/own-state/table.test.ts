@@ -1,6 +1,6 @@
 /** Each row of the table of own state is lost, older than the rest, and copied. The outcome is the one in its cell. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { SluiceError } from '../../../src/common/base/errors.ts';
@@ -9,6 +9,7 @@ import { Client } from '../../../src/index.ts';
 import { groupOptionNames } from '../../../src/server/config/group-config.ts';
 import { topicOptionNames } from '../../../src/server/config/topic-options.ts';
 import { type Outcome, OWN_STATE, patternOf, type StateRow } from '../../../src/server/state/own-state.ts';
+import { filesIn } from '../../../src/server/system/process/installed-files.ts';
 import { startTestBroker, type TestBroker } from '../../harness/sluice/test-broker.ts';
 import { projectRoot } from '../../harness/system/paths.ts';
 import { loseZnode, ownZnodes } from './lost-znode.ts';
@@ -200,11 +201,10 @@ async function reportsOf({ services, broker }: RunningNode): Promise<string[]> {
   return lines.map(({ message, fields }) => `${message} ${JSON.stringify(fields)}`);
 }
 
-const TEST_FILES = ['src', 'test'].flatMap((folder) =>
-  readdirSync(join(projectRoot, folder), { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path)),
-);
+/** Without `node_modules`, where the clients of the compatibility tests have a link back to the project. */
+const TEST_FILES = ['src', 'test'].flatMap((folder) => filesIn(join(projectRoot, folder)));
 
 function hasTest(file: string, title: string): boolean {
   const files = TEST_FILES.filter((path) => path.replaceAll('\\', '/').endsWith(file));
-  return files.some((path) => readFileSync(join(projectRoot, path), 'utf8').includes(`'${title}'`));
+  return files.some((path) => readFileSync(path, 'utf8').includes(`'${title}'`));
 }
