@@ -8,6 +8,7 @@ declare const producer: import('sluice').Producer<string | Uint8Array, string | 
 declare const consumer: import('sluice').Consumer<Buffer, Buffer>;
 declare const queue: import('sluice').Queue<{ to: string }>;
 declare const kafka: import('sluice/kafkajs').Kafka;
+declare const server: import('node:http').Server;
 
 declare function invoiceFor(order: unknown): string;
 declare function send(email: unknown, options?: { signal: AbortSignal }): Promise<{ status: number }>;
