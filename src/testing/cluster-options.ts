@@ -1,6 +1,7 @@
 /** The options of `startCluster` and `startBroker`. */
 
 import type { Acl } from '../client/admin/acls.ts';
+import { newTopics } from '../client/admin/admin-arguments.ts';
 import type { NewTopic } from '../client/admin/topics.ts';
 import {
   anObject,
@@ -40,7 +41,7 @@ export interface LimitedUser {
 }
 
 export interface CommonOptions {
-  /** The address to listen on. Default: `localhost`, which only this machine can reach. */
+  /** The address to listen on. Default: `127.0.0.1` for a cluster and `localhost` for a broker, which only this machine can reach. */
   readonly host?: string;
   /** Topics to create, also after `reset`: names, or by name the number of partitions or the settings. */
   readonly topics?: readonly string[] | Readonly<Record<string, number | Omit<NewTopic, 'name'>>>;
@@ -108,7 +109,8 @@ export function checkBrokerOptions(options: EmbeddedBrokerOptions): void {
 
 export function initialTopics({ topics = [] }: CommonOptions): NewTopic[] {
   if (Array.isArray(topics)) return topics.map((name: string) => ({ name }));
-  return Object.entries(topics).map(([name, each]) =>
+  const list = Object.entries(topics).map(([name, each]) =>
     typeof each === 'object' ? { ...each, name } : { name, partitions: each },
   );
+  return checked('topics', list, newTopics);
 }

@@ -1,6 +1,8 @@
 /** The nodes of a test cluster: starts and stops them, and knows when they agree. */
 
 import { join } from 'node:path';
+import { toCreatableTopic } from '../client/admin/topics.ts';
+import { brokerError } from '../client/errors.ts';
 import { Client, type ClientOptions } from '../client/public/client.ts';
 import { formatEndpoint } from '../common/base/endpoint.ts';
 import { SluiceError } from '../common/base/errors.ts';
@@ -8,6 +10,8 @@ import { systemRandom } from '../common/base/random.ts';
 import { Semaphore } from '../common/base/scheduling/semaphore.ts';
 import type { BrokerId, ProducerId } from '../common/base/units.ts';
 import { newUuid } from '../common/base/uuid.ts';
+import { createTopics } from '../common/protocol/apis/create-topics.ts';
+import { ErrorCode } from '../common/protocol/error-codes.ts';
 import type { MetadataImage } from '../server/metadata/image.ts';
 import { makeTemporaryDirectory } from '../server/system/files/temporary-directory.ts';
 import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
@@ -116,6 +120,8 @@ export class RunningCluster {
       ...this.clientSettings(user).sluice,
       ...options,
     });
+    const producer = client.producer.bind(client);
+    client.producer = ((given = {}) => producer({ lingerMs: 0, ...given })) as Client['producer'];
     this.#clients.add(client);
     return client;
   }
@@ -214,13 +220,22 @@ export class RunningCluster {
     const starts = await Promise.allSettled(this.brokers.map((broker) => broker.start()));
     for (const start of starts) if (start.status === 'rejected') throw start.reason;
     await this.settle();
-    const topics = initialTopics(this.options);
+    await this.#createTopics();
     if (this.options.users !== undefined) await this.#security.createUsers(this.ownClient.admin());
-    for (const outcome of topics.length === 0 ? [] : await this.ownClient.admin().createTopics(topics)) {
-      // A data directory of an earlier run has the topic already.
-      if (!outcome.ok && outcome.error.code !== 'TOPIC_ALREADY_EXISTS') throw outcome.error;
-    }
     await this.settle();
+  }
+
+  /** Without a client, whose connections would take a tenth of a reset. */
+  async #createTopics(): Promise<void> {
+    const topics = initialTopics(this.options).map(toCreatableTopic);
+    if (topics.length === 0) return;
+    const request = { topics, timeoutMs: MAX_SETTLE_MS, validateOnly: false };
+    const response = await this.controller.services!.controllerGateway.request(createTopics, request);
+    for (const { name, errorCode, errorMessage } of response.topics) {
+      // A data directory of an earlier run has the topic already.
+      if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) continue;
+      throw brokerError(errorCode, `topic ${name}`, errorMessage);
+    }
   }
 
   /** Their data is about to vanish, so they need not commit or flush. */

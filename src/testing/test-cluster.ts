@@ -15,6 +15,7 @@ import type { ClientSettings } from './cluster-security.ts';
 import { type Disturbance, type DisturbOptions, disturb } from './faults/disturb.ts';
 import type { AddedFault, RequestFault } from './faults/fault.ts';
 import { moveLeader } from './move-leader.ts';
+import { LOOPBACK } from './node-config.ts';
 import { type ProduceOptions, produce, type TestRecord } from './produce.ts';
 import { readRecords, type WaitOptions, waitForRecords } from './read-records.ts';
 import { rebalance } from './rebalance.ts';
@@ -31,7 +32,7 @@ export interface TestCluster extends AsyncDisposable {
   readonly schemaRegistryUrl?: string;
   /** Addresses, certificate and login, for each kind of client. Default: of the first of `users`. */
   clientSettings(user?: string): ClientSettings;
-  /** A new client with these settings, which retries without long pauses. `reset` and `close` close it. */
+  /** A new client with these settings, which sends without lingering and retries without long pauses. `reset` and `close` close it. */
   client(options?: TestClientOptions): Client;
   /** The ids begin with 1. */
   broker(id: BrokerId): TestBroker;
@@ -109,7 +110,7 @@ export interface TestBroker {
  */
 export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   checkClusterOptions(options);
-  return testCluster(await RunningCluster.start(options));
+  return testCluster(await RunningCluster.start({ ...options, host: options.host ?? LOOPBACK }));
 }
 
 /** A plain object, so that programs can destructure it. */

@@ -129,6 +129,8 @@ export class TestNode {
   kill(): Promise<void> {
     this.#run?.transport.cut();
     this.#run?.node.skipHandOver();
+    // They would wait for other brokers to take their last state.
+    for (const feature of this.services?.features.toReversed() ?? []) feature.stopServing?.();
     return this.stop();
   }
 }

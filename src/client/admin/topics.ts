@@ -2,7 +2,7 @@
 import type { BrokerId } from '../../common/base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
 import { createPartitions as createPartitionsApi } from '../../common/protocol/apis/create-partitions.ts';
-import { createTopics as createTopicsApi } from '../../common/protocol/apis/create-topics.ts';
+import { type CreateTopicsRequest, createTopics as createTopicsApi } from '../../common/protocol/apis/create-topics.ts';
 import { deleteTopics as deleteTopicsApi } from '../../common/protocol/apis/delete-topics.ts';
 import { describeTopicPartitions as describeApi } from '../../common/protocol/apis/describe-topic-partitions.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
@@ -52,13 +52,7 @@ export function createTopics(
 ): Promise<Outcome<CreatedTopic>[]> {
   return changeWithinQuota(cluster, topics, settings, async (connection, left) => {
     const response = await connection.request(createTopicsApi, {
-      topics: left.map((topic) => ({
-        name: topic.name,
-        numPartitions: topic.assignments ? BROKER_DEFAULT : (topic.partitions ?? BROKER_DEFAULT),
-        replicationFactor: topic.assignments ? BROKER_DEFAULT : (topic.replicationFactor ?? BROKER_DEFAULT),
-        assignments: (topic.assignments ?? []).map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
-        configs: Object.entries(topic.configs ?? {}).map(([name, value]) => ({ name, value })),
-      })),
+      topics: left.map(toCreatableTopic),
       timeoutMs: cluster.options.connection.requestTimeoutMs,
       validateOnly: settings.validateOnly ?? false,
     });
@@ -74,6 +68,19 @@ export function createTopics(
       );
     });
   });
+}
+
+export function toCreatableTopic(topic: NewTopic): CreateTopicsRequest['topics'][number] {
+  return {
+    name: topic.name,
+    numPartitions: topic.assignments ? BROKER_DEFAULT : (topic.partitions ?? BROKER_DEFAULT),
+    replicationFactor: topic.assignments ? BROKER_DEFAULT : (topic.replicationFactor ?? BROKER_DEFAULT),
+    assignments: (topic.assignments ?? []).map((brokerIds, partitionIndex) => ({
+      partitionIndex,
+      brokerIds: [...brokerIds],
+    })),
+    configs: Object.entries(topic.configs ?? {}).map(([name, value]) => ({ name, value })),
+  };
 }
 
 export function deleteTopics(

@@ -29,8 +29,8 @@ export interface MemberSettings {
 const JOIN = 0;
 const LEAVE = -1;
 /** The coordinator assigns a partition only after it has stored its state. A member without any asks again soon. */
-const FIRST_UNASSIGNED_INTERVAL_MS = 20;
-const UNASSIGNED_INTERVAL_GROWTH = 1.3;
+const FIRST_UNASSIGNED_INTERVAL_MS = 4;
+const UNASSIGNED_INTERVAL_GROWTH = 1.4;
 
 export class ShareMember {
   readonly #cluster: Cluster;

@@ -77,7 +77,10 @@ export function createCoordinators(
       image: () => quorum.image(),
       coordinator: (): ShareCoordinator => shareCoordinator,
       brokers: nodes.brokers,
-      createTopic: () => void internalTopics.ensure(SHARE_GROUP_STATE_TOPIC),
+      createTopic: (onCreated) =>
+        void internalTopics.ensure(SHARE_GROUP_STATE_TOPIC).then(() => {
+          if (quorum.image().topics.byName.has(SHARE_GROUP_STATE_TOPIC)) onCreated();
+        }),
     },
   );
   const coordinators = COORDINATORS.map(({ type, topic, lookup }): CoordinatorEntry => {

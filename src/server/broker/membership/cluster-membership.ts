@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../../common/base/clock.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { retry } from '../../../common/base/scheduling/retry.ts';
-import { sleep } from '../../../common/base/scheduling/waiting.ts';
+import { sleep, withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { brokerHeartbeat } from '../../../common/protocol/apis/broker-heartbeat.ts';
@@ -126,6 +126,7 @@ export class ClusterMembership {
       this.#brokerEpoch = brokerEpoch;
     });
     await Promise.race([this.#register(), cancelled]);
+    if (registrar.needsHeartbeats) await this.#awaitOwnRegistration();
     if (this.#state !== 'joined') return;
     if (registrar.needsHeartbeats) this.startHeartbeats();
     this.#unsubscribe = quorum.subscribe(() => {
@@ -134,7 +135,7 @@ export class ClusterMembership {
       this.#reportCordonedDirectories();
     });
     this.#reportCordonedDirectories();
-    await Promise.race([this.#untilUnfenced(), cancelled]);
+    await Promise.race([this.#until(() => this.#isUnfenced()), cancelled]);
   }
 
   /** From now on, the controller expects heartbeats. */
@@ -158,11 +159,18 @@ export class ClusterMembership {
     this.#unsubscribe();
   }
 
-  #untilUnfenced(): Promise<void> {
+  /** The controller unfences a broker that has read its own registration. An earlier heartbeat would be in vain. */
+  #awaitOwnRegistration(): Promise<void> {
+    const { quorum, clock } = this.#dependencies;
+    const isRead = (): boolean => quorum.image().brokers.get(this.#options.brokerId)?.epoch === this.#brokerEpoch;
+    return withTimeout(clock, SHORT_HEARTBEAT_INTERVAL_MS, this.#until(isRead));
+  }
+
+  #until(isReached: () => boolean): Promise<void> {
     const { quorum } = this.#dependencies;
     return new Promise((resolve) => {
       const check = (): boolean => {
-        const isDone = this.#state !== 'joined' || this.#isUnfenced();
+        const isDone = this.#state !== 'joined' || isReached();
         if (isDone) resolve();
         return isDone;
       };

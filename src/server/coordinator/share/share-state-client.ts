@@ -40,8 +40,8 @@ export interface ShareStateClientDependencies {
   readonly image: () => MetadataImage;
   readonly coordinator: () => Pick<ShareCoordinator, 'runIn'>;
   readonly brokers: Pick<Nodes<BrokerId>, 'request'>;
-  /** Asks the controller for `__share_group_state`. */
-  readonly createTopic: () => void;
+  /** Asks the controller for `__share_group_state`. Calls `onCreated` if the topic then exists. */
+  readonly createTopic: (onCreated: () => void) => void;
 }
 
 interface PendingCall {
@@ -159,7 +159,7 @@ export class ShareStateClient implements ShareStateStore {
     const ready = this.#ready;
     this.#ready = [];
     const partitions = image().topics.byName.get(SHARE_GROUP_STATE_TOPIC)?.partitions ?? [];
-    if (partitions.length === 0 && this.#mayRetry) createTopic();
+    if (partitions.length === 0 && this.#mayRetry) createTopic(() => this.#retry());
     const batches = new Map<number | string, { partition: number; to: BrokerId; calls: PendingCall[] }>();
     for (const pending of ready) {
       pending.isSent = true;

@@ -1,6 +1,6 @@
 /** The real disk without waiting for it. A sync protects against a failure of the machine, which temporary data need not survive. */
 
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { lstatSync, readdirSync, renameSync, rmdirSync, unlinkSync, writeFileSync } from 'node:fs';
 import type { FileHandle, FileSystem } from '../../../common/base/files/file-system.ts';
 import { disk } from './disk.ts';
 
@@ -16,6 +16,22 @@ function replaceFile(path: string, content: Uint8Array, mode = 0o600): void {
   renameSync(`${path}.tmp`, path);
 }
 
+/** Takes half the time of `rmSync`, which asks for the type of each file. */
+function removeTree(path: string): void {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  if (stats !== undefined) removeEntry(path, stats.isDirectory());
+}
+
+function removeEntry(path: string, isDirectory: boolean): void {
+  if (!isDirectory) {
+    unlinkSync(path);
+    return;
+  }
+  for (const entry of readdirSync(path, { withFileTypes: true }))
+    removeEntry(`${path}/${entry.name}`, entry.isDirectory());
+  rmdirSync(path);
+}
+
 export const unsyncedDisk: FileSystem = {
   ...disk,
   open: (path) => unsynced(disk.open(path)),
@@ -23,7 +39,8 @@ export const unsyncedDisk: FileSystem = {
   openReadOnly: (path) => unsynced(disk.openReadOnly(path)),
   replaceFile,
   replaceFileAsync: async (path, content) => replaceFile(path, content),
-  removeTree: async (path) => rmSync(path, { recursive: true, force: true }),
+  removeAsync: async (path) => disk.remove(path),
+  removeTree: async (path) => removeTree(path),
   syncDirectory: nothing,
   syncDirectoryAsync: resolved,
   openVolume: () => ({ sync: () => Promise.resolve(true), close: nothing }),
