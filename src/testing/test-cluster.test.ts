@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict';
 import { existsSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { Client } from '../client/public/client.ts';
+import { systemClock } from '../common/base/clock.ts';
+import { sleep } from '../common/base/scheduling/waiting.ts';
 import { makeTemporaryDirectory } from '../server/system/files/temporary-directory.ts';
 import { startBroker, startCluster, type TestCluster } from './index.ts';
+import { RunningCluster } from './running-cluster.ts';
+import { until } from './until.ts';
 
 async function partitionOf(cluster: TestCluster, topic: string) {
   const [described] = await cluster.client().admin().describeTopics([topic]);
@@ -171,4 +177,50 @@ test('wrong options name their cause', async () => {
   await assert.rejects(startCluster({ users: { 'a;User:b': 'x' } }), /not a valid user/);
   await assert.rejects(startCluster({ brokers: 2, config: { 'num.partition': 3 } as object }), /num.partitions/);
   await assert.rejects(startCluster({ brokers: 2, topics: { a: { replicationFactor: 3 } } }), /replica/i);
+});
+
+test('the nodes that a reset replaces leave the memory', async () => {
+  setFlagsFromString('--expose-gc');
+  const collectGarbage = runInNewContext('gc') as () => void;
+  const running = await RunningCluster.start({ brokers: 2, topics: ['orders'] });
+  const replaced: WeakRef<object>[] = [];
+  try {
+    for (let round = 0; round < 2; round++) {
+      const client = running.openClient();
+      await client.producer().send({ topic: 'orders', value: 'a' });
+      const queue = client.queue('mails');
+      await queue.add('hello');
+      await new Promise((resolve) => void queue.process(resolve));
+      replaced.push(...[running.controller, ...running.brokers].map(({ services }) => new WeakRef(services!.logs)));
+      await running.reset();
+    }
+    await until(
+      () => {
+        collectGarbage();
+        return replaced.some((each) => each.deref() !== undefined) ? 'a replaced node is in memory' : undefined;
+      },
+      { timeoutMs: 30_000 },
+    );
+  } finally {
+    await running.close();
+  }
+});
+
+test('workers and consumers that a test leaves running end without an error at a reset, whenever it comes', async () => {
+  await using cluster = await startCluster({ topics: ['orders'] });
+  for (const afterMs of [0, 1, 2, 4, 8, 12, 16, 24, 32, 64]) {
+    const client = cluster.client();
+    const queue = client.queue('mails');
+    await Promise.all([queue.add('hello'), client.producer().send({ topic: 'orders', value: 'a' })]);
+    const options = { topics: ['orders'], offsetReset: 'earliest' } as const;
+    const running = Promise.all([
+      queue.process(() => sleep(systemClock, 5)),
+      client.consumer({ ...options, groupId: 'run' }).run(() => sleep(systemClock, 5)),
+      (async () => {
+        for await (const _ of client.consumer({ ...options, groupId: 'loop' })) await sleep(systemClock, 5);
+      })(),
+    ]);
+    await sleep(systemClock, afterMs);
+    await Promise.all([cluster.reset(), running]);
+  }
 });

@@ -9,6 +9,7 @@ import type { BrokerServices } from '../server/broker/services.ts';
 import { loadBrokerConfig } from '../server/config/load-broker-config.ts';
 import { type RunningNode, startNode } from '../server/node/node.ts';
 import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
+import { type NodeClock, nodeClock } from './node-clock.ts';
 import { type ClusterLayout, nodeConfig } from './node-config.ts';
 import { NodeTransport, type OpenPorts } from './node-transport.ts';
 
@@ -24,6 +25,7 @@ export interface TestNodeDependencies {
 interface Run {
   readonly node: RunningNode;
   readonly transport: NodeTransport;
+  readonly clock: NodeClock;
   readonly services: BrokerServices;
 }
 
@@ -70,7 +72,7 @@ export class TestNode {
 
   async start(): Promise<void> {
     if (this.#run !== undefined) return;
-    const { layout, ports, clock, interceptor, createLogger, firstProducerId } = this.#dependencies;
+    const { layout, ports, interceptor, createLogger, firstProducerId } = this.#dependencies;
     const place = { id: this.#id, directory: this.directory, ports: this.#ports };
     const config = loadBrokerConfig({ overrides: { ...nodeConfig(layout, place), ...this.#httpListeners } });
     const logger = createLogger();
@@ -78,6 +80,7 @@ export class TestNode {
       ? new (await import('../server/node/http/node-http.ts')).NodeHttp(config, logger)
       : undefined;
     const transport = new NodeTransport(ports);
+    const clock = nodeClock(this.#dependencies.clock);
     let services!: BrokerServices;
     const node = await startNode(
       { config },
@@ -97,7 +100,7 @@ export class TestNode {
         },
       },
     );
-    this.#run = { node, transport, services };
+    this.#run = { node, transport, clock, services };
     this.#running = new AbortController();
     this.httpUrl = http?.url;
     this.#keepAddresses(this.#run);
@@ -122,7 +125,7 @@ export class TestNode {
     this.#nextProducerId = this.nextProducerId;
     this.#run = undefined;
     this.#running.abort();
-    await run?.node.close();
+    await run?.node.close().finally(() => run.clock.end());
   }
 
   /** For clients and other nodes, the process dies at once. Unseen by them, the node then closes its files. */

@@ -243,7 +243,8 @@ export class JobQueue<V, R = unknown> {
       await worker.done;
       this.#workerEnd ??= ['stopped', 'its workers have been stopped'];
     } catch (error) {
-      throw this.#onWorkerFailed(error);
+      // The deadline of `close` has ended its connections.
+      if (!(isStopped() && this.#cluster.closing.aborted)) throw this.#onWorkerFailed(error);
     } finally {
       detach?.();
       stopAdopting();
