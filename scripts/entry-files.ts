@@ -17,17 +17,17 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     tls/principal-mapping tls/stores tls/tls-options`,
   client: `abort api-versions arguments bootstrap broker-connection cluster coordinator-link credentials dependencies
     errors external-codec find-coordinator group-by-topic list-offsets metadata-cache offset-request options
-    silent-brokers unreachable admin/* consumer/assignors/assignor consumer/consumer consumer/consumer-events
-    consumer/consumer-options consumer/fetch-request consumer/fetch-session consumer/fetched-batch consumer/fetcher
-    consumer/group/committed-offsets consumer/group/group-settings consumer/group/membership
-    consumer/group/partition-sets consumer/joined-batch consumer/options consumer/read-position consumer/reader
-    producer/options producer/pending-batch producer/producer producer/producer-events producer/producer-record
-    public/client public/client-producer public/received-record public/serializers queue/job-queue queue/queue
-    queue/queue-leaders queue/queue-setup schemas/cluster-login schemas/find-registry
-    schemas/internal-topics/internal-topics schemas/load-schema schemas/own-registry schemas/record-decoder
-    schemas/record-encoder schemas/registry-client schemas/registry-contents schemas/registry-errors
-    schemas/registry-import schemas/registry-options schemas/registry-types schemas/schema-cache schemas/schema-diff
-    schemas/schema-reads schemas/serdes`,
+    silent-brokers unreachable with-json admin/* consumer/assignors/assignor consumer/consumer
+    consumer/consumer-events consumer/consumer-options consumer/fetch-request consumer/fetch-session
+    consumer/fetched-batch consumer/fetcher consumer/group/committed-offsets consumer/group/group-settings
+    consumer/group/membership consumer/group/partition-sets consumer/joined-batch consumer/options
+    consumer/read-position consumer/reader producer/options producer/pending-batch producer/producer
+    producer/producer-events producer/producer-record public/client public/client-producer public/received-record
+    public/serializers queue/job-queue queue/queue queue/queue-leaders queue/queue-setup schemas/cluster-login
+    schemas/find-registry schemas/internal-topics/internal-topics schemas/load-schema schemas/own-registry
+    schemas/record-decoder schemas/record-encoder schemas/registry-client schemas/registry-contents
+    schemas/registry-errors schemas/registry-import schemas/registry-options schemas/registry-types
+    schemas/schema-cache schemas/schema-diff schemas/schema-reads schemas/serdes`,
   'server/backup': `automatic create job leader-log manifest open-backup-store point-in-time prune restore-partition
     save-settings series store verify parts/share-progress restore/announce restore/backup-source restore/restore
     restore/saved-batches restore/scope restore/settings tier/attach-tier tier/bucket-source tier/restore-tier
@@ -106,6 +106,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     catalog/cluster-metadata-topic catalog/metadata-records catalog/topic-catalog removal/controller-checks
     removal/dependents`,
   'server/zookeeper': `connect-string digest-login errors session zookeeper`,
+  testing: `cluster-options test-cluster control/control-server`,
   'tools/console': `broker-access web-console api/schemas/user-schemas api/schemas/worker-messages api/views/clients
     history/cluster-history history/history`,
   'tools/repair': `*`,

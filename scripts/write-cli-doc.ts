@@ -9,7 +9,7 @@ import { JSON_OUTPUT } from './json-output.ts';
 import { NAMED_TYPES, TypeWriter } from './json-types.ts';
 
 const CONNECTION_OPTIONS = ['--brokers', '--profile', '--command-config', '--timeout'];
-const RUNS_BROKERS = ['start', 'demo'];
+const RUNS_BROKERS = ['start', 'demo', 'test-cluster'];
 
 const HEAD = `# Command line
 
@@ -94,9 +94,10 @@ Error codes are stable. Those of brokers have Kafka's names.
 | ${ExitCode.USAGE} | the command line is invalid, and nothing was done |
 | ${ExitCode.UNREACHABLE} | no broker responds |
 | ${ExitCode.DEFECT} | a bug in the broker that \`start\` or \`demo\` runs |
+| ${ExitCode.NOT_EXECUTABLE}, ${ExitCode.NOT_FOUND} | the command of \`test-cluster\` cannot run, or does not exist |
 | ${ExitCode.INTERRUPTED} | Ctrl-C ended the command early; \`produce\` reports how many records it sent |
 
-\`consume\` ends with 0 after Ctrl-C.
+\`consume\` ends with 0 after Ctrl-C. \`test-cluster\` ends with the code of its command.
 
 ## Offsets
 

@@ -11,6 +11,9 @@ export const ExitCode = {
   UNREACHABLE: 3,
   /** A bug in a broker that this command runs. */
   DEFECT: 70,
+  /** The command of `test-cluster` cannot run, or does not exist. Shells use the same codes. */
+  NOT_EXECUTABLE: 126,
+  NOT_FOUND: 127,
   /** Ctrl-C ended the command early. Shells report the same code for a process that SIGINT ended. */
   INTERRUPTED: 130,
 } as const;
@@ -26,6 +29,8 @@ const UNREACHABLE_ERRORS = new Set([
 export function exitCodeOf(error: unknown): number {
   if (!(error instanceof SluiceError)) return ExitCode.FAILED;
   if (error.code === 'INTERRUPTED') return ExitCode.INTERRUPTED;
+  if (error.code === 'COMMAND_NOT_EXECUTABLE') return ExitCode.NOT_EXECUTABLE;
+  if (error.code === 'COMMAND_NOT_FOUND') return ExitCode.NOT_FOUND;
   if (USAGE_ERRORS.has(error.code)) return ExitCode.USAGE;
   return UNREACHABLE_ERRORS.has(error.code) ? ExitCode.UNREACHABLE : ExitCode.FAILED;
 }

@@ -23,6 +23,7 @@ import { addQuotasCommand } from './commands/quotas/quotas.ts';
 import { addSchemasCommand } from './commands/schemas/schemas.ts';
 import { addStartCommand } from './commands/start/start.ts';
 import { addStopCommand } from './commands/stop/stop.ts';
+import { addTestClusterCommand } from './commands/test-cluster/test-cluster.ts';
 import { addTierCommand } from './commands/tier/tier.ts';
 import { addTokensCommand } from './commands/tokens/tokens.ts';
 import { addTopicsCommand } from './commands/topics/topics.ts';
@@ -48,7 +49,7 @@ const GROUPS: readonly (readonly [string, readonly ((program: Command) => void)[
     ],
   ],
   ['Security:', [addUsersCommand, addTokensCommand, addAclsCommand, addQuotasCommand, addCertificatesCommand]],
-  ['Broker:', [addStartCommand, addWaitCommand, addStopCommand, addDemoCommand, addLogCommand]],
+  ['Broker:', [addStartCommand, addWaitCommand, addStopCommand, addDemoCommand, addTestClusterCommand, addLogCommand]],
   ['Tools:', [addConsoleCommand, addDoctorCommand, addPerfCommand, addProfileCommand, addCompletionCommand]],
 ];
 

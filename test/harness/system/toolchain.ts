@@ -16,6 +16,7 @@ export type Available<T> =
   | { readonly value?: undefined; readonly reason: string };
 
 export const CONFLUENT_KAFKA_VERSION = '2.16.1';
+const PYTEST_VERSION = '9.2.0';
 const BUILD_TIMEOUT_MS = 300_000;
 const JAR = 'classes.jar';
 
@@ -66,11 +67,7 @@ export async function findPythonClient(
   const modules = join(cacheDirectory(), [...extras, 'confluent-kafka', CONFLUENT_KAFKA_VERSION].join('-'));
   const requirement = `confluent-kafka${extras.length === 0 ? '' : `[${extras}]`}==${CONFLUENT_KAFKA_VERSION}`;
   try {
-    await buildOnce(modules, (temporaryDirectory) =>
-      runSuccessfully(python, ['-m', 'pip', 'install', '-q', '--target', temporaryDirectory, requirement], {
-        timeoutMs: BUILD_TIMEOUT_MS,
-      }),
-    );
+    await installPythonPackage(python, requirement, modules);
   } catch (error) {
     return absent(`confluent-kafka cannot be installed: ${(error as Error).message}`);
   }
@@ -81,6 +78,35 @@ export async function findPythonClient(
       environment: { PYTHONPATH: modules },
     },
   };
+}
+
+/** Installs pytest into the cache. Returns the variables with which it runs, finds confluent-kafka, and writes no files. */
+export async function findPytest(): Promise<Available<Record<string, string>>> {
+  const { value: client, reason } = await findPythonClient();
+  if (client === undefined) return absent(reason);
+  const modules = join(cacheDirectory(), `pytest-${PYTEST_VERSION}`);
+  try {
+    await installPythonPackage(client.command, `pytest==${PYTEST_VERSION}`, modules);
+  } catch (error) {
+    return absent(`pytest cannot be installed: ${(error as Error).message}`);
+  }
+  return {
+    value: {
+      PATH: `${join(modules, 'bin')}${delimiter}${process.env['PATH']}`,
+      PYTHONPATH: `${modules}${delimiter}${client.environment!['PYTHONPATH']}`,
+      PYTHONDONTWRITEBYTECODE: '1',
+      PYTEST_ADDOPTS: '-p no:cacheprovider',
+      PYTEST_DISABLE_PLUGIN_AUTOLOAD: '1',
+    },
+  };
+}
+
+function installPythonPackage(python: string, requirement: string, modules: string): Promise<void> {
+  return buildOnce(modules, (temporaryDirectory) =>
+    runSuccessfully(python, ['-m', 'pip', 'install', '-q', '--target', temporaryDirectory, requirement], {
+      timeoutMs: BUILD_TIMEOUT_MS,
+    }),
+  );
 }
 
 /** Builds a franz-go program into the cache, and again if its sources change. */

@@ -82,12 +82,22 @@ function currentProfile(environment: Environment = process.env): Profile | undef
 
 /**
  * The profile whose brokers a command uses. Its password must not be sent to other brokers, so this returns undefined
- * if the brokers come from elsewhere, unless --profile is given. Throws UNKNOWN_PROFILE.
+ * if the brokers come from elsewhere, unless --profile is given. Throws UNKNOWN_PROFILE, and INVALID_ARGUMENT inside
+ * `sluice test-cluster`.
  */
 export function selectedProfile(
   options: { readonly brokers?: string; readonly profile?: string },
   environment: Environment = process.env,
 ): Profile | undefined {
+  if (options.profile !== undefined && environment['SLUICE_TEST_URL']) {
+    throw new SluiceError(
+      'INVALID_ARGUMENT',
+      `--profile ${options.profile} would leave the cluster of sluice test-cluster`,
+      {
+        remedy: 'Remove --profile. To reach that cluster from a test, unset SLUICE_TEST_URL for this command.',
+      },
+    );
+  }
   if (options.profile !== undefined) return namedProfile(options.profile, environment);
   if (options.brokers !== undefined || environment['SLUICE_BROKERS']) return undefined;
   const name = environment['SLUICE_PROFILE'];

@@ -1,0 +1,81 @@
+/** Starts a test cluster and its control server, runs the user's command, and removes both. */
+import { messageOf, SluiceError, systemErrorCode } from '../../../../common/base/errors.ts';
+import type { LogLevel } from '../../../../common/base/logging/logger.ts';
+import { makeTemporaryDirectory } from '../../../../server/system/files/temporary-directory.ts';
+import { unsyncedDisk } from '../../../../server/system/files/unsynced-disk.ts';
+import { ForegroundCommand } from '../../../../server/system/process/foreground-command.ts';
+import type { TestClusterOptions } from '../../../../testing/cluster-options.ts';
+import { openControlServer } from '../../../../testing/control/control-server.ts';
+import { startCluster } from '../../../../testing/test-cluster.ts';
+import { keyAndValue, wholeNumber } from '../../input/arguments.ts';
+import { commandEnvironment } from './command-environment.ts';
+
+interface Flags {
+  readonly brokers: string;
+  readonly topic: readonly string[];
+  readonly user: readonly string[];
+  readonly tls: boolean;
+  readonly schemaRegistry: boolean;
+  readonly set: readonly string[];
+  readonly logLevel: LogLevel;
+}
+
+export async function runWithCluster([program, ...args]: [string, ...string[]], flags: Flags): Promise<void> {
+  const options = clusterOptionsOf(flags);
+  const directory = makeTemporaryDirectory('sluice');
+  const command = new ForegroundCommand();
+  try {
+    await using cluster = await startCluster(options);
+    await using control = await openControlServer(cluster);
+    process.exitCode = await command
+      .run(program, args, commandEnvironment(cluster, control, directory))
+      .catch((error) => {
+        throw cannotRun(program, error);
+      });
+  } finally {
+    await unsyncedDisk.removeTree(directory);
+    command.close();
+  }
+}
+
+function clusterOptionsOf({ brokers, topic, user, tls, schemaRegistry, set, logLevel }: Flags): TestClusterOptions {
+  return {
+    brokers: wholeNumber('--brokers', brokers, 1),
+    topics: Object.fromEntries(topic.map(topicOf)),
+    ...(user.length > 0 && { users: Object.fromEntries(user.map(userOf)) }),
+    tls,
+    schemaRegistry,
+    config: Object.fromEntries(set.map((each) => keyAndValue('--set', each))),
+    logLevel,
+  };
+}
+
+function topicOf(text: string): [name: string, { partitions?: number }] {
+  const [name, partitions] = text.split(/:(.*)/s) as [string, string?];
+  return [name, partitions === undefined ? {} : { partitions: wholeNumber(`--topic ${name}:`, partitions, 1) }];
+}
+
+function userOf(text: string): [name: string, password: string] {
+  const [name, password] = text.split(/=(.*)/s);
+  if (name && password) return [name, password];
+  // The text may contain a password.
+  throw new SluiceError('INVALID_ARGUMENT', '--user needs a name and a password', {
+    remedy: 'Give it as NAME=PASSWORD.',
+  });
+}
+
+function cannotRun(program: string, cause: unknown): SluiceError {
+  const name = JSON.stringify(program);
+  if (program !== '' && systemErrorCode(cause) !== 'ENOENT') {
+    return new SluiceError('COMMAND_NOT_EXECUTABLE', `the command ${name} cannot run: ${messageOf(cause)}`, {
+      cause,
+      remedy: 'Make the file executable, or name its interpreter before it.',
+    });
+  }
+  const shell =
+    process.platform === 'win32' ? 'For a script such as npm, use cmd /c.' : 'For a line of shell, use sh -c.';
+  return new SluiceError('COMMAND_NOT_FOUND', `there is no command ${name}`, {
+    cause,
+    remedy: `Check its name and PATH. ${shell}`,
+  });
+}

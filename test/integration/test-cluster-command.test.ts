@@ -1,0 +1,108 @@
+/** `sluice test-cluster`: the variables, the exit code and the signals of its command, and what it leaves behind. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { after, test } from 'node:test';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { ended, SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { MAIN } from '../harness/sluice/sluice-process.ts';
+import { endWithThisProcess } from '../harness/system/program.ts';
+
+const home = makeTemporaryDirectory('sluice-test-cluster');
+const sluice = new SluiceCommand({ configHome: home });
+after(() => rmSync(home, { recursive: true }));
+
+let runs = 0;
+
+/** `result` checks that the temporary directory is empty again. */
+function start(args: readonly string[], environment: Record<string, string> = {}) {
+  const temporary = join(home, `run-${runs++}`);
+  mkdirSync(temporary);
+  const child = sluice.start(['test-cluster', ...args], { ...environment, TMPDIR: temporary });
+  endWithThisProcess(child);
+  let stdout = '';
+  child.stdout!.on('data', (chunk) => (stdout += chunk));
+  const result = Promise.all([ended(child), text(child.stderr!), once(child, 'close')]).then(([code, stderr]) => {
+    assert.deepEqual(readdirSync(temporary), []);
+    return { code, stdout, stderr };
+  });
+  return { child, result };
+}
+
+const node = (code: string): string[] => ['--', process.execPath, '-e', code, '--'];
+
+test('the command gets its arguments and standard input, and its exit code is returned', async () => {
+  const echo =
+    'console.log(process.argv.slice(1).join("|")); process.stdin.pipe(process.stdout); process.exitCode = 42';
+  const { child, result } = start([...node(echo), '--help', '--brokers', '$HOME *']);
+  child.stdin!.end('input');
+  assert.deepEqual(await result, { code: 42, stdout: '--help|--brokers|$HOME *\ninput', stderr: '' });
+});
+
+test('a signal reaches the command, which can still use the cluster', async () => {
+  const program = `
+    for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, async () => {
+      const headers = { authorization: 'Bearer ' + process.env.SLUICE_TEST_TOKEN, 'content-type': 'application/json' };
+      console.log(signal, (await fetch(process.env.SLUICE_TEST_URL + '/reset', { method: 'POST', headers })).status);
+    });
+    process.stdin.resume();
+    console.log('ready');`;
+  const { child, result } = start(node(program));
+  for (const signal of ['SIGINT', 'SIGHUP', 'SIGTERM'] as const) {
+    await once(child.stdout!, 'data');
+    child.kill(signal);
+  }
+  assert.deepEqual(await result, { code: 143, stdout: 'ready\nSIGINT 200\nSIGHUP 200\n', stderr: '' });
+});
+
+test('a signal during the start leaves nothing behind', async () => {
+  const { child, result } = start(['--brokers', '5', '--log-level', 'info', ...node('process.stdin.resume()')]);
+  await once(child.stderr!, 'readable');
+  child.kill('SIGTERM');
+  assert.equal((await result).code, 143);
+});
+
+test('a command that cannot run, and wrong options, are explained', async () => {
+  writeFileSync(join(home, 'script'), '');
+  for (const [args, code, message] of [
+    [['--', 'pytest -x'], 127, /there is no command "pytest -x"\ntry: Check its name and PATH/],
+    [['--', join(home, 'script')], 126, /cannot run: .*EACCES\ntry: Make the file executable/],
+    [[], 2, /missing required argument 'command'/],
+    [['--brokers', '21', 'true'], 2, /brokers must be a whole number from 1 to 20/],
+    [['--topic', 'orders:many', 'true'], 2, /--topic orders.*many/],
+    [
+      ['--user', 'alice:secret', 'true'],
+      2,
+      /^error: --user needs a name and a password\ntry: Give it as NAME=PASSWORD.\n$/,
+    ],
+    [['--set', 'num.partitions=many', 'true'], 1, /num\.partitions/],
+  ] as const) {
+    const result = await start(args).result;
+    assert.match(result.stderr, message);
+    assert.equal(result.code, code, result.stderr);
+  }
+});
+
+test('sluice commands inside use the secured cluster and its registry, whatever profiles and variables name', async () => {
+  await sluice.output(['profile', 'create', 'production', '--brokers', '127.0.0.1:1', '--use']);
+  const elsewhere = {
+    SLUICE_PROFILE: 'production',
+    SLUICE_BROKERS: '127.0.0.1:1',
+    SLUICE_REGISTRY: 'http://127.0.0.1:1',
+    SLUICE_SASL_PASSWORD: 'of-production',
+  };
+  const script = `
+    sluice() { "${process.execPath}" "${MAIN}" "$@"; }
+    sluice topics list --json && sluice schemas list --json
+    echo "registry $SLUICE_TEST_REGISTRY password $SLUICE_SASL_PASSWORD."
+    sluice topics delete orders --profile production`;
+  const secured = ['--brokers', '3', '--tls', '--user', 'alice=pä\\"s=s', '--schema-registry'];
+  const topics = ['--topic', 'orders:6', '--topic', 'refunds', '--set', 'num.partitions=2'];
+  const { code, stdout, stderr } = await start([...secured, ...topics, '--', 'sh', '-c', script], elsewhere).result;
+  assert.match(stdout, /"orders".*?"partitions": ?6.*"refunds".*?"partitions": ?2/s, stderr);
+  assert.match(stdout, /\[\]\nregistry https?:\/\/localhost:\d+ password \.\n$/, stderr);
+  assert.match(stderr, /^error: --profile production would leave the cluster of sluice test-cluster/);
+  assert.equal(code, 2);
+});
