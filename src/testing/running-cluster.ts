@@ -154,6 +154,8 @@ export class RunningCluster {
         remedy: 'Start the broker without the option dataDir.',
       });
     }
+    // It must not queue another move behind the reset.
+    this.faults.disturber?.end();
     await this.change(() =>
       this.#ports.holdDuring(async () => {
         this.faults.clear();

@@ -84,7 +84,7 @@ class Lags {
     }
     return lag <= maxLag
       ? undefined
-      : `group ${id} has ${members.size} members and a lag of ${lag} (${some(behind, '; ')})`;
+      : `group ${id} has a lag of ${lag} (members: ${members.size}; ${some(behind, '; ')})`;
   }
 
   /** Returns a text if they are not known yet. */
@@ -112,9 +112,7 @@ class Lags {
         positions.push({ ...bounds, committed, next: Math.max(bounds.start, committed ?? 0) });
       }
     }
-    return positions.length > 0
-      ? positions
-      : `group ${id} has ${group.members.size} members and reads no topic that exists`;
+    return positions.length > 0 ? positions : `group ${id} reads no topic that exists (members: ${group.members.size})`;
   }
 
   /** Markers and aborted records have offsets too, and most clients commit no offset behind them. */

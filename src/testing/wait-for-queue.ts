@@ -78,5 +78,5 @@ function whyUnfinished(
   if (sum('waiting') + inProgress === 0 && sum('retrying') === retrying && sum('delayed') === delayed) return undefined;
   const jobs = `${sum('waiting')} waiting, ${inProgress} in progress, ${sum('retrying')} retrying, ${sum('delayed')} delayed`;
   const failure = failures[0]?.reason ? `; last failure: ${failures[0].reason}` : '';
-  return `queue ${name} ${isPaused ? 'is paused and ' : ''}has ${workers.length} workers and these jobs: ${jobs}${failure}`;
+  return `queue ${name} ${isPaused ? 'is paused and ' : ''}has these jobs: ${jobs} (workers: ${workers.length}${failure})`;
 }

@@ -35,7 +35,7 @@ test('a wait for a group does not pass before the group has committed every part
   await client.admin().commitGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 1n }]);
   await assert.rejects(cluster.waitForGroup('billing', NOW), {
     code: 'REQUEST_TIMED_OUT',
-    message: /0 members and a lag of 1 \(orders-1: committed nothing, end 1\)/,
+    message: /a lag of 1 \(members: 0; orders-1: committed nothing, end 1\)/,
   });
   await assert.rejects(cluster.waitForGroup('billing', { members: 1, ...NOW }), /has 0 of 1 members/);
   await cluster.waitForGroup('billing', { lag: 1, ...NOW });
@@ -99,5 +99,8 @@ test('a wait for a queue ends when its jobs are finished, or as many are left as
   await queue.add('tomorrow', { delayMs: 86_400_000 });
   await queue.add('bad');
   assert.equal((await cluster.waitForQueue('mails', { delayed: 1, retrying: 1 })).failedAttempts, 1);
-  await assert.rejects(cluster.waitForQueue('mails', NOW), /1 retrying, 1 delayed; last failure: .*no such address/);
+  await assert.rejects(
+    cluster.waitForQueue('mails', NOW),
+    /1 retrying, 1 delayed \(workers: 1; last failure: .*no such address/,
+  );
 });
