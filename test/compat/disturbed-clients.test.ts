@@ -37,9 +37,22 @@ for (const [seed, { name, client, groupProtocol, brokers }] of CASES.entries()) 
     await cluster.rebalance('billing');
 
     // A fault for one partition reaches the client in a response that it understands.
-    const fault = cluster.addFault({ requests: 'Fetch', topic: 'orders', partition: 1, error: 'NOT_LEADER_OR_FOLLOWER', times: 1 });
+    const fault = cluster.addFault({
+      requests: 'Fetch',
+      topic: 'orders',
+      partition: 1,
+      error: 'NOT_LEADER_OR_FOLLOWER',
+      times: 1,
+    });
     await fault.waitForHits(1, WAIT);
-    cluster.addFault({ requests: 'Produce', topic: 'orders', partition: 2, when: 'after', error: 'REQUEST_TIMED_OUT', times: 1 });
+    cluster.addFault({
+      requests: 'Produce',
+      topic: 'orders',
+      partition: 2,
+      when: 'after',
+      error: 'REQUEST_TIMED_OUT',
+      times: 1,
+    });
 
     const disturbance = cluster.disturb({ seed });
     service.stdin.write('send\n');

@@ -20,7 +20,9 @@ const forLibrdkafka = {
 };
 
 for (const _ of [1, 2]) {
-  const consumer = kafka.consumer(isKafkajs ? { groupId: 'billing', heartbeatInterval: 50, maxWaitTimeInMs: 50 } : forLibrdkafka);
+  const consumer = kafka.consumer(
+    isKafkajs ? { groupId: 'billing', heartbeatInterval: 50, maxWaitTimeInMs: 50 } : forLibrdkafka,
+  );
   await consumer.connect();
   await consumer.subscribe({ topics: ['orders'], ...(isKafkajs && { fromBeginning: true }) });
   await consumer.run({ eachMessage: async ({ message }) => console.log(String(message.value)) });
