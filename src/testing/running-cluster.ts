@@ -37,7 +37,7 @@ const MAX_SETTLE_MS = 30_000;
 export class RunningCluster {
   readonly options: AllOptions;
   readonly clock = new ClusterClock();
-  readonly faults = new RequestFaults(this);
+  readonly faults: RequestFaults = new RequestFaults(this, OWN_CLIENT_ID);
   readonly recordAges = new RecordAges();
   readonly warnings = new RecentWarnings();
   readonly brokers: TestNode[] = [];

@@ -10,8 +10,9 @@ import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { DecodedRequest, RequestInterceptor, Route } from '../../server/broker/requests/dispatch.ts';
 import type { Connection } from '../../server/connections/connection.ts';
 import type { Reply } from '../../server/connections/reply-queue.ts';
+import type { MetadataImage } from '../../server/metadata/image.ts';
 import { NODE_LISTENER } from '../node-config.ts';
-import { OWN_CLIENT_ID, type RunningCluster } from '../running-cluster.ts';
+import type { TestNode } from '../test-node.ts';
 import { DEFAULT_WAIT_MS, until } from '../until.ts';
 import { disconnect, errorsFor, replyWith, withBody } from './fail-request.ts';
 import { type AddedFault, checkFault, type RequestFault, requestsOf } from './fault.ts';
@@ -31,6 +32,13 @@ export interface RequestDisturber {
   end(): void;
 }
 
+interface FaultyCluster {
+  readonly image: MetadataImage | undefined;
+  readonly brokers: readonly TestNode[];
+  broker(id: BrokerId): TestNode;
+  checkOpen(): void;
+}
+
 interface ActiveFault {
   readonly fault: RequestFault;
   readonly requests: readonly string[] | undefined;
@@ -46,7 +54,8 @@ const NO_FETCH_SESSION = -1;
 
 export class RequestFaults {
   disturber: RequestDisturber | undefined;
-  readonly #cluster: RunningCluster;
+  readonly #cluster: FaultyCluster;
+  readonly #ownClientId: string;
   readonly #shareFetches = new ShareFetches();
   /** Resolves when the last delayed request of the connection goes on. Later requests must not overtake it. */
   readonly #delayed = new Map<Connection, Promise<unknown>>();
@@ -54,7 +63,8 @@ export class RequestFaults {
   #cleared = new AbortController();
   readonly #topicName = (id: Uuid) => this.#cluster.image?.topics.byId.get(id)?.name;
 
-  constructor(cluster: RunningCluster) {
+  constructor(cluster: FaultyCluster, ownClientId: string) {
+    this.#ownClientId = ownClientId;
     this.#cluster = cluster;
   }
 
@@ -115,7 +125,8 @@ export class RequestFaults {
 
   /** The login of a node does not show that it is one, but its listener does. */
   #isFromClient({ handler, header, connection }: DecodedRequest): boolean {
-    if (header.clientId === OWN_CLIENT_ID || connection.peerRole === 'node' || handler.traits.interBroker) return false;
+    if (header.clientId === this.#ownClientId || connection.peerRole === 'node' || handler.traits.interBroker)
+      return false;
     return this.#cluster.brokers.length === 1 || ![NODE_LISTENER, 'CONTROLLER'].includes(connection.listenerName);
   }
 
