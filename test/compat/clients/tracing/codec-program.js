@@ -49,7 +49,7 @@ function outcome(work) {
   );
 }
 
-const run = library.Client === undefined ? withKafkaJS : withSluice;
+const run = 'Client' in library ? withSluice : withKafkaJS;
 Promise.all([1, 2, 3, 4].map((codec) => run(library, codec, `${prefix}-${codec}`))).then((results) =>
   console.log(JSON.stringify(results)),
 );
