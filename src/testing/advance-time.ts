@@ -7,7 +7,6 @@ import { isPrepared, type Transaction } from '../server/coordinator/transaction/
 import type { JobLedger } from '../server/queues/jobs/job-ledger.ts';
 import { timesOf } from '../server/queues/jobs/schedule-times.ts';
 import type { Partition } from '../server/replication/partition.ts';
-import { Log } from '../server/storage/log/log.ts';
 import type { RecordAges } from './record-ages.ts';
 import type { RunningCluster } from './running-cluster.ts';
 import { until } from './until.ts';
@@ -81,11 +80,11 @@ function loadingQueue(broker: BrokerServices): string | undefined {
 /** A broker closes an old segment at the next append, by timestamps. Those of producers have not moved. */
 function rollIfOld(replica: Partition, ages: RecordAges, nowMs: Timestamp): void {
   const { log } = replica;
-  const { active } = Log.partsOf(log).segments;
-  if (active.size === 0) return;
+  const active = log.upkeep.segmentSummaries().at(-1)!;
+  if (active.sizeBytes === 0) return;
   const { compactPolicy, segmentMs, minCompactionLagMs, maxCompactionLagMs } = log.config;
-  const firstAgeMs = nowMs - ages.timeOf(replica, active.baseOffset, active.firstTimestamp());
-  const lastAgeMs = nowMs - ages.timeOf(replica, log.endOffset - 1, active.retentionTimestamp());
+  const firstAgeMs = nowMs - ages.timeOf(replica, active.baseOffset, log.upkeep.firstActiveTimestamp());
+  const lastAgeMs = nowMs - ages.timeOf(replica, log.endOffset - 1, active.maxTimestamp);
   // The cleaner judges the minimum lag by timestamps too, so it must not see younger records.
   const isOld = compactPolicy
     ? firstAgeMs >= Math.min(segmentMs, maxCompactionLagMs) && lastAgeMs >= minCompactionLagMs

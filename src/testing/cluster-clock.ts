@@ -4,6 +4,7 @@
  */
 
 import { type Clock, systemClock, type Timer, type TimerOptions } from '../common/base/clock.ts';
+import { fakeDateNow } from '../common/base/real-timers.ts';
 import type { Timestamp } from '../common/base/units.ts';
 import { MIN_TIME_MS } from '../common/records/delivery-time.ts';
 
@@ -17,23 +18,20 @@ export class ClusterClock implements Clock {
   /** Runs the pending timers with `followsWallClock`. */
   readonly #wallTimers = new Set<() => void>();
   #aheadMs = 0;
-  #dateNow: typeof Date.now | undefined;
-  #isDateFake = false;
+  #fakeSource: unknown;
   /** The last reading of a fake `Date`, and the difference between the running time and the monotonic one. */
   #fake: { dateMs: Timestamp; originMs: number } | undefined;
 
   wallMs(): Timestamp {
-    if (Date.now !== this.#dateNow) {
-      this.#dateNow = Date.now;
-      this.#isDateFake = !String(Date.now).includes('[native code]') || Date.now.name !== 'now';
-      this.#fake = undefined;
-    }
-    return this.#aheadMs + (this.#isDateFake ? this.#runningFakeMs() : Date.now());
+    const source = fakeDateNow();
+    if (source !== this.#fakeSource) this.#fake = undefined;
+    this.#fakeSource = source;
+    return this.#aheadMs + (source === undefined ? systemClock.wallMs() : this.#runningFakeMs());
   }
 
   /** Follows the jumps of a fake `Date`, but runs on while that stands still. Otherwise no pause would ever end. */
   #runningFakeMs(): Timestamp {
-    const shownMs = Date.now();
+    const shownMs = systemClock.wallMs();
     const dateMs = shownMs < MIN_TIME_MS ? shownMs + EARLY_DATE_SHIFT_MS : shownMs;
     const nowMs = this.monotonicMs();
     const keptMs = this.#fake !== undefined && dateMs >= this.#fake.dateMs ? this.#fake.originMs : -Infinity;

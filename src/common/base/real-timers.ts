@@ -48,3 +48,12 @@ export const nextTick: (callback: () => void) => void = isFake(process.nextTick)
 export const queueMicrotask: (callback: () => void) => void = isFake(globalThis.queueMicrotask)
   ? (callback) => void Promise.resolve().then(callback)
   : globalThis.queueMicrotask;
+
+let realDateNow: unknown;
+
+/** What a test runner has put in place of `Date.now`. Undefined if that is the real one. */
+export function fakeDateNow(): unknown {
+  const { now } = Date;
+  if (now !== realDateNow && now.name === 'now' && String(now).includes('[native code]')) realDateNow = now;
+  return now === realDateNow ? undefined : now;
+}

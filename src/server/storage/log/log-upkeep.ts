@@ -191,6 +191,11 @@ export class LogUpkeep {
     this.#log.offsets.tieredTo = offset;
   }
 
+  /** Of the first batch in the active segment. */
+  firstActiveTimestamp(): Timestamp {
+    return this.#log.segments.active.firstTimestamp();
+  }
+
   /** The local segments, oldest first. The last one is active. */
   segmentSummaries(): SegmentSummary[] {
     const { segments, offsets } = this.#log;
