@@ -1,8 +1,8 @@
-/** The fixtures of docs/testing.md in Vitest, Jest and node:test, in a project that has installed the package. */
+/** The fixtures of docs/testing.md in Vitest, Jest and node:test, and examples/billing, in a project that has installed the package. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { after, before, type TestContext, test } from 'node:test';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { after, before, describe, type TestContext, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { copyDependencies, unpack, writeTarballs } from '../harness/system/packages.ts';
 import { clientsDirectory, projectRoot } from '../harness/system/paths.ts';
@@ -49,15 +49,24 @@ function block(mark: string, text = ''): string {
 }
 
 /** Rejects if the program does not end by itself. */
-async function node(parameters: readonly string[], workingDirectory = project) {
+async function node(parameters: readonly string[], workingDirectory = project, variables: readonly string[] = []) {
   // With NODE_TEST_CONTEXT, node:test would report to this runner.
-  const command = ['-u', 'NODE_TEST_CONTEXT', '-u', 'FORCE_COLOR', 'NO_COLOR=1', process.execPath, ...parameters];
+  const command = [
+    '-u',
+    'NODE_TEST_CONTEXT',
+    '-u',
+    'FORCE_COLOR',
+    'NO_COLOR=1',
+    ...variables,
+    process.execPath,
+    ...parameters,
+  ];
   const { exitCode, stdout, stderr } = await runProgram('env', command, { workingDirectory });
   return { exitCode, output: `${stdout}${stderr}` };
 }
 
-const vitest = (folder: string, ...parameters: string[]) =>
-  node([join(tools, 'vitest', 'vitest.mjs'), 'run', '--testTimeout=30000', ...parameters], folder);
+const vitest = (folder: string, parameters: readonly string[], variables?: readonly string[]) =>
+  node([join(tools, 'vitest', 'vitest.mjs'), 'run', '--testTimeout=30000', ...parameters], folder, variables);
 
 async function assertTypes(...files: string[]): Promise<void> {
   const options =
@@ -86,7 +95,7 @@ test('Vitest gives each test an empty cluster, and prints it after a failure or 
     test.fails('is expected to fail', ({ cluster }) => expect(cluster.brokers).toEqual([]));`;
   writeFileSync(join(project, 'fixtures.test.mts'), block('ts vitest', 'clusterFixtures') + more);
   await assertTypes('fixtures.test.mts');
-  const { output } = await vitest(project, 'fixtures.test.mts');
+  const { output } = await vitest(project, ['fixtures.test.mts']);
   assert.match(output, /Tests +2 failed \| 5 passed/);
   assert.deepEqual(output.match(/The cluster of .*/g), ['The cluster of "fails":', 'The cluster of "hangs":']);
   assert.equal(output.match(REPORT)?.length, 2, output);
@@ -119,4 +128,56 @@ test('the lines for node:test print the cluster after a failure', async (context
   assert.match(output, /# pass 1\n# fail 1\n/);
   assert.equal(output.match(/Topics:/g)?.length, 1, output);
   assert.equal(output.match(REPORT)?.length, 1, output);
+});
+
+describe('examples/billing', () => {
+  const folder = join(project, 'billing');
+  const forBothClients = <T>(items: readonly T[]): T[] => [...items, ...items];
+
+  /** The first line of each test's failure, or `passed`, by file. */
+  async function outcomes(service: string): Promise<Record<string, string[]>> {
+    const file = join(project, `${service}.json`);
+    const { output } = await vitest(folder, ['--reporter=json', `--outputFile=${file}`], [`SERVICE=${service}`]);
+    assert.doesNotMatch(output, /Unhandled|close timed out/);
+    const files: { name: string; assertionResults: { status: string; failureMessages: string[] }[] }[] = JSON.parse(
+      readFileSync(file, 'utf8'),
+    ).testResults;
+    return Object.fromEntries(
+      files.map(({ name, assertionResults }) => [
+        basename(name, '.test.ts'),
+        assertionResults.map(({ status, failureMessages }) => failureMessages[0]?.split('\n')[0] ?? status),
+      ]),
+    );
+  }
+
+  before(() => {
+    const filter = (path: string) => basename(path) !== 'node_modules';
+    cpSync(join(projectRoot, 'examples', 'billing'), folder, { recursive: true, filter });
+  });
+
+  test('has the right types, and the test that the guide shows', async (context) => {
+    if (!hasTools(context)) return;
+    const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
+    await assertTypes(...files.map((name) => join(folder, name)));
+    const tests = readFileSync(join(folder, 'test', 'bugs.test.ts'), 'utf8').replaceAll(/^ {2}/gm, '');
+    assert.ok(tests.includes(block('ts vitest', 'ledger')));
+  });
+
+  test('the plain tests pass, and the others find each bug with both clients', async (context) => {
+    if (!hasTools(context)) return;
+    const { plain, bugs, search } = await outcomes('src');
+    assert.deepEqual(plain, forBothClients(['passed', 'passed']));
+    assert.deepEqual(
+      bugs!.map((line) => /length of 1 but got \+?\d|instead of rejecting/.exec(line)?.[0] ?? line),
+      forBothClients(['length of 1 but got 2', 'length of 1 but got +0', 'instead of rejecting']),
+    );
+    assert.equal(search!.length, 2);
+    for (const line of search!) assert.match(line, /to deeply equal \[ 'chair', 'desk', 'lamp' \]/);
+  });
+
+  test('all tests pass after the correction', async (context) => {
+    if (!hasTools(context)) return;
+    const passed = (count: number) => Array<string>(count).fill('passed');
+    assert.deepEqual(await outcomes('corrected'), { plain: passed(4), bugs: passed(6), search: passed(2) });
+  });
 });

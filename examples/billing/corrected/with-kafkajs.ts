@@ -1,0 +1,42 @@
+/** The service with KafkaJS. The three bugs are corrected. */
+import { Kafka, type KafkaConfig, logLevel, Partitioners } from 'kafkajs';
+import type { Ledger, Order, Service } from '../src/service.ts';
+
+export async function startService(settings: KafkaConfig, ledger: Ledger): Promise<Service> {
+  const kafka = new Kafka({ logLevel: logLevel.NOTHING, retry: { initialRetryTime: 20, retries: 8 }, ...settings });
+  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
+  await producer.connect();
+  const subscribe = async (groupId: string) => {
+    const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 100, heartbeatInterval: 100 });
+    await consumer.connect();
+    await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+    return consumer;
+  };
+
+  const billing = await subscribe('billing');
+  await billing.run({
+    async eachMessage({ message }) {
+      const order: Order = JSON.parse(String(message.value));
+      if (!ledger.has(order.id)) ledger.charge(order);
+    },
+  });
+
+  const shipping = await subscribe('shipping');
+  await shipping.run({
+    autoCommit: false,
+    async eachMessage({ topic, partition, message: { offset, key, value } }) {
+      await producer.send({ topic: 'shipments', messages: [{ key, value }] });
+      await shipping.commitOffsets([{ topic, partition, offset: String(BigInt(offset) + 1n) }]);
+    },
+  });
+
+  return {
+    async placeOrder(order) {
+      await producer.send({ topic: 'orders', messages: [{ key: order.id, value: JSON.stringify(order) }] });
+    },
+    async stop() {
+      await Promise.all([billing.disconnect(), shipping.disconnect()]);
+      await producer.disconnect();
+    },
+  };
+}
