@@ -168,11 +168,14 @@ describe('examples/billing', () => {
     const { plain, bugs, search } = await outcomes('src');
     assert.deepEqual(plain, forBothClients(['passed', 'passed']));
     assert.deepEqual(
-      bugs!.map((line) => /length of 1 but got \+?\d|instead of rejecting/.exec(line)?.[0] ?? line),
-      forBothClients(['length of 1 but got 2', 'length of 1 but got +0', 'instead of rejecting']),
+      bugs!.map((line) => /length of \d but got \+?\d|instead of rejecting/.exec(line)?.[0] ?? line),
+      forBothClients(['length of 2 but got 3', 'length of 1 but got +0', 'instead of rejecting']),
     );
     assert.equal(search!.length, 2);
-    for (const line of search!) assert.match(line, /to deeply equal \[ 'chair', 'desk', 'lamp' \]/);
+    for (const line of search!) {
+      const [, charges, orders] = /expected (\d+) to be (\d+)/.exec(line) ?? [];
+      assert.ok(Number(charges) > Number(orders), line);
+    }
   });
 
   test('all tests pass after the correction', async (context) => {

@@ -3,15 +3,20 @@ import { describe, expect } from 'vitest';
 import { CLIENTS, test } from './fixtures.ts';
 
 const LAMP = { id: 'lamp', cents: 4900 };
+const DESK = { id: 'desk', cents: 19_900 };
 
 describe.each(CLIENTS)('with %s', (client) => {
+  // A client may commit its starting position. After the first order, the next commit is that of the second.
   test('an order is charged once if a commit is lost', async ({ cluster, ledger, start }) => {
-    cluster.addFault({ requests: 'OffsetCommit', group: 'billing', error: 'ILLEGAL_GENERATION', times: 1 });
-    await cluster.produce('orders', [{ key: 'lamp', value: JSON.stringify(LAMP) }]);
+    await cluster.produce('orders', [{ value: JSON.stringify(LAMP) }]);
     await start(client);
+    await cluster.waitForGroup('billing');
+
+    cluster.addFault({ requests: 'OffsetCommit', group: 'billing', error: 'ILLEGAL_GENERATION', times: 1 });
+    await cluster.produce('orders', [{ value: JSON.stringify(DESK) }]);
 
     await cluster.waitForGroup('billing');
-    expect(ledger.charges).toHaveLength(1);
+    expect(ledger.charges).toHaveLength(2);
   });
 
   test('an order is shipped if the service stops in the middle of it', async ({ cluster, start }) => {

@@ -1,18 +1,21 @@
-/** Names no fault, and still finds the handler that is not idempotent. It passes with `SERVICE=corrected`. */
+/** Names no request and no error, and still finds the handler that is not idempotent. It passes with `SERVICE=corrected`. */
 import { describe, expect } from 'vitest';
 import { CLIENTS, test } from './fixtures.ts';
 
 describe.each(CLIENTS)('with %s', (client) => {
   test('each order is charged once in a disturbed cluster', async ({ cluster, ledger, start }) => {
-    const ids = ['lamp', 'desk', 'chair'];
     const service = await start(client);
-    const disturbance = cluster.disturb({ seed: 1 });
-    for (const id of ids) await service.placeOrder({ id, cents: 100 });
-    await cluster.waitForRecords('orders', { count: ids.length });
-    await cluster.waitForGroup('billing');
-    const actions = await disturbance.stop();
+    const { actions, stop } = cluster.disturb({ seed: 1 });
+    let orders = 0;
+    // What an action hits depends on timing. The orders continue until one has hit the group under test.
+    while (!actions.some(({ type, effect }) => type === 'lose-commit' && effect?.includes('billing'))) {
+      await service.placeOrder({ id: `order-${++orders}`, cents: 100 });
+      await cluster.waitForRecords('orders', { count: orders, timeoutMs: 15_000 });
+      await cluster.waitForGroup('billing');
+    }
+    await stop();
 
-    const charged = ledger.charges.map(({ id }) => id);
-    expect(charged.sort(), JSON.stringify(actions)).toEqual(ids.sort());
+    await cluster.waitForGroup('billing');
+    expect(ledger.charges.length, JSON.stringify(actions)).toBe(orders);
   });
 });
