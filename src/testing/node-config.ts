@@ -17,11 +17,14 @@ const MAX_REPLICATION_FACTOR = 3;
 
 /** Waits that protect a large cluster from many small changes. */
 const WITHOUT_DELAYS = {
-  'group.initial.rebalance.delay.ms': '0',
   'group.consumer.assignment.interval.ms': '0',
   'group.share.assignment.interval.ms': '0',
   'group.streams.assignment.interval.ms': '0',
   'group.streams.initial.rebalance.delay.ms': '0',
+  'group.consumer.heartbeat.interval.ms': '50',
+  'group.consumer.min.heartbeat.interval.ms': '1',
+  'group.share.heartbeat.interval.ms': '50',
+  'group.share.min.heartbeat.interval.ms': '1',
 };
 
 /** With fewer partitions, the first group, transaction and queue start sooner. */
@@ -57,14 +60,25 @@ export function nodeConfig(layout: ClusterLayout, place: NodePlace): Properties 
     ...(protocol !== 'PLAINTEXT' && controllerPort === undefined && { 'inter.broker.listener.name': protocol }),
     ...(controllerPort !== undefined && amongOthers(layout, place, forClients)),
     'log.dirs': place.directory,
-    ...WITHOUT_DELAYS,
-    ...(clusterId !== undefined && { ...TEMPORARY_CONFIG, 'sluice.cluster.id': clusterId }),
+    'group.initial.rebalance.delay.ms': '0',
+    ...(clusterId !== undefined && {
+      ...withoutDelays(options.config ?? {}),
+      ...TEMPORARY_CONFIG,
+      'sluice.cluster.id': clusterId,
+    }),
     ...security.nodeConfig(),
     'sluice.http.listener': 'localhost:0',
     ...(options.schemaRegistry === true && place.id !== CONTROLLER_ID && { 'sluice.schema.registry.enable': 'true' }),
     'sluice.schema.registry.listener': 'localhost:0',
     ...textsOf(options.config ?? {}),
   };
+}
+
+/** An interval must lie between its minimum and maximum. If the test sets one of the three, the others have their usual values. */
+function withoutDelays(config: EmbeddedBrokerConfig): Properties {
+  const intervalOf = (name: string): string => name.replace(/\.(min|max)\./, '.');
+  const given = new Set(Object.keys(textsOf(config)).map(intervalOf));
+  return Object.fromEntries(Object.entries(WITHOUT_DELAYS).filter(([name]) => !given.has(intervalOf(name))));
 }
 
 function amongOthers({ options, security, controllerPort }: ClusterLayout, place: NodePlace, forClients: string) {

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { toCreatableTopic } from '../client/admin/topics.ts';
 import { brokerError } from '../client/errors.ts';
-import { Client, type ClientOptions } from '../client/public/client.ts';
+import type { Client, ClientOptions } from '../client/public/client.ts';
 import { formatEndpoint } from '../common/base/endpoint.ts';
 import { SluiceError } from '../common/base/errors.ts';
 import { systemRandom } from '../common/base/random.ts';
@@ -24,14 +24,13 @@ import { OpenPorts } from './node-transport.ts';
 import { RecentWarnings } from './recent-warnings.ts';
 import { RecordAges } from './record-ages.ts';
 import { whyUnsettled } from './settled.ts';
+import { newTestClient } from './test-client.ts';
 import { TestNode } from './test-node.ts';
 import { until } from './until.ts';
 
 /** Of the requests that the methods of the cluster send. */
 export const OWN_CLIENT_ID = 'sluice-test-cluster';
 
-/** A test that stops brokers must not wait for pauses between retries. */
-const SHORT_BACKOFF = { retryBackoffMs: 5, retryBackoffMaxMs: 100 };
 const MAX_SETTLE_MS = 30_000;
 
 export class RunningCluster {
@@ -114,14 +113,7 @@ export class RunningCluster {
   /** The cluster closes it at a reset and at its end. */
   openClient(options: Partial<ClientOptions> = {}, user?: string): Client {
     this.checkOpen();
-    const client = new Client({
-      ...SHORT_BACKOFF,
-      pushMetrics: false,
-      ...this.clientSettings(user).sluice,
-      ...options,
-    });
-    const producer = client.producer.bind(client);
-    client.producer = ((given = {}) => producer({ lingerMs: 0, ...given })) as Client['producer'];
+    const client = newTestClient({ ...this.clientSettings(user).sluice, ...options });
     this.#clients.add(client);
     return client;
   }

@@ -32,7 +32,7 @@ export interface TestCluster extends AsyncDisposable {
   readonly schemaRegistryUrl?: string;
   /** Addresses, certificate and login, for each kind of client. Default: of the first of `users`. */
   clientSettings(user?: string): ClientSettings;
-  /** A new client with these settings, which sends without lingering and retries without long pauses. `reset` and `close` close it. */
+  /** A new client with these settings, and with short pauses between batches, retries, heartbeats and commits. `reset` and `close` close it. */
   client(options?: TestClientOptions): Client;
   /** The ids begin with 1. */
   broker(id: BrokerId): TestBroker;
