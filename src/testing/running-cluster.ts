@@ -1,6 +1,5 @@
 /** The nodes of a test cluster: starts and stops them, and knows when they agree. */
 
-import { join } from 'node:path';
 import { toCreatableTopic } from '../client/admin/topics.ts';
 import { brokerError } from '../client/errors.ts';
 import type { Client, ClientOptions } from '../client/public/client.ts';
@@ -153,8 +152,7 @@ export class RunningCluster {
         this.faults.clear();
         await this.#closeClients();
         this.#firstProducerId = Math.max(this.#firstProducerId, this.controller.nextProducerId);
-        await Promise.all(this.#nodes.map((node) => node.kill()));
-        for (const { directory } of this.#nodes) await empty(directory);
+        await Promise.all(this.#nodes.map((node) => node.erase()));
         this.clock.reset();
         this.recordAges.clear();
         await this.#startEmpty();
@@ -239,8 +237,4 @@ export class RunningCluster {
     this.#ownClient = undefined;
     await Promise.allSettled(clients.map((client) => client.close({ timeoutMs: 0 })));
   }
-}
-
-async function empty(directory: string): Promise<void> {
-  for (const { name } of unsyncedDisk.list(directory)) await unsyncedDisk.removeTree(join(directory, name));
 }

@@ -1,7 +1,9 @@
 /** One node of a test cluster. It keeps its addresses when it starts again. */
 
+import { join } from 'node:path';
 import type { Clock } from '../common/base/clock.ts';
 import { formatEndpoint } from '../common/base/endpoint.ts';
+import type { FileSystem } from '../common/base/files/file-system.ts';
 import type { Logger } from '../common/base/logging/logger.ts';
 import type { BrokerId, ProducerId } from '../common/base/units.ts';
 import type { RequestInterceptor } from '../server/broker/requests/dispatch.ts';
@@ -41,6 +43,13 @@ export class TestNode {
   /** Options that repeat the free ports of the first start. */
   #httpListeners: Record<string, string> = {};
   #run: Run | undefined;
+  #isErasing = false;
+  /** Checkpoints and snapshots of a node that is being erased are not worth writing. */
+  readonly #temporaryDisk: FileSystem = {
+    ...unsyncedDisk,
+    replaceFile: (...file) => (this.#isErasing ? undefined : unsyncedDisk.replaceFile(...file)),
+    replaceFileAsync: async (path, content) => this.#temporaryDisk.replaceFile(path, content),
+  };
   #running = new AbortController();
   #nextProducerId: ProducerId = 0;
 
@@ -94,7 +103,7 @@ export class TestNode {
         http,
         firstProducerId: firstProducerId(),
         ...(layout.options.dataDir === undefined &&
-          process.platform !== 'win32' && { fileSystem: unsyncedDisk, hasRealDisk: true }),
+          process.platform !== 'win32' && { fileSystem: this.#temporaryDisk, hasRealDisk: true }),
         onServices: (created) => {
           services = created;
         },
@@ -135,5 +144,16 @@ export class TestNode {
     // They would wait for other brokers to take their last state.
     for (const feature of this.services?.features.toReversed() ?? []) feature.stopServing?.();
     return this.stop();
+  }
+
+  /** Kills the node and empties its directory. */
+  async erase(): Promise<void> {
+    this.#isErasing = true;
+    try {
+      await this.kill();
+    } finally {
+      this.#isErasing = false;
+    }
+    for (const { name } of unsyncedDisk.list(this.directory)) await unsyncedDisk.removeTree(join(this.directory, name));
   }
 }

@@ -1,5 +1,6 @@
 /** All request handlers. ApiVersions lists those that its listener serves. */
 
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { ApiVersionsResponse } from '../../../common/protocol/apis/api-versions.ts';
 import { withAdmission } from '../admission/admission.ts';
 import type { BrokerServices } from '../services.ts';
@@ -249,6 +250,14 @@ export function createHandlers(services: BrokerServices): Handler[] {
         return minVersion > maxVersion ? [] : [{ apiKey: api.key, minVersion, maxVersion }];
       });
   };
-  handlers.push(handleApiVersions(services, supportedApis));
+  // Every connection asks. Without the limits of another controller, the response depends only on the key.
+  const known = new Map<string, ApiVersionsResponse['apiKeys']>();
+  const knownApis: typeof supportedApis = (listener, peer) =>
+    services.controllerGateway.controllerVersions() === undefined
+      ? getOrCreate(known, `${listener} ${peer} ${services.quorum.peers !== undefined}`, () =>
+          supportedApis(listener, peer),
+        )
+      : supportedApis(listener, peer);
+  handlers.push(handleApiVersions(services, knownApis));
   return handlers;
 }
