@@ -1,5 +1,6 @@
 import { parseBytes, parseDuration } from '../../../../common/base/text/parse-units.ts';
 import type { ConfigEntry, Retention } from '../../api/api-types.ts';
+import { parseAmount } from './amounts.ts';
 import { formatBytes, formatExactDuration } from './format.ts';
 
 const LARGEST_LONG = 2 ** 63;
@@ -35,6 +36,16 @@ export function typedValue(name: string, text: string): TypedValue {
   if (ms === undefined) return { fault: 'Enter a number, or a duration such as 3d or 1h30m.' };
   const count = ms / UNITS_MS[timeUnit]!;
   return Number.isSafeInteger(count) ? { value: String(count) } : { fault: `Enter a whole number of ${timeUnit}.` };
+}
+
+/** What the user has typed for a config. Small numbers get their unit too, because `30` may be meant as days. */
+export function typedMeaning(name: string, text: string): string | undefined {
+  const { value = null } = typedValue(name, text);
+  const meaning = meaningOf({ name, value });
+  if (meaning !== undefined || value === null || !/^\d+$/.test(value)) return meaning;
+  const unit = /\.(ms|seconds|minutes|hours)$/.exec(name)?.[1];
+  if (unit !== undefined) return parseAmount('duration', value + (unit === 'ms' ? unit : unit[0])).meaning;
+  return SIZE_NAME.test(name) ? formatBytes(Number(value)) : undefined;
 }
 
 /** Which records a topic keeps, as a phrase. */

@@ -6,7 +6,7 @@ import { Button, Check, Select, TextField } from '../components/controls.tsx';
 import { ChangeDialog, Dialog } from '../components/dialog.tsx';
 import { Facts } from '../components/page.tsx';
 import { Name } from '../components/text.tsx';
-import { meaningOf, typedValue } from '../model/config-meaning.ts';
+import { typedMeaning, typedValue } from '../model/config-meaning.ts';
 import { buildUrl } from '../model/url.ts';
 import { visibleText } from '../model/visible-text.ts';
 
@@ -92,7 +92,7 @@ function ValueField({ entry: { name, type, isSensitive }, value, onInput }: Valu
       type={isSensitive ? 'password' : 'text'}
       value={value}
       onInput={onInput}
-      hint={meaningOf({ name, value: typed.value ?? null })}
+      hint={typedMeaning(name, value)}
       fault={value === '' ? undefined : typed.fault}
       hasFocus
     />

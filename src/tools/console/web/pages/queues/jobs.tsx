@@ -4,12 +4,14 @@ import { request } from '../../browser/api.ts';
 import { location, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
+import { AmountField } from '../../components/amount-field.tsx';
 import { Button, Check, SearchInput, Select, TextArea, TextField } from '../../components/controls.tsx';
 import { ChangeDialog, CopyBox } from '../../components/dialog.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Link, Name, Tag } from '../../components/text.tsx';
+import { parseAmount } from '../../model/amounts.ts';
 import { formatTime, UNKNOWN } from '../../model/format.ts';
 import { recordUrl } from '../../model/url.ts';
 import { numberIn, type QueueDialogProps, queueUrl } from './settings.tsx';
@@ -153,19 +155,20 @@ function AddDialog({ target, onClose }: QueueDialogProps) {
   const [name, setName] = useState('');
   const [priority, setPriority] = useState('');
   const [delay, setDelay] = useState('');
+  const { value: delayMs, fault } = parseAmount('duration', delay);
   const body = {
     value,
     raw,
     id: id || undefined,
     name: name || undefined,
     priority: numberIn(priority),
-    delayMs: numberIn(delay, 1000),
+    delayMs,
   };
   return (
     <ChangeDialog
       title={`New job in ${target.topic}`}
       action="Add job"
-      command={value === '' ? undefined : commands.value.addJob(target, body)}
+      command={value === '' || fault !== undefined ? undefined : commands.value.addJob(target, body)}
       onApply={() => request<AddJobResponse>(queueUrl(target, ['jobs']), { method: 'POST', body })}
       done={({ isDuplicate }) => (isDuplicate ? 'Added nothing, because a job has this ID.' : 'Added the job.')}
       onClose={onClose}
@@ -183,7 +186,7 @@ function AddDialog({ target, onClose }: QueueDialogProps) {
         value={priority}
         onInput={setPriority}
       />
-      <TextField label="Delay in seconds" type="number" min={0} value={delay} onInput={setDelay} />
+      <AmountField kind="duration" label="Delay" placeholder="Such as 10m" value={delay} onInput={setDelay} />
     </ChangeDialog>
   );
 }

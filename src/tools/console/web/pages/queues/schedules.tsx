@@ -3,14 +3,16 @@ import type { QueueSchedule, QueueTarget } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { useResource } from '../../browser/resource.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
+import { AmountField } from '../../components/amount-field.tsx';
 import { Button, Segments, TextArea, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Name } from '../../components/text.tsx';
+import { parseAmount } from '../../model/amounts.ts';
 import { formatTime } from '../../model/format.ts';
-import { numberIn, type QueueDialogProps, queueUrl } from './settings.tsx';
+import { type QueueDialogProps, queueUrl } from './settings.tsx';
 
 const KINDS = [
   ['cron', 'Cron'],
@@ -81,13 +83,16 @@ function ScheduleDialog({ target, onClose }: QueueDialogProps) {
   const [kind, setKind] = useState<'cron' | 'every'>('cron');
   const [cron, setCron] = useState('0 8 * * *');
   const [timeZone, setTimeZone] = useState('UTC');
-  const [seconds, setSeconds] = useState('60');
-  const body = kind === 'cron' ? { name, value, cron, timeZone } : { name, value, everyMs: numberIn(seconds, 1000) };
+  const [period, setPeriod] = useState('1m');
+  const everyMs = parseAmount('duration', period, 1).value;
+  const body = kind === 'cron' ? { name, value, cron, timeZone } : { name, value, everyMs };
   return (
     <ChangeDialog
       title={`New schedule in ${target.topic}`}
       action="Save schedule"
-      command={name === '' ? undefined : commands.value.schedule(target, body)}
+      command={
+        name === '' || (kind === 'every' && everyMs === undefined) ? undefined : commands.value.schedule(target, body)
+      }
       onApply={() => request(queueUrl(target, ['schedules']), { method: 'POST', body })}
       done="Saved the schedule."
       onClose={onClose}
@@ -112,7 +117,7 @@ function ScheduleDialog({ target, onClose }: QueueDialogProps) {
           />
         </>
       ) : (
-        <TextField label="Seconds" type="number" min={1} isRequired value={seconds} onInput={setSeconds} />
+        <AmountField kind="duration" label="Every" min={1} value={period} onInput={setPeriod} />
       )}
       <TextArea label="Value" hint="JSON" value={value} onInput={setValue} />
     </ChangeDialog>

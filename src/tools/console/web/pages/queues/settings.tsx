@@ -2,8 +2,10 @@ import { useState } from 'preact/hooks';
 import type { QueueDetails, QueueTarget, RateLimit } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
+import { AmountField } from '../../components/amount-field.tsx';
 import { Button, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
+import { durationInput, parseAmount } from '../../model/amounts.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 
 export interface QueueDialogProps {
@@ -25,8 +27,8 @@ export function queueUrl({ group, topic }: QueueTarget, path: readonly string[],
   return buildUrl(['api', 'queues', group, ...path], { ...query, topic });
 }
 
-export function numberIn(field: string, factor = 1): number | undefined {
-  return field === '' ? undefined : Math.round(Number(field) * factor);
+export function numberIn(field: string): number | undefined {
+  return field === '' ? undefined : Math.round(Number(field));
 }
 
 export function QueueSettings({ queue }: { queue: QueueDetails }) {
@@ -59,13 +61,14 @@ export function QueueSettings({ queue }: { queue: QueueDetails }) {
 
 function LimitDialog({ target, current, onClose }: QueueDialogProps & { current: RateLimit | null }) {
   const [max, setMax] = useState(`${current?.max ?? ''}`);
-  const [perMs, setPerMs] = useState(`${current?.perMs ?? 1000}`);
+  const [period, setPeriod] = useState(durationInput(current?.perMs ?? 1000));
+  const perMs = parseAmount('duration', period, 1).value;
   const body = max === '' ? {} : { rateLimit: { max: Number(max), perMs: Number(perMs) } };
   return (
     <ChangeDialog
       title={`Rate limit of ${target.group}`}
       action={max === '' ? 'Remove limit' : 'Set limit'}
-      command={commands.value.limitQueue(target, body)}
+      command={max !== '' && perMs === undefined ? undefined : commands.value.limitQueue(target, body)}
       onApply={() => request(queueUrl(target, ['limit']), { method: 'POST', body })}
       done="Changed the rate limit."
       onClose={onClose}
@@ -79,7 +82,7 @@ function LimitDialog({ target, current, onClose }: QueueDialogProps & { current:
         value={max}
         onInput={setMax}
       />
-      <TextField label="Within milliseconds" type="number" min={1} isRequired value={perMs} onInput={setPerMs} />
+      <AmountField kind="duration" label="Within" min={1} value={period} onInput={setPeriod} />
     </ChangeDialog>
   );
 }

@@ -2,9 +2,11 @@ import { useState } from 'preact/hooks';
 import type { CreateTopicRequest } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { commands } from '../../browser/session.ts';
+import { AmountField } from '../../components/amount-field.tsx';
 import { Select, TextArea, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
-import { meaningOf, typedValue } from '../../model/config-meaning.ts';
+import { parseAmount } from '../../model/amounts.ts';
+import { typedMeaning, typedValue } from '../../model/config-meaning.ts';
 
 const MAX_NAME_LENGTH = 249;
 
@@ -29,6 +31,14 @@ function parseConfigs(text: string): { readonly configs?: Record<string, string>
   return { configs: Object.fromEntries(entries) };
 }
 
+function meaningsOf(text: string): string {
+  const meanings = Object.entries(parseConfigs(text).configs ?? {}).flatMap(([name, value]) => {
+    const meaning = typedMeaning(name, value);
+    return meaning === undefined ? [] : `${name}: ${meaning}`;
+  });
+  return meanings.join(', ');
+}
+
 function countOf(text: string): number | undefined {
   return text === '' ? undefined : Number(text);
 }
@@ -47,8 +57,14 @@ interface Draft {
 const EMPTY: Draft = { name: '', partitions: '', replicas: '', policy: '', keptTime: '', keptSize: '', configs: '' };
 
 const LIMITS = [
-  { field: 'keptTime', config: 'retention.ms', label: 'Keep for', placeholder: 'Such as 3d' },
-  { field: 'keptSize', config: 'retention.bytes', label: 'Keep in each partition', placeholder: 'Such as 10GiB' },
+  { field: 'keptTime', kind: 'duration', config: 'retention.ms', label: 'Keep for', placeholder: 'Such as 3d' },
+  {
+    field: 'keptSize',
+    kind: 'size',
+    config: 'retention.bytes',
+    label: 'Keep in each partition',
+    placeholder: 'Such as 10GiB',
+  },
 ] as const;
 
 /** The limits have no effect on a topic that is only compacted. */
@@ -59,16 +75,19 @@ function limitsOf(policy: Draft['policy']): readonly (typeof LIMITS)[number][] {
 /** Returns undefined until the draft is complete. */
 function topicOf(draft: Draft): CreateTopicRequest | undefined {
   const { name, partitions, replicas, policy, configs } = draft;
-  const limits = limitsOf(policy).filter(({ field }) => draft[field].trim() !== '');
-  const others = parseConfigs(
-    [...limits.map(({ config, field }) => `${config}=${draft[field]}`), configs].join('\n'),
-  ).configs;
+  const limits: Record<string, string> = {};
+  for (const { field, kind, config } of limitsOf(policy)) {
+    const { value, fault } = parseAmount(kind, draft[field], -1);
+    if (fault !== undefined) return undefined;
+    if (value !== undefined) limits[config] = String(value);
+  }
+  const others = parseConfigs(configs).configs;
   if (name === '' || nameFault(name) !== undefined || others === undefined) return undefined;
   return {
     name,
     partitions: countOf(partitions),
     replicationFactor: countOf(replicas),
-    configs: { ...(policy === '' ? {} : { 'cleanup.policy': policy }), ...others },
+    configs: { ...(policy === '' ? {} : { 'cleanup.policy': policy }), ...limits, ...others },
   };
 }
 
@@ -134,20 +153,17 @@ function TopicFields({ draft, onChange }: TopicFieldsProps) {
       />
       {limitsOf(policy).length > 0 && (
         <div class="form-row">
-          {LIMITS.map(({ field, config, label, placeholder }) => {
-            const { value = null, fault } = draft[field].trim() === '' ? {} : typedValue(config, draft[field]);
-            return (
-              <TextField
-                key={field}
-                label={label}
-                placeholder={placeholder}
-                value={draft[field]}
-                onInput={(text) => onChange({ [field]: text })}
-                hint={meaningOf({ name: config, value })}
-                fault={fault}
-              />
-            );
-          })}
+          {LIMITS.map(({ field, kind, label, placeholder }) => (
+            <AmountField
+              key={field}
+              kind={kind}
+              label={label}
+              placeholder={placeholder}
+              min={-1}
+              value={draft[field]}
+              onInput={(text) => onChange({ [field]: text })}
+            />
+          ))}
         </div>
       )}
       <TextArea
@@ -156,7 +172,7 @@ function TopicFields({ draft, onChange }: TopicFieldsProps) {
         value={configs}
         onInput={(text) => onChange({ configs: text })}
         placeholder="segment.bytes=256MiB"
-        hint="One per line"
+        hint={meaningsOf(configs) || 'One per line'}
         fault={parseConfigs(configs).fault}
       />
     </>
