@@ -1,4 +1,5 @@
 /** `kafka-acls` */
+
 import type { Acl, AclFilter } from '../../../client/admin/acls.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
@@ -11,7 +12,7 @@ import {
   TOPIC_OPERATIONS,
 } from '../../../common/security/operations.ts';
 import { operationOf, type Resource } from '../commands/acls/resources.ts';
-import { confirm } from '../input/confirm.ts';
+import { confirm } from '../input/approve.ts';
 import { printLine, printMessage } from '../output/output.ts';
 import { choice, Flags, usageError } from './flags.ts';
 import { connectionOf, connectWhenReady } from './tool-connection.ts';
@@ -49,7 +50,7 @@ export async function kafkaAcls(args: readonly string[]): Promise<void> {
   const { flags, action, patterns, entries } = parseAclCommand(args);
   if (action === 'remove' && !flags.has('force')) {
     if (!process.stdin.isTTY) throw new SluiceError('NOT_CONFIRMED', 'without a terminal, --remove needs --force');
-    await confirm('Remove these ACLs?', { yes: false });
+    await confirm({ yes: false }, () => ({ action: 'remove these ACLs' }), 'keyboard');
   }
   await using cluster = await connectWhenReady(connectionOf(flags));
   const admin = new Admin(cluster);

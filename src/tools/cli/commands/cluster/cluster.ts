@@ -3,8 +3,8 @@ import { type Command, Option } from 'commander';
 import { type AddCommand, clientCommands, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
-import { addExecuteOption } from '../execute-option.ts';
 import { lazy } from '../lazy-action.ts';
+import { addExecuteOption } from '../safety-options.ts';
 import { addStoppedNodeOptions } from '../start/configuration-options.ts';
 
 export function addClusterCommand(program: Command): void {

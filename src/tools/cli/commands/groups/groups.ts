@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 import { type AddCommand, clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
-import { addExecuteOption } from '../execute-option.ts';
 import { lazy } from '../lazy-action.ts';
+import { addExecuteOption } from '../safety-options.ts';
 
 const LAG_HELP = `
 As in Kafka, the lag includes offsets that retention has deleted; "deleted" counts them. The lag in seconds is the age of the first

@@ -1,8 +1,8 @@
 /** `sluice log` */
 import type { Command } from 'commander';
 import { collect } from '../../input/arguments.ts';
-import { addExecuteOption } from '../execute-option.ts';
 import { lazy } from '../lazy-action.ts';
+import { addExecuteOption } from '../safety-options.ts';
 import { addStoppedNodeOptions } from '../start/configuration-options.ts';
 
 export function addLogCommand(program: Command): void {

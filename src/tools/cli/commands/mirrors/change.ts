@@ -1,11 +1,12 @@
 /** `sluice mirrors alter`, `pause`, `resume` and `delete` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { MirrorChange } from '../../../../client/admin/mirror-types.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { confirm } from '../../input/approve.ts';
 import { byteCount } from '../../input/arguments.ts';
-import { confirm } from '../../input/confirm.ts';
 import { printJson, printMessage } from '../../output/output.ts';
 import { readSource, type SourceFlags } from './source-login.ts';
 
@@ -51,7 +52,7 @@ export function resumeMirror(name: string, options: ClientOptions): Promise<void
 }
 
 export async function deleteMirror(name: string, options: ClientOptions & { readonly yes: boolean }): Promise<void> {
-  await confirm(`Delete the mirror ${name}?`, options);
+  await confirm(options, () => ({ action: `delete the mirror ${name}` }), 'keyboard');
   await change(name, options, 'deleted', (admin) => admin.deleteMirror(name));
 }
 

@@ -1,4 +1,5 @@
 /** `sluice mirrors create` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { MirrorPlan, NewMirror } from '../../../../client/admin/mirror-types.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
@@ -6,8 +7,8 @@ import { formatBytes, formatCounted } from '../../../../common/base/text/quantit
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { confirm } from '../../input/approve.ts';
 import { byteCount, keyAndValue, wholeNumber } from '../../input/arguments.ts';
-import { confirmExplicitly } from '../../input/confirm.ts';
 import { DRY_RUN_MESSAGE, formatTable, printJson, printLine, printMessage } from '../../output/output.ts';
 import { printProblems, printRanges } from './display.ts';
 import { readSource, type SourceFlags } from './source-login.ts';
@@ -46,9 +47,10 @@ export async function createMirror(name: string, options: CreateOptions): Promis
     );
   }
   if (options.reverse)
-    await confirmExplicitly(
-      'Make these topics read-only, and move the records that the source lacks to other topics?',
+    await confirm(
       options,
+      () => ({ action: 'make these topics read-only, and move the records that the source lacks to other topics' }),
+      'always',
     );
   const created = await admin.createMirror(mirror);
   if (options.json) printJson({ ...created, executed: true });

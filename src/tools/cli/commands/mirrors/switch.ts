@@ -1,10 +1,11 @@
 /** `sluice mirrors promote` and `failover` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { MirrorSwitch } from '../../../../client/admin/mirror-types.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { ExitCode } from '../../exit-codes.ts';
-import { confirmExplicitly } from '../../input/confirm.ts';
+import { confirm } from '../../input/approve.ts';
 import { duration } from '../../input/times.ts';
 import { DRY_RUN_MESSAGE, printJson, printMessage } from '../../output/output.ts';
 import { printSwitch } from './display.ts';
@@ -24,9 +25,10 @@ export async function switchTopics(kind: MirrorSwitch['kind'], name: string, opt
   const settings = { topics, dryRun, timeoutMs: Math.max(1, Math.round(duration('--wait', options.wait))) };
   const loss = kind === 'failover' ? ', without the records that only the source has' : '';
   if (!dryRun)
-    await confirmExplicitly(
-      `End the mirroring of ${topics.join(', ') || `all topics of ${name}`} for good${loss}?`,
+    await confirm(
       options,
+      () => ({ action: `end the mirroring of ${topics.join(', ') || `all topics of ${name}`} for good${loss}` }),
+      'always',
     );
   await using cluster = await openCluster(options, 'sluice-mirrors');
   const admin = new Admin(cluster);

@@ -1,8 +1,9 @@
 /** `sluice schemas delete` */
+
 import { unlessNotFound } from '../../../../client/schemas/registry-errors.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { withRegistry } from '../../connection/open-registry.ts';
-import { confirm } from '../../input/confirm.ts';
+import { confirm } from '../../input/approve.ts';
 import { printRows } from '../../output/output.ts';
 import { parseVersion } from './versions.ts';
 
@@ -22,10 +23,7 @@ export async function deleteSchemas(
     // After the soft deletion, another version would be the latest.
     const number = given === 'latest' ? (await registry.version(subject, given)).version : given;
     const what = number === undefined ? `all versions of ${subject}` : `version ${number} of ${subject}`;
-    await confirm(
-      `Delete ${what}${permanent ? ' for good? Records that use it cannot be decoded any more.' : '?'}`,
-      options,
-    );
+    await confirm(options, () => ({ action: `delete ${what}` }), 'keyboard');
     const remove = async (settings?: { readonly permanent: boolean }): Promise<number[]> =>
       number === undefined
         ? registry.deleteSubject(subject, settings)

@@ -1,8 +1,10 @@
 /** The subcommands of `sluice tier` that read the store itself. */
+
 import type { Command } from 'commander';
 import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { addCopyFlags, addRestoreFlags } from '../backup/restore-flags.ts';
 import { lazy } from '../lazy-action.ts';
+import { addDestroyOptions } from '../safety-options.ts';
 
 export function addBucketCommands(tier: Command): void {
   const command = (name: string, description: string): Command =>
@@ -38,17 +40,17 @@ export function addBucketCommands(tier: Command): void {
     .addHelpText('after', '\nNo segment is changed. To detach a topic, delete it. See docs/tiered-storage.md.')
     .action(lazy(async () => (await import('./bucket.ts')).attach));
 
-  addClientOptions(command('purge', 'have the brokers remove the objects of a deleted topic now'))
+  addDestroyOptions(addClientOptions(command('purge', 'have the brokers remove the objects of a deleted topic now')))
     .requiredOption('--topic <name>', 'the name or id of the deleted topic')
     .option('--force', 'also if an automatic backup or an attached topic needs them', false)
-    .option('-y, --yes', 'do not ask for confirmation', false)
     .action(lazy(async () => (await import('./removal.ts')).purge));
 
-  command(
-    'take-ownership',
-    'let the one cluster that still uses a bucket remove objects again, after a clone or a move',
+  addDestroyOptions(
+    command(
+      'take-ownership',
+      'let the one cluster that still uses a bucket remove objects again, after a clone or a move',
+    ),
   )
-    .option('-y, --yes', 'do not ask for confirmation', false)
     .addOption(jsonOption())
     .addHelpText('after', '\nStop the other cluster first, and keep this one running. See docs/tiered-storage.md.')
     .action(lazy(async () => (await import('./removal.ts')).takeOwnership));

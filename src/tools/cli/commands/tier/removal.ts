@@ -17,14 +17,12 @@ import { loadDescription } from '../../../../server/storage/remote/partition-des
 import { purgeKey } from '../../../../server/storage/remote/store-notes.ts';
 import { findDependents } from '../../../../server/tier/removal/dependents.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
-import { confirm } from '../../input/confirm.ts';
+import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { printJson, printMessage } from '../../output/output.ts';
 import { runJob } from '../backup/transfer.ts';
 import type { ListOptions } from './bucket.ts';
 
-interface OwnershipOptions extends ListOptions {
-  readonly yes: boolean;
-}
+type OwnershipOptions = ListOptions & SafetyOptions;
 
 interface PurgeOptions extends ClientOptions, OwnershipOptions {
   readonly topic: string;
@@ -32,16 +30,19 @@ interface PurgeOptions extends ClientOptions, OwnershipOptions {
 }
 
 export async function purge(url: string, options: PurgeOptions): Promise<void> {
-  await confirm(`Remove the objects of the deleted topic ${options.topic} for good?`, options);
   const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
   const { result } = await runJob(options, async (job) => {
     const existing = await listTopics(job.cluster, { signal: job.signal });
     const topic = await findDeletedTopic(job, store, options.topic, new Set(existing.map(({ id }) => id)));
     await checkOwner(job, store, topic);
     if (!options.force) await checkUnneeded(job, store, topic, existing);
+    const action = `remove the objects of the deleted topic ${topic.topic} for good`;
+    const targets = [{ topic: topic.topic, id: topic.topicId, objects: topicPrefix(topic) }];
+    if (!(await approve(options, () => ({ action, targets }), 'keyboard'))) return undefined;
     await store.put(purgeKey(topic.topicId, { isForced: options.force }), Buffer.alloc(0), { signal: job.signal });
     return topic;
   }).finally(() => store.close());
+  if (result === undefined) return;
   if (options.json) printJson({ topic: result.topic, id: result.topicId });
   else printMessage(`The brokers will remove ${topicPrefix(result)}. sluice tier list shows when it is gone.`);
 }
@@ -49,11 +50,12 @@ export async function purge(url: string, options: PurgeOptions): Promise<void> {
 export async function takeOwnership(url: string, options: OwnershipOptions): Promise<void> {
   // The question must not quote a URL with a password.
   parseStoreUrl(url);
-  await confirm(`Is only one cluster left that uses ${url}? It will remove objects that only a clone needs.`, options);
   const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
   try {
     if ((await listObjects(store, '').next()).done)
       throw refusal(`${url} has no objects`, 'Give the value of sluice.remote.storage.url, with its prefix.');
+    const action = `let the one cluster that still uses ${url} remove objects, also those that only a clone needs`;
+    if (!(await approve(options, () => ({ action }), 'keyboard'))) return;
     await store.put(SOLE_CLUSTER_MARKER, Buffer.alloc(0));
   } finally {
     store.close();

@@ -1,4 +1,5 @@
 /** `sluice topics delete-records` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { DeleteRecordsRequest } from '../../../../client/admin/partitions.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
@@ -8,8 +9,8 @@ import { wholeNumberFromJson } from '../../../../common/base/text/json-number.ts
 import { partitionName } from '../../../../common/base/units.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { confirm } from '../../input/approve.ts';
 import { numberList } from '../../input/arguments.ts';
-import { confirm } from '../../input/confirm.ts';
 import { readJsonFile } from '../../input/input-file.ts';
 import { type OffsetSpec, parseOffsetSpec, resolveOffsetRange } from '../../input/offset-range.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
@@ -36,7 +37,11 @@ export async function deleteRecords(names: readonly string[], options: DeleteRec
   await using cluster = await openCluster(options, 'sluice-topics');
   const deletions = listed ?? (await resolveOffsets(cluster, names, { spec: spec!, numbers }));
   const topics = [...new Set(deletions.map(({ topic }) => topic))].join(', ');
-  await confirm(`Delete the oldest records of ${formatCounted(deletions.length, 'partition')} of ${topics}?`, options);
+  await confirm(
+    options,
+    () => ({ action: `delete the oldest records of ${formatCounted(deletions.length, 'partition')} of ${topics}` }),
+    'keyboard',
+  );
   printOutcomes(
     await new Admin(cluster).deleteRecords(deletions),
     { json: options.json, columns: ['topic', 'partition', 'startOffset'] },

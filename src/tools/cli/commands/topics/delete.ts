@@ -1,8 +1,9 @@
 /** `sluice topics delete` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { confirm } from '../../input/confirm.ts';
+import { confirm } from '../../input/approve.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
 
 interface DeleteTopicsOptions extends ClientOptions {
@@ -11,7 +12,11 @@ interface DeleteTopicsOptions extends ClientOptions {
 }
 
 export async function deleteTopics(names: readonly string[], options: DeleteTopicsOptions): Promise<void> {
-  await confirm(`Delete ${names.join(', ')} and all records in ${names.length === 1 ? 'it' : 'them'}?`, options);
+  await confirm(
+    options,
+    () => ({ action: `delete ${names.join(', ')} and all records in ${names.length === 1 ? 'it' : 'them'}` }),
+    'keyboard',
+  );
   await using cluster = await openCluster(options, 'sluice-topics');
   const outcomes = await new Admin(cluster).deleteTopics(names);
   printOutcomes(

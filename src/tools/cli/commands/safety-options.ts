@@ -1,0 +1,24 @@
+/**
+ * The options of commands that change something. A command declares them here, and calls `approve` (input/approve.ts) before
+ * its first change.
+ */
+import { type Command, Option } from 'commander';
+
+/** For a command that reconfigures something: adds --dry-run. */
+export function addChangeOptions(command: Command, description = 'show the plan, and change nothing'): Command {
+  return command.addOption(new Option('--dry-run', description).default(false).conflicts('execute'));
+}
+
+/** For a command that destroys something: adds --dry-run and --yes. With the latter, `approve` asks at a terminal. */
+export function addDestroyOptions(command: Command, description?: string): Command {
+  return addChangeOptions(command, description).option('-y, --yes', 'do not ask for confirmation', false);
+}
+
+/** Adds --execute to a command that prints only a plan without it, and says so in the command's help. */
+export function addExecuteOption(command: Command, description: string): Command {
+  const summary = command.description();
+  return command
+    .summary(summary)
+    .description(`${summary}; prints only the plan, unless --execute is given`)
+    .option('--execute', description, false);
+}
