@@ -23,11 +23,11 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     consumer/group/membership consumer/group/partition-sets consumer/joined-batch consumer/options
     consumer/read-position consumer/reader producer/options producer/pending-batch producer/producer
     producer/producer-events producer/producer-record public/client public/client-producer public/received-record
-    public/serializers queue/job-queue queue/queue queue/queue-leaders queue/queue-setup schemas/cluster-login
-    schemas/find-registry schemas/internal-topics/internal-topics schemas/load-schema schemas/own-registry
-    schemas/record-decoder schemas/record-encoder schemas/registry-client schemas/registry-contents
-    schemas/registry-errors schemas/registry-import schemas/registry-options schemas/registry-types
-    schemas/schema-cache schemas/schema-diff schemas/schema-reads schemas/serdes`,
+    public/serializers queue/job-lookup queue/job-queue queue/job-record queue/queue queue/queue-leaders
+    queue/queue-setup schemas/cluster-login schemas/find-registry schemas/internal-topics/internal-topics
+    schemas/load-schema schemas/own-registry schemas/record-decoder schemas/record-encoder schemas/registry-client
+    schemas/registry-contents schemas/registry-errors schemas/registry-import schemas/registry-options
+    schemas/registry-types schemas/schema-cache schemas/schema-diff schemas/schema-reads schemas/serdes`,
   'server/backup': `automatic create job leader-log manifest open-backup-store point-in-time prune restore-partition
     save-settings series store verify parts/share-progress restore/announce restore/backup-source restore/restore
     restore/saved-batches restore/scope restore/settings tier/attach-tier tier/bucket-source tier/restore-tier
@@ -60,7 +60,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'server/http': `guards health listener request-error responses router routes settings validation login/access
     login/address-guard login/described-acls login/logins login/sessions login/user-connection metrics/exposition
     metrics/route`,
-  'server/inspect': `jobs partition-health checks/access-checks checks/check-cluster checks/clock-checks
+  'server/inspect': `job-search jobs partition-health checks/access-checks checks/check-cluster checks/clock-checks
     checks/findings checks/group-checks checks/queue-checks checks/tier-checks cluster/* field-filter/field-filter
     lag/lag-times lag/stuck-groups lag/unread-records record-text/input-record record-text/json-line
     record-text/json-record views/group views/queue views/quotas views/transaction`,

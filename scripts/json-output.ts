@@ -579,7 +579,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     ...QUEUE,
     partitions: [{ ...PARTITION, startOffset: 'number?', ...JOB_COUNTS, unavailable: 'string?' }],
     workerList: [{ memberId: 'string', clientId: 'string', host: 'string', partitions: 'number' }],
-    failures: [{ ...PARTITION_OFFSET, attempt: 'number', timestamp: 'number', reason: 'string?' }],
+    failures: [{ jobId: 'string', ...PARTITION_OFFSET, attempt: 'number', timestamp: 'number', reason: 'string?' }],
   }),
   'queues create': value(QUEUE_GROUP),
   'queues pause': value({ ...QUEUE_GROUP, isPaused: 'boolean' }),
@@ -587,9 +587,11 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   'queues limit': value({ ...QUEUE_GROUP, 'rateLimit?': QUEUE['rateLimit?'] }),
   'queues add': value({ queue: 'string', id: 'string', uid: 'string', isDuplicate: 'boolean' }),
   'queues jobs': value({ jobs: [JOB], cursor: 'string?' }),
-  'queues job': value(JOB),
+  'queues job': value({ ...JOB, failures: [{ attempt: 'number', reason: 'string', 'stack?': 'string' }] }),
   'queues result': value({ queue: 'string', id: 'string', result: 'json' }),
-  'queues cancel': value({ queue: 'string', id: 'string' }),
+  // `id` is the first of `ids`.
+  'queues retry': value({ queue: 'string', id: 'string', ids: ['string'] }),
+  'queues cancel': value({ queue: 'string', id: 'string', ids: ['string'] }),
   'queues schedules': value([
     { name: 'string', cron: 'string?', timeZone: 'string?', everyMs: 'number?', nextAt: 'number', problem: 'string?' },
   ]),
@@ -598,6 +600,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   'queues dead-letters': value([
     {
       id: 'string',
+      jobId: 'string',
       partition: 'number',
       offset: 'number',
       timestamp: 'number',

@@ -1,8 +1,10 @@
-/** The counts of a queue, the reasons of its failures, and its dead letters. */
+/** The counts of a queue, the lists of its jobs, and the page of a job. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { until } from '../harness/clients/queue-scenarios.ts';
 import type { Context } from '../harness/console/browser.ts';
+import { CountedTask, DEVICES } from './counted-task.ts';
+import { checkFitsPhone, onPhone } from './phone.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)><b class=foreign>no address</b>';
 
@@ -35,20 +37,91 @@ export function testQueues(context: Context): void {
     await page.page.getByRole('link', { name: 'emails' }).click();
     await page.row(`${MARKUP}[U+202E]`).first().waitFor();
     await page.photograph('queue');
-    await page.page.getByRole('link', { name: 'Dead letters' }).click();
+    await page.page.getByText('Unfinished jobs', { exact: true }).waitFor();
+    await page.page.locator('.figures > div', { hasText: 'Dead' }).getByRole('link').click();
     await page.row('second').waitFor();
     await page.photograph('dead-letters');
     assert.equal(await page.page.locator('img[src=x], .foreign').count(), 0);
 
     isRepaired = true;
-    await page.row('second').getByRole('button').click();
-    assert.match(await page.apply('Send again'), /^sluice queues redrive emails --id 0:1 --brokers /);
+    await page.field('Select 0-1').check();
+    await page.button('Retry').click();
+    assert.match(await page.apply('Retry job'), /^sluice queues retry emails 0-1 --brokers /);
     await page.row('second').waitFor({ state: 'detached' });
-    await page.button('Send dead letters again').click();
+    await page.button('Retry all dead jobs').click();
     assert.match(await page.apply('Send again'), /^sluice queues redrive emails --brokers /);
-    await page.page.getByText('There are no dead letters to show').waitFor();
+    await page.page.getByText('No job is in this state').waitFor();
     await until('both jobs are done', () => done.length === 2);
     assert.deepEqual(done, ['second', MARKUP]);
+  });
+
+  for (const device of DEVICES) {
+    it(`retries a dead job of a queue in five actions with the ${device}`, async () => {
+      const { served, page } = context();
+      const name = `invoices-${device}`;
+      await using queue = served.client.queue<object, object>(name, { attempts: 2, backoff: 1 });
+      let isRepaired = false;
+      void queue.process(() => {
+        if (!isRepaired) throw new Error('the printer is away');
+        return { file: 'invoice-17.pdf' };
+      });
+      await queue.add({ customer: 17, template: 'monthly' }, { id: 'invoice-17' });
+      await until(
+        'the job is dead',
+        async () =>
+          (
+            await served.client
+              .admin()
+              .describeQueue(name)
+              .catch(() => undefined)
+          )?.dead === 1,
+      );
+      isRepaired = true;
+
+      const link = (text: string) => page.page.getByRole('link', { name: text, exact: true });
+      const task = await CountedTask.start(page, served, device);
+      await task.activate(link('Queues'));
+      await task.activate(page.row(name).getByRole('link', { name: '1', exact: true }));
+      await task.activate(link('invoice-17'));
+      await page.page.locator('details[open]', { hasText: /Error: the printer is away\s+at / }).waitFor();
+      await page.page.getByRole('region', { name: 'Value' }).getByText('"template": "monthly"').waitFor();
+      assert.equal(await page.page.getByText(/^Attempt \d$/).count(), 2);
+      await task.activate(page.button('Retry'));
+      await task.activate(page.button('Retry job'));
+      await page.page.getByRole('region', { name: 'Result' }).getByText('invoice-17.pdf').waitFor();
+      assert.equal((await served.client.admin().describeQueue(name)).dead, 0);
+    });
+  }
+
+  it('runs and cancels the selected jobs of a queue, and opens one by its id', async () => {
+    const { served, page } = context();
+    await served.client.admin().createQueue('reminders');
+    await using queue = served.client.queue<string>('reminders');
+    const ids = ['..', 'second', 'third', 'long'.repeat(60)];
+    await queue.addAll(ids.map((id) => ({ id, value: id, delayMs: 86_400_000 })));
+    const states = () => Promise.all(ids.map(async (id) => (await queue.get(id))?.state));
+    await page.open(served, '/queues/reminders/jobs?state=delayed');
+    for (const id of ids.slice(0, 2)) await page.field(`Select ${id}`).check();
+    await page.button('Run now').click();
+    assert.match(await page.apply('Run jobs now'), /^sluice queues retry reminders \.\. second --brokers /);
+    await page.row('second').waitFor({ state: 'detached' });
+    await page.page.getByRole('link', { name: 'Waiting 2' }).waitFor();
+    await page.field('Select all').check();
+    await page.button('Cancel').click();
+    await queue.cancel('third');
+    await page.button('Cancel jobs').click();
+    await page.page.getByText('Cancelled 1 job, but the queue has no unfinished job third.').waitFor();
+    await page.page.keyboard.press('Escape');
+    assert.deepEqual(await states(), ['waiting', 'waiting', 'cancelled', 'cancelled']);
+    await page.field('Open by ID').fill('..');
+    await page.page.keyboard.press('Enter');
+    await page.page.getByText('The job waits because no worker is running.').waitFor();
+    await onPhone(page, async () => {
+      for (const path of ['jobs?state=cancelled', `job?id=${ids[3]}`]) {
+        await page.open(served, `/queues/reminders/${path}`);
+        await checkFitsPhone(page, path.slice(0, 12));
+      }
+    });
   });
 
   it('creates and pauses a queue, and adds, cancels and schedules its jobs', async () => {
@@ -77,11 +150,14 @@ export function testQueues(context: Context): void {
     await page.row('2030/march').waitFor();
     await page.photograph('jobs');
     assert.equal(await page.page.locator('img[src=x], .foreign').count(), 0);
-    await page.row('2030/march').getByRole('button').click();
+    await follow('2030/march');
+    await page.page.getByText('The job waits because the queue is paused.').waitFor();
+    assert.equal(await page.page.locator('img[src=x], .foreign').count(), 0);
+    await page.button('Cancel').click();
     assert.match(await page.apply('Cancel job'), /^sluice queues cancel reports 2030.march /);
-    await page.page.getByText('No job is in this state').waitFor();
-    await page.page.getByLabel('Find by ID').fill('2030/march');
-    await page.row('cancelled').waitFor();
+    await page.page.locator('.facts').getByText('Cancelled').waitFor();
+    await follow('Jobs of reports');
+    await page.row('2030/march').waitFor();
 
     await follow('Schedules');
     await page.button('New schedule').click();

@@ -3,7 +3,8 @@ import { recoverWith } from '../../common/base/errors.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { type DeadLetterContent, parseDeadLetter } from '../../common/records/dead-letter.ts';
-import type { RecordView } from '../../common/records/reader.ts';
+import { jobIdOf } from '../../common/records/job-headers.ts';
+import type { RecordHeader, RecordView } from '../../common/records/reader.ts';
 import { unlessAborted } from '../abort.ts';
 import type { Cluster } from '../cluster.ts';
 import { PartitionReader } from '../consumer/reader.ts';
@@ -26,6 +27,8 @@ export interface ListDeadLettersSettings extends CallSettings {
 }
 
 export interface ListedDeadLetter {
+  /** The id of the job. If the dead letter has no copy of it and its leader has forgotten it, its partition and offset. */
+  readonly jobId: string;
   /** Its place in the topic of the dead letters. */
   readonly partition: number;
   readonly offset: bigint;
@@ -103,12 +106,72 @@ export function listDeadLetters(
     const letters = results.flatMap((each) => each.letters).sort((left, right) => right.timestamp - left.timestamp);
     return {
       topic,
-      letters: letters.slice(0, limit),
+      letters: await withKnownIds(cluster, group, letters.slice(0, limit)),
       hasMore: letters.length > limit || results.some(({ hasMore }) => hasMore),
       unavailable: [...extents.unavailable, ...unavailable],
     };
   };
   return unlessAborted(list(), [signal]);
+}
+
+/** A dead letter without a copy lacks the header with the id of its job. */
+async function withKnownIds(cluster: Cluster, group: string, letters: ListedDeadLetter[]): Promise<ListedDeadLetter[]> {
+  const bare = letters.filter(({ content }) => content === 'omitted' || content === 'too-large');
+  if (bare.length === 0) return letters;
+  const { jobIdsAt } = await import('./job-ids.ts');
+  const ids = await jobIdsAt(
+    cluster,
+    group,
+    bare.map(({ source }) => source),
+  );
+  // In place, because the listener has seen these objects.
+  for (const [at, letter] of bare.entries()) Object.assign(letter, { jobId: ids[at] });
+  return letters;
+}
+
+export interface FoundLetter {
+  readonly letter: ListedDeadLetter;
+  readonly value: Buffer | null;
+  readonly headers: readonly RecordHeader[];
+}
+
+export interface WantedLetters {
+  /** Of their jobs. */
+  readonly ids: readonly string[];
+  /** The topic of the jobs. Default: any. */
+  readonly source?: string;
+  /** The topic of the dead letters. Default: the one that the group names. */
+  readonly topic?: string;
+}
+
+/** The newest dead letter of each job, among the last 20,000 records of each partition. Rejects if one is unavailable. */
+export async function findDeadLetters(
+  cluster: Cluster,
+  group: string,
+  { ids, source, topic: named }: WantedLetters,
+): Promise<Map<string, FoundLetter>> {
+  const topic = named ?? (await deadLetterTopicOf(cluster, group, undefined));
+  const { results, unavailable } = await extentsOf(cluster, group, topic);
+  if (unavailable.length > 0) throw incompleteResult(unavailable);
+  const wanted = new Set(ids);
+  const found = new Map<string, FoundLetter>();
+  for (const extent of results) {
+    const seen = new Set<string>();
+    const onLetter: LetterListener = (letter, record) => {
+      const { jobId, timestamp, offset } = letter;
+      if (!wanted.has(jobId) || letter.source.topic !== (source ?? letter.source.topic)) return;
+      seen.add(jobId);
+      const other = found.get(jobId)?.letter;
+      if (other && (other.partition === letter.partition ? other.offset > offset : other.timestamp > timestamp)) return;
+      // Copies, because a view would keep the whole response of the broker.
+      const headers = record.headers.map(({ key, value }) => ({ key, value: value && Buffer.from(value) }));
+      found.set(jobId, { letter, value: record.value && Buffer.from(record.value), headers });
+    };
+    for await (const _ of pagesFromEnd(cluster, extent, { group, limit: DEFAULT_LIMIT, all: true, onLetter })) {
+      if (seen.size === wanted.size) break;
+    }
+  }
+  return found;
 }
 
 /**
@@ -175,18 +238,29 @@ interface Search {
   readonly group: string;
   readonly limit: number;
   readonly all: boolean;
-  readonly onLetter: LetterListener | undefined;
-  readonly signal: AbortSignal;
+  readonly onLetter?: LetterListener | undefined;
+  readonly signal?: AbortSignal;
 }
 
-/** Reads pages of growing size from the end of the partition. */
-async function readNewest(cluster: Cluster, extent: Extent, { group, limit, all, onLetter, signal }: Search) {
+async function readNewest(cluster: Cluster, extent: Extent, search: Search) {
+  const letters: ListedDeadLetter[] = [];
+  let hasMore = false;
+  for await (const page of pagesFromEnd(cluster, extent, search)) {
+    letters.push(...page.letters);
+    hasMore = page.hasMore;
+    if (letters.length >= search.limit) break;
+  }
+  return { letters, hasMore };
+}
+
+/** Reads pages of growing size from the end of the partition. Each has the newest first. */
+async function* pagesFromEnd(cluster: Cluster, extent: Extent, { group, limit, all, onLetter, signal }: Search) {
   const { topic, partition, start, end, progress } = extent;
   const first = all ? start : Math.max(start, progress.nextOffset);
-  const letters: ListedDeadLetter[] = [];
   let before = end;
-  for (let size = limit; before > Math.max(first, end - MAX_SEARCHED_OFFSETS) && letters.length < limit; size *= 2) {
-    const [offset, until] = [Math.max(first, before - Math.min(size, MAX_PAGE_OFFSETS)), before];
+  let size = Math.min(limit, MAX_PAGE_OFFSETS);
+  while (before > Math.max(first, end - MAX_SEARCHED_OFFSETS)) {
+    const [offset, until] = [Math.max(first, before - size), before];
     await using reader = await PartitionReader.open(cluster, {
       partitions: [{ topic, partition }],
       from: { offset },
@@ -196,17 +270,17 @@ async function readNewest(cluster: Cluster, extent: Extent, { group, limit, all,
       maxWaitMs: 0,
       signal,
     });
-    const page: ListedDeadLetter[] = [];
+    const letters: ListedDeadLetter[] = [];
     for await (const record of reader) {
       const [letter] = all || !progress.has(record.offset) ? listed(record, group, extent) : [];
       if (letter === undefined) continue;
-      page.push(letter);
+      letters.push(letter);
       onLetter?.(letter, record);
     }
-    letters.push(...page.reverse());
     before = offset;
+    size = Math.min(2 * size, MAX_PAGE_OFFSETS);
+    yield { letters: letters.reverse(), hasMore: before > first };
   }
-  return { letters, hasMore: before > first };
 }
 
 function listed(record: RecordView, group: string, { partition, progress }: Extent): ListedDeadLetter[] {
@@ -215,6 +289,7 @@ function listed(record: RecordView, group: string, { partition, progress }: Exte
   const text = (bytes: Buffer | null) => bytes?.toString('utf8', 0, MAX_TEXT_BYTES) ?? null;
   return [
     {
+      jobId: jobIdOf(letter.partition, letter.offset, record.headers),
       partition,
       offset: BigInt(record.offset),
       timestamp: Number(record.timestamp),

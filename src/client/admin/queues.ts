@@ -54,6 +54,8 @@ export interface QueuePartition extends TopicPartition, JobCounts {
 }
 
 export interface JobFailure extends TopicPartition {
+  /** The partition and offset if the user may not read the topic, or the leader has forgotten the job. */
+  readonly jobId: string;
   readonly offset: bigint;
   readonly attempt: number;
   readonly timestamp: Timestamp;
@@ -179,7 +181,7 @@ async function completeQueue(
     ...settings,
     workers,
     partitions,
-    failures: latestFailures(counted),
+    failures: await latestFailures(cluster, id, counted),
     problems: texts(problems),
     notes: texts([ofKafka.length > 0 && KAFKA_NOTE, isInexact && INEXACT_NOTE, note]),
   };
@@ -276,8 +278,12 @@ function totalsOf(partitions: readonly QueuePartition[]): JobCounts {
   };
 }
 
-function latestFailures(partitions: readonly CountedPartition[]): JobFailure[] {
-  return partitions
+async function latestFailures(
+  cluster: Cluster,
+  group: string,
+  partitions: readonly CountedPartition[],
+): Promise<JobFailure[]> {
+  const failures = partitions
     .flatMap(({ topic, partition, counts }) =>
       (counts?.failures ?? []).map(({ offset, deliveryCount: attempt, atMs: timestamp, reason }) => {
         return { topic, partition, offset: BigInt(offset), attempt, timestamp, reason };
@@ -285,4 +291,10 @@ function latestFailures(partitions: readonly CountedPartition[]): JobFailure[] {
     )
     .sort((left, right) => right.timestamp - left.timestamp)
     .slice(0, MAX_FAILURES);
+  const readable = failures.filter(({ reason }) => reason !== null);
+  const ids = readable.length === 0 ? [] : await (await import('./job-ids.ts')).jobIdsAt(cluster, group, readable);
+  return failures.map((each) => ({
+    jobId: ids[readable.indexOf(each)] ?? `${each.partition}-${each.offset}`,
+    ...each,
+  }));
 }

@@ -5,6 +5,7 @@ import { sleep } from '../../common/base/scheduling/waiting.ts';
 import { MAX_JOBS_PER_REQUEST, START_WINDOW_MS } from '../../common/protocol/apis/job-limits.ts';
 import { type DescribedJob, JobAction, JobState } from '../../common/protocol/apis/sluice-jobs.ts';
 import { jobHeadersOf, positionOf } from '../../common/records/job-headers.ts';
+import { type RecordView, viewRecord } from '../../common/records/reader.ts';
 import { anObject, checked, checkOptions, must, oneOf } from '../arguments.ts';
 import { FetchedBatch } from '../consumer/fetched-batch.ts';
 import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';
@@ -71,7 +72,12 @@ export function cancelJob(leaders: QueueLeaders, id: string): Promise<boolean> {
   });
 }
 
-export async function retryJob(leaders: QueueLeaders, id: string): Promise<boolean> {
+/** `onUnmarked` replaces the warning that the job's dead letter does not count as sent. */
+export async function retryJob(
+  leaders: QueueLeaders,
+  id: string,
+  onUnmarked?: (warning: string) => void,
+): Promise<boolean> {
   // Several partitions can have had a job with the id.
   const job = await findJob(leaders, id, JobAction.wait);
   if (job === undefined || !RETRIED_STATES.includes(stateOf(job))) return false;
@@ -80,7 +86,8 @@ export async function retryJob(leaders: QueueLeaders, id: string): Promise<boole
   if (count === 0 && !isRepeated) return false;
   const { cluster, topic, groupId: group } = leaders;
   const { partition, offset, timeMs: diedMs } = job;
-  if (stateOf(job) === 'dead') await markLetterAsSent(cluster, { id, topic, group, partition, offset, diedMs });
+  if (stateOf(job) === 'dead')
+    await markLetterAsSent(cluster, { id, topic, group, partition, offset, diedMs }, onUnmarked);
   return true;
 }
 
@@ -243,6 +250,12 @@ function describeRecord<V>(batch: FetchedBatch, by: Deserializers<string, V>): P
     value: unlessUnreadable(() => record.value ?? undefined),
     addedAt: record.timestamp,
   };
+}
+
+/** Undefined if retention has deleted it. */
+export function recordOfJob(topic: string, job: FoundJob): RecordView | undefined {
+  const cursor = batchOf(topic, job)?.cursor();
+  return cursor?.next() ? viewRecord(cursor) : undefined;
 }
 
 function batchOf(topic: string, { partition, record: bytes }: FoundJob): FetchedBatch | undefined {

@@ -27,11 +27,15 @@ const PAUSES_MS = [0, 50, 250, 1000];
 const turns = new WeakMap<Cluster, Promise<void>>();
 
 /** Never rejects, because the job runs in any case. */
-export function markLetterAsSent(cluster: Cluster, job: RetriedJob): Promise<void> {
+export function markLetterAsSent(
+  cluster: Cluster,
+  job: RetriedJob,
+  onFailure: (warning: string) => void = warn,
+): Promise<void> {
   const turn = Promise.resolve(turns.get(cluster))
     .then(() => mark(cluster, job))
     .catch((error: unknown) =>
-      warn(
+      onFailure(
         `job ${job.id} of queue ${job.topic} runs again, but a redrive would also send its dead letter: ${messageOf(error)}`,
       ),
     );

@@ -10,7 +10,7 @@ import {
   MAX_BACKOFF_MULTIPLIER,
   MAX_JOB_ID_BYTES,
 } from '../protocol/apis/job-limits.ts';
-import { DELIVER_AT_HEADER, deliveryTimeOf } from './delivery-time.ts';
+import { DELAYED_OFFSET_HEADER, DELIVER_AT_HEADER, deliveryTimeOf } from './delivery-time.ts';
 import type { RecordCursor } from './record-cursor.ts';
 
 export const JOB_HEADER_PREFIX = 'sluice-job-';
@@ -151,6 +151,19 @@ export function jobHeaderProblem(cursor: RecordCursor): string | undefined {
 export function positionOf(id: string): { partition: number; offset: Offset } | undefined {
   const match = POSITION.exec(id);
   return match === null ? undefined : { partition: Number(match[1]), offset: Number(match[2]) };
+}
+
+/** The id that a worker sees for the record at this place. A dead letter has the headers of its job. */
+export function jobIdOf(
+  partition: number,
+  offset: Offset,
+  headers: readonly { readonly key: string; readonly value: Buffer | null }[],
+): string {
+  const text = (name: string) => headers.findLast(({ key }) => key === name)?.value?.toString() ?? '';
+  const id = text(JOB_ID_HEADER);
+  if (id !== '' && Buffer.byteLength(id) <= MAX_JOB_ID_BYTES && !POSITION.test(id)) return id;
+  const delayed = /^\d{1,15}$/.exec(text(DELAYED_OFFSET_HEADER))?.[0];
+  return `${partition}-${delayed ?? parseRetried(text(JOB_RETRIED_HEADER))?.firstOffset ?? offset}`;
 }
 
 /** The headers of a job that is sent again after it has died at `offset`. */

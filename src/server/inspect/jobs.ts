@@ -15,15 +15,20 @@ export async function withQueue<T>(
   groupId: string | undefined,
   action: QueueAction<T>,
 ): Promise<T> {
-  const options = { groupId, setup: false };
-  const setup = new QueueSetup(cluster, topic, options, cluster.closing);
-  await setup.require('this action');
-  const queue = new JobQueue<Buffer, unknown>(cluster, topic, { ...options, value: buffer });
+  const setup = await requireQueue(cluster, topic, groupId);
+  const queue = new JobQueue<Buffer, unknown>(cluster, topic, { groupId, setup: false, value: buffer });
   try {
     return await action(queue, setup, cluster);
   } finally {
     await queue.close();
   }
+}
+
+/** Rejects with NOT_A_QUEUE or NEEDS_SLUICE. */
+export async function requireQueue(cluster: Cluster, topic: string, groupId: string | undefined): Promise<QueueSetup> {
+  const setup = new QueueSetup(cluster, topic, { groupId, setup: false }, cluster.closing);
+  await setup.require('this action');
+  return setup;
 }
 
 /** Workers decode JSON by default, so anything else would become a dead letter. */
@@ -39,7 +44,7 @@ export function checkedValue(value: string, { raw }: { readonly raw?: boolean })
   }
 }
 
-export function jobNotFound(id: string, kind: 'job' | 'unfinished job'): SluiceError {
+export function jobNotFound(id: string, kind: 'job' | 'unfinished job' | 'dead, delayed or retrying job'): SluiceError {
   return new SluiceError('JOB_NOT_FOUND', `the queue has no ${kind} ${id}`, {
     remedy: 'Check the id. A finished job is forgotten after sluice.queue.keep.finished.ms.',
   });

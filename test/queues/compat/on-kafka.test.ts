@@ -41,7 +41,7 @@ test('queues on Apache Kafka', { concurrency: 3 }, async (context) => {
     await until('the job is dead', async () => (await described())?.dead === 1);
     stop.abort();
     await working;
-    assert.match(await output('queues dead-letters watched'), /^0:0 .*"bad"$/m);
+    assert.match(await output('queues dead-letters watched'), /^0-0 .*"bad"$/m);
     assert.equal(await output('queues redrive watched'), 'Sent 1 dead letter again.\n');
     await until('it waits again', async () => (await described())?.unfinished === 1);
     const { stdout, stderr } = await sluice.run(['queues', 'list']);

@@ -1,6 +1,6 @@
 /** What `sluice queues`, `doctor`, the console's API and the metrics tell about queues. */
 import assert from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { Cluster } from '../../../src/client/cluster.ts';
@@ -14,7 +14,12 @@ import type { BrokerServices } from '../../../src/server/broker/services.ts';
 import { BrokerStatus } from '../../../src/server/node/http/broker-status.ts';
 import { openHttpListener } from '../../../src/server/node/http/routes.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
-import type { QueueDetails, QueueList } from '../../../src/tools/console/api/api-types.ts';
+import type {
+  ChangeJobsResponse,
+  JobDetails,
+  QueueDetails,
+  QueueList,
+} from '../../../src/tools/console/api/api-types.ts';
 import { blocksOf } from '../../deploy/recipes.ts';
 import { QUEUE_BROKER_SETTINGS } from '../../harness/clients/queue-scenarios.ts';
 import { openConsole } from '../../harness/console/console-client.ts';
@@ -85,11 +90,12 @@ describe('queues on three secured brokers', () => {
 
   before(async () => {
     const onServices = (each: BrokerServices): void => void services.push(each);
-    brokers.push(await startTestBroker({ config: SECURITY, onServices }));
+    const audited = { ...SECURITY, 'sluice.audit.log': join(home, 'audit.log') };
+    brokers.push(await startTestBroker({ config: audited, onServices }));
     address = `127.0.0.1:${brokers[0]!.port}`;
     for (const id of ['2', '3']) {
       const config = {
-        ...SECURITY,
+        ...audited,
         'node.id': id,
         'process.roles': 'broker',
         'controller.quorum.voters': `1@${address}`,
@@ -130,7 +136,7 @@ describe('queues on three secured brokers', () => {
       const counts = { waiting: 1, blocked: 1, inProgress: 1, retrying: 1, delayed: 1, dead: 1, unwritten: 0 };
       await expectQueue(client, 'images', { ...counts, failedAttempts: 2, givenUp: 1, unfinished: 3, notes: [] });
       assert.match((await run('queues list')).stdout, /^images +1 +1 +1 +1 +1 +2 +1 +\d+ s +2$/m);
-      assert.match((await run('queues describe images')).stdout, /images-\d +\d +1 +.*no space\P{Cc}+2J/u);
+      assert.match((await run('queues describe images')).stdout, /ago +\d-\d +1 +.*no space\P{Cc}+2J/u);
       assert.equal((await json<QueueDetails>('queues describe images')).workerList.length, 2);
       assert.equal((await json<unknown[]>('queues list')).length, 1);
       await using page = await openConsole({ bootstrapServers: address });
@@ -202,8 +208,9 @@ describe('queues on three secured brokers', () => {
     const output = (line: string) => sluice.output(line.split(' ').slice(1), { environment });
     const outputs: string[] = [];
     for (const line of watch!) outputs.push(await output(line));
-    assert.deepEqual(outputs[2]!.match(/^0:\d(?=.*no address in mail)/gm), ['0:6', '0:5', '0:4', '0:3', '0:2']);
-    assert.deepEqual(outputs.slice(3), ['Sent 1 dead letter again.\n', 'Sent 6 dead letters again.\n']);
+    assert.deepEqual(outputs[2]!.match(/^0-\d(?=.*no address in mail)/gm), ['0-6', '0-5', '0-4', '0-3', '0-2']);
+    assert.match(outputs[3]!, /^Attempt 1 failed: no address in mail 0$/m);
+    assert.deepEqual(outputs.slice(4), ['Job 0-0 is ready to run.\n', 'Sent 6 dead letters again.\n']);
     await expectQueue(client, 'emails', { dead: 0, waiting: 7 });
     assert.deepEqual(await json('queues dead-letters emails'), []);
     assert.equal((await json<unknown[]>('queues dead-letters emails --all')).length, 7);
@@ -219,6 +226,101 @@ describe('queues on three secured brokers', () => {
     assert.match((await run('groups delete-offsets emails --topic emails:0')).stderr, /only whole topics/);
     await output(reset![1]!);
     await expectQueue(client, 'emails', { partitions: [] });
+  });
+
+  it('has one id for a job in failures, dead letters and commands, also after a retry', async () => {
+    await using queue = client.queue<string>('bills', { attempts: 1, partitions: 2 });
+    const runs: string[] = [];
+    const stop = startWorker(queue, ({ id }) => {
+      runs.push(id);
+      throw new Error('no printer');
+    });
+    const ids = (await queue.addAll([{ value: 'a', id: 'bill-a' }, { value: 'b' }])).map(({ id }) => id).sort();
+    for (const round of [1, 2]) {
+      await expectQueue(client, 'bills', { dead: 2, givenUp: 2 * round });
+      const { letters } = await client.admin().listDeadLetters('bills');
+      assert.deepEqual(letters.map(({ jobId }) => jobId).sort(), ids);
+      const { failures } = await client.admin().describeQueue('bills');
+      assert.deepEqual(
+        failures.map(({ jobId }) => jobId).sort(),
+        ids.flatMap((id) => Array(round).fill(id)),
+      );
+      assert.match((await run('queues job bills bill-a')).stdout, /^Error: no printer\n +at /m);
+      if (round === 2) await stop();
+      const plan = await run(`queues retry bills ${ids.join(' ')} --dry-run`);
+      assert.match(plan.stdout, /^bill-a +dead +1$/m);
+      assert.deepEqual((await json<{ ids: string[] }>(`queues retry bills ${ids.join(' ')}`)).ids, ids);
+    }
+    assert.deepEqual(runs.sort(), [ids[0], ids[0], ids[1], ids[1]]);
+    const refused = await run('queues retry bills bill-a');
+    assert.deepEqual([refused.code, /job bill-a is waiting/.test(refused.stderr)], [1, true]);
+    const cancelled = await run(`queues cancel bills nothing ${ids.join(' ')}`);
+    assert.deepEqual([cancelled.code, cancelled.stdout], [1, ids.map((id) => `Cancelled job ${id}.\n`).join('')]);
+    assert.equal((await run('queues redrive bills --id bill-a')).stdout, 'Sent 1 dead letter again.\n');
+  });
+
+  it('shows and retries a forgotten job by its dead letter, once', async () => {
+    await using queue = client.queue<string>('old', { keepFinishedMs: 5000 });
+    const stop = startWorker(queue, (job) => job.reject('no paper'));
+    await queue.add('a', { id: 'old-a', name: 'print' });
+    await expectQueue(client, 'old', { dead: 1 });
+    await stop();
+    await eventually(async () => assert.equal(await queue.get('old-a'), undefined));
+    const { state, name, value, reason } = await json<JobDetails>('queues job old old-a');
+    assert.deepEqual([state, name, value, reason], ['dead', 'print', '"a"', 'no paper']);
+    assert.equal((await run('queues retry old old-a')).code, 0);
+    assert.equal((await queue.get('old-a'))?.state, 'waiting');
+    await queue.cancel('old-a');
+    await eventually(async () => assert.equal(await queue.get('old-a'), undefined));
+    assert.match((await run('queues retry old old-a')).stderr, /was already sent again/);
+    await expectQueue(client, 'old', { dead: 0, unfinished: 0 });
+  });
+
+  it('lets the console change jobs with the rights of its user, unless it is read-only', async () => {
+    await using queue = client.queue<string>('guarded');
+    const stop = startWorker(queue, (job) => job.reject('no'));
+    await queue.add('a', { id: 'a' });
+    await expectQueue(client, 'guarded', { dead: 1 });
+    await stop();
+    await using page = await openConsole({ bootstrapServers: address });
+    await using readOnly = await openConsole({ bootstrapServers: address }, undefined, { isReadOnly: true });
+    await page.call('POST', '/api/session', { user: 'viewer', password: 'other' });
+    await readOnly.call('POST', '/api/session', { user: 'admin', password: 'right' });
+    const allow = (operation: 'read' | 'write') =>
+      client
+        .admin()
+        .createAcls([
+          {
+            principal: 'User:viewer',
+            host: '*',
+            resourceType: 'topic',
+            resourceName: 'guarded',
+            patternType: 'literal',
+            operation,
+            permission: 'allow',
+          },
+        ]);
+    const read = () => page.call<JobDetails>('GET', '/api/queues/guarded/job?id=a');
+    await assert.rejects(read(), /403/);
+    await allow('read');
+    await eventually(async () => assert.equal((await read()).state, 'dead'));
+    for (const path of ['/api/queues/guarded/retry', '/api/queues/guarded/cancel']) {
+      assert.equal(await page.failure('POST', path, { ids: ['a'] }), 'TOPIC_AUTHORIZATION_FAILED');
+      assert.equal(await readOnly.failure('POST', path, { ids: ['a'] }), 'READ_ONLY');
+      assert.equal(await page.failure('POST', path, { ids: [] }), 'INVALID_ARGUMENT');
+    }
+    await allow('write');
+    await eventually(async () => {
+      const body = { ids: ['a', 'b'] };
+      const { changed, problems } = await page.call<ChangeJobsResponse>('POST', '/api/queues/guarded/retry', body);
+      assert.deepEqual(changed, ['a']);
+      assert.match(problems.join('\n'), /a redrive would also send its dead letter.*\n.*no job b/);
+    });
+    const lines = readFileSync(join(home, 'audit.log'), 'utf8')
+      .split('\n')
+      .filter((line) => line.includes('"retry":["a"]'));
+    assert.match(lines[0]!, /"denied".*"guarded".*User:viewer/);
+    assert.match(lines.at(-1)!, /"done".*"guarded".*User:viewer/);
   });
 
   it('manages a queue with the commands of the manual', async () => {
@@ -255,6 +357,8 @@ describe('queues on three secured brokers', () => {
       ['queues add images text', 2, /is not JSON/],
       ['queues cancel images nothing', 1, /no unfinished job nothing/],
       ['queues schedule images nightly 1', 2, /either --every/],
+      ['queues retry images nothing', 1, /has no job nothing/],
+      ['queues retry imagse 0-0', 1, /imagse is none, because it does not exist/],
       ['queues redrive images --id 17', 2, /such as 0:17/],
       ['queues redrive images --id 0:99', 1, /1 dead letter could not be sent/],
     ] as const) {

@@ -15,6 +15,8 @@ import type {
   BrowsedRecord,
   ChangedLine,
   DeadLetters,
+  JobDetails,
+  JobList,
   RecordsEvent,
   RegisteredVersion,
   SchemaCheck,
@@ -211,7 +213,7 @@ describe('schemas in the console', () => {
     );
   });
 
-  it('decodes dead letters, and the topics of Kafka', async () => {
+  it('decodes jobs, dead letters, and the topics of Kafka', async () => {
     await using queue = client.queue('jobs', {
       value: { serialize: (bytes: Buffer) => bytes, deserialize: (bytes: Buffer) => bytes },
     });
@@ -220,6 +222,9 @@ describe('schemas in the console', () => {
     const read = () => page.call<DeadLetters>('GET', '/api/queues/jobs/dead-letters').catch(() => undefined);
     await until(async () => (await read())?.letters.length === 1, 'the job is dead');
     assert.equal((await read())!.letters[0]!.decodedValue?.json, EXACT_ORDER);
+    const job = await page.call<JobDetails>('GET', `/api/queues/jobs/job?id=${(await read())!.letters[0]!.jobId}`);
+    const { jobs } = await page.call<JobList>('GET', '/api/queues/jobs/jobs?state=dead');
+    assert.deepEqual([job.decodedValue?.json, jobs[0]?.decodedValue?.json], [EXACT_ORDER, EXACT_ORDER]);
     const [record] = await browse(page, '__consumer_offsets', { key: '"jobs"' });
     assert.equal(record?.key?.decoded?.type, 'INTERNAL');
   });

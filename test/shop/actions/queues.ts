@@ -18,6 +18,17 @@ export const QUEUE_ACTIONS: readonly Action[] = [
     },
   },
   {
+    name: 'a dead job is retried by its id, and a later redrive leaves it out',
+    async run(site, shop) {
+      const notes = shop.notes(emails);
+      const { letters } = await site.admin.listDeadLetters('emails');
+      assert.notEqual(letters.length, 0);
+      await site.sluice(`queues retry emails ${letters.map(({ jobId }) => jobId).join(' ')}`);
+      await site.sluice('queues redrive emails');
+      notes.unfinished.push(...notes.dead.splice(0).map((value) => ({ value, dueMs: 0 })));
+    },
+  },
+  {
     name: 'a queue is created, paused and limited, and resumed after a restart',
     async run(site, shop) {
       await site.sluice('queues create letters --attempts 25');

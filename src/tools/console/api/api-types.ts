@@ -988,6 +988,7 @@ export interface QueueDetails extends QueueSummary {
     readonly partitions: number;
   }[];
   readonly failures: readonly {
+    readonly jobId: string;
     readonly topic: string;
     readonly partition: number;
     readonly offset: string;
@@ -1002,6 +1003,9 @@ export interface QueueDetails extends QueueSummary {
 export interface DeadLetters {
   readonly topic: string;
   readonly letters: readonly {
+    readonly jobId: string;
+    /** The topic of the job. */
+    readonly jobTopic: string;
     readonly partition: number;
     readonly offset: string;
     readonly timestamp: number;
@@ -1057,6 +1061,7 @@ export interface ListedJob {
   readonly name: string | null;
   readonly key: string | null;
   readonly value: string | null;
+  readonly decodedValue?: DecodedData;
   readonly reason: string | null;
   readonly progress: string | null;
   readonly result: string | null;
@@ -1066,6 +1071,31 @@ export interface ListedJob {
 export interface JobList {
   readonly jobs: readonly ListedJob[];
   readonly cursor: string | null;
+}
+
+/** GET /api/queues/:id/counts: the jobs that the leaders know, by state. */
+export type JobStateCounts = Readonly<Record<string, number>>;
+
+/** GET /api/queues/:id/job: the one with the id in the parameter `id`. */
+export interface JobDetails extends ListedJob {
+  /** The first bytes of a value that is no text, as base64. */
+  readonly binaryValue: string | null;
+  readonly valueBytes: number | null;
+  /** The last 10, oldest first. */
+  readonly failures: readonly { readonly attempt: number; readonly reason: string; readonly stack?: string }[];
+  /** Only if the leader does not have the job, so that this is what its dead letter tells. */
+  readonly letter: { readonly partition: number; readonly offset: string; readonly isHandled: boolean } | null;
+}
+
+/** POST /api/queues/:id/retry and /api/queues/:id/cancel, for up to 100 jobs. They fail if they change no job. */
+export interface ChangeJobsRequest {
+  readonly ids: readonly string[];
+}
+
+export interface ChangeJobsResponse {
+  readonly changed: readonly string[];
+  /** Why the others are unchanged, and what else the user must know. */
+  readonly problems: readonly string[];
 }
 
 /** POST /api/queues/:id/jobs. Without `raw`, the value must be JSON. */

@@ -164,8 +164,12 @@ export class EquivalentCommands {
     );
   }
 
-  cancelJob({ topic }: QueueTarget, id: string): string {
-    return this.#command('queues cancel', [topic, id]);
+  retryJobs(target: QueueTarget, ids: readonly string[]): string {
+    return this.#command('queues retry', [target.topic, ...ids], groupOption(target));
+  }
+
+  cancelJobs({ topic }: QueueTarget, ids: readonly string[]): string {
+    return this.#command('queues cancel', [topic, ...ids]);
   }
 
   schedule({ topic }: QueueTarget, { name, value, cron, timeZone, everyMs }: ScheduleRequest): string {

@@ -1,6 +1,11 @@
 /** `sluice queues dead-letters` and `sluice queues redrive` */
 
-import { listDeadLetters, MAX_LISTED_DEAD_LETTERS, otherQueuesIn } from '../../../../client/admin/dead-letters.ts';
+import {
+  findDeadLetters,
+  listDeadLetters,
+  MAX_LISTED_DEAD_LETTERS,
+  otherQueuesIn,
+} from '../../../../client/admin/dead-letters.ts';
 import { type DeadLetterPosition, deadLetterTopicOf, redriveDeadLetters } from '../../../../client/admin/redrive.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
@@ -26,6 +31,8 @@ interface RedriveOptions extends ClientOptions {
   readonly topic?: string;
 }
 
+const PLACE = /^(\d{1,9}):(\d{1,15})$/;
+
 export async function printDeadLetters(group: string, options: DeadLettersOptions): Promise<void> {
   const limit = wholeNumber('--limit', options.limit, 1);
   if (limit > MAX_LISTED_DEAD_LETTERS) {
@@ -37,8 +44,8 @@ export async function printDeadLetters(group: string, options: DeadLettersOption
   const letters = list.letters.map((letter) => ({ id: idOf(letter), ...letter }));
   if (options.json) printJson(letters);
   else if (letters.length > 0) {
-    const rows = letters.map(({ id, timestamp, deliveryCount, reason, key, value, content, isHandled }) => ({
-      id,
+    const rows = letters.map(({ jobId, timestamp, deliveryCount, reason, key, value, content, isHandled }) => ({
+      job: jobId,
       failed: `${formatSpan(systemClock.wallMs() - timestamp)} ago`,
       attempts: deliveryCount,
       handled: isHandled,
@@ -46,7 +53,7 @@ export async function printDeadLetters(group: string, options: DeadLettersOption
       key: shorten(key),
       value: content === null || content === 'copied' ? shorten(value) : `(${content})`,
     }));
-    const columns = ['id', 'failed', 'attempts', ...(all ? ['handled'] : []), 'reason', 'key', 'value'];
+    const columns = ['job', 'failed', 'attempts', ...(all ? ['handled'] : []), 'reason', 'key', 'value'];
     printRows(rows, { json: false, columns });
   } else if (!list.hasMore && list.unavailable.length === 0) {
     printMessage(visibleText(`${list.topic} has no dead letters of ${group}${all ? '' : ' to send again'}.`));
@@ -58,9 +65,10 @@ export async function printDeadLetters(group: string, options: DeadLettersOption
 }
 
 export async function redrive(group: string, options: RedriveOptions): Promise<void> {
-  const records = options.id.length === 0 ? undefined : options.id.map(parseId);
   await using cluster = await openCluster(options, 'sluice-queues');
   const topic = options.topic ?? (await deadLetterTopicOf(cluster, group, undefined));
+  const records =
+    options.id.length === 0 ? undefined : await placesOf(cluster, options.from ?? group, topic, options.id);
   const result = await redriveDeadLetters(cluster, { group, topic, from: options.from, records });
   const { sent, skippedCount } = result;
   const skipped = result.skipped.map((each) => ({ id: idOf(each), ...each }));
@@ -100,9 +108,24 @@ function idOf({ partition, offset }: DeadLetterPosition): string {
   return `${partition}:${offset}`;
 }
 
-function parseId(text: string): DeadLetterPosition {
-  const [, partition, offset] = /^(\d{1,9}):(\d{1,15})$/.exec(text) ?? [];
-  if (offset === undefined)
-    throw invalidArgument('--id', text, 'give an ID from sluice queues dead-letters, such as 0:17');
-  return { partition: Number(partition), offset: Number(offset) };
+/** An id is that of a job, or the place of a dead letter in its topic, such as `0:17`. */
+async function placesOf(
+  cluster: Cluster,
+  group: string,
+  topic: string,
+  ids: readonly string[],
+): Promise<DeadLetterPosition[]> {
+  const jobIds = ids.filter((id) => !PLACE.test(id));
+  const found = jobIds.length === 0 ? undefined : await findDeadLetters(cluster, group, { ids: jobIds, topic });
+  return ids.map((id) => {
+    const [, partition, offset] = PLACE.exec(id) ?? [];
+    const place =
+      offset === undefined ? found?.get(id)?.letter : { partition: Number(partition), offset: Number(offset) };
+    if (place !== undefined) return place;
+    throw invalidArgument(
+      '--id',
+      id,
+      'give a job from sluice queues dead-letters, or a place in their topic, such as 0:17',
+    );
+  });
 }

@@ -79,15 +79,16 @@ function withAge(row: Row & Pick<JobCounts, 'oldestTimestamp'>): Row {
   return { ...row, oldest: oldestTimestamp === null ? null : formatSpan(systemClock.wallMs() - oldestTimestamp) };
 }
 
-function formatFailures({ failures }: QueueDescription): string {
-  const rows = failures.map(({ topic, partition, offset, attempt, timestamp, reason }) => ({
+function formatFailures({ id, failures }: QueueDescription): string {
+  const rows = failures.map(({ jobId, topic, attempt, timestamp, reason }) => ({
     failed: `${formatSpan(systemClock.wallMs() - timestamp)} ago`,
-    partition: partitionName(topic, partition),
-    offset,
+    topic,
+    job: jobId,
     attempt,
     reason: reason === null ? '(needs the right to read the topic)' : reason || null,
   }));
-  return formatTable(rows, ['failed', 'partition', 'offset', 'attempt', 'reason']);
+  const topic = failures.some((each) => each.topic !== id) ? ['topic'] : [];
+  return formatTable(rows, ['failed', ...topic, 'job', 'attempt', 'reason']);
 }
 
 function reportGaps(queues: readonly QueueDescription[], { json }: ClientOptions): void {

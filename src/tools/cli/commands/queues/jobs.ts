@@ -1,11 +1,25 @@
-/** `sluice queues add`, `jobs`, `job`, `result` and `cancel` */
+/** `sluice queues add`, `jobs`, `job`, `result`, `retry` and `cancel` */
 import type { JobStateName } from '../../../../client/queue/queue.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
-import { visibleText } from '../../../../common/base/text/visible-text.ts';
+import type { SluiceError } from '../../../../common/base/errors.ts';
+import { formatCounted } from '../../../../common/base/text/quantities.ts';
+import { visibleLines, visibleText } from '../../../../common/base/text/visible-text.ts';
+import {
+  cancelJobs,
+  findJobs,
+  type JobChange,
+  listStoredJobs,
+  type NamedQueue,
+  retryJobs,
+  type StoredJob,
+  whyNoRetry,
+} from '../../../../server/inspect/job-search.ts';
 import { checkedValue, jobNotFound, shownJob } from '../../../../server/inspect/jobs.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { approve, type Plan, type SafetyOptions } from '../../input/approve.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { pointInTime } from '../../input/times.ts';
-import { printJson, printMessage, printRows, type Row } from '../../output/output.ts';
+import { printJson, printLine, printMessage, printRows, type Row, reportError } from '../../output/output.ts';
 import { formatInstant, shorten } from './cells.ts';
 import { decodeValues, encodeValue } from './job-values.ts';
 import { durationIfSet, type JobFlags, jobOptionsOf, onQueue, printDone, type QueueFlags } from './queue-flags.ts';
@@ -59,9 +73,9 @@ export async function add(queue: string, text: string, flags: AddFlags): Promise
 
 export async function printJobs(queue: string, flags: ListFlags): Promise<void> {
   const options = { state: flags.state, limit: wholeNumber('--limit', flags.limit, 1), cursor: flags.cursor };
-  const page = await onQueue(queue, flags, async (jobs, _, cluster) => {
-    const stored = await jobs.list(options);
-    return { ...stored, jobs: await decodeValues(cluster, stored.jobs, flags) };
+  const page = await onNamedQueue(queue, flags, async (named) => {
+    const stored = await listStoredJobs(named, options);
+    return { ...stored, jobs: await decodeValues(named.cluster, stored.jobs, flags) };
   });
   const jobs = page.jobs.map(shownJob);
   if (flags.json) return printJson({ jobs, cursor: page.cursor ?? null });
@@ -73,17 +87,22 @@ export async function printJobs(queue: string, flags: ListFlags): Promise<void> 
 }
 
 export async function printJob(queue: string, id: string, flags: QueueFlags): Promise<void> {
-  const job = await onQueue(queue, flags, async (jobs, _, cluster) => {
-    const stored = await jobs.get(id);
-    return stored && (await decodeValues(cluster, [stored], flags))[0];
+  const job = await onNamedQueue(queue, flags, async (named) => {
+    const stored = (await findJobs(named, [id])).get(id);
+    return stored && (await decodeValues(named.cluster, [stored], flags))[0];
   });
   if (job === undefined) throw jobNotFound(id, 'job');
-  if (flags.json) return printJson(shownJob(job));
+  const { failures = [] } = job;
+  if (flags.json) return printJson({ ...shownJob(job), failures });
   const cells = Object.entries(rowOf(shownJob(job), (text) => text)).filter(([, value]) => value !== null);
   printRows(
     cells.map(([field, value]) => ({ field, value: String(value) })),
     { json: false, columns: ['field', 'value'] },
   );
+  for (const { attempt, reason, stack } of failures) {
+    printLine(visibleLines(`\nAttempt ${attempt} failed: ${reason}${stack === undefined ? '' : `\n${stack}`}`));
+  }
+  if (job.letter?.isHandled) printMessage('This is its dead letter, which was sent again or skipped.');
 }
 
 export async function printResult(
@@ -96,9 +115,66 @@ export async function printResult(
   printDone(flags, { queue, id, result }, JSON.stringify(result));
 }
 
-export async function cancel(queue: string, id: string, flags: QueueFlags): Promise<void> {
-  if (!(await onQueue(queue, flags, (jobs) => jobs.cancel(id)))) throw jobNotFound(id, 'unfinished job');
-  printDone(flags, { queue, id }, `Cancelled job ${id}.`);
+export function retry(queue: string, ids: readonly string[], flags: QueueFlags & SafetyOptions): Promise<void> {
+  return onNamedQueue(queue, flags, async (named) => {
+    const plan = () => planOf('retry', named, ids, flags, (id, job) => whyNoRetry(named, id, job));
+    if (await approve(flags, plan))
+      printChanges(queue, await retryJobs(named, ids), flags, (id) => `Job ${id} is ready to run.`);
+  });
+}
+
+export function cancel(queue: string, ids: readonly string[], flags: QueueFlags & SafetyOptions): Promise<void> {
+  return onNamedQueue(queue, flags, async (named) => {
+    const plan = () =>
+      planOf('cancel', named, ids, flags, (id, job) =>
+        job && job.finishedAt === undefined ? undefined : jobNotFound(id, 'unfinished job'),
+      );
+    if (await approve(flags, plan))
+      printChanges(queue, await cancelJobs(named, ids), flags, (id) => `Cancelled job ${id}.`);
+  });
+}
+
+/** A dry run reports the jobs that the command would refuse. */
+async function planOf(
+  verb: string,
+  queue: NamedQueue,
+  ids: readonly string[],
+  { dryRun }: SafetyOptions,
+  whyNot: (id: string, job: StoredJob | undefined) => SluiceError | undefined,
+): Promise<Plan> {
+  const jobs = await findJobs(queue, ids);
+  const targets: Row[] = [];
+  for (const id of new Set(ids)) {
+    const job = jobs.get(id);
+    const error = whyNot(id, job);
+    if (error === undefined) targets.push({ job: id, state: job!.state, attempts: job!.attempts });
+    else if (dryRun) reportError(error);
+  }
+  return { action: `${verb} ${formatCounted(targets.length, 'job')} of ${queue.topic}`, targets };
+}
+
+async function onNamedQueue<T>(
+  topic: string,
+  flags: QueueFlags,
+  action: (queue: NamedQueue) => Promise<T>,
+): Promise<T> {
+  await using cluster = await openCluster(flags, 'sluice-queues');
+  return await action({ cluster, topic, group: flags.group ?? topic });
+}
+
+function printChanges(
+  queue: string,
+  changes: readonly JobChange[],
+  flags: QueueFlags,
+  done: (id: string) => string,
+): void {
+  const ids = changes.filter(({ error }) => error === undefined).map(({ id }) => id);
+  if (!flags.json) for (const id of ids) printLine(visibleText(done(id)));
+  else if (ids.length > 0) printJson({ queue, id: ids[0], ids });
+  for (const { error, warning } of changes) {
+    if (warning !== undefined) printMessage(visibleText(`warning: ${warning}`));
+    if (error !== undefined) reportError(error);
+  }
 }
 
 function rowOf(

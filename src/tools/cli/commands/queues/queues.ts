@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander';
 import { clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
+import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 
 const TOPIC_HELP = 'the topic of the dead letters (default: the one that the group names)';
 const GROUP = ['--group <group>', 'the share group of the workers (default: the name of the queue)'] as const;
@@ -35,7 +36,12 @@ export function addQueuesCommand(program: Command): void {
     .action(lazy(async () => (await import('./dead-letters.ts')).printDeadLetters));
 
   command('redrive <group>', 'send dead letters to their queue again; every group that reads the topic gets them')
-    .option('--id <partition:offset>', 'only this dead letter, even if it was sent before (repeatable)', collect, [])
+    .option(
+      '--id <id>',
+      'only that of this job, or at this place such as 0:17, even if it was sent before (repeatable)',
+      collect,
+      [],
+    )
     .option('--topic <topic>', TOPIC_HELP)
     .option('--from <queue>', 'send those of this queue instead, such as the old name of a restored queue')
     .action(lazy(async () => (await import('./dead-letters.ts')).redrive));
@@ -89,7 +95,7 @@ function addJobCommands(command: AddCommand): void {
     .option(...GROUP)
     .action(lazy(async () => (await import('./jobs.ts')).printJobs));
 
-  command('job <queue> <id>', 'show the state, attempts, progress and result of a job')
+  command('job <queue> <id>', 'show the state, value, failed attempts and result of a job')
     .option(...GROUP)
     .action(lazy(async () => (await import('./jobs.ts')).printJob));
 
@@ -98,9 +104,13 @@ function addJobCommands(command: AddCommand): void {
     .option(...GROUP)
     .action(lazy(async () => (await import('./jobs.ts')).printResult));
 
-  command('cancel <queue> <id>', 'end an unfinished job for all groups; if it runs, its signal fires').action(
-    lazy(async () => (await import('./jobs.ts')).cancel),
-  );
+  addChangeOptions(command('retry <queue> <ids...>', 'run dead jobs again, or delayed and retrying ones now'))
+    .option(...GROUP)
+    .action(lazy(async () => (await import('./jobs.ts')).retry));
+
+  addDestroyOptions(
+    command('cancel <queue> <ids...>', 'end unfinished jobs for all groups; if one runs, its signal fires'),
+  ).action(lazy(async () => (await import('./jobs.ts')).cancel));
 }
 
 function addScheduleCommands(command: AddCommand): void {

@@ -1,7 +1,20 @@
 /** The jobs, schedules and settings of a queue. `:id` is the group, and the parameter `topic` defaults to it. */
-import { fields, flag, text, wholeNumber } from '../../../../client/arguments.ts';
-import type { JobInfo, JobStateName, ScheduleTimes } from '../../../../client/queue/queue.ts';
+import { isUtf8 } from 'node:buffer';
+import { fields, flag, listOf, text, wholeNumber } from '../../../../client/arguments.ts';
+import type { JobStateName, ScheduleTimes } from '../../../../client/queue/queue.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { partitionName } from '../../../../common/base/units.ts';
+import { positionOf } from '../../../../common/records/job-headers.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
+import {
+  cancelJobs,
+  findJobs,
+  type JobChange,
+  listStoredJobs,
+  type NamedQueue,
+  retryJobs,
+  type StoredJob,
+} from '../../../../server/inspect/job-search.ts';
 import {
   checkedValue,
   jobNotFound,
@@ -14,14 +27,20 @@ import {
 import type {
   AddJobRequest,
   AddJobResponse,
+  ChangeJobsRequest,
+  ChangeJobsResponse,
   CreateQueueRequest,
+  JobDetails,
   JobList,
+  JobStateCounts,
   LimitQueueRequest,
+  ListedJob,
   QueueSchedule,
   RateLimit,
   ScheduleRequest,
 } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
+import { TopicDecoder } from '../schemas/topic-decoder.ts';
 
 export const jobRoutes: readonly Route[] = [
   { method: 'POST', path: '/api/queues', handle: createQueue },
@@ -31,19 +50,29 @@ export const jobRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/queues/:id/jobs', handle: listJobs },
   { method: 'POST', path: '/api/queues/:id/jobs', handle: addJob },
   { method: 'DELETE', path: '/api/queues/:id/jobs/:job', handle: cancelJob },
+  { method: 'GET', path: '/api/queues/:id/counts', handle: countJobs },
+  // The id is no part of the path, because browsers would resolve one such as `..`.
+  { method: 'GET', path: '/api/queues/:id/job', handle: readJob },
+  { method: 'POST', path: '/api/queues/:id/retry', handle: (request) => changeJobs(request, retryJobs) },
+  { method: 'POST', path: '/api/queues/:id/cancel', handle: (request) => changeJobs(request, cancelJobs) },
   { method: 'GET', path: '/api/queues/:id/schedules', handle: listSchedules },
   { method: 'POST', path: '/api/queues/:id/schedules', handle: schedule },
   { method: 'DELETE', path: '/api/queues/:id/schedules/:name', handle: unschedule },
 ];
 
-/** The page of the record has the whole value, and the search for an id the whole result. */
+/** The page of the record has the whole value, and that of the job the whole result. */
 const MAX_LISTED_CHARS = 1000;
 const MAX_FOUND_CHARS = 65_536;
+const MAX_BINARY_BYTES = 4096;
 const PAGE_JOBS = 50;
 const count = wholeNumber(1);
 
 function onQueue<T>({ cluster, params, query }: ApiRequest, action: QueueAction<T>): Promise<T> {
   return withQueue(cluster, query.get('topic') ?? params['id']!, params['id'], action);
+}
+
+function queueOf({ cluster, params, query }: ApiRequest): NamedQueue {
+  return { cluster, topic: query.get('topic') ?? params['id']!, group: params['id']! };
 }
 
 async function change(request: ApiRequest, action: QueueAction<void>): Promise<object> {
@@ -70,25 +99,66 @@ async function limit(request: ApiRequest): Promise<object> {
   return change(request, (_, setup) => setup.setRateLimit(rateLimit ?? false));
 }
 
-function listJobs(request: ApiRequest): Promise<JobList> {
-  const { query } = request;
-  const id = query.get('job');
-  return onQueue(request, async (queue) => {
-    if (id) {
-      const job = await queue.get(id);
-      return { jobs: job === undefined ? [] : [listed(job, MAX_FOUND_CHARS)], cursor: null };
-    }
-    const state = (query.get('state') ?? 'waiting') as JobStateName;
-    const { jobs, cursor = null } = await queue.list({
-      state,
-      limit: PAGE_JOBS,
-      cursor: query.get('cursor') ?? undefined,
-    });
-    return { jobs: jobs.map((job) => listed(job, MAX_LISTED_CHARS)), cursor };
-  });
+/** The client would wait for a leader until its timeout, while the page shows nothing. An id such as `0-17` needs only one. */
+async function checkLeaders(request: ApiRequest, id: string | null): Promise<void> {
+  const { cluster, topic } = queueOf(request);
+  const only = positionOf(id ?? '')?.partition;
+  const [found] = (await cluster.retrying(request.signal, () => cluster.fetchMetadata([topic]))).topics;
+  const lost = found?.partitions.find(
+    (each) => each.leaderId < 0 && each.partitionIndex === (only ?? each.partitionIndex),
+  );
+  if (lost === undefined) return;
+  const message = `the jobs cannot be read while ${partitionName(topic, lost.partitionIndex)} has no leader`;
+  throw new SluiceError('LEADER_NOT_AVAILABLE', message, { retriable: true, remedy: 'The overview shows the cause.' });
 }
 
-function listed(info: JobInfo<Buffer, unknown>, maxChars: number): JobList['jobs'][number] {
+async function countJobs(request: ApiRequest): Promise<JobStateCounts> {
+  await checkLeaders(request, null);
+  return onQueue(request, (queue) => queue.counts());
+}
+
+async function listJobs(request: ApiRequest): Promise<JobList> {
+  const { query } = request;
+  const id = query.get('job');
+  await checkLeaders(request, id);
+  if (id) {
+    // This list has only what the leaders know.
+    const jobs = [...(await findJobs(queueOf(request), [id])).values()].filter(({ letter }) => letter === undefined);
+    return { jobs: await decodedJobs(request, jobs, MAX_FOUND_CHARS), cursor: null };
+  }
+  const state = (query.get('state') ?? 'waiting') as JobStateName;
+  const options = { state, limit: PAGE_JOBS, cursor: query.get('cursor') ?? undefined };
+  const { jobs, cursor = null } = await listStoredJobs(queueOf(request), options);
+  return { jobs: await decodedJobs(request, jobs, MAX_LISTED_CHARS), cursor };
+}
+
+async function readJob(request: ApiRequest): Promise<JobDetails> {
+  const id = request.query.get('id') ?? '';
+  await checkLeaders(request, id);
+  const job = (await findJobs(queueOf(request), [id])).get(id);
+  if (job === undefined) throw jobNotFound(id, 'job');
+  const { value, failures = [], letter } = job;
+  return {
+    ...(await decodedJobs(request, [job], MAX_FOUND_CHARS))[0]!,
+    binaryValue: value === undefined || isUtf8(value) ? null : value.toString('base64', 0, MAX_BINARY_BYTES),
+    valueBytes: value?.length ?? null,
+    failures,
+    letter: letter ? { partition: letter.partition, offset: String(letter.offset), isHandled: letter.isHandled } : null,
+  };
+}
+
+async function decodedJobs(request: ApiRequest, jobs: readonly StoredJob[], maxChars: number): Promise<ListedJob[]> {
+  const { schemas, signal } = request;
+  const decoder = await TopicDecoder.open(schemas, { topic: queueOf(request).topic, maxChars, signal });
+  const decoded = await decoder.decode(
+    jobs.map(({ partition, offset, addedAt: timestamp = -1, value = null, headers }) => {
+      return { partition, offset: Number(offset), timestamp, key: null, value, headers };
+    }),
+  );
+  return jobs.map((job, at) => ({ ...listed(job, maxChars), decodedValue: decoded[at]?.value }));
+}
+
+function listed(info: StoredJob, maxChars: number): ListedJob {
   const { offset, key, value, progress, result, ...rest } = shownJob(info);
   const cut = (content: string | null) =>
     content !== null && content.length > maxChars ? `${content.slice(0, maxChars)}…` : content;
@@ -110,11 +180,21 @@ async function addJob(request: ApiRequest): Promise<AddJobResponse> {
   return { id, isDuplicate };
 }
 
-function cancelJob(request: ApiRequest): Promise<object> {
-  const id = request.params['job']!;
-  return change(request, async (queue) => {
-    if (!(await queue.cancel(id))) throw jobNotFound(id, 'unfinished job');
-  });
+async function cancelJob(request: ApiRequest): Promise<object> {
+  const [change] = await cancelJobs(queueOf(request), [request.params['job']!]);
+  if (change!.error !== undefined) throw change!.error;
+  return {};
+}
+
+async function changeJobs(
+  request: ApiRequest,
+  apply: (queue: NamedQueue, ids: readonly string[]) => Promise<JobChange[]>,
+): Promise<ChangeJobsResponse> {
+  const { ids } = checkedBody<ChangeJobsRequest>(request.body, { ids: listOf(text) }, {});
+  const changes = await apply(queueOf(request), ids);
+  const changed = changes.filter(({ error }) => error === undefined).map(({ id }) => id);
+  if (changed.length === 0) throw changes[0]!.error;
+  return { changed, problems: changes.flatMap(({ error, warning }) => error?.message ?? warning ?? []) };
 }
 
 async function listSchedules(request: ApiRequest): Promise<QueueSchedule[]> {

@@ -78,9 +78,9 @@ async function readDeadLetters({ params, query, cluster, schemas, signal }: ApiR
   return {
     topic: list.topic,
     letters: list.letters.map((letter) => {
-      const { source: _, offset, ...rest } = letter;
+      const { source, offset, ...rest } = letter;
       const { key, value } = decoded.get(letter) ?? {};
-      return { ...rest, offset: String(offset), decodedKey: key, decodedValue: value };
+      return { ...rest, jobTopic: source.topic, offset: String(offset), decodedKey: key, decodedValue: value };
     }),
     hasMore: list.hasMore,
     unavailablePartitions: list.unavailable.length,

@@ -7,6 +7,7 @@ import { GroupsPage } from '../groups/list.tsx';
 import { MirrorPage } from '../mirrors/detail.tsx';
 import { MirrorsPage } from '../mirrors/list.tsx';
 import { QueuePage } from '../queues/detail.tsx';
+import { JobPage } from '../queues/job.tsx';
 import { QueuesPage } from '../queues/list.tsx';
 
 /** Groups, queues, clients, brokers and mirrors. */
@@ -14,6 +15,7 @@ export const clusterRoutes: readonly Route[] = [
   { path: '/groups', navigation: 'Groups', page: GroupsPage, list: '/api/groups' },
   { path: '/groups/:id/:tab?', page: GroupPage },
   { path: '/queues', navigation: 'Queues', page: QueuesPage },
+  { path: '/queues/:id/job', page: JobPage },
   { path: '/queues/:id/:tab?', page: QueuePage },
   { path: '/clients', navigation: 'Clients', page: ClientsPage },
   { path: '/brokers', navigation: 'Brokers', page: BrokersPage },

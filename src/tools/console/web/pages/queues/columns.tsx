@@ -1,6 +1,8 @@
 import type { JobCounts } from '../../../api/api-types.ts';
 import type { Column } from '../../components/table.tsx';
+import { Link } from '../../components/text.tsx';
 import { formatCount, formatDuration } from '../../model/format.ts';
+import { jobsUrl } from '../../model/jobs.ts';
 
 export function formatOldest({ oldestTimestamp }: JobCounts): string {
   return formatDuration(oldestTimestamp === null ? null : Math.max(0, Date.now() - oldestTimestamp) / 1000);
@@ -11,12 +13,38 @@ export function hasOnlyLag({ waiting, unfinished }: JobCounts): boolean {
   return waiting === null && unfinished !== null;
 }
 
-function countColumn(id: keyof JobCounts, title: string, from?: 'tablet' | 'desktop'): Column<JobCounts> {
-  const render = (row: JobCounts): string => formatCount(row[id]);
+/** A count that leads to its jobs. */
+export function CountLink({ queue, state, count }: { queue: string; state: string; count: number | null }) {
+  if (count === null) return <>{formatCount(count)}</>;
+  return (
+    <Link href={jobsUrl(queue, state)} class={count === 0 ? 'quiet' : undefined}>
+      {formatCount(count)}
+    </Link>
+  );
+}
+
+/** A queue has an id, and a partition has none. */
+type CountedRow = JobCounts & { readonly id?: string };
+
+const STATES: Partial<Record<keyof JobCounts, string>> = {
+  waiting: 'waiting',
+  inProgress: 'running',
+  retrying: 'retrying',
+  delayed: 'delayed',
+};
+
+function countColumn(id: keyof JobCounts, title: string, from?: 'tablet' | 'desktop'): Column<CountedRow> {
+  const state = STATES[id];
+  const render = (row: CountedRow) =>
+    row.id === undefined || state === undefined ? (
+      formatCount(row[id])
+    ) : (
+      <CountLink queue={row.id} state={state} count={row[id]} />
+    );
   return { id, title, width: '7rem', isNumber: true, from, sortBy: (row) => row[id], render };
 }
 
-export function countColumns(rows: readonly JobCounts[]): Column<JobCounts>[] {
+export function countColumns(rows: readonly JobCounts[]): Column<CountedRow>[] {
   const isKafka = rows.some(hasOnlyLag);
   return [
     ...(isKafka ? [countColumn('unfinished', 'Unfinished')] : []),

@@ -1,7 +1,9 @@
-import type { QueueDetails } from '../../../api/api-types.ts';
+import type { ComponentChildren } from 'preact';
+import type { QueueDetails, QueueTarget } from '../../../api/api-types.ts';
 import { location, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { Select } from '../../components/controls.tsx';
+import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx';
 import { Message } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
 import { type Figure, Figures, Page, Section } from '../../components/page.tsx';
@@ -9,12 +11,13 @@ import { partitionKey } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Badge, Link, Name } from '../../components/text.tsx';
-import { formatCount, formatTime } from '../../model/format.ts';
-import { buildUrl, type Query, recordUrl } from '../../model/url.ts';
+import { formatCount, formatShort, formatTime } from '../../model/format.ts';
+import { jobUrl } from '../../model/jobs.ts';
+import { buildUrl, type Query } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 import { ConfigView } from '../config-view.tsx';
-import { countColumns, formatOldest, hasOnlyLag } from './columns.tsx';
-import { DeadLetterList, RedriveAll } from './dead-letters.tsx';
+import { CountLink, countColumns, formatOldest, hasOnlyLag } from './columns.tsx';
+import { RedriveAll } from './dead-letters.tsx';
 import { Jobs } from './jobs.tsx';
 import { Schedules } from './schedules.tsx';
 import { QueueSettings, targetOf, topicsOf } from './settings.tsx';
@@ -25,9 +28,8 @@ type Worker = QueueDetails['workerList'][number];
 
 const TABS: readonly Tab<QueueDetails>[] = [
   ['', 'Overview', (queue) => <QueueOverview queue={queue} />],
-  ['jobs', 'Jobs', (queue) => <OfTopic queue={queue} view={Jobs} />],
-  ['schedules', 'Schedules', (queue) => <OfTopic queue={queue} view={Schedules} />],
-  ['dead-letters', 'Dead letters', (queue) => <DeadLetterList id={queue.id} />],
+  ['jobs', 'Jobs', (queue) => <OfTopic queue={queue}>{(target) => <Jobs queue={queue} target={target} />}</OfTopic>],
+  ['schedules', 'Schedules', (queue) => <OfTopic queue={queue}>{(target) => <Schedules target={target} />}</OfTopic>],
   ['config', 'Configuration', (queue) => <ConfigView type="group" name={queue.id} />],
 ];
 
@@ -47,12 +49,18 @@ export function QueuePage({ params }: { params: Query }) {
         )
       }
     >
-      <Tabs label="Queue" tabs={TABS} current={tab} path={['queues', id]} resource={queue} />
+      <Tabs
+        label="Queue"
+        tabs={TABS}
+        current={tab === 'dead-letters' ? 'jobs' : tab}
+        path={['queues', id]}
+        resource={queue}
+      />
     </Page>
   );
 }
 
-function OfTopic({ queue, view: View }: { queue: QueueDetails; view: typeof Jobs }) {
+function OfTopic({ queue, children }: { queue: QueueDetails; children: (target: QueueTarget) => ComponentChildren }) {
   const topics = topicsOf(queue);
   const target = targetOf(queue, location.value.query['topic']);
   return (
@@ -65,20 +73,20 @@ function OfTopic({ queue, view: View }: { queue: QueueDetails; view: typeof Jobs
           onChange={(topic) => setQuery({ topic, cursor: undefined })}
         />
       )}
-      <View target={target} />
+      {children(target)}
     </>
   );
 }
 
-const FAILURE_COLUMNS: readonly Column<Failure>[] = [
+const failureColumns = (group: string): Column<Failure>[] => [
   { id: 'time', title: 'Failed', width: '8rem', from: 'tablet', render: ({ timestamp }) => <Age time={timestamp} /> },
   {
     id: 'job',
     title: 'Job',
-    width: '7rem',
-    render: ({ topic, partition, offset }) => (
-      <Link href={recordUrl(topic, partition, offset)}>
-        {partition}-{offset}
+    width: '30%',
+    render: ({ topic, jobId }) => (
+      <Link href={jobUrl({ group, topic }, jobId)}>
+        <Name>{jobId}</Name>
       </Link>
     ),
   },
@@ -142,12 +150,15 @@ function QueueOverview({ queue }: { queue: QueueDetails }) {
           <p>{visibleText(note)}</p>
         </Message>
       ))}
+      <HistoryCharts>
+        <HistoryChart title="Unfinished jobs" series="lag" group={id} format={formatShort} />
+      </HistoryCharts>
       {failures.length > 0 && (
         <Section title="Latest failures">
           <Table
             label="Latest failures"
             rows={failures}
-            columns={FAILURE_COLUMNS}
+            columns={failureColumns(id)}
             rowKey={({ topic, partition, offset, attempt }) => `${topic} ${partition} ${offset} ${attempt}`}
           />
         </Section>
@@ -175,9 +186,10 @@ function QueueOverview({ queue }: { queue: QueueDetails }) {
 
 function figuresOf(queue: QueueDetails): Figure[] {
   const { blocked, dead, unwritten, failedAttempts, nextDueTimestamp } = queue;
+  const link = (state: string, count: number | null) => <CountLink queue={queue.id} state={state} count={count} />;
   const deadLetters: Figure = {
     label: 'Dead',
-    value: formatCount(dead),
+    value: link('dead', dead),
     note: unwritten ? `${formatCount(unwritten)} more to be written` : 'Not sent again',
     tone: dead ? 'warning' : undefined,
   };
@@ -185,14 +197,18 @@ function figuresOf(queue: QueueDetails): Figure[] {
   return [
     {
       label: 'Waiting',
-      value: formatCount(queue.waiting),
+      value: link('waiting', queue.waiting),
       note: blocked ? `${formatCount(blocked)} behind their key` : 'For a worker',
     },
-    { label: 'In progress', value: formatCount(queue.inProgress), note: 'Held by workers' },
-    { label: 'Retrying', value: formatCount(queue.retrying), note: `Failed attempts: ${formatCount(failedAttempts)}` },
+    { label: 'In progress', value: link('running', queue.inProgress), note: 'Held by workers' },
+    {
+      label: 'Retrying',
+      value: link('retrying', queue.retrying),
+      note: `Failed attempts: ${formatCount(failedAttempts)}`,
+    },
     {
       label: 'Delayed',
-      value: formatCount(queue.delayed),
+      value: link('delayed', queue.delayed),
       note: nextDueTimestamp === null ? 'For later' : `Next: ${formatTime(nextDueTimestamp)}`,
     },
     deadLetters,

@@ -1,105 +1,266 @@
+/** The jobs of a queue in one state. The dead ones are its dead letters, because those stay longer than the leaders know a job. */
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AddJobResponse, JobList, QueueTarget } from '../../../api/api-types.ts';
-import { request } from '../../browser/api.ts';
-import { location, setQuery } from '../../browser/location.ts';
+import type {
+  DeadLetters,
+  DecodedData,
+  JobList,
+  JobStateCounts,
+  QueueDetails,
+  QueueTarget,
+} from '../../../api/api-types.ts';
+import { location, navigate, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
-import { allowsChanges, commands } from '../../browser/session.ts';
-import { AmountField } from '../../components/amount-field.tsx';
-import { Button, Check, SearchInput, Select, TextArea, TextField } from '../../components/controls.tsx';
-import { ChangeDialog, CopyBox } from '../../components/dialog.tsx';
+import { allowsChanges } from '../../browser/session.ts';
+import { Button, Check, SearchInput } from '../../components/controls.tsx';
+import { QueryCheck } from '../../components/filter-bar.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
+import { UnavailablePartitions } from '../../components/outage.tsx';
 import { Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
-import { Link, Name, Tag } from '../../components/text.tsx';
-import { parseAmount } from '../../model/amounts.ts';
-import { formatTime, UNKNOWN } from '../../model/format.ts';
-import { recordUrl } from '../../model/url.ts';
-import { numberIn, type QueueDialogProps, queueUrl } from './settings.tsx';
+import { Age, Link, Name, Tag } from '../../components/text.tsx';
+import { formatCount, formatTime, UNKNOWN } from '../../model/format.ts';
+import { JOB_STATES, jobsUrl, jobUrl } from '../../model/jobs.ts';
+import { buildUrl } from '../../model/url.ts';
+import { visibleLine } from '../../model/visible-text.ts';
+import { AddJobDialog } from './add-job.tsx';
+import { hasOnlyLag } from './columns.tsx';
+import { JobActions } from './job-actions.tsx';
+import { queueUrl, topicsOf } from './settings.tsx';
 
-type Job = JobList['jobs'][number];
+interface JobsProps {
+  readonly queue: QueueDetails;
+  readonly target: QueueTarget;
+}
 
-const STATES = [
-  ['waiting', 'Waiting'],
-  ['running', 'Running'],
-  ['retrying', 'Retrying'],
-  ['delayed', 'Delayed'],
-  ['done', 'Done'],
-  ['dead', 'Dead'],
-  ['cancelled', 'Cancelled'],
-] as const;
+interface Row {
+  /** Several finished jobs can have one id. */
+  readonly key: string;
+  readonly id: string;
+  readonly topic: string;
+  readonly name: string | null;
+  readonly attempts: number | null;
+  readonly time: number | null;
+  readonly detail: string | null;
+  readonly value: ComponentChildren;
+  readonly isHandled?: boolean;
+}
 
-export function Jobs({ target }: { target: QueueTarget }) {
-  const { state = 'waiting', job, cursor } = location.value.query;
-  const list = useResource<JobList>(queueUrl(target, ['jobs'], { state, job, cursor }));
+/** Each refresh reads records. */
+const LETTERS_REFRESH_MS = 15_000;
+
+export function Jobs({ queue, target }: JobsProps) {
+  const { path, query } = location.value;
+  const state = query['state'] ?? (path[2] === 'dead-letters' || hasOnlyLag(queue) ? 'dead' : 'waiting');
+  const hasLetters = queue.dead !== null;
+  const known = useResource<JobStateCounts>(hasOnlyLag(queue) ? undefined : queueUrl(target, ['counts'])).data;
   const [isAdding, setAdding] = useState(false);
-  const [cancelled, cancel] = useState<string>();
   return (
     <>
+      <UnavailablePartitions count={queue.unavailablePartitions} />
       <Toolbar>
-        <Select<string>
-          label="State"
-          value={state}
-          options={STATES}
-          onChange={(value) => setQuery({ state: value, job: undefined, cursor: undefined })}
-        />
-        <SearchInput label="Find by ID" value={job ?? ''} onInput={(value) => setQuery({ job: value })} />
-        {allowsChanges() && <Button onClick={() => setAdding(true)}>New job</Button>}
+        <nav class="job-states" aria-label="States">
+          {[...JOB_STATES].map(([name, { title }]) => (
+            <Link key={name} href={jobsUrl(target.group, name, target.topic)} isCurrent={name === state}>
+              {title}{' '}
+              <span class="quiet">{formatCount(name === 'dead' && hasLetters ? queue.dead : known?.[name])}</span>
+            </Link>
+          ))}
+        </nav>
+        <div class="end job-tools">
+          <FindJob target={target} />
+          {allowsChanges() && <Button onClick={() => setAdding(true)}>New job</Button>}
+        </div>
       </Toolbar>
-      <Loaded resource={list}>
-        {({ jobs, cursor: next }) => (
-          <>
-            <Table
-              label="Jobs"
-              rows={jobs}
-              columns={columnsOf(target, cancel)}
-              rowKey={({ partition, offset }) => `${partition}-${offset}`}
-              empty={<Empty title={job ? 'No job has this ID' : 'No job is in this state'} />}
-            />
-            {job && jobs[0]?.result && <CopyBox label="Result" text={jobs[0].result} />}
-            <Toolbar>
-              {cursor && <Button onClick={() => setQuery({ cursor: undefined })}>First page</Button>}
-              {next !== null && <Button onClick={() => setQuery({ cursor: next })}>Next page</Button>}
-            </Toolbar>
-          </>
-        )}
-      </Loaded>
-      {isAdding && <AddDialog target={target} onClose={() => setAdding(false)} />}
-      {cancelled !== undefined && (
-        <ChangeDialog
-          title={`Cancel job ${cancelled}`}
-          action="Cancel job"
-          isDangerous
-          command={commands.value.cancelJob(target, cancelled)}
-          onApply={() => request(queueUrl(target, ['jobs', cancelled]), { method: 'DELETE' })}
-          done="Cancelled the job."
-          onClose={() => cancel(undefined)}
-        >
-          <p>No group gets the job any more. If it is running, its signal fires.</p>
-        </ChangeDialog>
+      {state === 'dead' && hasLetters ? (
+        <DeadJobs queue={queue} target={target} />
+      ) : (
+        <KnownJobs key={state} target={target} state={state} />
       )}
+      {isAdding && <AddJobDialog target={target} onClose={() => setAdding(false)} />}
     </>
   );
 }
 
-function columnsOf({ topic }: QueueTarget, cancel: (id: string) => void): Column<Job>[] {
-  return [
+function FindJob({ target }: { target: QueueTarget }) {
+  const [id, setId] = useState('');
+  const open = (event: Event): void => {
+    event.preventDefault();
+    if (id !== '') navigate(jobUrl(target, id));
+  };
+  return (
+    <form onSubmit={open}>
+      <SearchInput label="Open by ID" value={id} onInput={setId} />
+    </form>
+  );
+}
+
+function KnownJobs({ target, state }: { target: QueueTarget; state: string }) {
+  const { cursor } = location.value.query;
+  const list = useResource<JobList>(queueUrl(target, ['jobs'], { state, cursor }));
+  const rowOf = (job: JobList['jobs'][number]): Row => ({
+    ...job,
+    key: `${job.partition}-${job.offset}`,
+    topic: target.topic,
+    time: job.finishedAt ?? job.dueAt ?? job.addedAt,
+    detail: state === 'done' ? job.result : state === 'running' ? job.progress : job.reason,
+    value: shownValue(job),
+  });
+  return (
+    <Loaded resource={list}>
+      {({ jobs, cursor: next }) => (
+        <>
+          <JobTable target={target} state={state} rows={jobs.map(rowOf)} />
+          {(cursor || next !== null) && (
+            <Toolbar>
+              {cursor && <Button onClick={() => setQuery({ cursor: undefined })}>First page</Button>}
+              {next !== null && <Button onClick={() => setQuery({ cursor: next })}>Next page</Button>}
+            </Toolbar>
+          )}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function DeadJobs({ queue, target }: JobsProps) {
+  const url = buildUrl(['api', 'queues', queue.id, 'dead-letters'], { all: location.value.query['all'] });
+  const list = useResource<DeadLetters>(url, LETTERS_REFRESH_MS);
+  const otherTopics = topicsOf(queue).filter((topic) => topic !== target.topic);
+  const rowOf = (letter: DeadLetters['letters'][number]): Row => ({
+    key: `${letter.partition}:${letter.offset}`,
+    id: letter.jobId,
+    topic: letter.jobTopic,
+    name: null,
+    attempts: letter.deliveryCount,
+    time: letter.timestamp,
+    detail: letter.reason,
+    value:
+      (letter.content ?? 'copied') === 'copied' ? (
+        shownValue(letter)
+      ) : (
+        <span class="quiet">No copy: {letter.content}</span>
+      ),
+    isHandled: letter.isHandled,
+  });
+  return (
+    <Loaded resource={list}>
+      {({ topic, letters, hasMore, unavailablePartitions }) => (
+        <>
+          {queue.unavailablePartitions === 0 && <UnavailablePartitions count={unavailablePartitions} />}
+          <JobTable
+            target={target}
+            state="dead"
+            rows={letters.filter(({ jobTopic }) => !otherTopics.includes(jobTopic)).map(rowOf)}
+          >
+            <QueryCheck label="Also handled ones" parameter="all" />
+          </JobTable>
+          {hasMore && (
+            <p class="quiet">
+              These are the newest. <Link href={buildUrl(['topics', topic, 'records'])}>Search the dead letters</Link>
+            </p>
+          )}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function shownValue({ value, decodedValue }: { value: string | null; decodedValue?: DecodedData }) {
+  return (
+    <>
+      {decodedValue?.json === null && <Tag>Not decoded</Tag>} <Name>{decodedValue?.json ?? value ?? UNKNOWN}</Name>
+    </>
+  );
+}
+
+interface JobTableProps {
+  readonly target: QueueTarget;
+  readonly state: string;
+  readonly rows: readonly Row[];
+  /** Further controls above the table. */
+  readonly children?: ComponentChildren;
+}
+
+function JobTable({ target, state, rows, children }: JobTableProps) {
+  const [marked, mark] = useState<readonly string[]>([]);
+  const hasActions = allowsChanges() && (JOB_STATES.get(state)?.actions.length ?? 0) > 0;
+  const selectable = rows.filter(({ isHandled, topic }) => !isHandled && topic === target.topic);
+  // A job that has left the list is no longer selected.
+  const selected = selectable.filter(({ key }) => marked.includes(key));
+  const selectColumn: Column<Row> = {
+    id: 'select',
+    title: '',
+    width: '2.25rem',
+    render: (row) =>
+      selectable.includes(row) && (
+        <label class="check">
+          <input
+            type="checkbox"
+            aria-label={visibleLine(`Select ${row.id}`)}
+            checked={marked.includes(row.key)}
+            onChange={({ currentTarget }) =>
+              mark(currentTarget.checked ? [...marked, row.key] : marked.filter((key) => key !== row.key))
+            }
+          />
+        </label>
+      ),
+  };
+  return (
+    <>
+      <div class="toolbar job-selection">
+        {hasActions && selectable.length > 0 && (
+          <Check
+            label={selected.length === 0 ? 'Select all' : `${selected.length} selected`}
+            isChecked={selected.length === selectable.length}
+            onChange={(isChecked) => mark(isChecked ? selectable.map(({ key }) => key) : [])}
+          />
+        )}
+        <JobActions
+          target={target}
+          state={selectable.length > 0 ? state : ''}
+          ids={[...new Set(selected.map(({ id }) => id))]}
+          onChanged={() => mark([])}
+        />
+        {children && <div class="end">{children}</div>}
+      </div>
+      <Table
+        label="Jobs"
+        rows={rows}
+        columns={[...(hasActions ? [selectColumn] : []), ...columnsOf(target.group, state, rows)]}
+        rowKey={({ key }) => key}
+        empty={<Empty title="No job is in this state" />}
+      />
+    </>
+  );
+}
+
+function columnsOf(group: string, state: string, rows: readonly Row[]): Column<Row>[] {
+  const isDue = state === 'delayed' || state === 'retrying';
+  const hasDetail = rows.some(({ detail, isHandled }) => detail !== null || isHandled);
+  const columns: (Column<Row> | false)[] = [
     {
       id: 'id',
-      title: 'ID',
-      render: ({ id, partition, offset }) => (
-        <Link href={recordUrl(topic, partition, offset)}>
+      title: 'Job',
+      render: ({ id, topic }) => (
+        <Link href={jobUrl({ group, topic }, id)}>
           <Name>{id}</Name>
         </Link>
       ),
     },
-    { id: 'name', title: 'Name', from: 'tablet', render: ({ name }) => <Name>{name ?? UNKNOWN}</Name> },
+    rows.some(({ name }) => name !== null) && {
+      id: 'name',
+      title: 'Name',
+      width: '9rem',
+      from: 'tablet',
+      render: ({ name }) => <Name>{name ?? UNKNOWN}</Name>,
+    },
     {
-      id: 'priority',
-      title: 'Priority',
-      width: '5.5rem',
-      isNumber: true,
-      from: 'desktop',
-      render: ({ priority }) => priority,
+      id: 'time',
+      title: isDue ? 'Due' : state === 'waiting' || state === 'running' ? 'Added' : 'Ended',
+      width: isDue ? '13rem' : '8rem',
+      from: 'tablet',
+      render: ({ time }) => (isDue ? formatTime(time) : <Age time={time} />),
     },
     {
       id: 'attempts',
@@ -107,86 +268,18 @@ function columnsOf({ topic }: QueueTarget, cancel: (id: string) => void): Column
       width: '6rem',
       isNumber: true,
       from: 'desktop',
-      render: ({ attempts }) => attempts,
+      render: ({ attempts }) => formatCount(attempts),
     },
-    { id: 'time', title: 'Time', width: '10rem', from: 'desktop', wraps: true, render: timeOf },
-    {
-      id: 'state',
-      title: 'State',
-      wraps: true,
-      render: (job) => (
+    hasDetail && {
+      id: 'detail',
+      title: state === 'done' ? 'Result' : state === 'running' ? 'Progress' : 'Error',
+      render: ({ detail, isHandled }) => (
         <>
-          <Tag>{job.state}</Tag> <Name>{detailOf(job) ?? ''}</Name>
+          {isHandled && <Tag>Handled</Tag>} <Name>{detail ?? UNKNOWN}</Name>
         </>
       ),
     },
-    {
-      id: 'value',
-      title: 'Value',
-      width: '17%',
-      from: 'tablet',
-      render: ({ value }) => <Name>{value ?? UNKNOWN}</Name>,
-    },
-    {
-      id: 'cancel',
-      title: 'Action',
-      width: '6.5rem',
-      isForChanges: true,
-      render: ({ id, finishedAt }) => finishedAt === null && <Button onClick={() => cancel(id)}>Cancel</Button>,
-    },
+    { id: 'value', title: 'Value', from: hasDetail ? 'tablet' : undefined, render: ({ value }) => value },
   ];
-}
-
-function detailOf({ state, result, progress, reason }: Job): string | null {
-  if (state === 'done') return result;
-  return state === 'running' ? progress : reason;
-}
-
-function timeOf({ addedAt, dueAt, finishedAt }: Job): string {
-  if (finishedAt !== null) return `Ended ${formatTime(finishedAt)}`;
-  if (dueAt !== null) return `Due ${formatTime(dueAt)}`;
-  return addedAt === null ? UNKNOWN : `Added ${formatTime(addedAt)}`;
-}
-
-function AddDialog({ target, onClose }: QueueDialogProps) {
-  const [value, setValue] = useState('');
-  const [raw, setRaw] = useState(false);
-  const [id, setId] = useState('');
-  const [name, setName] = useState('');
-  const [priority, setPriority] = useState('');
-  const [delay, setDelay] = useState('');
-  const { value: delayMs, fault } = parseAmount('duration', delay);
-  const body = {
-    value,
-    raw,
-    id: id || undefined,
-    name: name || undefined,
-    priority: numberIn(priority),
-    delayMs,
-  };
-  return (
-    <ChangeDialog
-      title={`New job in ${target.topic}`}
-      action="Add job"
-      command={value === '' || fault !== undefined ? undefined : commands.value.addJob(target, body)}
-      onApply={() => request<AddJobResponse>(queueUrl(target, ['jobs']), { method: 'POST', body })}
-      done={({ isDuplicate }) => (isDuplicate ? 'Added nothing, because a job has this ID.' : 'Added the job.')}
-      onClose={onClose}
-    >
-      <TextArea label="Value" value={value} onInput={setValue} />
-      <Check label="Raw text, not JSON" isChecked={raw} onChange={setRaw} />
-      <TextField label="ID" hint="Optional. It prevents duplicates." value={id} onInput={setId} />
-      <TextField label="Name" hint="Optional. It chooses the handler." value={name} onInput={setName} />
-      <TextField
-        label="Priority"
-        hint="From 1 (first) to 10."
-        type="number"
-        min={1}
-        placeholder="5"
-        value={priority}
-        onInput={setPriority}
-      />
-      <AmountField kind="duration" label="Delay" placeholder="Such as 10m" value={delay} onInput={setDelay} />
-    </ChangeDialog>
-  );
+  return columns.filter((column) => column !== false);
 }

@@ -8,9 +8,8 @@ import { type Column, fieldColumn, numberColumn, Table } from '../../components/
 import { Badge, Link, NameLink } from '../../components/text.tsx';
 import { formatCount } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
-import { buildUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
-import { countColumns, hasOnlyLag } from './columns.tsx';
+import { CountLink, countColumns, hasOnlyLag } from './columns.tsx';
 import { CreateQueue } from './settings.tsx';
 
 const NAME_COLUMN: Column<QueueSummary> = fieldColumn(
@@ -27,9 +26,9 @@ const NAME_COLUMN: Column<QueueSummary> = fieldColumn(
 );
 
 const LAST_COLUMNS: readonly Column<QueueSummary>[] = [
-  fieldColumn('dead', 'Dead', { width: '5.5rem', isNumber: true }, ({ id, dead }) =>
-    dead ? <Link href={buildUrl(['queues', id, 'dead-letters'])}>{formatCount(dead)}</Link> : formatCount(dead),
-  ),
+  fieldColumn('dead', 'Dead', { width: '5.5rem', isNumber: true }, ({ id, dead }) => (
+    <CountLink queue={id} state="dead" count={dead} />
+  )),
   numberColumn('workers', 'Workers', { width: '6rem', from: 'tablet' }, formatCount),
 ];
 

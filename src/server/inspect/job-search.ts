@@ -1,0 +1,191 @@
+/**
+ * Finds, retries and cancels jobs by their ids, for the command line and the console. A leader knows a dead job only for a while,
+ * and none of a plain topic. Its dead letter then stands in for it.
+ */
+import { type FoundLetter, findDeadLetters } from '../../client/admin/dead-letters.ts';
+import { redriveDeadLetters } from '../../client/admin/redrive.ts';
+import { checked } from '../../client/arguments.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { type HeaderDeserializer, string } from '../../client/public/serializers.ts';
+import { cancelJob, checkListOptions, getJob, listJobs, retryJob } from '../../client/queue/job-lookup.ts';
+import { shortText } from '../../client/queue/job-record.ts';
+import type { JobInfo, ListJobsOptions } from '../../client/queue/queue.ts';
+import { QueueLeaders } from '../../client/queue/queue-leaders.ts';
+import { SluiceError } from '../../common/base/errors.ts';
+import { DEFAULT_PRIORITY } from '../../common/protocol/apis/job-limits.ts';
+import { JOB_NAME_HEADER, JOB_PRIORITY_HEADER } from '../../common/records/job-headers.ts';
+import type { RecordHeader } from '../../common/records/reader.ts';
+import { jobNotFound, requireQueue } from './jobs.ts';
+
+export interface NamedQueue {
+  readonly cluster: Cluster;
+  readonly topic: string;
+  readonly group: string;
+}
+
+export interface StoredJob extends JobInfo<Buffer, unknown> {
+  /** They may name the schema of the value. */
+  readonly headers: readonly RecordHeader[];
+  /** Only for a dead job whose leader does not have it, or not its record. */
+  readonly letter?: FoundLetter['letter'];
+}
+
+export interface JobChange {
+  readonly id: string;
+  /** Why the job is unchanged. */
+  readonly error?: SluiceError;
+  /** What the user must know although the job is changed. */
+  readonly warning?: string;
+}
+
+export const MAX_CHANGED_JOBS = 100;
+
+const WITH_HEADERS: HeaderDeserializer<{ bytes: Buffer; headers: readonly RecordHeader[] }> = {
+  deserialize: (bytes) => ({ bytes, headers: [] }),
+  deserializeWithHeaders: (bytes, headers) => ({ bytes, headers }),
+};
+const DESERIALIZERS = { key: string, value: WITH_HEADERS };
+
+export async function listStoredJobs(queue: NamedQueue, options: ListJobsOptions) {
+  checkListOptions(options);
+  const { jobs, cursor } = await listJobs(await leadersOf(queue), DESERIALIZERS, options);
+  return { jobs: jobs.map(toStored), cursor };
+}
+
+/** Leaves out the ids that are unknown. */
+export async function findJobs(queue: NamedQueue, ids: readonly string[]): Promise<Map<string, StoredJob>> {
+  checkIds(ids);
+  const jobs = new Map<string, StoredJob>();
+  let noQueue: SluiceError | undefined;
+  try {
+    const leaders = await leadersOf(queue);
+    for (const id of ids) {
+      const job = await getJob(leaders, DESERIALIZERS, id);
+      if (job !== undefined) jobs.set(id, toStored(job));
+    }
+  } catch (error) {
+    if (!(error instanceof SluiceError && ['NOT_A_QUEUE', 'NEEDS_SLUICE'].includes(error.code))) throw error;
+    noQueue = error;
+  }
+  const lacksRecord = (job: StoredJob | undefined) =>
+    job === undefined || (job.state === 'dead' && job.uid === undefined);
+  const missing = ids.filter((id) => lacksRecord(jobs.get(id)));
+  if (missing.length === 0) return jobs;
+  // The group may have no dead letters, or the user no right to read them.
+  const letters = await findDeadLetters(queue.cluster, queue.group, { ids: missing, source: queue.topic }).catch(
+    (error: unknown) => {
+      if (error instanceof SluiceError && !error.retriable) return new Map<string, FoundLetter>();
+      throw error;
+    },
+  );
+  if (noQueue !== undefined && letters.size === 0) throw noQueue;
+  for (const [id, found] of letters) jobs.set(id, { ...jobOfLetter(found), ...withoutRecord(jobs.get(id)) });
+  return jobs;
+}
+
+/** Why `retryJobs` would leave the job as it is. */
+export function whyNoRetry({ group }: NamedQueue, id: string, job: StoredJob | undefined): SluiceError | undefined {
+  if (job === undefined) return jobNotFound(id, 'job');
+  const remedy = `To send a dead letter with this id anyway, use sluice queues redrive ${group} --id.`;
+  if (job.letter?.isHandled) {
+    return new SluiceError('JOB_NOT_FOUND', `job ${id} was already sent again or skipped`, { remedy });
+  }
+  if (['dead', 'delayed', 'retrying'].includes(job.state)) return undefined;
+  return new SluiceError('JOB_NOT_FOUND', `job ${id} is ${job.state}, and not dead, delayed or retrying`, {
+    remedy: job.finishedAt === undefined ? undefined : remedy,
+  });
+}
+
+/** Runs dead jobs again, and delayed or retrying ones now, in the order of the ids. */
+export async function retryJobs(queue: NamedQueue, ids: readonly string[]): Promise<JobChange[]> {
+  const { cluster, topic, group } = queue;
+  const jobs = await findJobs(queue, ids);
+  const retry = async (id: string): Promise<JobChange> => {
+    const job = jobs.get(id);
+    const error = whyNoRetry(queue, id, job);
+    if (error !== undefined) return { id, error };
+    if (job!.letter !== undefined) {
+      const [skipped] = (await redriveDeadLetters(cluster, { group, records: [job!.letter] })).skipped;
+      if (skipped === undefined) return { id };
+      return { id, error: new SluiceError('INVALID_RECORD', `job ${id} cannot be sent again: ${skipped.reason}`) };
+    }
+    let warning: string | undefined;
+    const onUnmarked = (text: string): void => {
+      warning = text;
+    };
+    if (await retryJob(new QueueLeaders(cluster, topic, group), id, onUnmarked)) return { id, warning };
+    return { id, error: jobNotFound(id, 'dead, delayed or retrying job') };
+  };
+  const changes: JobChange[] = [];
+  for (const id of new Set(ids)) {
+    try {
+      changes.push(await retry(id));
+    } catch (error) {
+      // Once a job is changed, the caller must learn which. The later ones would fail in the same way, perhaps slowly.
+      if (!(error instanceof SluiceError) || changes.every((change) => change.error !== undefined)) throw error;
+      return [...changes, ...[...new Set(ids)].slice(changes.length).map((each) => failed(each, error))];
+    }
+  }
+  return changes;
+}
+
+/** All at once, because each call may wait a second for a worker. */
+export async function cancelJobs(queue: NamedQueue, ids: readonly string[]): Promise<JobChange[]> {
+  checkIds(ids);
+  const leaders = await leadersOf(queue);
+  const unique = [...new Set(ids)];
+  const outcomes = await Promise.allSettled(unique.map((id) => cancelJob(leaders, id)));
+  const isAnyCancelled = outcomes.some((outcome) => outcome.status === 'fulfilled' && outcome.value);
+  return outcomes.map((outcome, at) => {
+    const id = unique[at]!;
+    if (outcome.status === 'fulfilled')
+      return outcome.value ? { id } : { id, error: jobNotFound(id, 'unfinished job') };
+    if (isAnyCancelled && outcome.reason instanceof SluiceError) return failed(id, outcome.reason);
+    throw outcome.reason;
+  });
+}
+
+function failed(id: string, { code, message, remedy }: SluiceError): JobChange {
+  return { id, error: new SluiceError(code, `job ${id}: ${message}`, { remedy }) };
+}
+
+function checkIds(ids: readonly string[]): void {
+  if (ids.length === 0 || ids.length > MAX_CHANGED_JOBS) {
+    throw new SluiceError('INVALID_ARGUMENT', `give 1 to ${MAX_CHANGED_JOBS} ids of jobs, not ${ids.length}`);
+  }
+  for (const id of ids) checked('id', id, shortText);
+}
+
+async function leadersOf({ cluster, topic, group }: NamedQueue): Promise<QueueLeaders> {
+  await requireQueue(cluster, topic, group);
+  return new QueueLeaders(cluster, topic, group);
+}
+
+function toStored({ value, ...job }: JobInfo<ReturnType<typeof WITH_HEADERS.deserialize>, unknown>): StoredJob {
+  return { ...job, value: value?.bytes, headers: value?.headers ?? [] };
+}
+
+/** What the leader still knows is more than the dead letter tells. */
+function withoutRecord(job: StoredJob | undefined): Partial<StoredJob> {
+  return job === undefined ? {} : { attempts: job.attempts, failures: job.failures };
+}
+
+function jobOfLetter({ letter, value, headers }: FoundLetter): StoredJob {
+  const header = (name: string) => headers.findLast(({ key }) => key === name)?.value?.toString();
+  const attempts = letter.deliveryCount ?? 0;
+  return {
+    id: letter.jobId,
+    ...letter.source,
+    state: 'dead',
+    attempts,
+    priority: Number(header(JOB_PRIORITY_HEADER)) || DEFAULT_PRIORITY,
+    name: header(JOB_NAME_HEADER),
+    key: letter.key ?? undefined,
+    value: value ?? undefined,
+    finishedAt: letter.timestamp,
+    reason: letter.reason ?? undefined,
+    failures: letter.reason === null ? undefined : [{ attempt: attempts, reason: letter.reason }],
+    headers,
+    letter,
+  };
+}

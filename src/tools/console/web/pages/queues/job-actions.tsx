@@ -1,0 +1,98 @@
+/** Retry, Run now and Cancel, for one job or a selection. */
+import { useState } from 'preact/hooks';
+import type { ChangeJobsResponse, QueueTarget } from '../../../api/api-types.ts';
+import { ApiError, request } from '../../browser/api.ts';
+import { reloadAll } from '../../browser/resource.ts';
+import { allowsChanges, commands } from '../../browser/session.ts';
+import { Button } from '../../components/controls.tsx';
+import { ChangeDialog } from '../../components/dialog.tsx';
+import { plural } from '../../model/format.ts';
+import { JOB_STATES, type JobAction } from '../../model/jobs.ts';
+import { queueUrl } from './settings.tsx';
+
+const ACTIONS = {
+  retry: {
+    button: 'Retry',
+    title: (jobs: string) => `Retry ${jobs}`,
+    done: 'Retried',
+    meaning: 'A dead job keeps its ID, and has all its attempts again. Every group that reads the topic gets it.',
+  },
+  runNow: {
+    button: 'Run now',
+    title: (jobs: string) => `Run ${jobs} now`,
+    done: 'Ended the wait of',
+    meaning: 'A job no longer waits for its time, and goes to the next free worker.',
+  },
+  cancel: {
+    button: 'Cancel',
+    title: (jobs: string) => `Cancel ${jobs}`,
+    done: 'Cancelled',
+    meaning: 'No group gets a cancelled job, and it cannot be retried. If it is running, its signal fires.',
+  },
+} as const;
+const MAX_SHOWN_PROBLEMS = 3;
+
+interface JobActionsProps {
+  readonly target: QueueTarget;
+  readonly state: string;
+  readonly ids: readonly string[];
+  readonly onChanged?: () => void;
+}
+
+export function JobActions({ target, state, ids, onChanged }: JobActionsProps) {
+  // The dialog keeps its jobs while the page refreshes.
+  const [open, setOpen] = useState<{ action: JobAction; ids: readonly string[] }>();
+  if (!allowsChanges()) return null;
+  return (
+    <>
+      {JOB_STATES.get(state)?.actions.map((action) => (
+        <Button
+          key={action}
+          kind={action === 'cancel' ? 'normal' : 'primary'}
+          isDisabled={ids.length === 0}
+          onClick={() => setOpen({ action, ids })}
+        >
+          {ACTIONS[action].button}
+        </Button>
+      ))}
+      {open && <ActionDialog target={target} {...open} onChanged={onChanged} onClose={() => setOpen(undefined)} />}
+    </>
+  );
+}
+
+interface ActionDialogProps extends Omit<JobActionsProps, 'state'> {
+  readonly action: JobAction;
+  readonly onClose: () => void;
+}
+
+function ActionDialog({ target, action, ids: chosen, onChanged, onClose }: ActionDialogProps) {
+  // After a partial success, a second try must not run the changed jobs once more.
+  const [ids, setIds] = useState(chosen);
+  const { title, done, meaning } = ACTIONS[action];
+  const isCancel = action === 'cancel';
+  const apply = async (): Promise<number> => {
+    const url = queueUrl(target, [isCancel ? 'cancel' : 'retry']);
+    const { changed, problems } = await request<ChangeJobsResponse>(url, { method: 'POST', body: { ids } });
+    onChanged?.();
+    if (problems.length === 0) return changed.length;
+    setIds(ids.filter((id) => !changed.includes(id)));
+    await reloadAll();
+    const more = problems.length > MAX_SHOWN_PROBLEMS ? `, and ${problems.length - MAX_SHOWN_PROBLEMS} more` : '';
+    const message = `${done} ${plural(changed.length, 'job')}, but ${problems.slice(0, MAX_SHOWN_PROBLEMS).join('; ')}${more}.`;
+    throw new ApiError(400, 'INCOMPLETE', message, undefined);
+  };
+  const command = isCancel ? commands.value.cancelJobs(target, ids) : commands.value.retryJobs(target, ids);
+  return (
+    <ChangeDialog
+      title={title(chosen.length === 1 ? `job ${chosen[0]}` : plural(chosen.length, 'job'))}
+      action={title(chosen.length === 1 ? 'job' : 'jobs')}
+      isDangerous={isCancel}
+      command={ids.length === 0 ? undefined : command}
+      onApply={apply}
+      done={(count) => `${done} ${plural(count, 'job')}.`}
+      onClose={onClose}
+    >
+      <p>{meaning}</p>
+    </ChangeDialog>
+  );
+}

@@ -1,0 +1,175 @@
+/** The page of one job. */
+import { useState } from 'preact/hooks';
+import type { JobDetails, QueueDetails, QueueTarget } from '../../../api/api-types.ts';
+import { location } from '../../browser/location.ts';
+import { useResource } from '../../browser/resource.ts';
+import { allowsChanges } from '../../browser/session.ts';
+import { JsonText, PlainText } from '../../components/code.tsx';
+import { Button } from '../../components/controls.tsx';
+import { Loaded, Message } from '../../components/messages.tsx';
+import { UnavailablePartitions } from '../../components/outage.tsx';
+import { Columns, type Fact, Facts, Page, Section } from '../../components/page.tsx';
+import { Badge, Link, Name } from '../../components/text.tsx';
+import { formatBytes, formatTime } from '../../model/format.ts';
+import { JOB_STATES, jobsUrl } from '../../model/jobs.ts';
+import { hexDump } from '../../model/record-text.ts';
+import { buildUrl, type Query, recordUrl } from '../../model/url.ts';
+import { visibleLine, visibleText } from '../../model/visible-text.ts';
+import { RedriveDialog } from './dead-letters.tsx';
+import { JobActions } from './job-actions.tsx';
+import { queueUrl } from './settings.tsx';
+
+const REFRESH_MS = 2000;
+
+export function JobPage({ params: { id: group = '' } }: { params: Query }) {
+  const { id = '', topic = group } = location.value.query;
+  const target = { group, topic };
+  const job = useResource<JobDetails>(queueUrl(target, ['job'], { id }), REFRESH_MS);
+  const queue = useResource<QueueDetails>(buildUrl(['api', 'queues', group])).data;
+  return (
+    <Page
+      title={`Job ${job.data?.id ?? id}`}
+      parent={{ title: visibleLine(`Jobs of ${group}`), href: jobsUrl(group, job.data?.state, topic) }}
+      actions={job.data && <Actions target={target} job={job.data} />}
+    >
+      {job.data === undefined && <UnavailablePartitions count={queue?.unavailablePartitions} />}
+      <Loaded resource={job}>{(data) => <Job job={data} target={target} queue={queue} />}</Loaded>
+    </Page>
+  );
+}
+
+function Actions({ target, job: { id, state, letter } }: { target: QueueTarget; job: JobDetails }) {
+  const [isOpen, setOpen] = useState(false);
+  if (!letter?.isHandled) return <JobActions target={target} state={state} ids={[id]} />;
+  const records = [{ partition: letter.partition, offset: letter.offset }];
+  return (
+    <>
+      {allowsChanges() && <Button onClick={() => setOpen(true)}>Send again anyway</Button>}
+      {isOpen && <RedriveDialog id={target.group} body={{ records }} onClose={() => setOpen(false)} />}
+    </>
+  );
+}
+
+interface JobProps {
+  readonly job: JobDetails;
+  readonly target: QueueTarget;
+  readonly queue: QueueDetails | undefined;
+}
+
+function Job({ job, target, queue }: JobProps) {
+  const { state, result, progress, failures } = job;
+  const note = noteOf(job, queue);
+  const record =
+    job.letter && queue?.deadLetterTopic ? { topic: queue.deadLetterTopic, ...job.letter } : { ...target, ...job };
+  return (
+    <>
+      {note !== undefined && (
+        <Message tone="quiet">
+          <p>{note}</p>
+        </Message>
+      )}
+      <Columns>
+        <div class="job-part">
+          <Facts facts={factsOf(job)} />
+          <Section
+            title="Value"
+            aside={<Link href={recordUrl(record.topic, record.partition, record.offset)}>Show the record</Link>}
+          >
+            <Value job={job} />
+          </Section>
+        </div>
+        <div class="job-part">
+          {result !== null && <JsonSection title="Result" json={result} />}
+          {progress !== null && state !== 'done' && <JsonSection title="Progress" json={progress} />}
+          {failures.length > 0 && <Failures job={job} />}
+        </div>
+      </Columns>
+    </>
+  );
+}
+
+function noteOf({ state, letter }: JobDetails, queue: QueueDetails | undefined): string | undefined {
+  if (letter?.isHandled) return 'This is the dead letter of the job. It was already sent again or skipped.';
+  if (letter !== null) return 'This is the dead letter of the job, which has only its last failure.';
+  if (state !== 'waiting') return undefined;
+  if (queue?.isPaused) return 'The job waits because the queue is paused.';
+  return queue?.workers === 0 ? 'The job waits because no worker is running.' : undefined;
+}
+
+function factsOf(job: JobDetails): Fact[] {
+  const { title, tone } = JOB_STATES.get(job.state)!;
+  const time = (at: number | null) => (at === null ? null : formatTime(at));
+  const name = (text: string | null) => (text === null ? null : <Name>{text}</Name>);
+  const facts: Fact[] = [
+    ['State', <Badge tone={tone}>{title}</Badge>],
+    ['Name', name(job.name)],
+    ['Key', name(job.key)],
+    ['Attempts', job.attempts],
+    ['Priority', job.priority],
+    ['Added', time(job.addedAt)],
+    ['Due', time(job.dueAt)],
+    ['Ended', time(job.finishedAt)],
+  ];
+  return facts.filter(([, value]) => value !== null);
+}
+
+function Value({ job: { value, decodedValue, binaryValue, valueBytes } }: { job: JobDetails }) {
+  if (value === null) return <p class="quiet">The job has no value, or its record is not kept.</p>;
+  const { json, reason, subject, version, isTruncated } = decodedValue ?? {};
+  const notes = [
+    reason && `Not decoded: ${reason}`,
+    json && subject && `Decoded with version ${version} of ${subject}`,
+    isTruncated && 'The record has the rest',
+    formatBytes(valueBytes),
+  ];
+  const plain = binaryValue === null ? <Text text={value} /> : <pre class="payload">{hexDump(binaryValue)}</pre>;
+  return (
+    <div class="data">
+      {json ? <JsonText json={json} /> : plain}
+      <p class="quiet small">{visibleText(notes.filter(Boolean).join(' · '))}</p>
+    </div>
+  );
+}
+
+function Text({ text }: { text: string }) {
+  try {
+    JSON.parse(text);
+    return <JsonText json={text} />;
+  } catch {
+    return <PlainText text={text} />;
+  }
+}
+
+function JsonSection({ title, json }: { title: string; json: string }) {
+  return (
+    <Section title={title}>
+      <div class="data">
+        <Text text={json} />
+      </div>
+    </Section>
+  );
+}
+
+/** Newest first, and only that one is unfolded. */
+function Failures({ job: { failures } }: { job: JobDetails }) {
+  return (
+    <Section title="Failed attempts">
+      {[...failures].reverse().map(({ attempt, reason, stack }, at) => (
+        <div key={`${attempt} ${failures.length - at}`} class="job-failure">
+          <p>
+            <span class="quiet">Attempt {attempt}</span>{' '}
+            <bdi>{visibleText(reason || 'The worker gave no reason.')}</bdi>
+          </p>
+          {stack !== undefined && (
+            <details open={at === 0}>
+              <summary>Stack trace</summary>
+              <div class="data">
+                <PlainText text={stack} />
+              </div>
+            </details>
+          )}
+        </div>
+      ))}
+    </Section>
+  );
+}
