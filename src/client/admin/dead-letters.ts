@@ -138,8 +138,8 @@ export interface FoundLetter {
 export interface WantedLetters {
   /** Of their jobs. */
   readonly ids: readonly string[];
-  /** The topic of the jobs. Default: any. */
-  readonly source?: string;
+  /** Chooses among those with the ids. Default: all. */
+  readonly where?: (letter: ListedDeadLetter) => boolean;
   /** The topic of the dead letters. Default: the one that the group names. */
   readonly topic?: string;
 }
@@ -148,7 +148,7 @@ export interface WantedLetters {
 export async function findDeadLetters(
   cluster: Cluster,
   group: string,
-  { ids, source, topic: named }: WantedLetters,
+  { ids, where, topic: named }: WantedLetters,
 ): Promise<Map<string, FoundLetter>> {
   const topic = named ?? (await deadLetterTopicOf(cluster, group, undefined));
   const { results, unavailable } = await extentsOf(cluster, group, topic);
@@ -159,7 +159,7 @@ export async function findDeadLetters(
     const seen = new Set<string>();
     const onLetter: LetterListener = (letter, record) => {
       const { jobId, timestamp, offset } = letter;
-      if (!wanted.has(jobId) || letter.source.topic !== (source ?? letter.source.topic)) return;
+      if (!wanted.has(jobId) || where?.(letter) === false) return;
       seen.add(jobId);
       const other = found.get(jobId)?.letter;
       if (other && (other.partition === letter.partition ? other.offset > offset : other.timestamp > timestamp)) return;

@@ -17,6 +17,8 @@ import { JOB_NAME_HEADER, JOB_PRIORITY_HEADER } from '../../common/records/job-h
 import type { RecordHeader } from '../../common/records/reader.ts';
 import { jobNotFound, requireQueue } from './jobs.ts';
 
+type Letter = FoundLetter['letter'];
+
 export interface NamedQueue {
   readonly cluster: Cluster;
   readonly topic: string;
@@ -26,8 +28,8 @@ export interface NamedQueue {
 export interface StoredJob extends JobInfo<Buffer, unknown> {
   /** They may name the schema of the value. */
   readonly headers: readonly RecordHeader[];
-  /** Only for a dead job whose leader does not have it, or not its record. */
-  readonly letter?: FoundLetter['letter'];
+  /** Only for a dead job whose leader does not have it under this id, or lacks its record. */
+  readonly letter?: Letter;
 }
 
 export interface JobChange {
@@ -38,8 +40,9 @@ export interface JobChange {
   readonly warning?: string;
 }
 
-export const MAX_CHANGED_JOBS = 100;
+const MAX_CHANGED_JOBS = 100;
 
+const NO_LETTERS = /^(INVALID_CONFIG|UNKNOWN_TOPIC_OR_PARTITION|GROUP_ID_NOT_FOUND)$|_AUTHORIZATION_FAILED$/;
 const WITH_HEADERS: HeaderDeserializer<{ bytes: Buffer; headers: readonly RecordHeader[] }> = {
   deserialize: (bytes) => ({ bytes, headers: [] }),
   deserializeWithHeaders: (bytes, headers) => ({ bytes, headers }),
@@ -52,8 +55,15 @@ export async function listStoredJobs(queue: NamedQueue, options: ListJobsOptions
   return { jobs: jobs.map(toStored), cursor };
 }
 
-/** Leaves out the ids that are unknown. */
-export async function findJobs(queue: NamedQueue, ids: readonly string[]): Promise<Map<string, StoredJob>> {
+/**
+ * Leaves out the ids that are unknown. An id can be used again, so `deadAt` may have the position, such as `0-17`, of the dead job
+ * that each id means. That one is found as long as its dead letter is not sent again.
+ */
+export async function findJobs(
+  queue: NamedQueue,
+  ids: readonly string[],
+  deadAt: readonly string[] = [],
+): Promise<Map<string, StoredJob>> {
   checkIds(ids);
   const jobs = new Map<string, StoredJob>();
   let noQueue: SluiceError | undefined;
@@ -69,18 +79,44 @@ export async function findJobs(queue: NamedQueue, ids: readonly string[]): Promi
   }
   const lacksRecord = (job: StoredJob | undefined) =>
     job === undefined || (job.state === 'dead' && job.uid === undefined);
+  const wantedAt = (id: string) => deadAt[ids.indexOf(id)];
+  const others = [...jobs]
+    .filter(([id, job]) => positionOf(job) !== (wantedAt(id) ?? positionOf(job)))
+    .map(([id]) => id);
   const missing = ids.filter((id) => lacksRecord(jobs.get(id)));
-  if (missing.length === 0) return jobs;
-  // The group may have no dead letters, or the user no right to read them.
-  const letters = await findDeadLetters(queue.cluster, queue.group, { ids: missing, source: queue.topic }).catch(
-    (error: unknown) => {
-      if (error instanceof SluiceError && !error.retriable) return new Map<string, FoundLetter>();
-      throw error;
-    },
+  const isWanted = ({ jobId, source, isHandled }: Letter) => !isHandled && positionOf(source) === wantedAt(jobId);
+  const exact = await lettersOf(queue, [...others, ...missing.filter(wantedAt)], isWanted);
+  const newest = await lettersOf(
+    queue,
+    missing.filter((id) => !exact.has(id)),
+    () => true,
   );
-  if (noQueue !== undefined && letters.size === 0) throw noQueue;
-  for (const [id, found] of letters) jobs.set(id, { ...jobOfLetter(found), ...withoutRecord(jobs.get(id)) });
+  for (const [id, found] of [...exact, ...newest]) {
+    const known = jobs.get(id);
+    // What the leader still knows of the same job is more than the dead letter tells.
+    const isSame = known !== undefined && positionOf(known) === positionOf(found.letter.source);
+    jobs.set(id, { ...jobOfLetter(found), ...(isSame && { attempts: known.attempts, failures: known.failures }) });
+  }
+  if (noQueue !== undefined && jobs.size === 0) throw noQueue;
   return jobs;
+}
+
+async function lettersOf(
+  { cluster, topic, group }: NamedQueue,
+  ids: readonly string[],
+  isWanted: (letter: Letter) => boolean,
+): Promise<ReadonlyMap<string, FoundLetter>> {
+  if (ids.length === 0) return new Map();
+  try {
+    return await findDeadLetters(cluster, group, {
+      ids,
+      where: (letter) => letter.source.topic === topic && isWanted(letter),
+    });
+  } catch (error) {
+    // The group may have no dead letters, or the user no right to read them.
+    if (error instanceof SluiceError && NO_LETTERS.test(error.code)) return new Map();
+    throw error;
+  }
 }
 
 /** Why `retryJobs` would leave the job as it is. */
@@ -97,13 +133,20 @@ export function whyNoRetry({ group }: NamedQueue, id: string, job: StoredJob | u
 }
 
 /** Runs dead jobs again, and delayed or retrying ones now, in the order of the ids. */
-export async function retryJobs(queue: NamedQueue, ids: readonly string[]): Promise<JobChange[]> {
+export async function retryJobs(
+  queue: NamedQueue,
+  ids: readonly string[],
+  deadAt?: readonly string[],
+): Promise<JobChange[]> {
   const { cluster, topic, group } = queue;
-  const jobs = await findJobs(queue, ids);
+  const jobs = await findJobs(queue, ids, deadAt);
   const retry = async (id: string): Promise<JobChange> => {
     const job = jobs.get(id);
     const error = whyNoRetry(queue, id, job);
     if (error !== undefined) return { id, error };
+    if (positionOf(job!) !== (deadAt?.[ids.indexOf(id)] ?? positionOf(job!))) {
+      return { id, error: new SluiceError('JOB_NOT_FOUND', `job ${id} was already sent again`) };
+    }
     if (job!.letter !== undefined) {
       const [skipped] = (await redriveDeadLetters(cluster, { group, records: [job!.letter] })).skipped;
       if (skipped === undefined) return { id };
@@ -145,6 +188,10 @@ export async function cancelJobs(queue: NamedQueue, ids: readonly string[]): Pro
   });
 }
 
+function positionOf({ partition, offset }: Pick<StoredJob, 'partition' | 'offset'>): string {
+  return `${partition}-${offset}`;
+}
+
 function failed(id: string, { code, message, remedy }: SluiceError): JobChange {
   return { id, error: new SluiceError(code, `job ${id}: ${message}`, { remedy }) };
 }
@@ -163,11 +210,6 @@ async function leadersOf({ cluster, topic, group }: NamedQueue): Promise<QueueLe
 
 function toStored({ value, ...job }: JobInfo<ReturnType<typeof WITH_HEADERS.deserialize>, unknown>): StoredJob {
   return { ...job, value: value?.bytes, headers: value?.headers ?? [] };
-}
-
-/** What the leader still knows is more than the dead letter tells. */
-function withoutRecord(job: StoredJob | undefined): Partial<StoredJob> {
-  return job === undefined ? {} : { attempts: job.attempts, failures: job.failures };
 }
 
 function jobOfLetter({ letter, value, headers }: FoundLetter): StoredJob {

@@ -16,6 +16,7 @@ import { openHttpListener } from '../../../src/server/node/http/routes.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import type {
   ChangeJobsResponse,
+  DeadLetters,
   JobDetails,
   QueueDetails,
   QueueList,
@@ -276,6 +277,33 @@ describe('queues on three secured brokers', () => {
     await expectQueue(client, 'old', { dead: 0, unfinished: 0 });
   });
 
+  it('tells a dead job from a later one with its id', async () => {
+    await using queue = client.queue<string>('reused');
+    const stop = startWorker(queue, (job) => job.reject('no'));
+    for (const [index, value] of ['first', 'second'].entries()) {
+      await queue.add(value, { id: 'sync' });
+      await expectQueue(client, 'reused', { dead: index + 1, unfinished: 0 });
+    }
+    await stop();
+    await queue.add('later', { id: 'sync', delayMs: HOUR_MS });
+    await using page = await openConsole({ bootstrapServers: address });
+    await page.call('POST', '/api/session', { user: 'admin', password: 'right' });
+    const { deadAt } = (await page.call<DeadLetters>('GET', '/api/queues/reused/dead-letters')).letters[0]!;
+    const job = await page.call<JobDetails>('GET', `/api/queues/reused/job?id=sync&deadAt=${deadAt}`);
+    assert.deepEqual([job.state, job.value], ['dead', '"second"']);
+    const body = { ids: ['sync'], deadAt: [deadAt] };
+    await page.call('POST', '/api/queues/reused/retry', body);
+    assert.equal(await page.failure('POST', '/api/queues/reused/retry', body), 'JOB_NOT_FOUND');
+    await expectQueue(client, 'reused', { dead: 1, waiting: 1, delayed: 1 });
+    await run('queues redrive reused --id sync');
+    await expectQueue(client, 'reused', { dead: 0, waiting: 2, delayed: 1 });
+    const { jobs } = await queue.list({ state: 'waiting' });
+    assert.deepEqual(
+      jobs.map(({ value }) => value),
+      ['second', 'first'],
+    );
+  });
+
   it('lets the console change jobs with the rights of its user, unless it is read-only', async () => {
     await using queue = client.queue<string>('guarded');
     const stop = startWorker(queue, (job) => job.reject('no'));
@@ -287,19 +315,17 @@ describe('queues on three secured brokers', () => {
     await page.call('POST', '/api/session', { user: 'viewer', password: 'other' });
     await readOnly.call('POST', '/api/session', { user: 'admin', password: 'right' });
     const allow = (operation: 'read' | 'write') =>
-      client
-        .admin()
-        .createAcls([
-          {
-            principal: 'User:viewer',
-            host: '*',
-            resourceType: 'topic',
-            resourceName: 'guarded',
-            patternType: 'literal',
-            operation,
-            permission: 'allow',
-          },
-        ]);
+      client.admin().createAcls([
+        {
+          principal: 'User:viewer',
+          host: '*',
+          resourceType: 'topic',
+          resourceName: 'guarded',
+          patternType: 'literal',
+          operation,
+          permission: 'allow',
+        },
+      ]);
     const read = () => page.call<JobDetails>('GET', '/api/queues/guarded/job?id=a');
     await assert.rejects(read(), /403/);
     await allow('read');

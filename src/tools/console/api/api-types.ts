@@ -1006,6 +1006,8 @@ export interface DeadLetters {
     readonly jobId: string;
     /** The topic of the job. */
     readonly jobTopic: string;
+    /** Where the job has died, such as `0-17`. It tells apart jobs with one id. */
+    readonly deadAt: string;
     readonly partition: number;
     readonly offset: string;
     readonly timestamp: number;
@@ -1076,7 +1078,7 @@ export interface JobList {
 /** GET /api/queues/:id/counts: the jobs that the leaders know, by state. */
 export type JobStateCounts = Readonly<Record<string, number>>;
 
-/** GET /api/queues/:id/job: the one with the id in the parameter `id`. */
+/** GET /api/queues/:id/job: the one with the id in the parameter `id`, and optionally `deadAt` of its dead letter. */
 export interface JobDetails extends ListedJob {
   /** The first bytes of a value that is no text, as base64. */
   readonly binaryValue: string | null;
@@ -1090,6 +1092,8 @@ export interface JobDetails extends ListedJob {
 /** POST /api/queues/:id/retry and /api/queues/:id/cancel, for up to 100 jobs. They fail if they change no job. */
 export interface ChangeJobsRequest {
   readonly ids: readonly string[];
+  /** For a retry: that of the dead letter of each id. */
+  readonly deadAt?: readonly string[];
 }
 
 export interface ChangeJobsResponse {

@@ -5,6 +5,7 @@ import {
   listDeadLetters,
   MAX_LISTED_DEAD_LETTERS,
   otherQueuesIn,
+  type WantedLetters,
 } from '../../../../client/admin/dead-letters.ts';
 import { type DeadLetterPosition, deadLetterTopicOf, redriveDeadLetters } from '../../../../client/admin/redrive.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
@@ -116,11 +117,15 @@ async function placesOf(
   ids: readonly string[],
 ): Promise<DeadLetterPosition[]> {
   const jobIds = ids.filter((id) => !PLACE.test(id));
-  const found = jobIds.length === 0 ? undefined : await findDeadLetters(cluster, group, { ids: jobIds, topic });
+  const find = async (wanted: readonly string[], where?: WantedLetters['where']) =>
+    wanted.length === 0 ? [] : [...(await findDeadLetters(cluster, group, { ids: wanted, topic, where }))];
+  // Of several with one id, those that were not sent come first.
+  const unsent = new Map(await find(jobIds, ({ isHandled }) => !isHandled));
+  const found = new Map([...unsent, ...(await find(jobIds.filter((id) => !unsent.has(id))))]);
   return ids.map((id) => {
     const [, partition, offset] = PLACE.exec(id) ?? [];
     const place =
-      offset === undefined ? found?.get(id)?.letter : { partition: Number(partition), offset: Number(offset) };
+      offset === undefined ? found.get(id)?.letter : { partition: Number(partition), offset: Number(offset) };
     if (place !== undefined) return place;
     throw invalidArgument(
       '--id',

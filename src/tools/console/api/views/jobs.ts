@@ -108,7 +108,7 @@ async function checkLeaders(request: ApiRequest, id: string | null): Promise<voi
     (each) => each.leaderId < 0 && each.partitionIndex === (only ?? each.partitionIndex),
   );
   if (lost === undefined) return;
-  const message = `the jobs cannot be read while ${partitionName(topic, lost.partitionIndex)} has no leader`;
+  const message = `Jobs cannot be read while ${partitionName(topic, lost.partitionIndex)} has no leader.`;
   throw new SluiceError('LEADER_NOT_AVAILABLE', message, { retriable: true, remedy: 'The overview shows the cause.' });
 }
 
@@ -135,7 +135,7 @@ async function listJobs(request: ApiRequest): Promise<JobList> {
 async function readJob(request: ApiRequest): Promise<JobDetails> {
   const id = request.query.get('id') ?? '';
   await checkLeaders(request, id);
-  const job = (await findJobs(queueOf(request), [id])).get(id);
+  const job = (await findJobs(queueOf(request), [id], request.query.getAll('deadAt'))).get(id);
   if (job === undefined) throw jobNotFound(id, 'job');
   const { value, failures = [], letter } = job;
   return {
@@ -188,10 +188,10 @@ async function cancelJob(request: ApiRequest): Promise<object> {
 
 async function changeJobs(
   request: ApiRequest,
-  apply: (queue: NamedQueue, ids: readonly string[]) => Promise<JobChange[]>,
+  apply: (queue: NamedQueue, ids: readonly string[], deadAt?: readonly string[]) => Promise<JobChange[]>,
 ): Promise<ChangeJobsResponse> {
-  const { ids } = checkedBody<ChangeJobsRequest>(request.body, { ids: listOf(text) }, {});
-  const changes = await apply(queueOf(request), ids);
+  const { ids, deadAt } = checkedBody<ChangeJobsRequest>(request.body, { ids: listOf(text) }, { deadAt: listOf(text) });
+  const changes = await apply(queueOf(request), ids, deadAt);
   const changed = changes.filter(({ error }) => error === undefined).map(({ id }) => id);
   if (changed.length === 0) throw changes[0]!.error;
   return { changed, problems: changes.flatMap(({ error, warning }) => error?.message ?? warning ?? []) };

@@ -80,7 +80,14 @@ async function readDeadLetters({ params, query, cluster, schemas, signal }: ApiR
     letters: list.letters.map((letter) => {
       const { source, offset, ...rest } = letter;
       const { key, value } = decoded.get(letter) ?? {};
-      return { ...rest, jobTopic: source.topic, offset: String(offset), decodedKey: key, decodedValue: value };
+      return {
+        ...rest,
+        jobTopic: source.topic,
+        deadAt: `${source.partition}-${source.offset}`,
+        offset: String(offset),
+        decodedKey: key,
+        decodedValue: value,
+      };
     }),
     hasMore: list.hasMore,
     unavailablePartitions: list.unavailable.length,

@@ -24,6 +24,6 @@ export function jobsUrl(group: string, state?: string, topic = group): string {
   return buildUrl(['queues', group, 'jobs'], { state, topic: topic === group ? undefined : topic });
 }
 
-export function jobUrl({ group, topic }: QueueTarget, id: string): string {
-  return buildUrl(['queues', group, 'job'], { id, topic: topic === group ? undefined : topic });
+export function jobUrl({ group, topic }: QueueTarget, id: string, deadAt?: string): string {
+  return buildUrl(['queues', group, 'job'], { id, deadAt, topic: topic === group ? undefined : topic });
 }

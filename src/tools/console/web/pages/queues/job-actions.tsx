@@ -32,16 +32,21 @@ const ACTIONS = {
 } as const;
 const MAX_SHOWN_PROBLEMS = 3;
 
+interface ChosenJob {
+  readonly id: string;
+  readonly deadAt?: string | undefined;
+}
+
 interface JobActionsProps {
   readonly target: QueueTarget;
   readonly state: string;
-  readonly ids: readonly string[];
+  readonly jobs: readonly ChosenJob[];
   readonly onChanged?: () => void;
 }
 
-export function JobActions({ target, state, ids, onChanged }: JobActionsProps) {
+export function JobActions({ target, state, jobs, onChanged }: JobActionsProps) {
   // The dialog keeps its jobs while the page refreshes.
-  const [open, setOpen] = useState<{ action: JobAction; ids: readonly string[] }>();
+  const [open, setOpen] = useState<{ action: JobAction; jobs: readonly ChosenJob[] }>();
   if (!allowsChanges()) return null;
   return (
     <>
@@ -49,8 +54,8 @@ export function JobActions({ target, state, ids, onChanged }: JobActionsProps) {
         <Button
           key={action}
           kind={action === 'cancel' ? 'normal' : 'primary'}
-          isDisabled={ids.length === 0}
-          onClick={() => setOpen({ action, ids })}
+          isDisabled={jobs.length === 0}
+          onClick={() => setOpen({ action, jobs: jobs.filter(isFirstWithId) })}
         >
           {ACTIONS[action].button}
         </Button>
@@ -60,22 +65,29 @@ export function JobActions({ target, state, ids, onChanged }: JobActionsProps) {
   );
 }
 
+/** Only one job with an id is meant to be unfinished, so the others stay in the list. */
+function isFirstWithId({ id }: ChosenJob, at: number, all: readonly ChosenJob[]): boolean {
+  return all.findIndex((other) => other.id === id) === at;
+}
+
 interface ActionDialogProps extends Omit<JobActionsProps, 'state'> {
   readonly action: JobAction;
   readonly onClose: () => void;
 }
 
-function ActionDialog({ target, action, ids: chosen, onChanged, onClose }: ActionDialogProps) {
+function ActionDialog({ target, action, jobs: chosen, onChanged, onClose }: ActionDialogProps) {
   // After a partial success, a second try must not run the changed jobs once more.
-  const [ids, setIds] = useState(chosen);
+  const [jobs, setJobs] = useState(chosen);
+  const ids = jobs.map(({ id }) => id);
+  const body = { ids, deadAt: jobs.flatMap(({ deadAt }) => deadAt ?? []) };
   const { title, done, meaning } = ACTIONS[action];
   const isCancel = action === 'cancel';
   const apply = async (): Promise<number> => {
     const url = queueUrl(target, [isCancel ? 'cancel' : 'retry']);
-    const { changed, problems } = await request<ChangeJobsResponse>(url, { method: 'POST', body: { ids } });
+    const { changed, problems } = await request<ChangeJobsResponse>(url, { method: 'POST', body });
     onChanged?.();
     if (problems.length === 0) return changed.length;
-    setIds(ids.filter((id) => !changed.includes(id)));
+    setJobs(jobs.filter(({ id }) => !changed.includes(id)));
     await reloadAll();
     const more = problems.length > MAX_SHOWN_PROBLEMS ? `, and ${problems.length - MAX_SHOWN_PROBLEMS} more` : '';
     const message = `${done} ${plural(changed.length, 'job')}, but ${problems.slice(0, MAX_SHOWN_PROBLEMS).join('; ')}${more}.`;
@@ -84,7 +96,7 @@ function ActionDialog({ target, action, ids: chosen, onChanged, onClose }: Actio
   const command = isCancel ? commands.value.cancelJobs(target, ids) : commands.value.retryJobs(target, ids);
   return (
     <ChangeDialog
-      title={title(chosen.length === 1 ? `job ${chosen[0]}` : plural(chosen.length, 'job'))}
+      title={title(chosen.length === 1 ? `job ${chosen[0]!.id}` : plural(chosen.length, 'job'))}
       action={title(chosen.length === 1 ? 'job' : 'jobs')}
       isDangerous={isCancel}
       command={ids.length === 0 ? undefined : command}

@@ -7,7 +7,6 @@ import { allowsChanges } from '../../browser/session.ts';
 import { JsonText, PlainText } from '../../components/code.tsx';
 import { Button } from '../../components/controls.tsx';
 import { Loaded, Message } from '../../components/messages.tsx';
-import { UnavailablePartitions } from '../../components/outage.tsx';
 import { Columns, type Fact, Facts, Page, Section } from '../../components/page.tsx';
 import { Badge, Link, Name } from '../../components/text.tsx';
 import { formatBytes, formatTime } from '../../model/format.ts';
@@ -22,9 +21,9 @@ import { queueUrl } from './settings.tsx';
 const REFRESH_MS = 2000;
 
 export function JobPage({ params: { id: group = '' } }: { params: Query }) {
-  const { id = '', topic = group } = location.value.query;
+  const { id = '', topic = group, deadAt } = location.value.query;
   const target = { group, topic };
-  const job = useResource<JobDetails>(queueUrl(target, ['job'], { id }), REFRESH_MS);
+  const job = useResource<JobDetails>(queueUrl(target, ['job'], { id, deadAt }), REFRESH_MS);
   const queue = useResource<QueueDetails>(buildUrl(['api', 'queues', group])).data;
   return (
     <Page
@@ -32,15 +31,15 @@ export function JobPage({ params: { id: group = '' } }: { params: Query }) {
       parent={{ title: visibleLine(`Jobs of ${group}`), href: jobsUrl(group, job.data?.state, topic) }}
       actions={job.data && <Actions target={target} job={job.data} />}
     >
-      {job.data === undefined && <UnavailablePartitions count={queue?.unavailablePartitions} />}
       <Loaded resource={job}>{(data) => <Job job={data} target={target} queue={queue} />}</Loaded>
     </Page>
   );
 }
 
-function Actions({ target, job: { id, state, letter } }: { target: QueueTarget; job: JobDetails }) {
+function Actions({ target, job: { id, state, letter, partition, offset } }: { target: QueueTarget; job: JobDetails }) {
   const [isOpen, setOpen] = useState(false);
-  if (!letter?.isHandled) return <JobActions target={target} state={state} ids={[id]} />;
+  const deadAt = letter === null ? undefined : `${partition}-${offset}`;
+  if (!letter?.isHandled) return <JobActions target={target} state={state} jobs={[{ id, deadAt }]} />;
   const records = [{ partition: letter.partition, offset: letter.offset }];
   return (
     <>
@@ -164,7 +163,7 @@ function Failures({ job: { failures } }: { job: JobDetails }) {
             <details open={at === 0}>
               <summary>Stack trace</summary>
               <div class="data">
-                <PlainText text={stack} />
+                <pre class="payload">{visibleText(stack)}</pre>
               </div>
             </details>
           )}

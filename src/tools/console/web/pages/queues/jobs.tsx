@@ -44,6 +44,7 @@ interface Row {
   readonly detail: string | null;
   readonly value: ComponentChildren;
   readonly isHandled?: boolean;
+  readonly deadAt?: string;
 }
 
 /** Each refresh reads records. */
@@ -57,7 +58,6 @@ export function Jobs({ queue, target }: JobsProps) {
   const [isAdding, setAdding] = useState(false);
   return (
     <>
-      <UnavailablePartitions count={queue.unavailablePartitions} />
       <Toolbar>
         <nav class="job-states" aria-label="States">
           {[...JOB_STATES].map(([name, { title }]) => (
@@ -142,12 +142,13 @@ function DeadJobs({ queue, target }: JobsProps) {
         <span class="quiet">No copy: {letter.content}</span>
       ),
     isHandled: letter.isHandled,
+    deadAt: letter.deadAt,
   });
   return (
     <Loaded resource={list}>
       {({ topic, letters, hasMore, unavailablePartitions }) => (
         <>
-          {queue.unavailablePartitions === 0 && <UnavailablePartitions count={unavailablePartitions} />}
+          <UnavailablePartitions count={unavailablePartitions} />
           <JobTable
             target={target}
             state="dead"
@@ -219,7 +220,7 @@ function JobTable({ target, state, rows, children }: JobTableProps) {
         <JobActions
           target={target}
           state={selectable.length > 0 ? state : ''}
-          ids={[...new Set(selected.map(({ id }) => id))]}
+          jobs={selected}
           onChanged={() => mark([])}
         />
         {children && <div class="end">{children}</div>}
@@ -242,8 +243,8 @@ function columnsOf(group: string, state: string, rows: readonly Row[]): Column<R
     {
       id: 'id',
       title: 'Job',
-      render: ({ id, topic }) => (
-        <Link href={jobUrl({ group, topic }, id)}>
+      render: ({ id, topic, deadAt }) => (
+        <Link href={jobUrl({ group, topic }, id, deadAt)}>
           <Name>{id}</Name>
         </Link>
       ),
