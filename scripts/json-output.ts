@@ -764,6 +764,8 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
         remedy: 'string?',
         broker: 'number?',
         'commands?': ['string'],
+        'incident?': 'string',
+        'isEffect?': 'boolean',
       },
     ],
   }),

@@ -155,11 +155,12 @@ groups:
           summary: The certificate of the listener {{ $labels.listener }} on {{ $labels.instance }} has {{ $value | humanizeDuration }} left.
           description: Replace the file of the key store. The node reads it within a minute, without a restart.
 
-      # A group that reads old records and catches up is healthy.
+      # A group that reads old records and catches up is healthy, also while some of its partitions wait for their turn.
       - alert: SluiceConsumerGroupFallsBehind
         expr: >-
           max by (job, consumergroup, topic)
           (kafka_consumergroup_lag_seconds > 600 and delta(kafka_consumergroup_lag_seconds[5m]) > 0)
+          unless sum by (job, consumergroup, topic) (delta(kafka_consumergroup_lag[5m])) < 0
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -105,6 +105,7 @@ export function testGroupTabs(context: Context): void {
       offset: '0',
       seconds: 600,
       cause: 'record',
+      isOnlySuspect: true,
       message: 'value "torn"',
     };
     await page.page.route('**/api/groups/sorting', async (route) => {

@@ -6,8 +6,10 @@ import { Cluster } from '../../src/client/cluster.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { systemClock } from '../../src/common/base/clock.ts';
 import { eventually } from '../../src/common/base/until.test-support.ts';
+import { Findings } from '../../src/server/inspect/checks/findings.ts';
+import { reportStandstills } from '../../src/server/inspect/checks/group-checks.ts';
 import { timedOffsets } from '../../src/server/inspect/cluster/all-groups.ts';
-import { stuckPartitions } from '../../src/server/inspect/lag/stuck-groups.ts';
+import { findStandstills } from '../../src/server/inspect/lag/stuck-groups.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import type { GroupDetails, GroupSummary } from '../../src/tools/console/api/api-types.ts';
 import { openConsole } from '../harness/console/console-client.ts';
@@ -174,7 +176,7 @@ it('counts from the first commit of an offset, so a group that works through old
   const members = [{ id: 'm', instanceId: null, clientId: 'c', host: 'h', assignment: [moved] }];
   const count = async (unchangedSince: number | undefined) => {
     const group = { id: 'replay', type: 'classic', members, offsets: [{ ...moved, unchangedSince }] };
-    return (await stuckPartitions(cluster, [group], { endOf: () => 3, stuckAfterMs: HOUR_MS })).length;
+    return (await findStandstills(cluster, [group], { endOf: () => 3, stuckAfterMs: HOUR_MS })).stuck.length;
   };
   assert.deepEqual([await count(moved.unchangedSince), await count(undefined), await count(1000)], [0, 0, 1]);
 });
@@ -195,4 +197,50 @@ it('does not count the time in which the cluster was down', async (context) => {
   await using cluster = new Cluster({ bootstrapServers: `127.0.0.1:${second.port}` });
   const [offset] = await eventually(() => timedOffsets(cluster, 'billing', 1));
   assert.ok(offset!.unchangedSince! >= startMs);
+});
+
+it('calls a member slow while it commits anywhere, and advises no skip if several records can be the cause', async () => {
+  await client.admin().createTopic({ name: 'parcels', partitions: 3 });
+  const partitions = [0, 1, 2].map((partition) => ({ topic: 'parcels', partition }));
+  await client.producer().sendAll(partitions.map((each) => ({ ...each, value: 'box', timestamp: 1000 })));
+  await using cluster = new Cluster({ bootstrapServers: brokers });
+  const report = async (movedAt: readonly number[], assignments: readonly (readonly number[])[]) => {
+    const members = assignments.map((own, id) => {
+      return { id: `m${id}`, instanceId: null, clientId: 'c', host: 'h', assignment: own.map((at) => partitions[at]!) };
+    });
+    const offsets = partitions.map((each, at) => ({ ...each, offset: 0, unchangedSince: movedAt[at] }));
+    const findings = new Findings();
+    const group = { id: 'labels', type: 'classic', members, offsets };
+    reportStandstills(await findStandstills(cluster, [group], { endOf: () => 1, stuckAfterMs: HOUR_MS }), findings);
+    return findings.all.map(({ check, commands = [] }) =>
+      [check, ...commands.map((each) => /parcels:\d/.exec(each))].join(),
+    );
+  };
+  const now = systemClock.wallMs();
+  assert.deepEqual(await report([now, 1000, 1000], [[0, 1, 2]]), ['slow-group']);
+  assert.deepEqual(await report([1000, 1000, 1000], [[0, 1, 2]]), ['stuck-group']);
+  assert.deepEqual(await report([now, 1000, 1000], [[0, 1], [2]]), ['stuck-group,parcels:2', 'slow-group']);
+});
+
+it('does not count the pause before consumers start, but counts on while they fail and return', async () => {
+  let aheadMs = 0;
+  const clock = { ...systemClock, wallMs: () => systemClock.wallMs() + aheadMs };
+  const config = { 'offsets.topic.num.partitions': '1', 'group.initial.rebalance.delay.ms': '0' };
+  await using own = await startTestBroker({ config, clock });
+  await using user = new Client({ brokers: `127.0.0.1:${own.port}` });
+  await using cluster = new Cluster({ bootstrapServers: `127.0.0.1:${own.port}` });
+  await user.admin().createTopic({ name: 'orders', partitions: 1 });
+  await user.producer().send({ topic: 'orders', value: 'lamp' });
+  await user.admin().commitGroupOffsets('nightly', [{ topic: 'orders', partition: 0, offset: 0n }]);
+  const sinceAfterStart = async (pauseMs: number) => {
+    aheadMs += pauseMs;
+    await using consumer = user.consumer({ groupId: 'nightly', topics: ['orders'], autoCommit: false });
+    for await (const _ of consumer) break;
+    return (await timedOffsets(cluster, 'nightly', 1))[0]!.unchangedSince!;
+  };
+  const beganAt = systemClock.wallMs();
+  const first = await sinceAfterStart(HOUR_MS);
+  assert.ok(first >= beganAt + HOUR_MS);
+  assert.equal(await sinceAfterStart(60_000), first);
+  assert.ok((await sinceAfterStart(HOUR_MS)) >= first + HOUR_MS);
 });

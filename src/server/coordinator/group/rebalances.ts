@@ -10,11 +10,13 @@ export interface Rebalance {
 
 /** Clients send text of any length (KIP-800). */
 const MAX_CLIENT_REASON_LENGTH = 255;
+/** A consumer that fails again and again returns sooner: Kubernetes waits at most five minutes before a restart. */
+const MIN_CALM_MS = 6 * 60_000;
 
 export class Rebalances {
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #last = new Map<string, Rebalance>();
+  readonly #last = new Map<string, { readonly rebalance: Rebalance; readonly calmEndedAt: Timestamp }>();
 
   constructor({ clock, logger }: { readonly clock: Clock; readonly logger: Logger }) {
     this.#clock = clock;
@@ -23,12 +25,19 @@ export class Rebalances {
 
   /** Call this once per rebalance. */
   started(groupId: string, reason: string): void {
-    this.#last.set(groupId, { at: this.#clock.wallMs(), reason });
+    const [at, before] = [this.#clock.wallMs(), this.#last.get(groupId)];
+    const calmEndedAt = before === undefined || at - before.rebalance.at >= MIN_CALM_MS ? at : before.calmEndedAt;
+    this.#last.set(groupId, { rebalance: { at, reason }, calmEndedAt });
     this.#logger.info('Group rebalances', { group: groupId, reason });
   }
 
   last(groupId: string): Rebalance | undefined {
-    return this.#last.get(groupId);
+    return this.#last.get(groupId)?.rebalance;
+  }
+
+  /** When the last series of rebalances began, such as at the start of the consumers after a pause. 0 if there was none. */
+  calmEndedAt(groupId: string): Timestamp {
+    return this.#last.get(groupId)?.calmEndedAt ?? 0;
   }
 
   /** A group that changes its protocol is deleted and created again, so call this only for its final deletion. */

@@ -13,6 +13,8 @@ import type { Findings } from './findings.ts';
 
 const DAY_MS = 86_400_000;
 const WARN_BEFORE_DAYS = 30;
+/** Programs renew a short-lived certificate when a third of its time is left, so it is always close to its end. */
+const WARN_BEFORE_RATIO = 0.3;
 
 /** Checks the certificates of these brokers and of this client. */
 export async function checkCertificates(
@@ -49,7 +51,7 @@ export function checkValidity(
   else if (fromMs > nowMs) {
     const message = `${name} is valid only from ${new Date(fromMs).toISOString()}`;
     findings.error('certificate', message, 'Check the clocks of this machine and of the one that created it.');
-  } else if (days < WARN_BEFORE_DAYS) {
+  } else if (days < WARN_BEFORE_DAYS && untilMs - nowMs < WARN_BEFORE_RATIO * (untilMs - fromMs)) {
     findings.warning('certificate', `${name} expires in ${formatCounted(days, 'day')}, on ${until}`, remedy);
   } else findings.ok('certificate', `${name} is valid until ${until}`);
 }

@@ -1,14 +1,22 @@
 /** Runs the checks of a cluster that `sluice doctor` prints and the web console shows. */
 
 import { Admin } from '../../../client/admin/admin.ts';
-import { availableBrokers, type ClusterState, readClusterState } from '../../../client/admin/cluster-state.ts';
+import {
+  availableBrokers,
+  type ClusterPartition,
+  type ClusterState,
+  readClusterState,
+} from '../../../client/admin/cluster-state.ts';
 import { describeQuorum } from '../../../client/admin/quorum.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { isOutage } from '../../../client/silent-brokers.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
+import { OFFSETS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { readMinIsr } from '../cluster/min-isr.ts';
 import { readAddingReplicas } from '../partition-health.ts';
 import { checkClusterRights, checkOpenListeners, checkUsedResources, type UsedResources } from './access-checks.ts';
+import { linkCauses } from './causes.ts';
 import { checkCertificates } from './certificate-checks.ts';
 import { checkOffsetTimestamps } from './clock-checks.ts';
 import {
@@ -21,7 +29,7 @@ import {
 } from './cluster-checks.ts';
 import { checkAdvertisedListeners, checkBootstrapServers, Prober } from './connection-checks.ts';
 import { checkFeatures } from './feature-checks.ts';
-import type { Findings } from './findings.ts';
+import type { Finding, Findings } from './findings.ts';
 import { checkGroups } from './group-checks.ts';
 import { checkMirrors } from './mirror-checks.ts';
 import { checkQueues } from './queue-checks.ts';
@@ -109,21 +117,30 @@ export async function checkCluster(
   const topics = [...new Set(state.partitions.map(({ topic }) => topic))];
   const withAdding = await readAddingReplicas(cluster, hasController ? state.partitions : []);
   state = { ...state, partitions: state.partitions.map((each) => withAdding(each.topic, each)) };
+  let blocked: readonly ClusterPartition[] = [];
+  const checkReplicas = async (): Promise<void> => {
+    blocked = checkPartitions(state, await readMinIsr(admin, topics), findings, outage);
+  };
+  const mayCommit = (): boolean => !blocked.some(({ topic }) => topic === OFFSETS_TOPIC);
   const checks: Check[] = [
     ['quorum', async () => (quorum.kind === 'led' ? checkObservers(admin, quorum, nodes, findings) : undefined)],
     ['rights', () => checkClusterRights(cluster, findings)],
     ['rights', () => checkUsedResources(cluster, used, findings)],
-    ['partitions', async () => checkPartitions(state, await readMinIsr(admin, topics), findings, outage)],
+    ['partitions', checkReplicas],
     ...brokers.flatMap((id): Check[] => [
       ['disk', async () => checkDisks(await admin.describeLogDirectories({ brokers: [id] }), findings)],
       ['settings', () => checkBrokerOptions(admin, id, findings)],
       ['open-listener', () => checkOpenListeners(admin, id, findings)],
     ]),
-    ['clock', () => checkOffsetTimestamps(admin, brokers, cluster.dependencies.clock.wallMs(), findings)],
+    ['clock', () => checkOffsetTimestamps(admin, brokers, cluster.dependencies.clock, findings)],
   ];
   if (brokers.length > 0) {
     checks.push(['restore', () => checkRestores(admin, topics, findings)]);
-    checks.push(['stuck-group', () => checkGroups(cluster, { brokers, stuckAfterMs }, findings)]);
+    // While commits fail, offsets stand still whatever the consumers do.
+    checks.push([
+      'stuck-group',
+      async () => (mayCommit() ? checkGroups(cluster, { brokers, stuckAfterMs }, findings) : undefined),
+    ]);
     checks.push(['dead-letters', () => checkQueues(cluster, brokers, findings)]);
     checks.push(['schemas', () => checkSchemasTopic(admin, { state, brokers }, findings)]);
     checks.push(['tier-uploads', () => checkTier(cluster, brokers, findings)]);
@@ -136,12 +153,22 @@ export async function checkCluster(
     checks.push(['throttle', () => checkReassignments(admin, brokers, findings)]);
   }
   checks.push(...moreChecks({ admin, state, brokers, topics }));
+  const unanswered = await runChecks(checks, findings);
+  const voters = 'voters' in quorum ? quorum.voters.map(({ id }) => id) : [];
+  linkCauses(findings, { state, bootstrap: cluster.options.bootstrap, silent, voters, blocked, unanswered });
+}
+
+/** Returns the findings of the checks that failed because a broker did not respond. */
+async function runChecks(checks: readonly Check[], findings: Findings): Promise<Finding[]> {
+  const unanswered: Finding[] = [];
   for (const [name, run] of checks) {
     await run().catch((error: unknown) => {
       // The check of the rights has reported this.
       if (error instanceof SluiceError && error.code === 'CLUSTER_AUTHORIZATION_FAILED') return;
       const remedy = 'Run the command again. If it fails again, see the logs of the brokers.';
       findings.warning(name, `the check "${name}" failed: ${messageOf(error)}`, remedy);
+      if (isOutage(error)) unanswered.push(findings.all.at(-1)!);
     });
   }
+  return unanswered;
 }

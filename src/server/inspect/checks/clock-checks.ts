@@ -1,5 +1,6 @@
 /** Compares the clocks of brokers with the clock of this machine. */
 import type { Admin } from '../../../client/admin/admin.ts';
+import type { Clock } from '../../../common/base/clock.ts';
 import type { Timestamp } from '../../../common/base/units.ts';
 import { OFFSETS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import type { Findings } from './findings.ts';
@@ -52,7 +53,7 @@ export function remedyForRefusedToken(brokerMs: Timestamp, nowMs: Timestamp): st
 export async function checkOffsetTimestamps(
   admin: Admin,
   reachable: readonly number[],
-  nowMs: Timestamp,
+  clock: Pick<Clock, 'wallMs'>,
   findings: Findings,
 ): Promise<void> {
   const topic = (await admin.listTopics()).find(({ name }) => name === OFFSETS_TOPIC);
@@ -62,6 +63,8 @@ export async function checkOffsetTimestamps(
     partitions.map(({ partition }) => ({ topic: OFFSETS_TOPIC, partition, at: 'max-timestamp' })),
   );
   const maxTimestamp = Math.max(...newest.map(({ timestamp }) => timestamp));
+  // After the response, because groups go on committing while the requests are under way.
+  const nowMs = clock.wallMs();
   if (maxTimestamp <= nowMs + MAX_SKEW_MS) return;
   const broker = partitions[newest.findIndex(({ timestamp }) => timestamp === maxTimestamp)]!.leader;
   const ahead = formatTime(maxTimestamp - nowMs);

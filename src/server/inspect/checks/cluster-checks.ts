@@ -72,12 +72,13 @@ export function checkBrokers(state: ClusterState, findings: Findings, outage: Ou
     findings.warning('broker', `broker ${id} has replicas, but is not registered`, remedyFor(id), id);
 }
 
+/** Returns the partitions that have no working leader, or refuse records with acks=all. */
 export function checkPartitions(
   state: ClusterState,
   minIsr: MinIsrByTopic,
   findings: Findings,
   outage: Outage = NO_OUTAGE,
-): void {
+): ClusterPartition[] {
   const { silent, isFrozen } = outage;
   const { partitions } = state;
   const unavailable = partitions.filter((partition) => isUnavailable(partition, silent));
@@ -106,6 +107,7 @@ export function checkPartitions(
     findings.ok('replicas', `all ${partitions.length} partitions have a leader, and all replicas are in sync`);
   }
   checkReplication(state, minIsr, findings);
+  return [...unavailable, ...underMinIsr];
 }
 
 function reportUnavailable(

@@ -19,6 +19,8 @@ import { remedyForRefusedToken } from './clock-checks.ts';
 import type { Findings } from './findings.ts';
 
 const SLOW_RESPONSE_MS = 500;
+/** One slow response can be a pause of either process, so the fastest of several counts. */
+const MAX_LATENCY_SAMPLES = 3;
 const IS_CONTROLLER = Symbol('the port of a controller');
 
 /** The metadata that one broker returns. */
@@ -60,9 +62,16 @@ async function probe(endpoint: Endpoint, options: ConnectionOptions): Promise<Pr
   try {
     connection = await BrokerConnection.open(endpoint, options, systemDependencies);
     if (connection.versions.isController) return { ok: false, error: IS_CONTROLLER };
-    const startedMs = clock.monotonicMs();
-    const response = await connection.request(metadata, { topics: [], allowAutoTopicCreation: false });
-    const latencyMs = clock.monotonicMs() - startedMs;
+    const opened = connection;
+    let latencyMs = Number.POSITIVE_INFINITY;
+    const ask = async () => {
+      const startedMs = clock.monotonicMs();
+      const response = await opened.request(metadata, { topics: [], allowAutoTopicCreation: false });
+      latencyMs = Math.min(latencyMs, clock.monotonicMs() - startedMs);
+      return response;
+    };
+    let response = await ask();
+    for (let count = 1; count < MAX_LATENCY_SAMPLES && latencyMs > SLOW_RESPONSE_MS; count++) response = await ask();
     if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, 'cluster metadata');
     const { clusterId } = response;
     const brokers = response.brokers.map(({ nodeId: id, host, port, rack }) => ({ id, host, port, rack }));

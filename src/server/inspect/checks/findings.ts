@@ -12,6 +12,10 @@ export interface Finding {
   readonly broker: number | null;
   /** The commands that the remedy speaks of, for a shell. They work in the state that the checks have found. */
   readonly commands?: readonly string[];
+  /** Findings with the same value are one problem. */
+  readonly incident?: string;
+  /** It follows from the findings of its incident that are no effects. */
+  readonly isEffect?: boolean;
 }
 
 export interface Advice {
@@ -64,6 +68,15 @@ export class Findings {
 
   error(check: string, message: string, remedy: string | Advice, broker: number | null = null): void {
     this.all.push({ check, severity: 'error', message, broker, ...this.#adviceOf(remedy) });
+  }
+
+  /** Makes one problem of findings of `all`. Does nothing unless there is a cause. */
+  link(incident: string, causes: readonly Finding[], effects: readonly Finding[]): void {
+    if (causes.length === 0) return;
+    for (const [index, finding] of this.all.entries()) {
+      if (causes.includes(finding)) this.all[index] = { ...finding, incident };
+      else if (effects.includes(finding)) this.all[index] = { ...finding, incident, isEffect: true };
+    }
   }
 
   count(severity: Severity): number {

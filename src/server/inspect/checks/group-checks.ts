@@ -1,13 +1,24 @@
 /** Checks that consumer groups move on, and says how to get a stuck one going. */
 
+import { formatPartitions } from '../../../client/admin/availability.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { groupBy } from '../../../common/base/collections/maps.ts';
 import { visibleText } from '../../../common/base/text/visible-text.ts';
 import { type BrokerId, type Offset, partitionName } from '../../../common/base/units.ts';
 import { allGroups } from '../cluster/all-groups.ts';
 import { allOffsets } from '../cluster/all-offsets.ts';
 import { MAX_PREVIEW_BYTES, type RecordPreview } from '../cluster/next-record.ts';
-import { type StuckPartition, stuckPartitions } from '../lag/stuck-groups.ts';
+import {
+  findStandstills,
+  memberKey,
+  type Standstills,
+  type StuckPartition,
+  type WaitingPartition,
+} from '../lag/stuck-groups.ts';
 import type { Advice, Findings } from './findings.ts';
+
+const RARE_COMMITS = 'If it shows no failure, the consumer may only commit rarely: skip nothing.';
+const MAX_NAMED_RECORDS = 5;
 
 /** `brokers` are those that respond. */
 export async function checkGroups(
@@ -22,16 +33,49 @@ export async function checkGroups(
     [...names].flatMap((name) => cluster.lastKnownTopic(name) ?? []),
     'latest',
   );
-  const stuck = await stuckPartitions(cluster, groups, {
+  const standstills = await findStandstills(cluster, groups, {
     endOf: ({ topic, partition }) => ends.get(topic)?.[partition]?.offset,
     stuckAfterMs,
   });
-  for (const each of stuck) reportStuck(each, findings);
+  reportStandstills(standstills, findings);
 }
 
-export function reportStuck(stuck: StuckPartition, findings: Findings): void {
-  const { message, advice } = explainStuck(stuck);
-  findings.warning('stuck-group', visibleText(message), advice);
+export function reportStandstills({ stuck, waiting }: Standstills, findings: Findings): void {
+  const report = ({ message, advice }: Explanation) => findings.warning('stuck-group', visibleText(message), advice);
+  for (const each of stuck.filter(({ isOnlySuspect }) => isOnlySuspect)) report(explainStuck(each));
+  const unsure = stuck.filter(({ isOnlySuspect }) => !isOnlySuspect);
+  for (const ofMember of groupBy(unsure, memberKey).values()) report(explainSuspects(ofMember));
+  for (const [group, partitions] of groupBy(waiting, (each) => each.group)) {
+    const message = `group ${group} is slow: its members commit in other partitions, while ${formatPartitions(partitions)} had no turn for up to ${formatSeconds(longestOf(partitions))}`;
+    const remedy =
+      'Add consumers, or make them faster. If a partition never gets its turn, see whether the consumer has paused it.';
+    findings.note('slow-group', visibleText(message), remedy);
+  }
+}
+
+/** At most one of these records stops the member, so a command for each would skip good ones. */
+function explainSuspects(suspects: readonly StuckPartition[]): Explanation {
+  const { group, member } = suspects[0]!;
+  const places = suspects.slice(0, MAX_NAMED_RECORDS).map(({ topic, partition, at }) => {
+    const record = at.cause === 'record' ? ` (${formatRecord(at.record)})` : '';
+    return `offset ${at.offset} of ${partitionName(topic, partition)}${record}`;
+  });
+  const more = suspects.length > places.length ? ` and ${suspects.length - places.length} more` : '';
+  return {
+    message: `group ${group} has been stuck for ${formatSeconds(longestOf(suspects))}: member ${member} commits in none of its partitions, and stands at ${places.join(', ')}${more}`,
+    advice: {
+      remedy: `See the log of the consumer: one record can hold up all its partitions. ${RARE_COMMITS} If it names a record, skip only that one with "sluice groups skip".`,
+      commands: [],
+    },
+  };
+}
+
+function longestOf(partitions: readonly WaitingPartition[]): number {
+  return partitions.reduce((longest, { seconds }) => Math.max(longest, seconds), 0);
+}
+
+function formatSeconds(seconds: number): string {
+  return seconds < 120 ? `${seconds} s` : `${Math.floor(seconds / 60)} min`;
 }
 
 interface Explanation {
@@ -63,13 +107,12 @@ function skipCommand({ group, topic, partition }: StuckPartition, offset: Offset
 
 function explainNext(stuck: StuckPartition): Explanation {
   const { group, topic, partition, seconds, at } = stuck;
-  const time = seconds < 120 ? `${seconds} s` : `${Math.floor(seconds / 60)} min`;
-  const where = `group ${group} has been stuck for ${time} at offset ${at.offset} of ${partitionName(topic, partition)}`;
+  const where = `group ${group} has been stuck for ${formatSeconds(seconds)} at offset ${at.offset} of ${partitionName(topic, partition)}`;
   const skip = skipCommand(stuck, at.offset);
   const howToSkip = 'run this command and stop all consumers of the group until it has ended.';
   switch (at.cause) {
     case 'record': {
-      const remedy = `See the log of the consumer: it may fail on this record or one shortly after it. To skip this record, ${howToSkip}`;
+      const remedy = `See the log of the consumer: it may fail on this record or one shortly after it. ${RARE_COMMITS} To skip this record, ${howToSkip}`;
       return { message: `${where}: ${formatRecord(at.record)}`, advice: { remedy, commands: [skip] } };
     }
     case 'damage': {

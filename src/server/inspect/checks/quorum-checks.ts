@@ -39,14 +39,14 @@ export function checkController(controllerId: BrokerId, report: QuorumReport, fi
 }
 
 function checkVoters(quorum: LedQuorum, findings: Findings): void {
-  const risk = spareVoters(quorum) === 0 ? ' If one more controller fails, the majority is lost.' : '';
+  const risk = spareVoters(quorum) === 0 ? '. If one more controller fails, the majority is lost' : '';
   for (const voter of quorum.voters) {
     const { id, state, lag, lastFetchMs } = voter;
     const lagText = lag === null ? '' : `, lag ${formatCounted(lag, 'record')}`;
     if (state === 'silent') {
       const since = lastFetchMs === null ? 'since the last election' : `for ${Math.round(lastFetchMs / 1000)} s`;
-      const message = `${nameOf(voter)} has not fetched the metadata ${since}${lagText}`;
-      findings.warning('quorum', message, `Start it, or check the network between the controllers.${risk}`, id);
+      const message = `${nameOf(voter)} has not fetched the metadata ${since}${lagText}${risk}`;
+      findings.warning('quorum', message, 'Start it, or check the network between the controllers.', id);
     } else if (state === 'behind') {
       const remedy = 'If the lag does not fall, see its log, and check that its metadata disk is not full or slow.';
       findings.warning('quorum', `${nameOf(voter)} is behind${lagText}`, remedy, id);

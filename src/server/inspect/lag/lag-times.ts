@@ -6,7 +6,7 @@ import { unlessSilent } from '../../../client/silent-brokers.ts';
 import type { BrokerId, Offset, TopicPartition } from '../../../common/base/units.ts';
 import { fetch } from '../../../common/protocol/apis/fetch.ts';
 import { allOffsets } from '../cluster/all-offsets.ts';
-import { type GroupPosition, UnreadRecords } from './unread-records.ts';
+import { type GroupPosition, type LagRead, type ReadBatches, UnreadRecords } from './unread-records.ts';
 
 export interface Lag extends TopicPartition {
   readonly committed: Offset;
@@ -46,7 +46,7 @@ export class LagTimes {
     const findAt = async (broker: BrokerId): Promise<void> => {
       const connection = await cluster.connection(broker);
       const own = missing.filter(({ leader }) => leader === broker);
-      await this.#unread.find(own, (position, offset) => readBatch(connection, position, offset));
+      await this.#unread.find(own, (position, read) => readBatches(connection, position, read));
     };
     // The times stay unknown if their leader does not respond.
     const leaders = new Set(missing.map(({ leader }) => leader));
@@ -56,20 +56,26 @@ export class LagTimes {
 }
 
 /** A response contains a whole batch only for its first partition, so each partition needs a request. */
-async function readBatch(connection: BrokerConnection, { topic, partition }: TopicPartition, fetchOffset: Offset) {
+async function readBatches(
+  connection: BrokerConnection,
+  { topic, partition }: TopicPartition,
+  { offset: fetchOffset, maxBytes, isolation }: LagRead,
+): Promise<ReadBatches | undefined> {
   const response = await connection.request(
     fetch,
     {
       maxWaitMs: 0,
       minBytes: 0,
-      maxBytes: 1,
-      isolationLevel: 0,
+      maxBytes,
+      isolationLevel: isolation === 'read_committed' ? 1 : 0,
       sessionId: 0,
       sessionEpoch: -1,
-      topics: [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 1 }] }],
+      topics: [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: maxBytes }] }],
       forgottenTopicsData: [],
     },
     { atMostVersion: fetch.before.topicIds },
   );
-  return response.responses[0]?.partitions[0]?.records ?? undefined;
+  const found = response.responses[0]?.partitions[0];
+  if (!found?.records) return undefined;
+  return { batches: found.records, aborted: found.abortedTransactions ?? [], lastStableOffset: found.lastStableOffset };
 }

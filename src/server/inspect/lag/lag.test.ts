@@ -34,9 +34,9 @@ test('a marker is no lag, and each batch is read once while the log grows and is
   const reads: number[] = [];
   const measure = async (start: number, end: number) => {
     const position = { topic: 'a', topicId: ZERO_UUID, partition: 0, committed: 0, start, end };
-    await unread.find(unread.retain([position], 1), async (_, offset) => {
+    await unread.find(unread.retain([position], 1), async (_, { offset }) => {
       reads.push(offset);
-      return log[offset];
+      return { batches: log[offset]! };
     });
     return unread.secondsOf(position);
   };
@@ -48,6 +48,24 @@ test('a group that stands still gets its turn beside one that moves with a large
   const unread = new UnreadRecords(new SimulatedClock());
   const at = (committed: number) => ({ topic: 'a', topicId: ZERO_UUID, partition: 0, committed, start: 0, end: 100 });
   for (const moving of [0, 1])
-    await unread.find(unread.retain([at(moving), at(99)], 1), async (_, offset) => batchAt(offset, [0]));
+    await unread.find(unread.retain([at(moving), at(99)], 1), async (_, { offset }) => ({
+      batches: batchAt(offset, [0]),
+    }));
   assert.notEqual(unread.secondsOf(at(99)), undefined);
+});
+
+test('aborted records have no age, but the next transaction of their producer has', () => {
+  const of = (baseOffset: number, control: boolean) =>
+    buildBatch({
+      baseOffset,
+      control,
+      transactional: true,
+      producerId: 7,
+      producerEpoch: 0,
+      records: [{ key: null, value: null, timestamp: 1000 * baseOffset }],
+    });
+  const bytes = Buffer.concat([of(0, false), of(1, true), of(2, false), of(3, true), of(4, false)]);
+  const aborted = [0, 2].map((firstOffset) => ({ producerId: 7, firstOffset }));
+  assert.deepEqual(firstUnread(bytes, 0, aborted), { offset: 4, timestamp: 4000 });
+  assert.deepEqual(firstUnread(bytes, 0, aborted.slice(1)), { offset: 0, timestamp: 0 });
 });

@@ -5,12 +5,15 @@ import { wholeBatchBytes } from '../../../common/records/bounds.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import { ageSeconds, firstTimestamp } from '../../../common/records/max-timestamp.ts';
 import { openRecords } from '../../../common/records/reader.ts';
+import type { AbortedTransaction } from '../../storage/log/log.ts';
 
 /** The first record that a group has not read. Without `timestamp`, it is only known that there is none before `offset`. */
 export interface FirstUnread {
   readonly offset: Offset;
   readonly timestamp?: Timestamp;
 }
+
+export type Aborted = Pick<AbortedTransaction, 'producerId' | 'firstOffset'>;
 
 /** A batch that spans less time, or is larger, is judged by its header. */
 const MIN_SEARCHED_SPAN_MS = 1000;
@@ -22,12 +25,23 @@ export function lagSeconds({ offset, timestamp = -1 }: FirstUnread, end: Offset,
   return timestamp < 0 ? undefined : ageSeconds(timestamp, nowMs);
 }
 
-/** `bytes` were read at `from`. Transaction markers, and batches that compaction has emptied, have nothing to read. */
-export function firstUnread(bytes: Buffer, from: Offset): FirstUnread {
+/**
+ * `bytes` were read at `from`, and `aborted` came with them. Transaction markers, aborted records, and batches that compaction has
+ * emptied have nothing to read.
+ */
+export function firstUnread(bytes: Buffer, from: Offset, aborted: readonly Aborted[] = []): FirstUnread {
   let offset = from;
+  let unended = aborted;
   for (let at = 0; wholeBatchBytes(bytes, at) > 0; at += batch.batchBytes(bytes, at)) {
     if (batch.magic(bytes, at) !== batch.MAGIC_V2) return { offset, timestamp: batch.NO_TIMESTAMP };
-    const hasRecords = !batch.isControl(batch.attributes(bytes, at)) && batch.recordCount(bytes, at) > 0;
+    const attributes = batch.attributes(bytes, at);
+    const hasBatch = ({ producerId, firstOffset }: Aborted): boolean =>
+      producerId === batch.producerId(bytes, at) && firstOffset <= batch.lastOffset(bytes, at);
+    const isMarker = batch.isControl(attributes);
+    // After the marker, the same producer may commit its next transaction.
+    if (isMarker) unended = unended.filter((each) => !hasBatch(each));
+    const isAborted = batch.isTransactional(attributes) && unended.some(hasBatch);
+    const hasRecords = !isMarker && !isAborted && batch.recordCount(bytes, at) > 0;
     const timestamp = hasRecords ? timestampIn(bytes, at, offset) : undefined;
     if (timestamp !== undefined) return { offset: Math.max(offset, batch.baseOffset(bytes, at)), timestamp };
     offset = Math.max(offset, batch.lastOffset(bytes, at) + 1);

@@ -1,6 +1,7 @@
 /**
  * Finds the partitions in which a group has a member and a record to read, but has not moved its offset for a long time. The age
- * of the record alone says nothing, because a group that works through a backlog also reads old records.
+ * of the record alone says nothing, because a group that works through a backlog also reads old records. One partition alone says
+ * nothing either, because a member works off one partition after the other.
  */
 
 import type { Cluster } from '../../../client/cluster.ts';
@@ -13,12 +14,16 @@ import {
   type Timestamp,
   type TopicPartition,
 } from '../../../common/base/units.ts';
-import type { GroupOverview } from '../cluster/all-groups.ts';
+import type { GroupOverview, TimedOffset } from '../cluster/all-groups.ts';
 import { type AbortedRecords, type NextRecord, nextRecords } from '../cluster/next-record.ts';
 import { lagSeconds } from './lag.ts';
 
 export interface StuckPartition extends TopicPartition {
   readonly group: string;
+  /** The id of the member that has the partition. */
+  readonly member: string;
+  /** False if the member stands before a record in several partitions. Then only its log says which one stops it. */
+  readonly isOnlySuspect: boolean;
   readonly seconds: number;
   /** `unreadable`: this user may not read the topic. */
   readonly at: NextRecord | { readonly cause: 'unreadable'; readonly offset: Offset };
@@ -26,6 +31,15 @@ export interface StuckPartition extends TopicPartition {
   readonly aborted: AbortedRecords | undefined;
 }
 
+/** A partition that has waited as long as a stuck one, while its member has moved on in others. */
+export type WaitingPartition = Pick<StuckPartition, 'group' | 'member' | 'topic' | 'partition' | 'seconds'>;
+
+export interface Standstills {
+  readonly stuck: readonly StuckPartition[];
+  readonly waiting: readonly WaitingPartition[];
+}
+
+type Group = Pick<GroupOverview, 'id' | 'type' | 'members' | 'offsets'>;
 type Obstacle = Pick<StuckPartition, 'at' | 'aborted'>;
 
 export interface StuckOptions {
@@ -51,29 +65,30 @@ interface Observation {
 const observed = new WeakMap<Cluster, Map<string, Observation>>();
 
 /** Apache Kafka does not report since when an offset is unchanged. There, the time counts from the first call that saw it. */
-export async function stuckPartitions(
+export async function findStandstills(
   cluster: Cluster,
-  groups: Iterable<Pick<GroupOverview, 'id' | 'type' | 'members' | 'offsets'>>,
+  groups: Iterable<Group>,
   { endOf, stuckAfterMs = DEFAULT_STUCK_AFTER_MS }: StuckOptions,
-): Promise<StuckPartition[]> {
+): Promise<Standstills> {
   const { clock } = cluster.dependencies;
   const nowMs = clock.wallMs();
+  const isLongAgo = (time: Timestamp): boolean => nowMs - time >= stuckAfterMs;
   const candidates = [...groups]
-    .flatMap((group) => waitingPartitions(group, endOf))
-    .map((each) => {
-      const seen = observe(cluster, each, nowMs);
-      return { ...each, seen, since: each.unchangedSince ?? seen.firstSeen };
-    })
-    .filter(({ since }) => nowMs - since >= stuckAfterMs)
-    .sort((left, right) => right.lag - left.lag);
-  const stuck: StuckPartition[] = [];
+    .flatMap((group) => partitionsWithLag(cluster, group, { endOf, nowMs }))
+    .filter(({ since }) => isLongAgo(since))
+    // Members that stand still get the limited reads first.
+    .sort((left, right) => +isLongAgo(right.memberSince) - +isLongAgo(left.memberSince) || right.lag - left.lag);
+  const [stuck, waiting]: [Omit<StuckPartition, 'isOnlySuspect'>[], WaitingPartition[]] = [[], []];
+  const suspects = new Map<string, number>();
+  const suspect = (each: Lagging) => suspects.set(memberKey(each), (suspects.get(memberKey(each)) ?? 0) + 1);
   let reads = 0;
   const unreadableTopics = new Set<string>();
   for (const candidate of candidates) {
-    const { group, topic, partition, seen, since } = candidate;
+    const { group, member, topic, partition, seen, since } = candidate;
     if (clock.monotonicMs() - (seen.read?.atMs ?? -Infinity) > MAX_READ_AGE_MS && reads++ < MAX_READS) {
       seen.read = { atMs: clock.monotonicMs(), found: examine(cluster, candidate, unreadableTopics) };
     }
+    if (seen.read === undefined) suspect(candidate);
     const found = await seen.read?.found;
     if (found === undefined) continue;
     const { at } = found;
@@ -82,29 +97,57 @@ export async function stuckPartitions(
     const end = candidate.offset + candidate.lag;
     const behindSeconds = lagSeconds({ offset: at.offset, timestamp: writtenAt }, end, nowMs);
     const stuckMs = Math.min(nowMs - since, 1000 * (behindSeconds ?? Infinity));
-    if (stuckMs >= stuckAfterMs) stuck.push({ group, topic, partition, seconds: Math.floor(stuckMs / 1000), ...found });
+    if (stuckMs < stuckAfterMs) continue;
+    const place = { group, member, topic, partition, seconds: Math.floor(stuckMs / 1000) };
+    if (at.cause !== 'transaction') suspect(candidate);
+    if (isBarrier(at) || isLongAgo(candidate.memberSince)) stuck.push({ ...place, ...found });
+    else waiting.push(place);
   }
-  return stuck;
+  const isOnlySuspect = (each: (typeof stuck)[number]) => isBarrier(each.at) || suspects.get(memberKey(each)) === 1;
+  // A damaged batch explains why its member reads no other partition.
+  const atDamage = new Set(stuck.filter(({ at }) => at.cause === 'damage').map(memberKey));
+  const causes = stuck.filter((each) => isBarrier(each.at) || !atDamage.has(memberKey(each)));
+  return { stuck: causes.map((each) => ({ ...each, isOnlySuspect: isOnlySuspect(each) })), waiting };
 }
 
-/** Members of a share group pass a record that fails by themselves. */
-function waitingPartitions(
-  { id: group, type, members = [], offsets }: Pick<GroupOverview, 'id' | 'type' | 'members' | 'offsets'>,
-  endOf: StuckOptions['endOf'],
+/** Whether it stops a consumer however fast and correct that is. */
+function isBarrier({ cause }: StuckPartition['at']): boolean {
+  return cause === 'damage' || cause === 'transaction';
+}
+
+export function memberKey({ group, member }: Pick<StuckPartition, 'group' | 'member'>): string {
+  return JSON.stringify([group, member]);
+}
+
+/** `memberSince` is when the member last moved any offset. Members of a share group pass a record that fails by themselves. */
+function partitionsWithLag(
+  cluster: Cluster,
+  { id: group, type, members = [], offsets }: Group,
+  { endOf, nowMs }: Pick<StuckOptions, 'endOf'> & { readonly nowMs: Timestamp },
 ) {
   if (type === 'share' || members.length === 0) return [];
-  const assigned = new Set(
-    members.flatMap(({ assignment }) => assignment.map((each) => partitionName(each.topic, each.partition))),
-  );
-  return offsets.flatMap((each) => {
-    const lag = lagInRecords(each.offset, endOf(each) ?? 0);
-    return lag > 0 && assigned.has(partitionName(each.topic, each.partition)) ? [{ ...each, group, lag }] : [];
+  const byName = new Map(offsets.map((each) => [partitionName(each.topic, each.partition), each]));
+  const lagOf = (each: TimedOffset): number => lagInRecords(each.offset, endOf(each) ?? 0);
+  return members.flatMap(({ id: member, assignment }) => {
+    const committed = assignment.flatMap(({ topic, partition }) => byName.get(partitionName(topic, partition)) ?? []);
+    if (!committed.some((each) => lagOf(each) > 0)) return [];
+    const own = committed.map((each) => {
+      const seen = observe(cluster, group, each, nowMs);
+      return { ...each, group, member, seen, lag: lagOf(each), since: each.unchangedSince ?? seen.firstSeen };
+    });
+    const memberSince = own.reduce((latest, { since }) => Math.max(latest, since), 0);
+    return own.filter(({ lag }) => lag > 0).map((each) => ({ ...each, memberSince }));
   });
 }
 
-type Waiting = ReturnType<typeof waitingPartitions>[number];
+type Lagging = ReturnType<typeof partitionsWithLag>[number];
 
-function observe(cluster: Cluster, { group, topic, partition, offset }: Waiting, nowMs: Timestamp): Observation {
+function observe(
+  cluster: Cluster,
+  group: string,
+  { topic, partition, offset }: TimedOffset,
+  nowMs: Timestamp,
+): Observation {
   const all = observed.get(cluster) ?? new BoundedMap<string, Observation>(MAX_REMEMBERED);
   observed.set(cluster, all);
   const key = `${partition} ${topic} ${group}`;
@@ -118,13 +161,13 @@ function observe(cluster: Cluster, { group, topic, partition, offset }: Waiting,
 /** A read takes seconds to fail while the object store is away, so it is tried for only one partition of a topic. */
 async function examine(
   cluster: Cluster,
-  waiting: Waiting,
+  lagging: Lagging,
   unreadableTopics: Set<string>,
 ): Promise<Obstacle | undefined> {
-  const { topic, offset, lag } = waiting;
+  const { topic, offset, lag } = lagging;
   if (unreadableTopics.has(topic)) return undefined;
   try {
-    const { next, aborted } = await nextRecords(cluster, waiting, offset);
+    const { next, aborted } = await nextRecords(cluster, lagging, offset);
     return next && { at: next, aborted };
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;

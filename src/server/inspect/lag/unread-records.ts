@@ -4,7 +4,7 @@ import type { Clock } from '../../../common/base/clock.ts';
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import { lagInRecords } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import { type FirstUnread, firstUnread, lagSeconds } from './lag.ts';
+import { type Aborted, type FirstUnread, firstUnread, lagSeconds } from './lag.ts';
 
 export interface GroupPosition extends TopicPartition {
   readonly topicId: Uuid;
@@ -14,18 +14,38 @@ export interface GroupPosition extends TopicPartition {
   readonly end: Offset;
 }
 
-/** The batch at the offset, or undefined if it cannot be read now. */
-type ReadBatch = (position: GroupPosition, offset: Offset) => Promise<Buffer | undefined>;
+export interface LagRead {
+  readonly offset: Offset;
+  /** The first batch may be larger. */
+  readonly maxBytes: number;
+  readonly isolation: 'read_committed' | 'read_uncommitted';
+}
+
+export interface ReadBatches {
+  readonly batches: Buffer;
+  readonly aborted?: readonly Aborted[];
+  /** Negative or undefined if it is unknown. */
+  readonly lastStableOffset?: Offset;
+}
+
+/** Undefined if the partition cannot be read now. */
+type Read = (position: GroupPosition, read: LagRead) => Promise<ReadBatches | undefined>;
+
+/** A record at or after the last stable offset may still be aborted, so each call of `find` looks at it again. */
+type Found = FirstUnread & { readonly isUnstable?: boolean };
 
 /** The limits are for one call of `find`. A broker holds a read back while its object store is slow or away. */
 const MAX_TOPIC_WAIT_MS = 400;
 const MAX_WAIT_MS = 1500;
 const MAX_BYTES = 64 * 2 ** 20;
-const MAX_BATCHES_PER_POSITION = 16;
+const MAX_READS_PER_POSITION = 16;
+/** Usually the first batch has the record, or the one after a marker. Later reads cross aborted transactions. */
+const SINGLE_BATCH_READS = 2;
+const LATER_READ_BYTES = 2 ** 20;
 
 export class UnreadRecords {
   readonly #clock: Clock;
-  readonly #found = new Map<string, FirstUnread>();
+  readonly #found = new Map<string, Found>();
   /** Missing at the last `retain` and not tried since. They come first, or groups that move could use up every call. */
   #passedOver = new Set<string>();
 
@@ -55,35 +75,41 @@ export class UnreadRecords {
   }
 
   /** For positions at one broker. Rejects if `read` does. */
-  async find(positions: readonly GroupPosition[], read: ReadBatch): Promise<void> {
+  async find(positions: readonly GroupPosition[], read: Read): Promise<void> {
     const waitsMs = new Map<string, number>();
     let [totalWaitMs, totalBytes] = [0, 0];
     for (const each of positions) {
       const topicWaitMs = waitsMs.get(each.topic) ?? 0;
-      for (let count = 0; count < MAX_BATCHES_PER_POSITION && this.#isMissing(each); count++) {
+      for (let count = 0; count < MAX_READS_PER_POSITION && this.#isMissing(each); count++) {
         if (topicWaitMs >= MAX_TOPIC_WAIT_MS || totalWaitMs >= MAX_WAIT_MS || totalBytes >= MAX_BYTES) break;
         const [{ offset }, beganMs] = [this.#firstOf(each), this.#clock.monotonicMs()];
         this.#passedOver.delete(keyOf(each));
-        const bytes = await read(each, offset);
-        if (bytes === undefined || bytes.length === 0) {
+        const maxBytes = count < SINGLE_BATCH_READS ? 1 : LATER_READ_BYTES;
+        const stable = await read(each, { offset, maxBytes, isolation: 'read_committed' });
+        const { lastStableOffset = -1 } = stable ?? {};
+        const isUnstable = stable?.batches.length === 0 && lastStableOffset >= 0 && lastStableOffset <= offset;
+        const result = isUnstable ? await read(each, { offset, maxBytes: 1, isolation: 'read_uncommitted' }) : stable;
+        if (result === undefined || result.batches.length === 0) {
           const waitMs = this.#clock.monotonicMs() - beganMs;
           waitsMs.set(each.topic, topicWaitMs + waitMs);
           totalWaitMs += waitMs;
           break;
         }
-        totalBytes += bytes.length;
-        this.#found.set(keyOf(each), firstUnread(bytes, offset));
+        totalBytes += result.batches.length;
+        const first = firstUnread(result.batches, offset, result.aborted);
+        this.#found.set(keyOf(each), { ...first, isUnstable });
+        if (first.timestamp !== undefined) break;
       }
     }
   }
 
-  #firstOf(position: GroupPosition): FirstUnread {
+  #firstOf(position: GroupPosition): Found {
     return this.#found.get(keyOf(position)) ?? { offset: Math.max(position.committed, position.start) };
   }
 
   #isMissing(position: GroupPosition): boolean {
-    const { offset, timestamp } = this.#firstOf(position);
-    return timestamp === undefined && offset < position.end;
+    const { offset, timestamp, isUnstable = false } = this.#firstOf(position);
+    return (timestamp === undefined || isUnstable) && offset < position.end;
   }
 }
 

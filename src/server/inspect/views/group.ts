@@ -7,7 +7,7 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { timedOffsets } from '../cluster/all-groups.ts';
 import { LagTimes } from '../lag/lag-times.ts';
-import { type StuckPartition, stuckPartitions } from '../lag/stuck-groups.ts';
+import { findStandstills, type Standstills } from '../lag/stuck-groups.ts';
 
 export function readGroup(cluster: Cluster, key: string): Promise<GroupDescription> {
   return fromCoordinator(cluster, { kind: 'group', key }, (signal) => describeGroup(cluster, key, { signal }));
@@ -26,25 +26,26 @@ export async function readGroupProgress(cluster: Cluster, group: GroupDescriptio
     committed: Number(each.current ?? -1),
   }));
   const secondsOf = options.maxTimes === 0 ? undefined : await new LagTimes(cluster, options.maxTimes).read(lags);
-  const [stuck, deleted] = await Promise.all([
-    stuckPartitionsOf(cluster, group, lags, options.stuckAfterMs),
+  const [standstills, deleted] = await Promise.all([
+    standstillsOf(cluster, group, lags, options.stuckAfterMs),
     deletedLags(cluster, lags),
   ]);
   const partitions = lags.map((each, index) => ({ ...each, lagSeconds: secondsOf?.(each), deleted: deleted[index]! }));
-  return { partitions, stuck };
+  return { partitions, ...standstills };
 }
 
-/** Like `stuckPartitions`, for one group whose lag is known. */
-async function stuckPartitionsOf(
+/** Like `findStandstills`, for one group whose lag is known. */
+async function standstillsOf(
   cluster: Cluster,
   group: GroupDescription,
   lags: readonly PartitionLag[],
   stuckAfterMs?: number,
-): Promise<StuckPartition[]> {
-  if (group.type === 'share' || !lags.some(({ lag = 0, member }) => lag > 0 && member !== undefined)) return [];
+): Promise<Standstills> {
+  if (group.type === 'share' || !lags.some(({ lag = 0, member }) => lag > 0 && member !== undefined))
+    return { stuck: [], waiting: [] };
   const { id, coordinator } = group;
   const { results: offsets } = await fromBrokers(cluster, [coordinator], () => timedOffsets(cluster, id, coordinator));
   const ends = new Map(lags.map(({ topic, partition, end }) => [partitionName(topic, partition), Number(end ?? 0)]));
   const endOf = ({ topic, partition }: TopicPartition) => ends.get(partitionName(topic, partition));
-  return stuckPartitions(cluster, [{ ...group, offsets }], { endOf, stuckAfterMs });
+  return findStandstills(cluster, [{ ...group, offsets }], { endOf, stuckAfterMs });
 }

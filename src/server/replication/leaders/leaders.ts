@@ -21,9 +21,11 @@ import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { Lane } from '../../connections/nodes/lanes.ts';
 import type { Nodes } from '../../connections/nodes/node-client.ts';
 import { type MetadataImage, NO_LEADER } from '../../metadata/image.ts';
+import type { AbortedTransaction } from '../../storage/log/log.ts';
 import { Deadlines } from '../../system/scheduling/deadlines.ts';
 import { Acknowledgements, ALL_REPLICAS } from '../acknowledgements.ts';
 import { ListOffsetsTimestamp } from '../offset-lookup.ts';
+import type { Isolation } from '../partition-fetch.ts';
 import type { ServedPartition, ServedPartitions } from '../served-partition.ts';
 
 export interface LeadersDependencies {
@@ -57,6 +59,17 @@ interface Read {
   readonly maxBytes: number;
   /** Of the last batch before `offset`. If the log has other records there, the read ends with OFFSET_OUT_OF_RANGE. */
   readonly lastEpoch?: LeaderEpoch;
+}
+
+interface IsolatedRead extends Read {
+  readonly isolation: Isolation;
+}
+
+interface Fetched {
+  readonly batches: Buffer;
+  /** Empty for read_uncommitted. */
+  readonly aborted: readonly Pick<AbortedTransaction, 'producerId' | 'firstOffset'>[];
+  readonly lastStableOffset: Offset;
 }
 
 type FoundOffset = { readonly offset: Offset } | ErrorCode;
@@ -120,36 +133,49 @@ export class Leaders {
 
   /** Committed batches, of which the last may be cut. None if remote storage needs longer than a fetch waits. */
   async read(target: Target, read: Read): Promise<Buffer | ErrorCode> {
+    const fetched = await this.readIsolated(target, { ...read, isolation: 'read_uncommitted' });
+    return typeof fetched === 'number' ? fetched : fetched.batches;
+  }
+
+  /** Like `read`, with what a consumer learns about the transactions. */
+  async readIsolated(target: Target, read: IsolatedRead): Promise<Fetched | ErrorCode> {
     const route = this.route(target);
     if (typeof route === 'number') return route;
     const { topic, topicId, partition, currentLeaderEpoch, local } = route;
     if (local === undefined) return this.#fetch(route, read);
-    const { offset, maxBytes, lastEpoch: lastFetchedEpoch = -1 } = read;
+    const { offset, maxBytes, isolation, lastEpoch: lastFetchedEpoch = -1 } = read;
     const { allowsFollowers = false } = this.#options;
-    await local.reader.load(offset);
-    const { errorCode, divergingEpoch, records } = local.read(
+    await local.reader.load(offset, { collectAborted: isolation === 'read_committed' });
+    const { errorCode, divergingEpoch, records, abortedTransactions, lastStableOffset } = local.read(
       { topic, topicId, partition, offset, maxBytes, currentLeaderEpoch, lastFetchedEpoch, logStartOffset: -1 },
-      { minBytes: 0, maxBytes, maxWaitMs: 0, isolation: 'read_uncommitted', allowsFollowers },
+      { minBytes: 0, maxBytes, maxWaitMs: 0, isolation, allowsFollowers },
       { maxBytes, minOneBatch: true, isRetry: true, allowsCopy: false },
     );
     if (errorCode !== ErrorCode.NONE) return errorCode;
     if (divergingEpoch !== undefined) return ErrorCode.OFFSET_OUT_OF_RANGE;
-    return readPart(records ?? NO_BATCHES).catch((error: unknown) => {
+    const batches = await readPart(records ?? NO_BATCHES).catch((error: unknown) => {
       if (systemErrorCode(error) === undefined) throw error;
       return ErrorCode.KAFKA_STORAGE_ERROR;
     });
+    return typeof batches === 'number' ? batches : { batches, aborted: abortedTransactions ?? [], lastStableOffset };
   }
 
-  async #fetch({ topic, topicId, partition, currentLeaderEpoch, broker }: Route, read: Read) {
+  async #fetch(
+    { topic, topicId, partition, currentLeaderEpoch, broker }: Route,
+    read: IsolatedRead,
+  ): Promise<Fetched | ErrorCode> {
     const { offset: fetchOffset, maxBytes: partitionMaxBytes, lastEpoch: lastFetchedEpoch = -1 } = read;
     const partitions = [{ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes }];
     const topics = [{ topic, topicId, partitions }];
-    const request = { maxWaitMs: 0, minBytes: 0, isolationLevel: 0, sessionId: 0, topics, forgottenTopicsData: [] };
+    const isolationLevel = read.isolation === 'read_committed' ? 1 : 0;
+    const request = { maxWaitMs: 0, minBytes: 0, isolationLevel, sessionId: 0, topics, forgottenTopicsData: [] };
     const response = await this.#dependencies.brokers.request(broker, fetch, request, this.#options);
     const found = response.responses[0]?.partitions[0];
     if (found === undefined) return (response.errorCode || ErrorCode.UNKNOWN_SERVER_ERROR) as ErrorCode;
     if (found.errorCode !== ErrorCode.NONE) return found.errorCode as ErrorCode;
-    return found.divergingEpoch.endOffset >= 0 ? ErrorCode.OFFSET_OUT_OF_RANGE : (found.records ?? NO_BATCHES);
+    if (found.divergingEpoch.endOffset >= 0) return ErrorCode.OFFSET_OUT_OF_RANGE;
+    const { records, abortedTransactions, lastStableOffset } = found;
+    return { batches: records ?? NO_BATCHES, aborted: abortedTransactions ?? [], lastStableOffset };
   }
 
   /**

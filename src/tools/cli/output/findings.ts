@@ -1,6 +1,7 @@
 /** How `doctor` and other commands print what the checks have found. */
 import { visibleText } from '../../../common/base/text/visible-text.ts';
 import { type Finding, Findings, type Severity } from '../../../server/inspect/checks/findings.ts';
+import { type Incident, sharesAdvice } from '../../../server/inspect/checks/incidents.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { colours } from './colours.ts';
 
@@ -15,6 +16,20 @@ const SYMBOLS: Readonly<Record<Severity, string>> = {
 export function createFindings({ brokers, profile, commandConfig }: ConnectionOptions): Findings {
   const given = Object.entries({ '--brokers': brokers, '--profile': profile, '--command-config': commandConfig });
   return new Findings(given.flatMap(([option, value]) => (value === undefined ? [] : [option, value])));
+}
+
+/** The remedy of the cause also ends its effects. Those that are errors keep their advice, in case it cannot be followed. */
+export function formatIncident({ severity, causes, effects }: Incident<Finding>, isVerbose = false): string {
+  const withoutAdvice = (finding: Finding): Finding => ({ ...finding, remedy: null, commands: [] });
+  const lines = causes.map((cause, index) =>
+    formatFinding({ ...(sharesAdvice(causes, index) ? withoutAdvice(cause) : cause), severity }),
+  );
+  if (effects.length > 0) lines.push('  Effects:');
+  for (const effect of effects) {
+    const shown = isVerbose || effect.severity === 'error' ? effect : withoutAdvice(effect);
+    lines.push(formatFinding(shown).replace(/^/gm, '    '));
+  }
+  return lines.join('\n');
 }
 
 export function formatFinding({ severity, message, remedy, commands = [] }: Finding): string {

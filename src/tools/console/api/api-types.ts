@@ -107,6 +107,8 @@ export interface Overview {
   /** The lists that may be incomplete, because a coordinator is unavailable. */
   readonly incomplete: readonly ('groups' | 'transactions')[];
   readonly underReplicatedPartitions: number;
+  /** Changes if brokers, partitions or groups fail or recover. `/api/problems` then has new findings. */
+  readonly healthKey: string;
 }
 
 // GET /api/quorum
@@ -139,6 +141,10 @@ export interface Problem {
   readonly broker: number | null;
   /** The commands that the remedy speaks of. */
   readonly commands?: readonly string[];
+  /** Findings with the same value are one problem. */
+  readonly incident?: string;
+  /** It follows from the findings of its incident that are no effects. */
+  readonly isEffect?: boolean;
 }
 
 // Topics
@@ -557,6 +563,8 @@ export interface GroupSummary {
 export interface GroupDetails extends GroupSummary {
   /** Only with `isStuck`. */
   readonly stuckList?: readonly StuckGroupPartition[];
+  /** Partitions that have had no turn for minutes, while their members commit in others. */
+  readonly waitingList?: readonly (TopicPartition & { readonly seconds: number })[];
   /** Such as `connect`; null for groups of consumers. */
   readonly otherProtocol: string | null;
   readonly assignor: string | null;
@@ -593,6 +601,11 @@ export interface StuckGroupPartition extends TopicPartition {
   readonly seconds: number;
   /** What is at the offset. `unreadable`: the user may not read the topic. */
   readonly cause: 'record' | 'damage' | 'transaction' | 'unreadable';
+  readonly member: string;
+  /** False if the member stands before a record in several partitions, of which at most one stops it. */
+  readonly isOnlySuspect: boolean;
+  /** The key and the start of the value. */
+  readonly record?: string;
   readonly transactionalId: string | null;
   /** Where aborted records begin that consumers with read_uncommitted get before `offset`. */
   readonly abortedOffset?: string;

@@ -48,8 +48,9 @@ export function fetchOffsets(
     if (committed === undefined) return noOffset(partition);
     const described = committedPartition(partition, committed, isForMirror);
     if (!request.includeTimes) return described;
-    // The cluster may have been down before, so that the group could not commit.
-    return { ...described, unchangedSince: Math.max(committed.unchangedSince, context.loadedAtMs) };
+    // The cluster or the consumers may have been down before, so that the group could not commit.
+    const ableSince = Math.max(context.loadedAtMs, context.rebalances.calmEndedAt(groupId));
+    return { ...described, unchangedSince: Math.max(committed.unchangedSince, ableSince) };
   };
   if (topics === null) {
     const all = [...(committedTopics ?? [])].map(([name, partitions]) => ({

@@ -275,7 +275,7 @@ export const METRICS = {
   lagSum: gauge('kafka_consumergroup_lag_sum', 'The lag of all partitions of a topic.', GROUP_TOPIC),
   lagSeconds: gauge(
     'kafka_consumergroup_lag_seconds',
-    'The age of the oldest record after the committed offset; 0 if there is none. Absent if it cannot be read. One scrape reads at most 2,000 partitions and 64 MiB from each broker: first those left out before, then the largest lags.',
+    'The age of the oldest record after the committed offset; 0 if there is none. Aborted records do not count. Absent if it cannot be read. One scrape reads at most 2,000 partitions and 64 MiB from each broker: first those left out before, then the largest lags.',
     GROUP_PARTITION,
   ),
 

@@ -132,11 +132,11 @@ export class GroupLags {
     for (const { measured } of queries) measured.unread = unread;
     const measuredAt = queries.map(({ measured }) => ({ measured, at: measured.position }));
     try {
-      await unread.find(unread.retain(positions, MAX_READS), async (position, offset) => {
+      await unread.find(unread.retain(positions, MAX_READS), async (position, read) => {
         const local = broker === brokerId && replicas.find(position.topic, position.partition);
         if (local instanceof Partition && local.log.writer?.isStalled) return undefined;
-        const batches = await this.#reads.read(position, { offset, maxBytes: 1 });
-        return typeof batches === 'number' ? undefined : batches;
+        const fetched = await this.#reads.readIsolated(position, read);
+        return typeof fetched === 'number' ? undefined : fetched;
       });
     } finally {
       for (const { measured, at } of measuredAt) measured.seconds = at && unread.secondsOf(at);

@@ -73,8 +73,8 @@ describe('clock checks', () => {
 describe('certificate checks', () => {
   it('find a certificate of this client that has expired or will soon', async () => {
     const [dayMs, nowMs] = [86_400_000, Date.now()];
-    const found = async (days: number): Promise<string[]> => {
-      const validity = { fromMs: nowMs - 50 * dayMs, untilMs: nowMs + days * dayMs };
+    const found = async (days: number, ageDays = 50): Promise<string[]> => {
+      const validity = { fromMs: nowMs - ageDays * dayMs, untilMs: nowMs + days * dayMs };
       const { certificate, key } = createAuthority({ name: 'alice', validity }, systemRandom);
       const connection = { clientId: 'doctor', requestTimeoutMs: 1000, tls: { cert: key + certificate } };
       const findings = new Findings();
@@ -85,6 +85,7 @@ describe('certificate checks', () => {
     assert.deepEqual(await found(90), ['ok']);
     assert.deepEqual(await found(20), ['warning']);
     assert.deepEqual(await found(-1), ['error']);
+    assert.deepEqual(await found(1, 1), ['ok'], 'a short-lived one in the middle of its time');
   });
 });
 

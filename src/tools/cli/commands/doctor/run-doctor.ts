@@ -13,6 +13,7 @@ import {
   checkConnections,
 } from '../../../../server/inspect/checks/check-cluster.ts';
 import { type Findings, withCommandsInRemedy } from '../../../../server/inspect/checks/findings.ts';
+import { incidentsOf } from '../../../../server/inspect/checks/incidents.ts';
 import { countAllQueues } from '../../../../server/inspect/checks/queue-checks.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
 import { configuredDirectories } from '../../../repair/stopped-node.ts';
@@ -20,7 +21,7 @@ import { type ClientOptions, clusterOptionsOf } from '../../connection/connectio
 import { createCluster } from '../../connection/open-cluster.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { duration } from '../../input/times.ts';
-import { createFindings, formatFinding } from '../../output/findings.ts';
+import { createFindings, formatIncident } from '../../output/findings.ts';
 import { printJson, printLine, printMessage } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
 import { checkConfigFile } from './config-checks.ts';
@@ -112,13 +113,16 @@ function writeCheck(cluster: Cluster, { admin, brokers }: CheckedCluster, findin
 }
 
 function printSummary(findings: Findings, { json, verbose }: DoctorOptions): void {
-  const [errors, warnings] = [findings.count('error'), findings.count('warning')];
   if (json) {
+    const [errors, warnings] = [findings.count('error'), findings.count('warning')];
     printJson({ errors, warnings, findings: findings.causesFirst.map(withCommandsInRemedy) });
     return;
   }
-  for (const finding of findings.causesFirst)
-    if (verbose || finding.severity !== 'ok') printLine(formatFinding(finding));
+  const incidents = incidentsOf(findings.causesFirst);
+  for (const incident of incidents)
+    if (verbose || incident.severity !== 'ok') printLine(formatIncident(incident, verbose));
+  const count = (severity: string): number => incidents.filter((each) => each.severity === severity).length;
+  const [errors, warnings] = [count('error'), count('warning')];
   const problems = `${formatCounted(errors, 'error')}, ${formatCounted(warnings, 'warning')}`;
   const passed = `${formatCounted(findings.count('ok'), 'check')} passed`;
   printMessage(errors + warnings === 0 ? `no problems found, ${passed}` : `${problems}, ${passed}`);

@@ -8,14 +8,15 @@ import { systemClock } from '../../../../common/base/clock.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { sleep } from '../../../../common/base/scheduling/waiting.ts';
 import type { Findings } from '../../../../server/inspect/checks/findings.ts';
-import { reportStuck } from '../../../../server/inspect/checks/group-checks.ts';
+import { reportStandstills } from '../../../../server/inspect/checks/group-checks.ts';
+import { incidentsOf } from '../../../../server/inspect/checks/incidents.ts';
 import type { StuckPartition } from '../../../../server/inspect/lag/stuck-groups.ts';
 import { readGroup, readGroupProgress } from '../../../../server/inspect/views/group.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { duration } from '../../input/times.ts';
-import { createFindings, formatFinding } from '../../output/findings.ts';
+import { createFindings, formatIncident } from '../../output/findings.ts';
 import { reportMissing, reportUnavailable } from '../../output/outcomes.ts';
 import {
   formatTable,
@@ -98,7 +99,7 @@ async function printGroups(cluster: Cluster, names: readonly string[], options: 
     const marks = MARK_COLUMNS.filter((column) => rows.some((row) => column in row));
     printLine(formatTable(rows, [...columns, ...marks]).trimEnd());
   }
-  if (!options.json) for (const finding of findings.all) printMessage(formatFinding(finding));
+  if (!options.json) for (const incident of incidentsOf(findings.all)) printMessage(formatIncident(incident));
 }
 
 async function groupRows(
@@ -112,12 +113,12 @@ async function groupRows(
     const { id, type, state, coordinator, assignor, members, protocolType } = group;
     return [{ group: id, type, state, coordinator, assignor: assignor || null, members: members.length, protocolType }];
   }
-  const { partitions, stuck } = await readGroupProgress(cluster, group, {
+  const { partitions, stuck, waiting } = await readGroupProgress(cluster, group, {
     maxTimes: options.seconds ? Number.POSITIVE_INFINITY : 0,
     stuckAfterMs: duration('--stuck-after', options.stuckAfter),
   });
   reportUnavailable(partitions.flatMap(({ topic, partition, error }) => (error ? [{ topic, partition, error }] : [])));
-  for (const each of stuck) reportStuck(each, findings);
+  reportStandstills({ stuck, waiting }, findings);
   const rows = partitions.map(({ topic, partition, current, end, lag, lagSeconds, deleted, member, error }) => ({
     group: group.id,
     topic,

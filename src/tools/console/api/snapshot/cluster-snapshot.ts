@@ -1,5 +1,6 @@
 /** What the console knows about a cluster at one time. Lists and the overview are computed from it. */
 
+import { isUnavailable } from '../../../../client/admin/availability.ts';
 import type { ClusterDescription, LogDirectory } from '../../../../client/admin/brokers.ts';
 import type { Outcome } from '../../../../client/admin/outcome.ts';
 import type { TopicInfo } from '../../../../client/metadata-cache.ts';
@@ -9,6 +10,7 @@ import { lagInRecords } from '../../../../common/base/units.ts';
 import { JsonText } from '../../../../server/http/responses.ts';
 import type { GroupOverview } from '../../../../server/inspect/cluster/all-groups.ts';
 import type { Lag, LagTimes } from '../../../../server/inspect/lag/lag-times.ts';
+import { partitionHealth } from '../../../../server/inspect/partition-health.ts';
 
 export interface TopicState {
   readonly info: TopicInfo;
@@ -96,4 +98,22 @@ export function perSnapshot(compute: (snapshot: ClusterSnapshot) => unknown): (s
   return (snapshot) => {
     return getOrCreate(responses, snapshot, () => new JsonText(JSON.stringify(compute(snapshot))));
   };
+}
+
+const healthKeys = new WeakMap<ClusterSnapshot, string>();
+
+/** Differs between two snapshots if a broker, a partition or a group has failed or recovered. */
+export function healthKeyOf(snapshot: ClusterSnapshot): string {
+  return getOrCreate(healthKeys, snapshot, () => {
+    const { cluster, silent, topics, stuckGroups } = snapshot;
+    const down = cluster.brokers.filter(({ id, fenced }) => fenced || silent.has(id));
+    const partitions = [...topics.values()].flatMap(({ info }) => info.partitions);
+    return JSON.stringify([
+      cluster.controllerId >= 0,
+      down.map(({ id, fenced }) => `${id} ${fenced ? 'fenced' : 'silent'}`).sort(),
+      partitions.filter((each) => isUnavailable(each, silent)).length,
+      partitions.filter((each) => partitionHealth(each, snapshot).isUnderReplicated).length,
+      stuckGroups.size,
+    ]);
+  });
 }

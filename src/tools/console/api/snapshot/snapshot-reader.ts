@@ -12,7 +12,7 @@ import type { Offset } from '../../../../common/base/units.ts';
 import { allGroups } from '../../../../server/inspect/cluster/all-groups.ts';
 import { allOffsets, type OffsetsByTopic } from '../../../../server/inspect/cluster/all-offsets.ts';
 import { LagTimes } from '../../../../server/inspect/lag/lag-times.ts';
-import { stuckPartitions } from '../../../../server/inspect/lag/stuck-groups.ts';
+import { findStandstills } from '../../../../server/inspect/lag/stuck-groups.ts';
 import { readAddingReplicas } from '../../../../server/inspect/partition-health.ts';
 import { type ClusterSnapshot, groupStates, type TopicState } from './cluster-snapshot.ts';
 import { NewestRecords } from './newest-records.ts';
@@ -91,7 +91,7 @@ export class SnapshotReader {
       });
     }
     const states = groups === undefined ? undefined : await groupStates(groups, topics, this.#lagTimes);
-    const stuck = await stuckPartitions(this.#cluster, groups ?? [], {
+    const { stuck } = await findStandstills(this.#cluster, groups ?? [], {
       endOf: ({ topic, partition }) => topics.get(topic)?.ends[partition],
     });
     const stuckGroups = new Set(stuck.map(({ group }) => group));

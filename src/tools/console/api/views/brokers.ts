@@ -9,7 +9,7 @@ import { RequestError } from '../../../../server/http/request-error.ts';
 import { partitionHealth } from '../../../../server/inspect/partition-health.ts';
 import type { Broker, BrokerDetails, BrokerDisk, BrokerReplica, Overview, Quorum } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
-import { type ClusterSnapshot, perSnapshot, sumOf } from '../snapshot/cluster-snapshot.ts';
+import { type ClusterSnapshot, healthKeyOf, perSnapshot, sumOf } from '../snapshot/cluster-snapshot.ts';
 
 export const brokerRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/overview', handle: async ({ snapshots }) => overviewOf(await snapshots.read()) },
@@ -39,6 +39,7 @@ const overviewOf = perSnapshot((snapshot): Overview => {
     unavailablePartitions: partitions.filter((partition) => isUnavailable(partition, snapshot.silent)).length,
     incomplete: incompleteLists(snapshot),
     underReplicatedPartitions: partitions.filter((each) => partitionHealth(each, snapshot).isUnderReplicated).length,
+    healthKey: healthKeyOf(snapshot),
   };
 });
 const brokerList = perSnapshot(brokersOf);

@@ -16,7 +16,7 @@ import { partitionName, type TopicPartition } from '../../../../common/base/unit
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import type { JsonText } from '../../../../server/http/responses.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
-import { explainStuck } from '../../../../server/inspect/checks/group-checks.ts';
+import { explainStuck, formatRecord } from '../../../../server/inspect/checks/group-checks.ts';
 import { allGroups, listedGroups } from '../../../../server/inspect/cluster/all-groups.ts';
 import { commitSkip, planSkip } from '../../../../server/inspect/cluster/next-record.ts';
 import type { StuckPartition } from '../../../../server/inspect/lag/stuck-groups.ts';
@@ -78,7 +78,7 @@ const MAX_READ_TIMES = 100;
 async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDetails> {
   const group = await readGroup(cluster, params['id']!);
   const { id, type, state, coordinator, assignor, members, lastRebalance } = group;
-  const { partitions, stuck } = await readGroupProgress(cluster, group, { maxTimes: MAX_READ_TIMES });
+  const { partitions, stuck, waiting } = await readGroupProgress(cluster, group, { maxTimes: MAX_READ_TIMES });
   const partitionList = partitions.map((each): GroupPartition => {
     const { topic, partition, current, end, lag, lagSeconds, deleted, member, error } = each;
     return {
@@ -107,11 +107,14 @@ async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDeta
     partitionList,
     lastRebalance,
     ...(stuck.length > 0 && { isStuck: true, stuckList: stuck.map(stuckOf) }),
+    ...(waiting.length > 0 && {
+      waitingList: waiting.map(({ topic, partition, seconds }) => ({ topic, partition, seconds })),
+    }),
   };
 }
 
 function stuckOf(stuck: StuckPartition): StuckGroupPartition {
-  const { topic, partition, seconds, at, aborted } = stuck;
+  const { topic, partition, member, isOnlySuspect, seconds, at, aborted } = stuck;
   const transactionalId = (at.cause === 'transaction' ? at.transactionalId : undefined) ?? null;
   return {
     topic,
@@ -119,6 +122,9 @@ function stuckOf(stuck: StuckPartition): StuckGroupPartition {
     seconds,
     offset: String(at.offset),
     cause: at.cause,
+    member,
+    isOnlySuspect,
+    ...(at.cause === 'record' && { record: formatRecord(at.record) }),
     transactionalId,
     ...(aborted && { abortedOffset: String(aborted.offset) }),
     message: explainStuck(stuck).message,

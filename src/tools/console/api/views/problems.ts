@@ -1,30 +1,52 @@
 /** Problems of the cluster and their remedies: the findings of the checks that `sluice doctor` runs. */
+import { availableBrokers } from '../../../../client/admin/cluster-state.ts';
+import { describeQuorum } from '../../../../client/admin/quorum.ts';
 import { formatEndpoint } from '../../../../client/bootstrap.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
+import { recoverWith } from '../../../../common/base/errors.ts';
+import { withTimeout } from '../../../../common/base/scheduling/waiting.ts';
 import { checkCluster, checkConnections } from '../../../../server/inspect/checks/check-cluster.ts';
 import { Findings } from '../../../../server/inspect/checks/findings.ts';
 import type { Problem } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
+import { healthKeyOf } from '../snapshot/cluster-snapshot.ts';
 
 export const problemRoutes: readonly Route[] = [{ method: 'GET', path: '/api/problems', handle: readProblems }];
 
 interface CachedProblems {
   readonly atMs: number;
+  readonly healthKey: string;
   readonly problems: Promise<readonly Problem[]>;
 }
 
-/** The checks connect to every broker and read the configs of every topic. */
+/** The checks connect to every broker and read the configs of every topic. They run sooner if the figures of the overview change. */
 const MAX_AGE_MS = 20_000;
+/** A quorum with a leader responds sooner. */
+const MAX_QUORUM_WAIT_MS = 1000;
 const checked = new WeakMap<Cluster, CachedProblems>();
 
-function readProblems({ cluster, clock }: ApiRequest): Promise<readonly Problem[]> {
+async function readProblems(request: ApiRequest): Promise<readonly Problem[]> {
+  const { cluster, clock } = request;
+  // The checks say why the cluster does not respond.
+  const reading = readHealthKey(request).catch(recoverWith(''));
+  const healthKey = await withTimeout(clock, cluster.patienceMs, reading, () => '');
   const atMs = clock.monotonicMs();
   const known = checked.get(cluster);
-  if (known !== undefined && atMs - known.atMs < MAX_AGE_MS) return known.problems;
+  if (known?.healthKey === healthKey && atMs - known.atMs < MAX_AGE_MS) return known.problems;
   const problems = findProblems(cluster);
-  checked.set(cluster, { atMs, problems });
+  checked.set(cluster, { atMs, healthKey, problems });
   problems.catch(() => checked.delete(cluster));
   return problems;
+}
+
+/** Snapshots lack the controllers, which the overview shows too. */
+async function readHealthKey({ cluster, snapshots }: ApiRequest): Promise<string> {
+  const snapshot = await snapshots.read();
+  const brokers = availableBrokers(snapshot.cluster).filter((id) => !snapshot.silent.has(id));
+  const reading = describeQuorum(cluster, brokers);
+  const quorum = await withTimeout(cluster.dependencies.clock, MAX_QUORUM_WAIT_MS, reading, () => undefined);
+  const voters = quorum?.kind === 'led' ? quorum.voters.map(({ state }) => state) : quorum?.kind;
+  return `${healthKeyOf(snapshot)} ${voters}`;
 }
 
 async function findProblems(cluster: Cluster): Promise<readonly Problem[]> {

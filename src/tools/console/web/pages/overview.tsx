@@ -1,11 +1,10 @@
 import type { Overview, Problem, Quorum, Voter } from '../../api/api-types.ts';
 import { LIVE_REFRESH_MS, useResource } from '../browser/resource.ts';
-import { CopyBox } from '../components/dialog.tsx';
 import { HistoryChart, HistoryCharts } from '../components/history-chart.tsx';
 import { Loaded, Message } from '../components/messages.tsx';
 import { Figures, Page, Section } from '../components/page.tsx';
 import { type Column, Table } from '../components/table.tsx';
-import { Badge, Name, type Tone } from '../components/text.tsx';
+import { Badge, Link, Name, type Tone } from '../components/text.tsx';
 import {
   formatByteRate,
   formatBytes,
@@ -17,10 +16,7 @@ import {
 } from '../model/format.ts';
 import { visibleText } from '../model/visible-text.ts';
 import { BROKER_COLUMNS } from './brokers/columns.tsx';
-
-/** The checks ask all brokers, so they run less often. */
-const PROBLEMS_REFRESH_MS = 30_000;
-const TONES: Readonly<Record<Problem['severity'], Tone>> = { error: 'bad', warning: 'warning', note: 'quiet' };
+import { Problems } from './problems.tsx';
 
 /** Here the address shows on small screens too. */
 const UNSORTED_BROKERS = BROKER_COLUMNS.map(({ sortBy: _, from, ...column }) => ({
@@ -30,7 +26,7 @@ const UNSORTED_BROKERS = BROKER_COLUMNS.map(({ sortBy: _, from, ...column }) => 
 
 export function OverviewPage() {
   const overview = useResource<Overview>('/api/overview', LIVE_REFRESH_MS);
-  const problems = useResource<Problem[]>('/api/problems', PROBLEMS_REFRESH_MS);
+  const problems = useResource<Problem[]>('/api/problems');
   const quorum = useResource<Quorum>('/api/quorum');
   return (
     <Page title="Overview">
@@ -38,7 +34,7 @@ export function OverviewPage() {
         {(cluster) => (
           <>
             <ClusterFigures cluster={cluster} />
-            <Loaded resource={problems}>{(found) => <Problems problems={found} />}</Loaded>
+            <Problems problems={problems} overview={overview} quorum={quorum.data} />
             <HistoryCharts>
               <HistoryChart title="Records written" series="records" format={formatShortRate} />
               <HistoryChart title="Bytes written" series="bytes" format={formatByteRate} />
@@ -78,7 +74,10 @@ function ClusterFigures({ cluster }: { cluster: Overview }) {
         {
           label: 'Lag',
           value: formatCount(cluster.lag),
-          note: cluster.groups === null ? undefined : plural(cluster.groups, 'group'),
+          note:
+            cluster.groups === null ? undefined : (
+              <Link href="/groups?sort=-lag">{plural(cluster.groups, 'group')}</Link>
+            ),
         },
         {
           label: 'Topics',
@@ -100,27 +99,6 @@ function ClusterFigures({ cluster }: { cluster: Overview }) {
         },
       ]}
     />
-  );
-}
-
-function Problems({ problems }: { problems: readonly Problem[] }) {
-  if (problems.length === 0) return <Message tone="good">No problems found.</Message>;
-  return (
-    <Section title={plural(problems.length, 'finding')}>
-      <ul class="messages">
-        {problems.map(({ severity, check, message, remedy, broker, commands = [] }) => (
-          <li key={`${check} ${broker} ${message}`}>
-            <Message tone={TONES[severity]}>
-              <p>{visibleText(message)}</p>
-              {remedy !== null && <p class="quiet">{visibleText(remedy)}</p>}
-              {commands.map((command) => (
-                <CopyBox key={command} label="Command" text={command} />
-              ))}
-            </Message>
-          </li>
-        ))}
-      </ul>
-    </Section>
   );
 }
 

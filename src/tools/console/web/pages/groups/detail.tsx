@@ -7,6 +7,7 @@ import { type Fact, Facts, Figures, Page, Section } from '../../components/page.
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Link, Name } from '../../components/text.tsx';
 import { formatCount, formatDuration, formatShort, plural } from '../../model/format.ts';
+import { lagReasons } from '../../model/lag-reasons.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { ConfigView } from '../config-view.tsx';
 import { GroupActions } from './actions.tsx';
@@ -52,6 +53,12 @@ function GroupOverview({ group }: { group: GroupDetails }) {
     <>
       <UnavailablePartitions count={partitionList.filter(({ unavailable }) => unavailable !== undefined).length} />
       <StuckPartitions group={group} />
+      {lagReasons(group).map(({ tone, cause, advice }) => (
+        <Message key={advice} tone={tone}>
+          <p>{cause}</p>
+          <p class="quiet">{advice}</p>
+        </Message>
+      ))}
       {group.type === 'share' && (
         <Message tone="quiet">
           <p>

@@ -6,40 +6,81 @@ import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { Message } from '../../components/messages.tsx';
-import { Link } from '../../components/text.tsx';
-import { plural } from '../../model/format.ts';
+import { Link, Name } from '../../components/text.tsx';
+import { formatDuration, plural } from '../../model/format.ts';
 import { buildUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
+
+const RARE_COMMITS = 'If it shows no failure, the consumer may only commit rarely: skip nothing.';
 
 export function StuckPartitions({ group }: { group: GroupDetails }) {
   // A group without members is not stuck, so the dialog keeps its partition while the user stops them.
   const [skipped, setSkipped] = useState<StuckGroupPartition>();
   const canSkip = ({ cause }: StuckGroupPartition) => allowsChanges() && (cause === 'record' || cause === 'damage');
+  const { stuckList = [] } = group;
+  const suspects = stuckList.filter(({ isOnlySuspect }) => !isOnlySuspect);
   return (
     <>
-      {group.stuckList?.map((stuck) => (
-        <Message
-          key={`${stuck.partition} ${stuck.topic}`}
-          tone="bad"
-          action={canSkip(stuck) && <Button onClick={() => setSkipped(stuck)}>Skip record</Button>}
-        >
-          <p>{visibleText(stuck.message)}</p>
-          <Advice stuck={stuck} />
-          {allowsChanges() && stuck.abortedOffset !== undefined && (
-            <p>
-              <Button onClick={() => setSkipped({ ...stuck, offset: stuck.abortedOffset! })}>
-                Skip only the aborted records
-              </Button>
-            </p>
-          )}
+      {[...new Set(suspects.map(({ member }) => member))].map((member) => (
+        <Message key={member} tone="bad">
+          <p>
+            Member <Name>{member}</Name> is stuck: it commits in none of its partitions.
+          </p>
+          <p>
+            One record can hold up all of them. Skip only a record that the log of the consumer names. {RARE_COMMITS}
+          </p>
+          <ul class="suspects">
+            {suspects
+              .filter((each) => each.member === member)
+              .map((stuck) => (
+                <li key={`${stuck.partition} ${stuck.topic}`}>
+                  <span>
+                    <Link href={recordsUrl(stuck)}>
+                      Offset {stuck.offset} of {stuck.topic}-{stuck.partition}
+                    </Link>
+                    , for {formatDuration(stuck.seconds)}
+                    {stuck.record !== undefined && `: ${visibleText(stuck.record)}`}
+                  </span>
+                  {canSkip(stuck) && (
+                    <Button onClick={() => setSkipped({ ...stuck, offset: stuck.abortedOffset ?? stuck.offset })}>
+                      Skip record
+                    </Button>
+                  )}
+                </li>
+              ))}
+          </ul>
         </Message>
       ))}
+      {stuckList
+        .filter(({ isOnlySuspect }) => isOnlySuspect)
+        .map((stuck) => (
+          <Message
+            key={`${stuck.partition} ${stuck.topic}`}
+            tone="bad"
+            action={canSkip(stuck) && <Button onClick={() => setSkipped(stuck)}>Skip record</Button>}
+          >
+            <p>{visibleText(stuck.message)}</p>
+            <Advice stuck={stuck} />
+            {allowsChanges() && stuck.abortedOffset !== undefined && (
+              <p>
+                <Button onClick={() => setSkipped({ ...stuck, offset: stuck.abortedOffset! })}>
+                  Skip only the aborted records
+                </Button>
+              </p>
+            )}
+          </Message>
+        ))}
       {skipped !== undefined && <SkipDialog group={group} stuck={skipped} onClose={() => setSkipped(undefined)} />}
     </>
   );
 }
 
-function Advice({ stuck: { topic, partition, offset, cause, transactionalId } }: { stuck: StuckGroupPartition }) {
+function recordsUrl({ topic, partition, offset }: StuckGroupPartition): string {
+  return buildUrl(['topics', topic, 'records'], { partition: String(partition), from: `offset:${offset}` });
+}
+
+function Advice({ stuck }: { stuck: StuckGroupPartition }) {
+  const { cause, transactionalId } = stuck;
   if (cause === 'unreadable') return <p>See the log of the consumer. You may not read the record.</p>;
   if (cause === 'transaction') {
     return (
@@ -54,9 +95,7 @@ function Advice({ stuck: { topic, partition, offset, cause, transactionalId } }:
   return (
     <p>
       See the log of the consumer: it may fail on this record or one shortly after it.{' '}
-      <Link href={buildUrl(['topics', topic, 'records'], { partition: String(partition), from: `offset:${offset}` })}>
-        Show the records
-      </Link>
+      {cause === 'record' && RARE_COMMITS} <Link href={recordsUrl(stuck)}>Show the records</Link>
     </p>
   );
 }

@@ -1,0 +1,90 @@
+/** Decides which findings are only effects of others. A finding that may have a cause of its own stays a problem of its own. */
+
+import type { ClusterPartition, ClusterState } from '../../../client/admin/cluster-state.ts';
+import type { Endpoint } from '../../../client/bootstrap.ts';
+import { formatEndpoint } from '../../../common/base/endpoint.ts';
+import { isLoopback } from '../../../common/base/ip-address.ts';
+import type { BrokerId } from '../../../common/base/units.ts';
+import { SCHEMAS_TOPIC, SHARE_GROUP_STATE_TOPIC } from '../../../common/config-names/system-topics.ts';
+import { partitionHealth } from '../partition-health.ts';
+import type { Finding, Findings } from './findings.ts';
+
+export interface Circumstances {
+  readonly state: ClusterState;
+  readonly bootstrap: readonly Endpoint[];
+  /** Brokers that the metadata lists as serving, but that do not respond. */
+  readonly silent: ReadonlySet<BrokerId>;
+  readonly voters: readonly BrokerId[];
+  /** The partitions that have no working leader, or refuse records with acks=all. */
+  readonly blocked: readonly ClusterPartition[];
+  /** The findings of checks that a broker did not answer. */
+  readonly unanswered: readonly Finding[];
+}
+
+const BROKER_FAULTS = ['broker', 'advertised-listener', 'authentication'];
+const DISK_FAULTS = ['disk', 'partition-files'];
+
+/** What fails while a partition of the topic is blocked. Null stands for any topic. */
+const NEEDED_TOPICS: Readonly<Record<string, string | null>> = {
+  leaders: null,
+  coordinators: null,
+  'min-in-sync': null,
+  'delayed-records': null,
+  'queue-rate': null,
+  'queue-state': SHARE_GROUP_STATE_TOPIC,
+  'schema-changes': SCHEMAS_TOPIC,
+};
+
+export function linkCauses(findings: Findings, circumstances: Circumstances): void {
+  linkOutage(findings, circumstances);
+  const unlinked = (check: string) => findings.all.filter((each) => each.check === check && isOpen(each));
+  findings.link('controller', unlinked('controller'), unlinked('quorum'));
+  findings.link('leaders', unlinked('leaders'), unlinked('coordinators'));
+  findings.link('replicas', unlinked('replicas'), unlinked('min-in-sync'));
+}
+
+function isOpen({ severity, incident }: Finding): boolean {
+  return severity !== 'ok' && incident === undefined;
+}
+
+/** Brokers that are down together are one incident, because most effects belong to none of them alone. */
+function linkOutage(findings: Findings, circumstances: Circumstances): void {
+  const { state, silent, voters, blocked, unanswered } = circumstances;
+  const open = findings.all.filter(isOpen);
+  const lacking = state.partitions.filter((each) => each.leader < 0 || partitionHealth(each).isUnderReplicated);
+  const missingIn = ({ replicas, inSync, leader }: ClusterPartition): BrokerId[] =>
+    replicas.filter((id) => leader < 0 || silent.has(id) || !inSync.includes(id));
+  const isFault = ({ check, severity, broker }: Finding): boolean => {
+    if (broker === null) return false;
+    if (BROKER_FAULTS.includes(check)) return check === 'broker' || silent.has(broker);
+    return (
+      DISK_FAULTS.includes(check) && severity === 'error' && lacking.some((each) => missingIn(each).includes(broker))
+    );
+  };
+  const faults = open.filter(isFault);
+  const causes = faults.filter((fault) => faults.find(({ broker }) => broker === fault.broker) === fault);
+  const faulty = new Set(causes.map(({ broker }) => broker));
+  const isExplained = (each: ClusterPartition): boolean => missingIn(each).some((id) => faulty.has(id));
+  const addresses = addressesOf(faulty, circumstances);
+  const lacksVoter = voters.some((id) => faulty.has(id));
+  const isEffect = (finding: Finding): boolean => {
+    const { check, broker, message } = finding;
+    if (faults.includes(finding) || unanswered.includes(finding)) return true;
+    if (check === 'bootstrap') return addresses.some((address) => message.startsWith(`${address} `));
+    if (check === 'controller') return lacksVoter;
+    if (check === 'quorum') return faulty.has(broker) || (lacksVoter && broker !== null && finding.severity === 'note');
+    if (check === 'replicas') return lacking.every(isExplained);
+    const topic = NEEDED_TOPICS[check];
+    const needed = blocked.filter((each) => topic === null || each.topic === topic);
+    return needed.length > 0 && needed.every(isExplained);
+  };
+  findings.link('outage', causes, open.filter(isEffect));
+}
+
+/** The bootstrap servers that lead to these brokers. */
+function addressesOf(ids: ReadonlySet<BrokerId | null>, { state, bootstrap }: Circumstances): string[] {
+  const brokers = state.brokers.filter(({ id }) => ids.has(id));
+  const isSame = (left: Endpoint, right: Endpoint): boolean =>
+    left.port === right.port && (left.host === right.host || (isLoopback(left.host) && isLoopback(right.host)));
+  return bootstrap.filter((given) => brokers.some((broker) => isSame(given, broker))).map(formatEndpoint);
+}

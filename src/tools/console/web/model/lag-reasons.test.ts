@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { GroupPartition } from '../../api/api-types.ts';
+import { lagReasons } from './lag-reasons.ts';
+
+function reasonsOf(change: Partial<GroupPartition>, { state = 'Stable', assigned = 1 } = {}): string {
+  const partition = { topic: 'orders', partition: 0, committed: '0', endOffset: '9', lag: 9, lagSeconds: 600 };
+  const partitions = Array.from({ length: assigned }, () => partition);
+  const memberList = assigned === 0 ? [] : [{ id: 'm', instanceId: null, clientId: 'c', host: 'h', partitions }];
+  const partitionList = [{ ...partition, member: 'm', ...change }];
+  return lagReasons({ type: 'classic', state, memberList, partitionList })
+    .map(({ cause, advice }) => `${cause} ${advice}`)
+    .join();
+}
+
+test('each cause of a lag has its explanation', () => {
+  assert.equal(reasonsOf({ lag: 0 }), '');
+  assert.match(reasonsOf({}, { state: 'Empty', assigned: 0 }), /^No consumer/);
+  assert.match(reasonsOf({}, { state: 'PreparingRebalance' }), /rebalancing/);
+  assert.match(reasonsOf({ member: null }), /^No member reads orders-0/);
+  assert.match(reasonsOf({}, { assigned: 2 }), /behind in orders-0.*add consumers/);
+  assert.match(reasonsOf({}), /More of them do not help/);
+  assert.match(reasonsOf({ lagSeconds: 0 }), /keeps up/);
+  assert.equal(reasonsOf({ lagSeconds: null }), '', 'an unknown age is no all-clear');
+});

@@ -1,0 +1,100 @@
+/** The findings on the overview: one for each cause, with its effects. */
+import { useEffect, useState } from 'preact/hooks';
+import { type Incident, incidentsOf, sharesAdvice } from '../../../../server/inspect/checks/incidents.ts';
+import type { Overview, Problem, Quorum } from '../../api/api-types.ts';
+import type { Resource } from '../browser/resource.ts';
+import { CopyBox } from '../components/dialog.tsx';
+import { Loaded, Message } from '../components/messages.tsx';
+import { Section } from '../components/page.tsx';
+import type { Tone } from '../components/text.tsx';
+import { plural } from '../model/format.ts';
+import { visibleText } from '../model/visible-text.ts';
+
+const TONES: Readonly<Record<Problem['severity'], Tone>> = { error: 'bad', warning: 'warning', note: 'quiet' };
+
+interface ProblemsProps {
+  readonly problems: Resource<Problem[]>;
+  readonly overview: Resource<Overview>;
+  readonly quorum: Quorum | undefined;
+}
+
+/** Asks again as soon as the figures beside it change, and gives no all-clear that they contradict. */
+export function Problems({ problems, overview, quorum }: ProblemsProps) {
+  const troubled = quorum?.voters.filter(({ state }) => state !== 'leader' && state !== 'follower') ?? [];
+  const hasQuorumTrouble = troubled.length > 0 || typeof quorum?.problem === 'string';
+  const key = JSON.stringify([overview.data?.healthKey, hasQuorumTrouble, troubled.map(({ id }) => id)]);
+  const [checkedKey, setCheckedKey] = useState<string>();
+  useEffect(() => void problems.reload().then(() => setCheckedKey(key)), [key]);
+  const isCurrent = checkedKey === key;
+  const { unavailablePartitions = 0, underReplicatedPartitions = 0 } = overview.data ?? {};
+  const hasTrouble = unavailablePartitions + underReplicatedPartitions > 0 || hasQuorumTrouble;
+  const isClear = isCurrent && !hasTrouble && overview.error === undefined && problems.error === undefined;
+  return (
+    <Loaded resource={problems}>
+      {(found) => {
+        if (found.length > 0) return <Incidents incidents={incidentsOf(found)} isCurrent={isCurrent} />;
+        if (isClear) return <Message tone="good">No problems found.</Message>;
+        return <Message tone="quiet">Checking the cluster.</Message>;
+      }}
+    </Loaded>
+  );
+}
+
+function Incidents({ incidents, isCurrent }: { incidents: readonly Incident<Problem>[]; isCurrent: boolean }) {
+  return (
+    <Section
+      title={plural(incidents.length, 'finding')}
+      aside={!isCurrent && <span class="quiet">Checking again</span>}
+    >
+      <ul class="messages">
+        {incidents.map(({ severity, causes, effects }) => (
+          <li key={causes[0]!.incident ?? causes[0]!.message}>
+            <Message tone={TONES[severity]}>
+              {causes.map((cause, index) => (
+                <>
+                  <p class={effects.length > 0 ? 'cause' : undefined}>{visibleText(cause.message)}</p>
+                  {!sharesAdvice(causes, index) && <Advice problem={cause} />}
+                </>
+              ))}
+              {effects.length > 0 && <Effects effects={effects} />}
+            </Message>
+          </li>
+        ))}
+      </ul>
+    </Section>
+  );
+}
+
+/** The remedy of the cause also ends its effects, so their own advice is folded. */
+function Effects({ effects }: { effects: readonly Problem[] }) {
+  return (
+    <>
+      <p class="effects-title">Effects</p>
+      <ul class="effects" aria-label="Effects">
+        {effects.map((effect) => (
+          <li key={`${effect.check} ${effect.broker}`}>
+            {effect.remedy === null ? (
+              visibleText(effect.message)
+            ) : (
+              <details>
+                <summary>{visibleText(effect.message)}</summary>
+                <Advice problem={effect} />
+              </details>
+            )}
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+function Advice({ problem: { remedy, commands = [] } }: { problem: Problem }) {
+  return (
+    <>
+      {remedy !== null && <p class="quiet">{visibleText(remedy)}</p>}
+      {commands.map((command) => (
+        <CopyBox key={command} label="Command" text={command} />
+      ))}
+    </>
+  );
+}
