@@ -18,6 +18,7 @@ const AGES_HOURS = [3, 2, 1, 0];
 const TOPICS = [
   { name: 'plain', hours: 2 },
   { name: 'replicated', hours: 2, replicationFactor: 2 },
+  { name: 'aborted', hours: 2 },
   { name: 'tiered', hours: 2, configs: TIERED },
   { name: 'trimmed', hours: 1, start: 2n },
   { name: 'tiered-trimmed', hours: 1, start: 2n, configs: TIERED },
@@ -57,12 +58,19 @@ test('the lag in seconds on three brokers that log in to each other', async (con
   await nodes.start(...BROKERS);
   await using client = new Client({ brokers: nodes.address(1) });
   const [admin, producer] = [client.admin(), client.producer()];
+  const transactional = client.producer({ transactionalId: 'checkout' });
   const consumer = client.consumer({ groupId: 'billing', autoCommit: false });
   for (const { name: topic, replicationFactor = 1, configs = {}, start } of TOPICS) {
     await admin.createTopic({ name: topic, partitions: PARTITIONS.length, replicationFactor, configs });
     for (const hours of AGES_HOURS) {
       const record = { topic, value: 'x'.repeat(1500), timestamp: Date.now() - hours * 3_600_000 };
       await Promise.all(PARTITIONS.map((partition) => producer.send({ ...record, partition })));
+      if (topic !== 'aborted') continue;
+      const aborted = transactional.transaction(async (transaction) => {
+        await Promise.all(PARTITIONS.map((partition) => transaction.send({ ...record, partition })));
+        throw new Error('declined');
+      });
+      await assert.rejects(aborted, /declined/);
     }
     await consumer.commit(PARTITIONS.map((partition) => ({ topic, partition, offset: 1n })));
     if (start !== undefined)

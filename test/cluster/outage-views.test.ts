@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { JSON_OUTPUT, mismatch } from '../../scripts/json-output.ts';
 import { eventually } from '../../src/common/base/until.test-support.ts';
 import type { Finding } from '../../src/server/inspect/checks/findings.ts';
+import { incidentsOf } from '../../src/server/inspect/checks/incidents.ts';
 import type { GroupDetails, Overview, Problem, TopicSummary } from '../../src/tools/console/api/api-types.ts';
 import { type ConsoleClient, openConsole } from '../harness/console/console-client.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
@@ -13,6 +14,8 @@ import { argumentsOf, problemsOf } from '../harness/sluice/suggestions.ts';
 
 const NODES = [1, 2, 3];
 /** With three partitions of the offsets topic, each has another coordinator. */
+/** Checks whose findings are the same without an outage. */
+const UNRELATED = ['safety', 'disk', 'descriptors', 'native'];
 const GROUPS = ['a', 'b', 'c'];
 const LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret"';
 const sluice = new SluiceCommand();
@@ -91,6 +94,12 @@ async function checkViews(views: Views, down: readonly number[], cause: RegExp):
   for (const { message, remedy } of problems) views.context.diagnostic(`${message} → ${remedy}`);
   assert.match(problems[0]!.check, /^(broker|advertised-listener)$/);
   assert.match(problems[0]!.message, cause);
+  const [outage, ...others] = incidentsOf(problems);
+  assert.deepEqual(outage!.causes.map(({ broker }) => broker).sort(), down.toSorted());
+  assert.deepEqual(
+    others.flatMap(({ causes }) => causes).filter(({ check }) => !UNRELATED.includes(check)),
+    [],
+  );
   assert.match(
     problems.find(({ check }) => check === 'leaders')!.message,
     new RegExp(`^${2 * down.length} partitions \\(orders-`),

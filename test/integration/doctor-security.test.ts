@@ -23,7 +23,7 @@ const HOUR_MS = 3_600_000;
 /** One listener for each certificate that a broker can have. */
 const CERTIFICATES = {
   good: {},
-  soon: { validity: { ...valid, untilMs: nowMs + 5.5 * DAY_MS } },
+  soon: { validity: { fromMs: nowMs - 85 * DAY_MS, untilMs: nowMs + 5.5 * DAY_MS } },
   expired: { validity: { ...valid, untilMs: nowMs - HOUR_MS } },
   future: { validity: { ...valid, fromMs: nowMs + HOUR_MS } },
   elsewhere: { hosts: ['kafka.example.com'] },
