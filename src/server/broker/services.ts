@@ -101,6 +101,8 @@ export interface BrokerServices extends FeatureServices {
   readonly servingGate: ServingGate;
   /** Responds to a request that another broker has forwarded in an envelope. */
   readonly handleEnveloped: FrameHandler;
+  /** Responds to a request of this broker itself, which needs no login and has all rights. */
+  readonly handleOwn: FrameHandler;
 }
 
 /** What handlers use of the features. `node/features.ts` builds it. */

@@ -138,9 +138,9 @@ export function createServices(
     servingGate,
     brokerLiveness: role.brokerLiveness,
     handleEnveloped: (frame, connection) => internal.handleEnveloped(frame, connection),
+    handleOwn: (frame, connection) => internal.handleOwn(frame, connection),
   };
-  const handleOwn: FrameHandler = (frame, connection) => internal.handleOwn(frame, connection);
-  const requests = { createTopics, handleOwn, alterPartition: alterPartitionThrough(gateway, context) };
+  const requests = { createTopics, alterPartition: alterPartitionThrough(gateway, context) };
   const features = createFeatures(context, { ...core, ...requests, replicas, image, services: () => services });
   const services: BrokerServices = { ...core, ...features };
   countDurableState(services);

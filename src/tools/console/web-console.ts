@@ -36,7 +36,7 @@ export interface WebConsoleOptions extends LoginOptions {
   /** The directory with the built pages. */
   readonly pagesDirectory: string;
   /** Throughput and lag of the last 24 hours. */
-  readonly history?: History | undefined;
+  readonly history?: Pick<History, 'read'> | undefined;
   /** Default: the registry of the cluster, if it has one. */
   readonly schemaSources?: SchemaSources | undefined;
   /** Routes that this console has instead of others with the same path. */

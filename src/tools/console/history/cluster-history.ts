@@ -2,12 +2,15 @@
 
 import { Admin } from '../../../client/admin/admin.ts';
 import { Cluster } from '../../../client/cluster.ts';
-import type { ClientDependencies } from '../../../client/dependencies.ts';
+import { type ClientDependencies, connectorOf } from '../../../client/dependencies.ts';
 import type { ClusterOptions } from '../../../client/options.ts';
 import { formatEndpoint } from '../../../common/base/endpoint.ts';
 import { sluiceQuery } from '../../../common/protocol/apis/sluice-query.ts';
 import { outgoingSecurity } from '../../../server/broker/authentication/outgoing-security.ts';
-import { interBrokerListener } from '../../../server/config/listeners.ts';
+import { internalConnection } from '../../../server/broker/requests/internal-requests.ts';
+import type { BrokerServices } from '../../../server/broker/services.ts';
+import { type Endpoint, interBrokerListener } from '../../../server/config/listeners.ts';
+import { ownTransport } from '../../../server/node/backups/own-transport.ts';
 import type { BrokerStatus } from '../../../server/node/http/broker-status.ts';
 import { ClusterSampler } from './cluster-sampler.ts';
 import { History, type HistoryDependencies, type HistoryOptions } from './history.ts';
@@ -39,18 +42,34 @@ export function brokerHistory(
   dependencies: ClusterHistoryDependencies,
 ): History | undefined {
   if (broker === undefined || services === undefined) return undefined;
-  const config = services.config();
-  const listener = interBrokerListener(config);
-  const endpoint = broker.advertised.find((each) => each.listener === listener);
+  const listener = interBrokerListener(services.config());
+  const endpoint = broker.advertised.find((each) => each.listener === listener) ?? broker.advertised[0];
   const [directory] = broker.dataDirectories;
   if (endpoint === undefined || directory === undefined) return undefined;
-  const security = outgoingSecurity(config, listener, { ...dependencies, tokenSources: new Map() });
-  const connect: ClientDependencies['connect'] = (options) => dependencies.connect({ ...options, ...security });
+  const connect = connectorOfBroker(services, endpoint, dependencies);
   // The history files go directly into the log directory, because Kafka treats each subdirectory as a partition.
   const options = { clientId: 'sluice-history', bootstrapServers: formatEndpoint(endpoint) };
   const cluster = new Cluster(options, { ...dependencies, connect });
   const sampler = sharedSampler(cluster, services.brokerId, publish);
   return new History({ directory, ...sampling(cluster, sampler) }, dependencies);
+}
+
+/** Requests to the broker itself stay in the process, because a single broker has no user with which it could log in. */
+function connectorOfBroker(
+  services: BrokerServices,
+  own: Endpoint,
+  dependencies: ClusterHistoryDependencies,
+): ClientDependencies['connect'] {
+  const connection = { ...internalConnection(), listenerName: own.listener };
+  const transport = ownTransport(async (frame) =>
+    services.servingGate.isOpen ? services.handleOwn(Buffer.from(frame), connection) : undefined,
+  );
+  const connectToItself = connectorOf({ clock: dependencies.clock, transport });
+  const outgoing = { ...dependencies, tokenSources: new Map() };
+  return async (options) =>
+    formatEndpoint(options) === formatEndpoint(own)
+      ? connectToItself(options)
+      : dependencies.connect({ ...options, ...outgoingSecurity(services.config(), own.listener, outgoing) });
 }
 
 function sampling(cluster: Cluster, sampler: Sampler): Omit<HistoryOptions, 'directory'> {

@@ -6,6 +6,7 @@ import type { Logger } from '../../../../common/base/logging/logger.ts';
 import type { BrokerConfig } from '../../../../server/config/broker-config.ts';
 import type { Exchange } from '../../../../server/http/listener.ts';
 import type { FailedLogin } from '../../../../server/http/login/sessions.ts';
+import { RequestError } from '../../../../server/http/request-error.ts';
 import type { HttpRoute } from '../../../../server/http/routes.ts';
 import { consoleSettings } from '../../../../server/http/settings.ts';
 import type { BrokerStatus } from '../../../../server/node/http/broker-status.ts';
@@ -66,13 +67,15 @@ export class BrokerConsole implements NodeConsole {
 
   async #load(): Promise<WebConsole> {
     const status = this.#status;
-    const [history, { brokerAccess }, { clientRoutes }, { createConsole }] = await Promise.all([
-      this.#openHistory(),
+    const [{ brokerAccess }, { clientRoutes }, { createConsole }] = await Promise.all([
       import('../../../console/broker-access.ts'),
       import('../../../console/api/views/clients.ts'),
       import('../console/create-console.ts'),
     ]);
     const routes = clientRoutes(() => status.services?.clientMetrics.clients() ?? []);
+    // A page can load the console while the broker starts, before there is a history.
+    const history: Pick<History, 'read'> = { read: async (...query) => (await this.#requireHistory()).read(...query) };
+    void this.#openHistory();
     const onFailedLogin = ({ method, user, sender, reason }: FailedLogin): void => {
       const actor = { user: user ?? null, host: sender.address ?? sender.peer, listener: 'console' };
       status.services?.auditLog.recordFailedLogin(actor, { method, reason });
@@ -82,6 +85,12 @@ export class BrokerConsole implements NodeConsole {
       { logger: this.#logger, onFailedLogin },
       { ...consoleSettings(this.#config, disk), history, routes },
     );
+  }
+
+  async #requireHistory(): Promise<History> {
+    const history = await this.#openHistory();
+    if (history !== undefined) return history;
+    throw new RequestError(503, 'NO_HISTORY', 'This node keeps no history. Its log has the reason.');
   }
 
   /** Undefined while the broker starts. */
