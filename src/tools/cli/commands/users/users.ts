@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { clientCommands } from '../../connection/connection-options.ts';
 import { lazy } from '../lazy-action.ts';
+import { addDestroyOptions } from '../safety-options.ts';
 
 export function addUsersCommand(program: Command): void {
   const users = program.command('users').description('manage users that log in with a password (SCRAM)');
@@ -9,12 +10,12 @@ export function addUsersCommand(program: Command): void {
 
   command('list', 'list users').action(lazy(async () => (await import('./list.ts')).listUsers));
 
-  command('create <name>', 'create a user with a new random password, or change its password')
+  addDestroyOptions(command('create <user>', 'create a user with a new random password, or replace its password'))
     .option('--password-file <file>', 'use the password in this file; - reads standard input')
     .option('--mechanism <mechanism>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-256')
     .action(lazy(async () => (await import('./create.ts')).createUser));
 
-  command('delete <name>', 'delete a user with all its passwords')
+  command('delete <user>', 'delete a user with all its passwords')
     .option('--mechanism <mechanism>', 'delete only the password for SCRAM-SHA-256 or SCRAM-SHA-512')
     .action(lazy(async () => (await import('./delete.ts')).deleteUser));
 }
