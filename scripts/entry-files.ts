@@ -72,8 +72,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     quorums/zookeeper/quorum-options quorums/zookeeper/zookeeper-quorum`,
   'server/mirror': `parts control/commands control/coordinator control/frames control/peers control/store
     control/switch-notes copy/copier follow/following login/open-source`,
-  'server/node': `check-start live-config node http/broker-status http/http-address http/node-http http/routes
-    identity/node-directories identity/node-settings identity/older-metadata`,
+  'server/node': `check-start live-config node backups/own-transport http/broker-status http/http-address
+    http/node-http http/routes identity/node-directories identity/node-settings identity/older-metadata`,
   'server/object-store': `object-store open-object-store operations store-url credentials/msk-hosts
     credentials/msk-tokens`,
   'server/queues': `share-partitions write-quota dead-letters/broker-dead-letters delay/delayed-delivery

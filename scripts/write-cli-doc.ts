@@ -8,7 +8,7 @@ import { anchorOf, writeGenerated } from './generated-page.ts';
 import { JSON_OUTPUT } from './json-output.ts';
 import { NAMED_TYPES, TypeWriter } from './json-types.ts';
 
-const CONNECTION_OPTIONS = ['--brokers', '--profile', '--command-config', '--timeout'];
+const CONNECTION_OPTIONS = ['--brokers', '--profile', '--command-config', '--cluster-id', '--timeout'];
 const RUNS_BROKERS = ['start', 'demo', 'test-cluster'];
 
 const HEAD = `# Command line
@@ -46,6 +46,8 @@ Commands work with any Kafka cluster. They take the addresses of the brokers fro
 A command refuses to run if its file names brokers, and a profile or a variable names only other ones. To use a file with other
 brokers, give \`--brokers\`. A file without brokers does not replace the credentials of a profile,
 unless \`--profile\` names it.
+
+With \`--cluster-id ID\`, a command refuses to run if these brokers belong to another cluster.
 
 A profile is a name for a cluster, and for the user that logs in there. Profiles are stored in \`$XDG_CONFIG_HOME/sluice/profiles.json\`, by default
 in \`~/.config\`. \`--timeout 5s\` limits the time of each operation. You can also write these options before the command:

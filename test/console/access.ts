@@ -53,8 +53,8 @@ export function testUsers(context: Context): void {
     assert.ok(await canLogIn(context, NAME, 'first'));
 
     await page.button(NAME).click();
-    await page.field('Password').fill('second');
-    await page.apply('Change password');
+    await page.field('New password').fill('second');
+    await page.apply('Save');
     assert.ok(await canLogIn(context, NAME, 'second'));
     assert.ok(!(await canLogIn(context, NAME, 'first')));
 
@@ -76,7 +76,7 @@ export function testAcls(context: Context): void {
     await page.field('Name').fill('orders');
     assert.match(
       await page.apply('Create ACL'),
-      /^sluice acls create --user alice --operation write --topic orders --brokers /,
+      /^sluice acls create --user alice --operation write --topic orders --cluster-id /,
     );
     await page.row('topic orders').waitFor();
     const acl = {

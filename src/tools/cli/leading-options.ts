@@ -1,4 +1,4 @@
-const OPTIONS_WITH_VALUE = new Set(['-b', '--brokers', '--profile', '--command-config', '--timeout']);
+const OPTIONS_WITH_VALUE = new Set(['-b', '--brokers', '--profile', '--command-config', '--cluster-id', '--timeout']);
 const FLAGS = new Set(['--json']);
 
 /**

@@ -17,8 +17,11 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
     const { runImageTool } = await import('./image/image-tools.ts');
     return runImageTool(args.slice(1)).catch(reportError);
   }
-  const program = createProgram(manifest.version).hook('preAction', (_, command) => {
+  const program = createProgram(manifest.version).hook('preAction', async (_, command) => {
     reportErrorsAsJson(command.opts()['json'] === true);
+    const { clusterId } = command.opts();
+    if (clusterId !== undefined)
+      await (await import('./connection/check-cluster-id.ts')).checkClusterId(clusterId, command.opts());
   });
   if (args[0] === COMPLETE_COMMAND) {
     const { printCompletions } = await import('./commands/completion/print-completions.ts');

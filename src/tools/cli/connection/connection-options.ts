@@ -21,7 +21,7 @@ export interface RegistryFlags extends ClientOptions {
 /** Shorter than the client's default, because a user waits while the command tries the next broker. */
 const CONNECT_TIMEOUT_MS = 4000;
 
-/** Adds --brokers, --profile, --command-config, --timeout and --json. */
+/** Adds --brokers, --profile, --command-config, --cluster-id, --timeout and --json. */
 export function addClientOptions(command: Command): Command {
   return command
     .addOption(jsonOption())
@@ -29,6 +29,7 @@ export function addClientOptions(command: Command): Command {
     .option('-b, --brokers <list>', 'addresses of one or more brokers: HOST:PORT,...')
     .option('--profile <profile>', 'use the brokers and the user of this profile (see sluice profile)')
     .option('--command-config <file>', 'brokers, TLS and SASL settings from the properties file of a Kafka client')
+    .option('--cluster-id <id>', 'refuse to run if the brokers belong to another cluster')
     .option('--timeout <duration>', 'timeout for each operation, such as 5s (default: 60s)')
     .optionsGroup('Options:');
 }

@@ -91,7 +91,8 @@ export class ApiServer {
   async #describe(exchange: Exchange, session: UserSession<ConsoleConnection> | undefined): Promise<Session> {
     const { version, hasHistory, logins } = this.#options;
     const access = await logins.checkClient(exchange);
-    const { bootstrapServers } = access.options;
+    const { bootstrapServers, tls, sasl } = access.options;
+    const isSecured = access.needsLogin || Boolean(tls) || sasl !== undefined;
     const bootstrap = typeof bootstrapServers === 'string' ? bootstrapServers : bootstrapServers.join(',');
     const connection = session?.connection;
     const registry = this.#options.schemaSources?.registry;
@@ -102,7 +103,7 @@ export class ApiServer {
       login: access.needsLogin ? (session === undefined ? 'required' : 'done') : 'none',
       user: session?.user ?? null,
       mechanisms: access.mechanisms,
-      cluster: { id: connection?.cluster.clusterId ?? null, bootstrap },
+      cluster: { id: connection?.cluster.clusterId ?? null, bootstrap, isSecured },
       registry:
         connection &&
         registry &&

@@ -8,6 +8,7 @@
  * Each request other than GET has the content type `application/json`, except the import of a file. Changes without a result
  * respond with `{}`.
  */
+import type { Rights } from '../../../common/security/user-rights.ts';
 
 /** The body of each response with a status from 400 on. */
 export interface ErrorResponse {
@@ -45,6 +46,8 @@ export interface Session {
     readonly id: string | null;
     /** `host:port,...`, for the option --brokers of commands. */
     readonly bootstrap: string;
+    /** Whether clients need TLS or a login, so that a command needs a profile instead of --brokers. */
+    readonly isSecured: boolean;
   };
   /** The URL of the schema registry, if it is not the cluster's own. Missing before the login. */
   readonly registry?: string;
@@ -832,6 +835,15 @@ export interface SaveUserRequest {
   /** Default `SCRAM-SHA-256`. */
   readonly mechanism?: string;
   readonly password: string;
+  /** Refuses with 409 and the code `USER_EXISTS` if the user has a password for any mechanism. */
+  readonly isNew?: boolean;
+}
+
+/** `POST /api/users/rights` creates the ACLs of `grant`, and then deletes those of `revoke`. Other ACLs stay. */
+export interface ChangeRightsRequest {
+  readonly name: string;
+  readonly grant: Rights;
+  readonly revoke: Rights;
 }
 
 /** The body of `DELETE /api/users`. */

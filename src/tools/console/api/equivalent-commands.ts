@@ -8,6 +8,7 @@ import type {
   AddJobRequest,
   AddPartitionsRequest,
   ChangeConfigsRequest,
+  ChangeRightsRequest,
   ConfigResourceType,
   CreateQueueRequest,
   CreateTopicRequest,
@@ -33,13 +34,18 @@ import type {
 type Option = string | readonly [name: string, value: string | number];
 
 export class EquivalentCommands {
-  readonly #brokers: string;
+  /** The option that chooses the cluster, as it appears in commands. */
+  readonly target: string;
   readonly #registry: readonly Option[];
 
-  /** The session has both: `cluster.bootstrap` and `registry`. */
-  constructor(brokers: string, registry?: string) {
+  /**
+   * The session has all three. With --brokers, a command would ignore the TLS and login of the current profile. So a command for
+   * a secured cluster has its id instead, and refuses a profile of another cluster.
+   */
+  constructor(brokers: string, registry?: string, securedClusterId?: string) {
     this.#registry = optionIfSet('--registry', registry);
-    this.#brokers = brokers;
+    this.target =
+      securedClusterId === undefined ? `--brokers ${quote(brokers)}` : `--cluster-id ${quote(securedClusterId)}`;
   }
 
   createTopic({ name, partitions, replicationFactor, configs = {} }: CreateTopicRequest): string {
@@ -234,6 +240,21 @@ export class EquivalentCommands {
     return this.#command('users create', name, [...optionIfSet('--mechanism', mechanism), ['--password-file', '-']]);
   }
 
+  /** The command prints a random password. */
+  createUser({ name, mechanism }: DeleteUserRequest): string {
+    return this.#command('users create', name, optionIfSet('--mechanism', mechanism));
+  }
+
+  /** One command for the new rights and one for the removed ones, if there are any. */
+  changeRights({ name, grant, revoke }: ChangeRightsRequest): string[] {
+    return Object.entries({ 'acls create': grant, 'acls delete': revoke }).flatMap(([verb, rights]) => {
+      const options = Object.entries(rights).flatMap(([right, names]) =>
+        names.map((each): Option => [`--${dashed(right)}`, each]),
+      );
+      return options.length === 0 ? [] : [this.#command(verb, undefined, [userOption(`User:${name}`), ...options])];
+    });
+  }
+
   deleteUser({ name, mechanism }: DeleteUserRequest): string {
     return this.#command('users delete', name, optionIfSet('--mechanism', mechanism));
   }
@@ -255,7 +276,7 @@ export class EquivalentCommands {
   }
 
   #command(verb: string, names: string | readonly string[] = [], options: readonly Option[] = []): string {
-    const all: readonly Option[] = [...options, ['--brokers', this.#brokers]];
+    const all: readonly Option[] = [...options, this.target];
     const texts = all.flatMap((option) => (typeof option === 'string' ? [option] : [option[0], quote(`${option[1]}`)]));
     const list = [names].flat();
     // After `--`, a name that begins with a dash is not taken for an option.
@@ -315,13 +336,21 @@ function aclOptions({
 }: Acl): Option[] {
   const resource = RESOURCE_OPTIONS[resourceType];
   return [
-    ['--user', principal.replace(/^User:(?![A-Za-z]+:)/, '')],
+    userOption(principal),
     ...(permission === 'deny' ? ['--deny'] : []),
-    ['--operation', operation.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)],
+    ['--operation', dashed(operation)],
     resource === undefined ? '--cluster' : [resource, resourceName],
     ...(patternType === 'prefixed' ? ['--prefixed'] : []),
     ...optionIfSet('--host', host === '*' ? undefined : host),
   ];
+}
+
+function userOption(principal: string): Option {
+  return ['--user', principal.replace(/^User:(?![A-Za-z]+:)/, '')];
+}
+
+function dashed(name: string): string {
+  return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
 function entityOptions({ user, clientId, ip }: QuotaEntity): Option[] {

@@ -8,7 +8,7 @@ export function addAclsCommand(program: Command): void {
   const acls = program.command('acls').description('manage what users may do');
   const command = (usage: string, description: string): Command =>
     addClientOptions(acls.command(usage).description(description))
-      .option('--user <name>', 'the user; * stands for all', once('--user'))
+      .option('--user <user>', 'the user; * stands for all', once('--user'))
       .option('--topic <topic>', 'a topic; * stands for all', once('--topic'))
       .option('--group <group>', 'a group; * stands for all', once('--group'))
       .option('--transactional-id <id>', 'a transactional id; * stands for all', once('--transactional-id'))
@@ -25,7 +25,13 @@ export function addAclsCommand(program: Command): void {
       )
       .addOption(new Option('--prefixed', 'all resources whose name begins with the given one').default(false))
       .addOption(new Option('--deny', 'forbid the operation instead of allowing it').default(false))
-      .option('--host <host>', 'only from this address or subnet', once('--host', '*'), '*');
+      .option('--host <host>', 'only from this address or subnet', once('--host', '*'), '*')
+      .optionsGroup('Usual rights, instead of a resource and --operation (repeatable; a name can end with *):')
+      .option('--produce-to <topic>', 'Write on the topic', collect, [])
+      .option('--consume-from <topic>', 'Read on the topic; a consumer in a group also needs --in-group', collect, [])
+      .option('--in-group <group>', 'Read on the group', collect, [])
+      .option('--work-on <queue>', 'Read on the topic and the group of the queue', collect, [])
+      .optionsGroup('Options:');
 
   command('list', 'list ACLs').action(lazy(async () => (await import('./list.ts')).listAcls));
   changing('create', 'allow a user to do something').action(lazy(async () => (await import('./change.ts')).createAcls));

@@ -193,7 +193,7 @@ ${nodes.map((node) => `     ${node.directory} -> ${node.broker}`).join('\n')}
      sluice profile use ${name}
      sluice doctor
      sluice users create NAME
-     sluice acls create --user NAME --topic TOPIC --operation read --operation write
+     sluice acls create --user NAME --produce-to TOPIC --consume-from TOPIC --in-group GROUP
 
 The console is at ${nodes[0]!.console}. The password of ${ADMIN} is in ${join(directory, ADMIN, 'password')}.
 Clients and browsers must trust ${join(directory, ADMIN, AUTHORITY.certificate)}.

@@ -19,6 +19,17 @@ describe('completionOf', () => {
     assert.deepEqual(words('no-such', ''), words(''), 'ignores an unknown command');
   });
 
+  it('asks for the names of queues, mirrors and users', () => {
+    const lines = {
+      queues: ['queues pause', 'queues describe', 'acls create --work-on'],
+      mirrors: ['mirrors describe'],
+      users: ['users delete', 'acls list --user', 'quotas list --user'],
+    };
+    for (const [kind, each] of Object.entries(lines)) {
+      for (const line of each) assert.equal(completionOf(program, [...line.split(' '), '']).names, kind, line);
+    }
+  });
+
   it('completes options that are not given yet or are repeatable', () => {
     assert.deepEqual(words('consume', 'orders', '--is'), ['--isolation']);
     assert.deepEqual(words('consume', 'orders', '--isolation', 'read_committed', '--is'), []);

@@ -10,7 +10,7 @@ export interface Candidate {
 }
 
 /** Names that the caller must read from the cluster or the user's profiles. */
-export type NameKind = 'topics' | 'groups' | 'brokers' | 'profiles' | 'subjects';
+export type NameKind = 'topics' | 'groups' | 'brokers' | 'profiles' | 'subjects' | 'queues' | 'mirrors' | 'users';
 
 type Connection = ConnectionOptions & { readonly registry?: string };
 
@@ -36,6 +36,9 @@ const NAMES: Readonly<Record<string, NameKind>> = {
   profile: 'profiles',
   profiles: 'profiles',
   subject: 'subjects',
+  queue: 'queues',
+  mirror: 'mirrors',
+  user: 'users',
 };
 const PATHS = new Set(['file', 'files', 'dir', 'directories']);
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
@@ -82,6 +85,8 @@ export function completionOf(program: Command, words: readonly string[]): Comple
   if (argument.argChoices !== undefined) return { ...none, candidates: withoutDescription(argument.argChoices) };
   // In `config describe topic NAME`, the first argument is the type of the second.
   const resourceType = command.parent?.name() === 'config' ? line.args[0] : undefined;
+  // The groups of `sluice queues` are share groups.
+  if (command.parent?.name() === 'queues' && argument.name() === 'group') return { ...none, names: 'queues' };
   return { ...none, ...byPlaceholder(resourceType ?? argument.name()) };
 }
 
@@ -125,7 +130,8 @@ class ParsedLine {
 
   #setConnection(option: Option, value: string): void {
     const name = option.attributeName();
-    if (name === 'brokers' || name === 'profile' || name === 'registry') this.connection[name] = value;
+    if (name === 'brokers' || name === 'profile' || name === 'commandConfig' || name === 'registry')
+      this.connection[name] = value;
   }
 
   option(flag: string): Option | undefined {

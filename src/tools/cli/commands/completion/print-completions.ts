@@ -45,6 +45,12 @@ async function readNames(kind: NameKind, { connection, prefix }: Completion): Pr
         .map(({ name, partitions }) => ({ word: name, description: formatCounted(partitions.length, 'partition') }));
     case 'groups':
       return (await admin.listGroups()).map(({ id, state }) => ({ word: id, description: state }));
+    case 'queues':
+      return (await admin.listGroups({ types: ['share'] })).map(({ id, state }) => ({ word: id, description: state }));
+    case 'mirrors':
+      return (await admin.listMirrors()).map(({ name, from }) => ({ word: name, description: `from ${from}` }));
+    case 'users':
+      return [...new Set((await admin.listUsers()).map(({ name }) => name))].map((word) => ({ word, description: '' }));
     case 'brokers':
       return (await admin.describeCluster()).brokers.map(({ id, host, port }) => {
         return { word: String(id), description: formatEndpoint({ host, port }) };

@@ -17,7 +17,7 @@ export function addQuotasCommand(program: Command): void {
   const quotas = program.command('quotas').description('limit the throughput and request rates of clients');
   const command = (usage: string, description: string): Command =>
     addClientOptions(quotas.command(usage).description(description))
-      .option('--user <name>', 'a user', once('--user'))
+      .option('--user <user>', 'a user', once('--user'))
       .option('--client-id <id>', 'clients with this id; of one user, if given with --user', once('--client-id'))
       .option('--ip <address>', 'an IP address', once('--ip'))
       .addOption(new Option('--default-user', 'all users without a quota of their own').default(false))

@@ -3,20 +3,22 @@
 import type { Acl as ClientAcl } from '../../../../client/admin/acls.ts';
 import { allOrThrow } from '../../../../client/admin/outcome.ts';
 import type { QuotaEntity as ClientEntity } from '../../../../client/admin/quotas.ts';
-import { must, oneOf, text } from '../../../../client/arguments.ts';
+import { fields, flag, listOf, must, oneOf, text } from '../../../../client/arguments.ts';
 import { PatternType, Permission, ResourceType } from '../../../../common/security/acl-types.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import { SCRAM_MECHANISMS } from '../../../../common/security/sasl/scram-keys.ts';
+import { aclsOfRights, nameProblem, type Right, type Rights } from '../../../../common/security/user-rights.ts';
 import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
 import { DEFAULT_ENTITY, readQuotas } from '../../../../server/inspect/views/quotas.ts';
-import type { Acl, Done, Quota, QuotaEntity, User } from '../api-types.ts';
+import type { Acl, ChangeRightsRequest, Done, Quota, QuotaEntity, User } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 export const securityRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/users', handle: listUsers },
   { method: 'POST', path: '/api/users', handle: saveUser },
   { method: 'DELETE', path: '/api/users', handle: deleteUser },
+  { method: 'POST', path: '/api/users/rights', handle: changeRights },
   { method: 'GET', path: '/api/acls', handle: listAcls },
   { method: 'POST', path: '/api/acls', handle: createAcl },
   { method: 'DELETE', path: '/api/acls', handle: deleteAcl },
@@ -38,8 +40,41 @@ function credentialIn(body: unknown): Credential {
 }
 
 async function saveUser({ admin, body }: ApiRequest): Promise<Done> {
-  const { password } = checkedBody<{ readonly password: string }>(body, { password: FILLED }, {});
-  allOrThrow(await admin.createUsers([{ ...credentialIn(body), password }]));
+  const { password, isNew } = checkedBody<{ readonly password: string; readonly isNew?: boolean }>(
+    body,
+    { password: FILLED },
+    { isNew: flag },
+  );
+  const credential = credentialIn(body);
+  if (isNew && (await admin.listUsers()).some(({ name }) => name === credential.name)) {
+    const remedy = 'Choose another name, or open the user in the list to change it.';
+    throw new RequestError(409, 'USER_EXISTS', `The user ${credential.name} exists already.`, remedy);
+  }
+  allOrThrow(await admin.createUsers([{ ...credential, password }]));
+  return {};
+}
+
+const namesFor = (right: Right) =>
+  listOf(must('a name, which can end with *', (name) => typeof name === 'string' && !nameProblem(right, name)));
+
+const RIGHT_LISTS = fields<Rights>(
+  {
+    produceTo: namesFor('produceTo'),
+    consumeFrom: namesFor('consumeFrom'),
+    inGroup: namesFor('inGroup'),
+    workOn: namesFor('workOn'),
+  },
+  {},
+);
+
+/** Grants first, so that a program which moves from a name to a prefix is never refused. */
+async function changeRights({ admin, body }: ApiRequest): Promise<Done> {
+  const checks = { name: FILLED, grant: RIGHT_LISTS, revoke: RIGHT_LISTS };
+  const { name, grant, revoke } = checkedBody<ChangeRightsRequest>(body, checks, {});
+  if (name === '*') throw invalidRequest('the ACLs of the user * would apply to all users');
+  const [created, deleted] = [aclsOfRights(`User:${name}`, grant), aclsOfRights(`User:${name}`, revoke)];
+  if (created.length > 0) allOrThrow(await admin.createAcls(created));
+  if (deleted.length > 0) allOrThrow(await admin.deleteAcls(deleted));
   return {};
 }
 

@@ -49,6 +49,8 @@ export function allowsChanges(): boolean {
 }
 
 /** Builds the commands that pages show before a change. */
-export const commands = computed(
-  () => new EquivalentCommands(session.value?.cluster.bootstrap ?? '', session.value?.registry),
-);
+export const commands = computed(() => {
+  const { cluster, registry } = session.value ?? {};
+  const securedClusterId = cluster?.isSecured ? (cluster.id ?? undefined) : undefined;
+  return new EquivalentCommands(cluster?.bootstrap ?? '', registry, securedClusterId);
+});

@@ -3,6 +3,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { copy } from '../browser/clipboard.ts';
 import { notify } from '../browser/notices.ts';
 import { reloadAll } from '../browser/resource.ts';
+import { session } from '../browser/session.ts';
 import { useSubmit } from '../browser/submit.ts';
 import { visibleText } from '../model/visible-text.ts';
 import { Button, TextField } from './controls.tsx';
@@ -101,6 +102,7 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
     notify(typeof done === 'string' ? done : done(result));
     await reloadAll();
   });
+  const commandLabel = `Equivalent command${session.value?.cluster.isSecured ? ', with your current profile' : ''}`;
   const isReady = command !== undefined && (typedName === undefined || typed === typedName);
   return (
     <Dialog label={title} isWide={isWide} onClose={onClose}>
@@ -110,7 +112,7 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
         {typedName !== undefined && (
           <TextField label={`Type "${visibleText(typedName)}" to confirm`} value={typed} onInput={setTyped} />
         )}
-        {command && <CopyBox label="Equivalent command" text={command} />}
+        {command && <CopyBox label={commandLabel} text={command} />}
         {command === null && <p class="quiet small">The command line has no equivalent.</p>}
         {error !== undefined && <ErrorMessage error={error} />}
         <div class="actions">

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { importCommand } from './import-command.ts';
 
-const options = { brokers: 'a:9092', topic: 'orders', keepsPartitions: true } as const;
+const options = { target: '--brokers a:9092', topic: 'orders', keepsPartitions: true } as const;
 
 test('the command sends the same file in the same format', () => {
   assert.equal(

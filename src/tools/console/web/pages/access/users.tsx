@@ -1,21 +1,45 @@
-import { useState } from 'preact/hooks';
-import type { SaveUserRequest, User } from '../../../api/api-types.ts';
+import { useMemo } from 'preact/hooks';
+import { rightsOfAcls } from '../../../../../common/security/user-rights.ts';
+import type { Acl, User } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
+import { useResource } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
-import { Select, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
-import { type DeleteProps, EditableList, type FormProps } from '../../components/editable-list.tsx';
+import { type DeleteProps, EditableList } from '../../components/editable-list.tsx';
+import { hasFeature } from '../../components/feature.tsx';
 import { type Column, fieldColumn, numberColumn } from '../../components/table.tsx';
+import { Name } from '../../components/text.tsx';
 import { formatCount } from '../../model/format.ts';
-
-const MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'];
+import { rightLines } from '../../model/right-fields.ts';
+import { UserForm } from './user-form.tsx';
 
 const COLUMNS: readonly Column<User>[] = [
-  fieldColumn('mechanism', 'Mechanism', { width: '9.5rem' }, ({ mechanism }) => mechanism),
-  numberColumn('iterations', 'Iterations', { width: '8rem', from: 'tablet' }, formatCount),
+  fieldColumn('mechanism', 'Mechanism', { width: '9.5rem', from: 'tablet' }, ({ mechanism }) => mechanism),
+  numberColumn('iterations', 'Iterations', { width: '8rem', from: 'desktop' }, formatCount),
 ];
 
+function rightsColumn(acls: readonly Acl[]): Column<User> {
+  const byPrincipal = new Map<string, Acl[]>();
+  for (const acl of acls) {
+    if (!byPrincipal.has(acl.principal)) byPrincipal.set(acl.principal, []);
+    byPrincipal.get(acl.principal)!.push(acl);
+  }
+  const render = ({ name }: User) => {
+    const { rights, others } = rightsOfAcls(byPrincipal.get(`User:${name}`) ?? []);
+    const lines = rightLines(rights, others.length);
+    if (lines.length === 0) return <span class="quiet">no ACLs</span>;
+    return lines.map((line) => (
+      <div key={line}>
+        <Name>{line}</Name>
+      </div>
+    ));
+  };
+  return { id: 'rights', title: 'Rights', wraps: true, render };
+}
+
 export function UsersPage() {
+  const acls = useResource<Acl[]>(hasFeature('acls') ? '/api/acls' : undefined).data;
+  const columns = useMemo(() => (acls === undefined ? COLUMNS : [rightsColumn(acls), ...COLUMNS]), [acls]);
   return (
     <EditableList<User>
       title="Users"
@@ -23,51 +47,11 @@ export function UsersPage() {
       noun="user"
       purpose="Programs log in with the name and password of a user, if the brokers have a listener with SASL."
       first={{ title: 'User', text: ({ name }) => name }}
-      others={COLUMNS}
+      others={columns}
       rowKey={({ name, mechanism }) => `${mechanism} ${name}`}
       form={UserForm}
       deletion={DeleteUser}
     />
-  );
-}
-
-/** Creates a user, or changes the password of one. */
-function UserForm({ row, onClose }: FormProps<User>) {
-  const [name, setName] = useState(row?.name ?? '');
-  const [mechanism, setMechanism] = useState(row?.mechanism ?? MECHANISMS[0]!);
-  const [password, setPassword] = useState('');
-  const body: SaveUserRequest = { name, mechanism, password };
-  return (
-    <ChangeDialog
-      title={row === undefined ? 'Create user' : `Change the password of ${name}`}
-      action={row === undefined ? 'Create user' : 'Change password'}
-      command={name === '' || password === '' ? undefined : commands.value.saveUser({ name, mechanism })}
-      onApply={() => request('/api/users', { method: 'POST', body })}
-      done={row === undefined ? `User ${name} is created.` : `The password of ${name} is changed.`}
-      onClose={onClose}
-    >
-      {row === undefined && (
-        <>
-          <TextField label="Name" value={name} onInput={setName} isRequired hasFocus />
-          <Select
-            label="Mechanism"
-            value={mechanism}
-            options={MECHANISMS.map((each) => [each, each] as const)}
-            onChange={setMechanism}
-          />
-        </>
-      )}
-      <TextField
-        label="Password"
-        type="password"
-        value={password}
-        onInput={setPassword}
-        autocomplete="new-password"
-        hint="The command reads the password from its standard input."
-        isRequired
-        hasFocus={row !== undefined}
-      />
-    </ChangeDialog>
   );
 }
 

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { ImportResult } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
-import { session } from '../../browser/session.ts';
+import { commands } from '../../browser/session.ts';
 import { Check, Segments } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { formatBytes, plural } from '../../model/format.ts';
@@ -34,12 +34,12 @@ export function ImportDialog({ topic, onClose }: { topic: string; onClose: () =>
     format,
     partitions: keepsPartitions && format !== 'lines' ? 'keep' : undefined,
   });
-  const brokers = session.value?.cluster.bootstrap ?? '';
+  const { target } = commands.value;
   return (
     <ChangeDialog
       title={`Import records into ${topic}`}
       action="Import"
-      command={file && importCommand({ brokers, topic, file: file.name, format, keepsPartitions })}
+      command={file && importCommand({ target, topic, file: file.name, format, keepsPartitions })}
       onApply={() => request<ImportResult>(url, { method: 'POST', body: file })}
       done={({ records, bytes }) => `${plural(records, 'record')} imported from ${formatBytes(bytes)}.`}
       onClose={onClose}

@@ -1,0 +1,16 @@
+/** `--cluster-id`, with which a command that was copied from a console cannot reach the cluster of another profile. */
+import { SluiceError } from '../../../common/base/errors.ts';
+import { type ConnectionOptions, clusterOptionsOf } from './connection-options.ts';
+import { openCluster } from './open-cluster.ts';
+
+/** Throws INVALID_ARGUMENT, and like `openCluster`. */
+export async function checkClusterId(expected: string, options: ConnectionOptions): Promise<void> {
+  await using cluster = await openCluster(options, 'sluice-cluster-id');
+  await cluster.retrying(undefined, () => cluster.fetchMetadata([]));
+  if (cluster.clusterId === expected) return;
+  const { bootstrapServers } = clusterOptionsOf(options, '');
+  const message = `${bootstrapServers} belongs to the cluster ${cluster.clusterId}, but --cluster-id names ${expected}`;
+  throw new SluiceError('INVALID_ARGUMENT', message, {
+    remedy: 'Add --profile with the profile of that cluster. sluice profile list shows the profiles.',
+  });
+}

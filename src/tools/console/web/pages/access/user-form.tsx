@@ -1,0 +1,255 @@
+/** The form that creates a user with its rights, or changes the password and the rights of one. */
+import { useRef, useState } from 'preact/hooks';
+import {
+  hasRights,
+  NO_RIGHTS,
+  RIGHT_NAMES,
+  type Right,
+  type Rights,
+  rightsBeyond,
+  rightsOfAcls,
+} from '../../../../../common/security/user-rights.ts';
+import type { Acl, ChangeRightsRequest, SaveUserRequest, TopicSummary, User } from '../../../api/api-types.ts';
+import { request } from '../../browser/api.ts';
+import { useResource } from '../../browser/resource.ts';
+import { commands } from '../../browser/session.ts';
+import { Button, Select, TextField } from '../../components/controls.tsx';
+import { ChangeDialog, CopyBox, Dialog } from '../../components/dialog.tsx';
+import type { FormProps } from '../../components/editable-list.tsx';
+import { hasFeature } from '../../components/feature.tsx';
+import { ErrorMessage, Loading } from '../../components/messages.tsx';
+import { Name } from '../../components/text.tsx';
+import { ruleText } from '../../model/acl-fields.ts';
+import { plural } from '../../model/format.ts';
+import { fieldFault, namesIn } from '../../model/right-fields.ts';
+
+const MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'];
+const RANDOM_PASSWORD_BYTES = 16;
+const MAX_SHOWN_ACLS = 5;
+const MAX_SUGGESTIONS = 50;
+
+export function UserForm({ row, onClose }: FormProps<User>) {
+  return row === undefined ? <CreateUser onClose={onClose} /> : <ChangeUser user={row} onClose={onClose} />;
+}
+
+function CreateUser({ onClose }: { onClose: () => void }) {
+  const [name, setName] = useState('');
+  const [mechanism, setMechanism] = useState(MECHANISMS[0]!);
+  const [password, setPassword] = useState('');
+  const [randomPassword] = useState(newPassword);
+  const [isClosed, setClosed] = useState(false);
+  // If the user is created but its ACLs fail, the next attempt writes only those.
+  const created = useRef<SaveUserRequest | undefined>(undefined);
+  const users = useResource<User[]>('/api/users').data;
+  const form = useRightsForm(name);
+  if (isClosed) return <PasswordDialog user={created.current!} onClose={onClose} />;
+  const isTaken = created.current === undefined && users?.some((user) => user.name === name) === true;
+  const create = async (): Promise<void> => {
+    const body = { name, mechanism, password: password || randomPassword, isNew: true };
+    if (created.current === undefined) await request('/api/users', { method: 'POST', body });
+    created.current ??= body;
+    await form.save();
+  };
+  const login =
+    password === '' ? commands.value.createUser({ name, mechanism }) : commands.value.saveUser({ name, mechanism });
+  const steps = created.current === undefined ? [login, ...form.commands] : form.commands;
+  return (
+    <ChangeDialog
+      title="Create user"
+      action={created.current === undefined ? 'Create user' : 'Save rights'}
+      isWide
+      command={name === '' || isTaken || !form.isValid ? undefined : steps.join(' && ')}
+      onApply={create}
+      done={`User ${name} is created.`}
+      onClose={() => (created.current?.password === randomPassword ? setClosed(true) : onClose())}
+    >
+      {created.current === undefined ? (
+        <div class="form-row user-fields">
+          <TextField
+            label="Name"
+            value={name}
+            onInput={setName}
+            fault={isTaken ? 'This user exists. Open it in the list to change it.' : undefined}
+            isRequired
+            hasFocus
+          />
+          <TextField
+            label="Password"
+            type="password"
+            value={password}
+            onInput={setPassword}
+            autocomplete="new-password"
+            placeholder="A random one"
+          />
+          <Select
+            label="Mechanism"
+            value={mechanism}
+            options={MECHANISMS.map((each) => [each, each] as const)}
+            onChange={setMechanism}
+          />
+        </div>
+      ) : (
+        <p>
+          User <Name>{name}</Name> is created, but does not have these rights yet.
+        </p>
+      )}
+      <RightFields form={form} />
+    </ChangeDialog>
+  );
+}
+
+function ChangeUser({ user: { name, mechanism }, onClose }: { user: User; onClose: () => void }) {
+  const [password, setPassword] = useState('');
+  const form = useRightsForm(name);
+  const steps = password === '' ? form.commands : [...form.commands, commands.value.saveUser({ name, mechanism })];
+  // The password comes last, because it ends the session of a user who changes its own.
+  const save = async (): Promise<void> => {
+    await form.save();
+    if (password !== '') await request('/api/users', { method: 'POST', body: { name, mechanism, password } });
+  };
+  return (
+    <ChangeDialog
+      title={`User ${name}`}
+      action="Save"
+      isWide
+      command={steps.length === 0 || !form.isValid ? undefined : steps.join(' && ')}
+      onApply={save}
+      done={password === '' ? `The rights of ${name} are changed.` : `User ${name} has a new password.`}
+      onClose={onClose}
+    >
+      <RightFields form={form} />
+      <TextField
+        label="New password"
+        type="password"
+        value={password}
+        onInput={setPassword}
+        autocomplete="new-password"
+        placeholder="Unchanged"
+        hint={password === '' ? undefined : `Programs with the old password for ${mechanism} cannot log in any more.`}
+      />
+    </ChangeDialog>
+  );
+}
+
+function newPassword(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(RANDOM_PASSWORD_BYTES));
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+}
+
+function PasswordDialog({ user, onClose }: { user: SaveUserRequest; onClose: () => void }) {
+  return (
+    <Dialog label="Copy the password" onClose={onClose}>
+      <div class="content">
+        <h2>Copy the password</h2>
+        <p>
+          Programs log in as <Name>{user.name}</Name> with {user.mechanism}. The cluster cannot show the password again.
+        </p>
+        <CopyBox label="Password" text={user.password} />
+        <div class="actions">
+          <Button kind="primary" onClick={onClose}>
+            Done
+          </Button>
+        </div>
+      </div>
+    </Dialog>
+  );
+}
+
+/** Saves only what differs from the ACLs at the opening of the form, so that it undoes nobody's change. */
+function useRightsForm(name: string) {
+  const { data, error } = useResource<Acl[]>(hasFeature('acls') ? '/api/acls' : undefined);
+  const [edits, setEdits] = useState<Partial<Record<Right, string>>>({});
+  const acls = useRef(data);
+  if (acls.current === undefined || Object.keys(edits).length === 0) acls.current = data;
+  // A new user can have ACLs too: they outlast a deleted user of that name.
+  const { rights: before, others } = rightsOfAcls(
+    acls.current?.filter((acl) => acl.principal === `User:${name}`) ?? [],
+  );
+  const textOf = (right: Right): string =>
+    edits[right] ?? (right === 'inGroup' && suggestsGroup() ? name : before[right].join(', '));
+  const suggestsGroup = (): boolean =>
+    before.consumeFrom.length + before.inGroup.length === 0 &&
+    namesIn(textOf('consumeFrom')).length > 0 &&
+    !/[,*]/.test(name);
+  const after: Record<Right, readonly string[]> = { ...NO_RIGHTS };
+  for (const right of RIGHT_NAMES) after[right] = namesIn(textOf(right));
+  const body: ChangeRightsRequest = { name, grant: rightsBeyond(after, before), revoke: rightsBeyond(before, after) };
+  return {
+    isLoaded: acls.current !== undefined,
+    error,
+    others,
+    rights: after as Rights,
+    textOf,
+    edit: (right: Right, text: string) => setEdits({ ...edits, [right]: text }),
+    isValid: RIGHT_NAMES.every((right) => fieldFault(right, textOf(right)) === undefined),
+    commands: commands.value.changeRights(body),
+    save: async (): Promise<void> => {
+      if (hasRights(body.grant) || hasRights(body.revoke)) await request('/api/users/rights', { method: 'POST', body });
+    },
+  };
+}
+
+function RightFields({ form }: { form: ReturnType<typeof useRightsForm> }) {
+  const topics = useResource<TopicSummary[]>('/api/topics', Number.POSITIVE_INFINITY).data;
+  if (!hasFeature('acls')) return <p class="quiet">This cluster has no ACLs, so every user may do everything.</p>;
+  if (!form.isLoaded) return form.error === undefined ? <Loading>Rights</Loading> : <ErrorMessage error={form.error} />;
+  const known = topics?.filter(({ isInternal }) => !isInternal).map(({ name }) => name);
+  const field = (right: Right, label: string, placeholder: string) => {
+    const text = form.textOf(right);
+    const names = right === 'inGroup' ? undefined : known;
+    const missing = names && form.rights[right].filter((name) => !name.endsWith('*') && !names.includes(name));
+    return (
+      <TextField
+        label={label}
+        value={text}
+        onInput={(next) => form.edit(right, next)}
+        placeholder={placeholder}
+        options={names && suggestions(text, names)}
+        fault={fieldFault(right, text)}
+        hint={missing?.length ? `Does not exist yet: ${missing.join(', ')}` : undefined}
+      />
+    );
+  };
+  return (
+    <>
+      <div class="user-rights">
+        {field('consumeFrom', 'May consume from', 'Topics')}
+        {field('inGroup', 'In the groups', 'Consumer groups')}
+        {field('produceTo', 'May produce to', 'Topics, or queues to add jobs to')}
+        {field('workOn', 'May work on', 'Queues')}
+      </div>
+      <p class="quiet small">
+        Separate names with commas. orders.* stands for all that begin with "orders.", and * for all.
+      </p>
+      {form.others.length > 0 && <OtherAcls acls={form.others} />}
+    </>
+  );
+}
+
+/** Completes the name after the last comma. */
+function suggestions(text: string, names: readonly string[]): string[] {
+  const last = text.slice(text.lastIndexOf(',') + 1).trimStart();
+  const start = text.slice(0, text.length - last.length);
+  const matching = names.filter((name) => name !== last && name.startsWith(last));
+  return matching.slice(0, MAX_SUGGESTIONS).map((name) => start + name);
+}
+
+function OtherAcls({ acls }: { acls: readonly Acl[] }) {
+  const more = acls.length - MAX_SHOWN_ACLS;
+  return (
+    <div class="other-acls">
+      <h3>Other ACLs, which stay as they are</h3>
+      <ul>
+        {acls.slice(0, MAX_SHOWN_ACLS).map((acl) => {
+          const text = `${acl.permission === 'allow' ? 'Allowed' : 'Denied'}: ${ruleText(acl)}`;
+          return (
+            <li key={JSON.stringify(acl)}>
+              <Name>{acl.host === '*' ? text : `${text}, from ${acl.host}`}</Name>
+            </li>
+          );
+        })}
+        {more > 0 && <li class="quiet">{plural(more, 'more ACL')} on the page ACLs</li>}
+      </ul>
+    </div>
+  );
+}
