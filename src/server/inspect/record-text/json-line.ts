@@ -1,9 +1,12 @@
 /** Writes records as JSON. */
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
-import type { DecodedPart, DecodedRecord } from '../../../client/schemas/record-decoder.ts';
+import type { DecodedContent, UndecodedContent } from '../../../client/schemas/record-decoder.ts';
 import type { Int64 } from '../../../common/base/bytes/int64.ts';
 import { exactTimestampOf } from '../../../common/base/exact-values.ts';
 import { stringifyWithBigints } from '../../../common/base/text/json-number.ts';
+
+/** The console has decoders that are no type of schema. */
+export type PrintedPart = UndecodedContent | (Omit<DecodedContent, 'type'> & { readonly type: string });
 
 /** A record as a line of `consume --json`, which `parseJsonRecord` reads. */
 export function jsonLine(record: ConsumedRecord): Uint8Array {
@@ -22,7 +25,10 @@ export function jsonLine(record: ConsumedRecord): Uint8Array {
 }
 
 /** Like `jsonLine`, with decoded parts as JSON values, and the field `decoded` for their schemas and errors. */
-export function decodedJsonLine(record: ConsumedRecord, { key, value }: DecodedRecord): Uint8Array {
+export function decodedJsonLine(
+  record: ConsumedRecord,
+  { key, value }: Record<'key' | 'value', PrintedPart | undefined>,
+): Uint8Array {
   const { topic, partition, offset, headers } = record;
   const timestamp = exactTimestampOf(record);
   const before = stringify({ topic, partition, offset, timestamp }).slice(0, -1);
@@ -37,13 +43,13 @@ function stringify<Line extends { readonly timestamp: Int64 }>(line: Line): stri
   return typeof line.timestamp === 'bigint' ? stringifyWithBigints(line) : JSON.stringify(line);
 }
 
-function schemaOf(part: DecodedPart): object {
+function schemaOf(part: PrintedPart): object {
   const { id, guid } = part;
   return part.kind === 'decoded' ? { type: part.type, name: part.name, id, guid } : { id, guid, error: part.reason };
 }
 
 /** The decoded text is not parsed again, which would lose digits. */
-export function jsonText(bytes: Buffer | null, part: DecodedPart | undefined): string {
+export function jsonText(bytes: Buffer | null, part: PrintedPart | undefined): string {
   return part?.kind === 'decoded' ? part.json : JSON.stringify(jsonValue(bytes));
 }
 

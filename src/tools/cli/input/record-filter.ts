@@ -1,6 +1,7 @@
 /** The `--grep` options of `consume`. */
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
+import { matchesWithEscapes } from '../../../server/inspect/record-text/json-escapes.ts';
 import { regularExpression } from './arguments.ts';
 
 export interface FilterOptions {
@@ -10,28 +11,41 @@ export interface FilterOptions {
   readonly invertMatch: boolean;
 }
 
-export type RecordFilter = (record: ConsumedRecord) => boolean;
+export interface SearchedRecord extends ConsumedRecord {
+  /** The JSON of a key or value that is printed as its stored bytes. A pattern may match either. */
+  readonly json?: { readonly key?: string; readonly value?: string };
+}
+
+export type RecordFilter = (record: SearchedRecord) => boolean;
+
+/** Whether a pattern looks at this part of the records. */
+export function searches({ grep, grepKey, grepValue }: FilterOptions, part: 'key' | 'value'): boolean {
+  return (grep ?? (part === 'key' ? grepKey : grepValue)) !== undefined;
+}
 
 /** Returns a filter that needs all given patterns to match, or undefined if there are none. */
 export function recordFilter(options: FilterOptions): RecordFilter | undefined {
   const tests: RecordFilter[] = [];
   if (options.grep !== undefined) {
     const regex = regularExpression('--grep', options.grep);
-    tests.push(({ key, value }) => matches(regex, key) || matches(regex, value));
+    tests.push(({ key, value, json }) => matches(regex, key, json?.key) || matches(regex, value, json?.value));
   }
   if (options.grepKey !== undefined) {
     const regex = regularExpression('--grep-key', options.grepKey);
-    tests.push(({ key }) => matches(regex, key));
+    tests.push(({ key, json }) => matches(regex, key, json?.key));
   }
   if (options.grepValue !== undefined) {
     const regex = regularExpression('--grep-value', options.grepValue);
-    tests.push(({ value }) => matches(regex, value));
+    tests.push(({ value, json }) => matches(regex, value, json?.value));
   }
   if (tests.length === 0) return undefined;
   return (record) => tests.every((test) => test(record)) !== options.invertMatch;
 }
 
 /** Matches bytes that are not UTF-8 as Latin-1, so that patterns such as `\xff` find them. */
-function matches(regex: RegExp, bytes: Buffer | null): boolean {
-  return bytes !== null && regex.test(bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1'));
+function matches(regex: RegExp, bytes: Buffer | null, json: string | undefined): boolean {
+  if (bytes === null) return false;
+  const test = (text: string): boolean => regex.test(text);
+  if (json !== undefined && matchesWithEscapes(json, test)) return true;
+  return isUtf8(bytes) ? matchesWithEscapes(bytes.toString(), test) : test(bytes.toString('latin1'));
 }

@@ -114,6 +114,12 @@ describe('recordFilter', () => {
     }
   });
 
+  it('matches characters that JSON escapes, and the escapes themselves', () => {
+    const value = Buffer.from(String.raw`{"name":"M\u00fcller \ud83d\ude00","url":"a\/b","path":"c:\\u00e4"}`);
+    const finds = (grep: string) => recordFilter({ ...options, grep })!({ ...record, value });
+    assert.deepEqual(['Müller 😀', 'a/b', 'u00fc', 'ä'].map(finds), [true, true, true, false]);
+  });
+
   it('does not match null, and is undefined without a pattern', () => {
     assert.equal(recordFilter({ ...options, grep: '' })!(tombstone), false);
     assert.equal(recordFilter(options), undefined);

@@ -16,7 +16,7 @@ import type { TopicPartition } from '../../../../common/base/units.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { numberList, regularExpression, wholeNumber } from '../../input/arguments.ts';
 import { type OffsetRange, parseOffsetRange, resolveOffsetRange } from '../../input/offset-range.ts';
-import { type FilterOptions, recordFilter } from '../../input/record-filter.ts';
+import { recordFilter, searches } from '../../input/record-filter.ts';
 import { duration } from '../../input/times.ts';
 import { onOutputClosed, printMessage, reportError } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
@@ -26,7 +26,7 @@ import { RecordWriter } from '../../output/record-writer.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import type { DecodedOutput, Decoding, DecodingOptions } from './decoding.ts';
 
-export interface ConsumeOptions extends DecodingOptions, FilterOptions {
+export interface ConsumeOptions extends DecodingOptions {
   readonly regex: boolean;
   readonly partition: readonly string[];
   readonly offset?: string;
@@ -75,7 +75,8 @@ export async function consumeRecords(topics: readonly string[], options: Consume
 /** Undefined if nothing needs decoded records. */
 async function openDecoding(options: ConsumeOptions): Promise<Decoding | undefined> {
   const output = decodedOutput(options, process.stdout.isTTY === true);
-  if (output === 'off' && options.filter === undefined) return undefined;
+  const isSearched = options.decode !== false && (searches(options, 'key') || searches(options, 'value'));
+  if (output === 'off' && options.filter === undefined && !isSearched) return undefined;
   return (await import('./decoding.ts')).Decoding.open(options, output);
 }
 

@@ -23,7 +23,8 @@ of 1, 2, 4 and 8 bytes (uppercase: unsigned), c is a character, s the remaining 
 < little-endian, and a space is printed.
 
 Records with a schema and those of internal topics are shown as JSON at a terminal. Pipes, files and --json get the stored
-bytes, unless you give --decode, --registry or a schema file. --filter always sees decoded records.
+bytes, unless you give --decode, --registry or a schema file. --filter always sees decoded records. --grep sees them
+unless you give --no-decode, and finds ü also if JSON has it as \\u00fc.
 
 Examples:
   sluice consume orders --offset start --exit --json | jq .value

@@ -1,7 +1,8 @@
-/** Decodes records for the output of `consume` and for --filter. */
+/** Decodes records for the output of `consume` and for --filter and --grep. */
 
 import type { Cluster } from '../../../../client/cluster.ts';
 import type { ConsumedRecord } from '../../../../client/consumer/fetched-batch.ts';
+import { isDecodedInternalTopic } from '../../../../client/schemas/internal-topics/internal-topics.ts';
 import { type DecodedPart, type DecodedRecord, RecordDecoder } from '../../../../client/schemas/record-decoder.ts';
 import type { RegistryClient } from '../../../../client/schemas/registry-client.ts';
 import type { SchemaLookup } from '../../../../client/schemas/registry-types.ts';
@@ -11,11 +12,12 @@ import { SCHEMA_ID_HEADERS } from '../../../../common/schemas/framing.ts';
 import { compileFieldFilter, type FieldFilter } from '../../../../server/inspect/field-filter/field-filter.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { requireRegistry } from '../../connection/open-registry.ts';
+import { type FilterOptions, type SearchedRecord, searches } from '../../input/record-filter.ts';
 import { readSchemaFiles } from '../../input/schema-files.ts';
 import { printMessage } from '../../output/output.ts';
 import type { UnpackedRecord } from '../../output/record-unpack.ts';
 
-export interface DecodingOptions extends RegistryFlags {
+export interface DecodingOptions extends RegistryFlags, FilterOptions {
   readonly filter?: string;
   readonly decode?: boolean;
   readonly schemaFile: readonly string[];
@@ -24,11 +26,11 @@ export interface DecodingOptions extends RegistryFlags {
   readonly keyMessage?: string;
 }
 
-/** `asked` by an option, `offered` to a person at a terminal, or `off` if only the filter needs decoded records. */
+/** `asked` by an option, `offered` to a person at a terminal, or `off` if only filters need decoded records. */
 export type DecodedOutput = 'asked' | 'offered' | 'off';
 
 /** Undefined if --filter leaves the record out. */
-type Shown = UnpackedRecord | undefined;
+type Shown = (UnpackedRecord & SearchedRecord) | undefined;
 
 const SCHEMA_HEADERS: readonly string[] = Object.values(SCHEMA_ID_HEADERS);
 
@@ -78,15 +80,21 @@ export class Decoding {
 
   /** Returns a promise only while a schema is fetched. */
   apply(record: UnpackedRecord): Shown | Promise<Shown> {
-    const isRead = (part: 'key' | 'value'): boolean => this.#output !== 'off' || this.#filter!.uses(part);
     const decoded = this.#decoder.decode({
-      ...record,
-      key: isRead('key') ? record.key : null,
-      value: isRead('value') ? record.value : null,
+      topic: record.topic,
+      // The key of an internal record says what its value is.
+      key: this.#isRead('key') || isDecodedInternalTopic(record.topic) ? record.key : null,
+      value: this.#isRead('value') ? record.value : null,
+      headers: record.headers,
     });
     return decoded instanceof Promise
       ? decoded.then((each) => this.#shown(record, each))
       : this.#shown(record, decoded);
+  }
+
+  #isRead(part: 'key' | 'value'): boolean {
+    if (this.#output !== 'off' || this.#filter?.uses(part)) return true;
+    return this.#options.decode !== false && searches(this.#options, part);
   }
 
   #shown(record: UnpackedRecord, { key, value }: DecodedRecord): Shown {
@@ -95,7 +103,8 @@ export class Decoding {
     const [newKey, newValue] = [key, value].map((part) => (part?.kind === 'decoded' ? part : undefined));
     if (this.#filter?.matches({ ...record, key: newKey ?? record.key, value: newValue ?? record.value }) === false)
       return undefined;
-    if (this.#output === 'off' || (key === undefined && value === undefined)) return record;
+    if ((key === undefined && value === undefined) || this.#options.decode === false) return record;
+    if (this.#output === 'off') return { ...record, json: { key: newKey?.json, value: newValue?.json } };
     return {
       ...record,
       key: newKey === undefined ? record.key : Buffer.from(newKey.json),
