@@ -133,7 +133,7 @@ async function measureSearch(setup: Setup): Promise<void> {
     for (let round = 0; round < SEARCHES; round++) {
       await page.open(setup, `/topics/${TOPIC}/records?from=${from}`);
       await page.button('Show more').waitFor();
-      await page.field('Value contains').fill(ABSENT_TEXT);
+      await page.field('Search records').fill(ABSENT_TEXT);
       searches.push(await untilShown(setup, () => page.button('Search').click()));
       const all = RECORDS.toLocaleString('en-US');
       await page.page.getByText(`${all} of ${all} searched`).waitFor();

@@ -12,7 +12,7 @@ const MIN_SEARCH_MS = 300;
 async function shownValues(page: ConsolePage, count: number): Promise<string[]> {
   await page.page.getByText(`${count} records`, { exact: true }).waitFor();
   await page.button('Refresh').waitFor();
-  return page.page.locator('tbody td:nth-child(5)').allTextContents();
+  return page.page.locator('tbody td:first-child').allTextContents();
 }
 
 export function testRecordStarts(context: Context): void {
@@ -44,14 +44,14 @@ export function testRecordStarts(context: Context): void {
 
   it('shows the filters of the URL after a link and after going back', async () => {
     const { served, page } = context();
-    const filters = () => Promise.all(['From', 'Value contains'].map((label) => page.field(label).inputValue()));
+    const filters = () => Promise.all(['From', 'Search records'].map((label) => page.field(label).inputValue()));
     await page.open(served, '/topics/orders/records?from=oldest&value=lamp');
     await page.page.getByRole('link', { name: 'Records' }).click();
     await shownValues(page, 100);
     assert.deepEqual(await filters(), ['newest', '']);
     await page.page.goBack();
     await shownValues(page, 60);
-    assert.deepEqual(await filters(), ['oldest', 'lamp']);
+    assert.deepEqual(await filters(), ['oldest', 'value:lamp']);
   });
 }
 

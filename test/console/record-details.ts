@@ -33,11 +33,13 @@ export function testRecordDetails(context: Context): void {
     await page.page.getByText('Consumers with read_committed never get it.').waitFor();
     await page.page.getByText('Offset 0 was deleted from partition 0, which now begins at offset 1.').waitFor();
     await page.photograph('aborted-record');
+    await page.button('Options').click();
     await page.field('Hide aborted records').check();
     await page.page.getByText('2 records', { exact: true }).waitFor();
-    await page.field('Key contains').fill('ANN-1');
-    await page.field('Exact key').check();
+    await page.field('Search records').fill('key=ANN-1');
+    await page.button('Search').click();
     await page.page.getByText('No records found').waitFor();
+    await page.button('Options (1)').click();
     await page.field('Ignore case').check();
     await page.page.getByText('1 record', { exact: true }).waitFor();
     await page.row('plain').waitFor();

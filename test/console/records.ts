@@ -11,7 +11,7 @@ export function testRecordSearch(context: Context): void {
     await page.row('"order":1299').getByRole('button').click();
     await page.page.getByRole('complementary', { name: 'Record' }).getByText('"item": "clock"').waitFor();
     await page.photograph('records');
-    await page.field('Value contains').fill('"order":1042');
+    await page.field('Search records').fill('"order":1042');
     await page.button('Search').click();
     await page.page.getByText('1 record', { exact: true }).waitFor();
     const found = page.row('"order":1042');
@@ -25,7 +25,7 @@ export function testRecordSearch(context: Context): void {
     // The URL names the same view.
     await page.page.reload();
     await record.getByText('customer-14').waitFor();
-    assert.equal(await page.field('Value contains').inputValue(), '"order":1042');
+    assert.equal(await page.field('Search records').inputValue(), '"order":1042');
     await page.open(served, '/topics/orders/records?from=oldest&header=trace%3Dt-77');
     await page.row('"order":1077').waitFor();
     assert.equal(await page.page.locator('tbody tr').count(), 1);

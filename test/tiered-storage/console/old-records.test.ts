@@ -56,7 +56,7 @@ test('the console and consume work across the boundary of the tier', { skip: ski
   const browse = async (query: string, expected: readonly number[]): Promise<void> => {
     await page.open(served, `/topics/${topic}/records?${query}`);
     await page.page.getByText(`${expected.length} records`, { exact: true }).waitFor();
-    assert.deepEqual(await page.page.locator('tbody td:nth-child(5)').allTextContents(), expected.map(valueAt));
+    assert.deepEqual(await page.page.locator('tbody td:first-child').allTextContents(), expected.map(valueAt));
   };
   const untilLocalStart = (offset: bigint, name = topic) =>
     eventually(async () =>

@@ -295,6 +295,8 @@ export interface RecordsQuery {
   readonly from?: string;
   /** Number of matching records after which the search ends. */
   readonly limit?: string;
+  /** Text in either the key or the value. */
+  readonly text?: string;
   /** Text in the key, the value, or a header (`name`, `name=text`). */
   readonly key?: string;
   readonly value?: string;
@@ -303,13 +305,18 @@ export interface RecordsQuery {
   readonly filter?: string;
   /** `contains` (default), or `exact`: the key equals the text. */
   readonly keyMatch?: string;
-  /** `match` (default), or `ignore`: upper and lower case are the same in all three texts. */
+  /** `match` (default), or `ignore`: upper and lower case are the same in all texts. */
   readonly case?: string;
   /** `show` (default), or `hide`: leaves out the records of aborted transactions. */
   readonly aborted?: string;
   /** `1`: continues with new records until the request is closed. */
   readonly live?: string;
+  /** `auto` (default), or a `ChosenDecoder`, which is used instead of any schema. */
+  readonly keyDecoder?: string;
+  readonly valueDecoder?: string;
 }
+
+export type ChosenDecoder = 'long' | 'uuid' | 'raw_protobuf';
 
 export type RecordsEvent =
   | { readonly type: 'record'; readonly record: BrowsedRecord }
@@ -358,7 +365,7 @@ export interface RecordData {
   readonly bytes: number;
   /** Whether `text` has only the beginning. */
   readonly isTruncated: boolean;
-  /** Only if it has a schema, or belongs to an internal topic. The fields above still describe the bytes. */
+  /** Only if it has a schema or a chosen decoder, or belongs to an internal topic. The fields above still describe the bytes. */
   readonly decoded?: DecodedData;
 }
 
@@ -370,7 +377,7 @@ export interface DecodedData {
   /** Why the bytes cannot be decoded. */
   readonly reason: string | null;
   /** `INTERNAL` for Kafka's own records. Null if the bytes cannot be decoded. */
-  readonly type: SchemaType | 'INTERNAL' | null;
+  readonly type: SchemaType | 'INTERNAL' | Uppercase<ChosenDecoder> | null;
   readonly id: number | null;
   readonly subject: string | null;
   readonly version: number | null;

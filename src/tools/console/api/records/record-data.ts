@@ -1,8 +1,7 @@
 /** Recognizes keys and values as JSON, text or binary, for people who look at them. */
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedRecord } from '../../../../client/consumer/fetched-batch.ts';
-import type { DecodedPart } from '../../../../client/schemas/record-decoder.ts';
-import { decodedJsonLine, jsonLine } from '../../../../server/inspect/record-text/json-line.ts';
+import { decodedJsonLine, jsonLine, type PrintedPart } from '../../../../server/inspect/record-text/json-line.ts';
 import type { BrowsedRecord, DecodedData, RecordData, TransactionOutcome } from '../api-types.ts';
 import type { Decoded } from '../schemas/topic-decoder.ts';
 
@@ -56,7 +55,7 @@ export function recordLine(record: ConsumedRecord, { key, value }: Decoded = {})
   return decodedJsonLine(record, { key: partOf(key, record.key), value: partOf(value, record.value) });
 }
 
-function partOf(data: DecodedData | undefined, bytes: Buffer | null): DecodedPart | undefined {
+function partOf(data: DecodedData | undefined, bytes: Buffer | null): PrintedPart | undefined {
   if (data === undefined || bytes === null) return undefined;
   const { json, type, reason, message } = data;
   const id = data.id ?? undefined;

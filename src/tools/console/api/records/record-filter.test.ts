@@ -4,7 +4,7 @@ import { splitFetch } from '../../../../client/consumer/fetched-batch.ts';
 import { fc } from '../../../../common/base/random-tests.test-support.ts';
 import { buildBatch, type NewRecord } from '../../../../common/records/builder.ts';
 import { CODECS } from '../../../../common/records/compression/codecs.ts';
-import { RecordFilter } from './record-filter.ts';
+import { type FieldTexts, matchesTexts, RecordFilter } from './record-filter.ts';
 
 /** Few letters, so that texts also occur in other fields and across the ends of records and batches. */
 const text = fc.string({ unit: fc.constantFrom('a', 'b', 'é'), maxLength: 4 });
@@ -80,4 +80,37 @@ test('a filter can ignore case, also outside of ASCII, and match the whole key',
   assert.deepEqual(find({ key: 'User-1' }, { isKeyExact: true, ignoresCase: true }), [0, 2]);
   assert.deepEqual(find({ value: 'äRG' }, { ignoresCase: true }), [3]);
   assert.deepEqual(find({ header: 'trace=οδος' }, { ignoresCase: true }), [4]);
+});
+
+test('a text is found in the key or the value, also if JSON escapes its characters', () => {
+  const values = [
+    'Müller',
+    'Miller',
+    String.raw`"M\u00fcller"`,
+    String.raw`M\u00FCLLER`,
+    String.raw`a\/b \u00e4`,
+    null,
+  ];
+  const records = values.map((value) => ({
+    key: Buffer.from(value === null ? String.raw`M\u00fcller` : 'other'),
+    value: value === null ? null : Buffer.from(value),
+    timestamp: 1,
+  }));
+  const source = { topic: 't', partition: 0, bytes: buildBatch({ baseOffset: 0, records }), highWatermark: 6 };
+  const [batch] = splitFetch(
+    { ...source, aborted: [], checkCrcs: true, maxUncompressedBytes: undefined },
+    { from: 0, before: 6 },
+  ).batches;
+  for (const [texts, expected] of [
+    [{ text: 'Müller' }, [0, 2, 5]],
+    [{ value: 'Müller' }, [0, 2]],
+    [{ value: 'müller', ignoresCase: true }, [0, 2, 3]],
+    [{ key: 'Müller', isKeyExact: true }, [5]],
+    [{ text: 'a/b' }, [4]],
+    [{ text: 'u00fc', key: 'other' }, [2]],
+  ] as [FieldTexts, number[]][]) {
+    const inBatch = Array.from(new RecordFilter(texts, texts).matches(batch!), ({ offset }) => offset);
+    const oneByOne = records.flatMap((each, offset) => (matchesTexts(texts, each, {}) ? [offset] : []));
+    assert.deepEqual([inBatch, oneByOne], [expected, expected], JSON.stringify(texts));
+  }
 });

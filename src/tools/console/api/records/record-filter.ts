@@ -5,9 +5,12 @@
 import type { FetchedBatch } from '../../../../client/consumer/fetched-batch.ts';
 import { BATCH_HEADER_BYTES } from '../../../../common/records/batch.ts';
 import type { RecordCursor } from '../../../../common/records/record-cursor.ts';
+import { escapePrefixOf, matchesWithEscapes } from '../../../../server/inspect/record-text/json-escapes.ts';
 import { BytesSearch } from './bytes-search.ts';
 
 export interface FilterTexts {
+  /** In either the key or the value. */
+  readonly text?: string | null;
   readonly key?: string | null;
   readonly value?: string | null;
   /** `name` or `name=text`. */
@@ -21,7 +24,7 @@ export interface FilterOptions {
 }
 
 /** What a search demands of keys and values. */
-export type FieldTexts = Pick<FilterTexts, 'key' | 'value'> & FilterOptions;
+export type FieldTexts = Pick<FilterTexts, 'text' | 'key' | 'value'> & FilterOptions;
 
 type Parts<T> = { readonly key?: T; readonly value?: T };
 
@@ -30,14 +33,25 @@ type FieldTest = (bytes: Buffer, at: number, length: number) => boolean;
 type Condition = (record: RecordCursor) => boolean;
 
 export class RecordFilter {
-  readonly #searches: BytesSearch[] = [];
+  /** A matching record contains the bytes of at least one search of each list. */
+  readonly #searches: BytesSearch[][] = [];
   readonly #conditions: Condition[] = [];
   readonly #headerConditions: Condition[] = [];
   readonly #ignoresCase: boolean;
 
   /** A record has to match all texts. Null and an empty text match every record. */
-  constructor({ key, value, header }: FilterTexts, { isKeyExact = false, ignoresCase = false }: FilterOptions = {}) {
+  constructor(
+    { text, key, value, header }: FilterTexts,
+    { isKeyExact = false, ignoresCase = false }: FilterOptions = {},
+  ) {
     this.#ignoresCase = ignoresCase;
+    if (text) {
+      const has = this.#contains(text);
+      this.#conditions.push(
+        ({ bytes, keyAt, keyLength, valueAt, valueLength }) =>
+          has(bytes, keyAt, keyLength) || has(bytes, valueAt, valueLength),
+      );
+    }
     if (key) {
       const isKey = isKeyExact ? this.#equals(key) : this.#contains(key);
       this.#conditions.push(({ bytes, keyAt, keyLength }) => isKey(bytes, keyAt, keyLength));
@@ -56,23 +70,24 @@ export class RecordFilter {
   /** The fields of a batch must be examined in their order, see `BytesSearch`. */
   #contains(text: string): FieldTest {
     if (text === '') return (_bytes, _at, length) => length >= 0;
-    if (this.#ignoresCase) {
-      const wanted = text.toUpperCase();
-      return (bytes, at, length) => length > 0 && upperCaseAt(bytes, at, length).includes(wanted);
-    }
+    const isInText = textTest(text, this.#ignoresCase, false);
+    const isInField: FieldTest = (bytes, at, length) => length > 0 && isInText(bytes.toString('utf8', at, at + length));
+    if (this.#ignoresCase) return isInField;
     const search = new BytesSearch(Buffer.from(text));
-    this.#searches.push(search);
-    return (bytes, at, length) => length > 0 && search.find(bytes, at, at + length) >= 0;
+    const prefix = escapePrefixOf(text);
+    const escapes = prefix === undefined ? undefined : new BytesSearch(Buffer.from(prefix));
+    this.#searches.push(escapes === undefined ? [search] : [search, escapes]);
+    return (bytes, at, length) => {
+      if (length <= 0) return false;
+      if (search.find(bytes, at, at + length) >= 0) return true;
+      return escapes !== undefined && escapes.find(bytes, at, at + length) >= 0 && isInField(bytes, at, length);
+    };
   }
 
   #equals(text: string): FieldTest {
-    if (this.#ignoresCase) {
-      const wanted = text.toUpperCase();
-      return (bytes, at, length) => length > 0 && upperCaseAt(bytes, at, length) === wanted;
-    }
-    const contains = this.#contains(text);
-    const wantedLength = Buffer.byteLength(text);
-    return (bytes, at, length) => length === wantedLength && contains(bytes, at, length);
+    const isText = textTest(text, this.#ignoresCase, true);
+    const mayEqual: FieldTest = this.#ignoresCase ? (_bytes, _at, length) => length > 0 : this.#contains(text);
+    return (bytes, at, length) => mayEqual(bytes, at, length) && isText(bytes.toString('utf8', at, at + length));
   }
 
   #addHeader(header: string): void {
@@ -112,10 +127,14 @@ export class RecordFilter {
   /** No record that ends at or before this position can match; -1 if none can. */
   #firstPossible(bytes: Buffer, from: number, end: number): number {
     let latest = from;
-    for (const search of this.#searches) {
-      const found = search.find(bytes, from, end);
-      if (found < 0) return -1;
-      latest = Math.max(latest, found);
+    for (const alternatives of this.#searches) {
+      let first = end;
+      for (const search of alternatives) {
+        const found = search.find(bytes, from, end);
+        if (found >= 0 && found < first) first = found;
+      }
+      if (first === end) return -1;
+      latest = Math.max(latest, first);
     }
     return latest;
   }
@@ -127,20 +146,22 @@ export function matchesTexts(
   record: Parts<Buffer | null>,
   json: Parts<string | undefined>,
 ): boolean {
-  const folded = (text: string): string => (texts.ignoresCase ? text.toUpperCase() : text);
-  return (['key', 'value'] as const).every((part) => {
-    const wanted = folded(texts[part] ?? '');
-    if (wanted === '') return true;
-    const forms = [json[part], record[part]?.toString('utf8')].flatMap((form) =>
-      form === undefined ? [] : folded(form),
-    );
-    if (part === 'value' || !texts.isKeyExact) return forms.some((form) => form.includes(wanted));
-    // The JSON of a string has quotes.
-    return forms.includes(wanted) || (json.key !== undefined && forms[0] === JSON.stringify(wanted));
-  });
+  const { text, key, value, ignoresCase = false, isKeyExact = false } = texts;
+  const has = (part: 'key' | 'value', wanted: string, isExact = false): boolean => {
+    const test = textTest(wanted, ignoresCase, isExact);
+    return [json[part], record[part]?.toString('utf8')].some((form) => form !== undefined && test(form));
+  };
+  if (text && !has('key', text) && !has('value', text)) return false;
+  if (value && !has('value', value)) return false;
+  if (!key || has('key', key, isKeyExact)) return true;
+  // The JSON of a string has quotes.
+  return isKeyExact && json.key !== undefined && textTest(JSON.stringify(key), ignoresCase, true)(json.key);
 }
 
-/** Upper case does not depend on the place of a letter in its word. The lower case of the Greek sigma does. */
-function upperCaseAt(bytes: Buffer, at: number, length: number): string {
-  return bytes.toString('utf8', at, at + length).toUpperCase();
+function textTest(text: string, ignoresCase: boolean, isExact: boolean): (field: string) => boolean {
+  // Upper case does not depend on the place of a letter in its word. The lower case of the Greek sigma does.
+  const folded = (each: string): string => (ignoresCase ? each.toUpperCase() : each);
+  const wanted = folded(text);
+  const test = (form: string): boolean => (isExact ? folded(form) === wanted : folded(form).includes(wanted));
+  return (field) => matchesWithEscapes(field, test);
 }

@@ -6,7 +6,7 @@ import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
 import { Download } from '../../../../server/http/responses.ts';
 import { choiceParameter, numberParameter } from '../../../../server/http/validation.ts';
-import type { BrowsedRecord, ErrorResponse, RecordsEvent } from '../api-types.ts';
+import type { BrowsedRecord, ChosenDecoder, ErrorResponse, RecordsEvent } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
 import { CSV_HEADER, csvLine } from './csv.ts';
@@ -171,6 +171,7 @@ async function searchOf<T>(
   const { partitions: all } = await cluster.topic(topic, { signal });
   const partitions = partitionsOf(query, all.length);
   const texts = {
+    text: query.get('text'),
     key: query.get('key'),
     value: query.get('value'),
     isKeyExact: choiceParameter(query, 'keyMatch', ['contains', 'exact'], 'contains') === 'exact',
@@ -179,7 +180,8 @@ async function searchOf<T>(
   const filter = new RecordFilter({ ...texts, header: query.get('header') }, texts);
   const decoding = {
     filter: query.get('filter')?.trim() || undefined,
-    texts: texts.key || texts.value ? texts : undefined,
+    texts: texts.text || texts.key || texts.value ? texts : undefined,
+    chosen: { key: chosenDecoder(query, 'keyDecoder'), value: chosenDecoder(query, 'valueDecoder') },
     needsRegistry: maxChars === Infinity,
   };
   const needsDecoder = maxChars > 0 || decoding.filter !== undefined || decoding.texts !== undefined;
@@ -202,6 +204,11 @@ async function searchOf<T>(
     signal,
     clock,
   };
+}
+
+function chosenDecoder(query: URLSearchParams, name: string): ChosenDecoder | undefined {
+  const choice = choiceParameter(query, name, ['auto', 'long', 'uuid', 'raw_protobuf'], 'auto');
+  return choice === 'auto' ? undefined : choice;
 }
 
 async function* runCountedSearch<T>(search: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {

@@ -12,8 +12,12 @@ import { serveJobs } from '../../../../server/system/workers/serve-jobs.ts';
 import type { SchemaExample } from '../api-types.ts';
 import { matchesTexts } from '../records/record-filter.ts';
 import { AnySchemas, type MessageLookup } from './any-schemas.ts';
+import { type ChosenPart, decodeAs } from './chosen-decoders.ts';
 import { exampleValue } from './example-value.ts';
 import type { DecodedParts, DecodeJob, Job, Lookup, Part, SchemaJob, SentRecord } from './worker-messages.ts';
+
+/** A chosen decoder knows no schema. */
+type Content = DecodedPart | (ChosenPart & Partial<Record<'id' | 'guid' | 'name' | 'registryError', undefined>>);
 
 const MAX_DECODERS = 16;
 const MAX_FILTERS = 16;
@@ -57,7 +61,7 @@ function cached<Value>(cache: BoundedMap<string, Value>, key: string, create: ()
 }
 
 async function decode(job: DecodeJob): Promise<(DecodedParts | null)[]> {
-  const { scope, topic, hasRegistry, files, filter: expression, texts, maxChars, needsRegistry } = job;
+  const { scope, topic, hasRegistry, files, filter: expression, texts, chosen, maxChars, needsRegistry } = job;
   const filter =
     expression === undefined ? undefined : cached(filters, expression, () => compileFieldFilter(expression));
   const { decoder, anySchemas } = cached(decoders, `${scope} ${hasRegistry} ${topic}`, () => {
@@ -66,7 +70,8 @@ async function decode(job: DecodeJob): Promise<(DecodedParts | null)[]> {
     const codecOf = anySchemas.codec.bind(anySchemas);
     return { anySchemas, decoder: new RecordDecoder({ lookup: registry, codecOf, ...files }) };
   });
-  const isNeeded = (part: Part): boolean => Boolean(needsRegistry || filter?.uses(part) || texts?.[part]);
+  const isNeeded = (part: Part): boolean =>
+    Boolean(needsRegistry || filter?.uses(part) || texts?.[part] || texts?.text);
   const unlessNeeded = (error: unknown): false => {
     if (isNeeded('key') || isNeeded('value')) throw error;
     return false;
@@ -75,8 +80,17 @@ async function decode(job: DecodeJob): Promise<(DecodedParts | null)[]> {
   let chars = 0;
   for (const sent of job.records) {
     const record = withBuffers(sent);
-    let decoded = await decoder.decode({ ...record, topic });
-    while (await anySchemas.loadMissing().catch(unlessNeeded)) decoded = await decoder.decode({ ...record, topic });
+    const stored = {
+      ...record,
+      topic,
+      key: chosen?.key ? null : record.key,
+      value: chosen?.value ? null : record.value,
+    };
+    let bySchema = await decoder.decode(stored);
+    while (await anySchemas.loadMissing().catch(unlessNeeded)) bySchema = await decoder.decode(stored);
+    const contentOf = (part: Part): Content | undefined =>
+      chosen?.[part] && record[part] ? decodeAs(chosen[part], record[part]) : bySchema[part];
+    const decoded = { key: contentOf('key'), value: contentOf('value') };
     const jsonOf = (part: Part): { readonly json: string } | undefined => {
       const content = decoded[part];
       // Without the schema, a search would miss records and not say so.
@@ -101,7 +115,7 @@ function withBuffers(record: SentRecord) {
   return { ...record, key: buffer(record.key), value: buffer(record.value), headers };
 }
 
-function shown(part: DecodedPart | undefined, maxChars: number): DecodedParts[Part] {
+function shown(part: Content | undefined, maxChars: number): DecodedParts[Part] {
   if (part === undefined) return undefined;
   const origin = { id: part.id ?? null, guid: part.guid, subject: null, version: null };
   if (part.kind === 'failed') {

@@ -43,7 +43,9 @@ export class TopicDecoder {
     this.#schemas = schemas;
     this.#options = options;
     this.#hasRegistry = hasRegistry;
-    this.#decodesAll = isDecodedInternalTopic(options.topic) || Object.keys(schemas.filesOf(options.topic)).length > 0;
+    const isChosen = (options.chosen?.key ?? options.chosen?.value) !== undefined;
+    this.#decodesAll =
+      isChosen || isDecodedInternalTopic(options.topic) || Object.keys(schemas.filesOf(options.topic)).length > 0;
   }
 
   /** False if no record of the topic can be decoded or left out. */

@@ -1,7 +1,7 @@
 /** What the console and its worker processes send to each other. Everything is plain data. */
 import type { FileSchema } from '../../../../client/schemas/record-decoder.ts';
 import type { SchemaText } from '../../../../client/schemas/registry-types.ts';
-import type { ChangedLine, DecodedData, SchemaChoice, SchemaExample } from '../api-types.ts';
+import type { ChangedLine, ChosenDecoder, DecodedData, SchemaChoice, SchemaExample } from '../api-types.ts';
 import type { FieldTexts } from '../records/record-filter.ts';
 import type { MessageLookup } from './any-schemas.ts';
 
@@ -28,6 +28,8 @@ export interface DecodeSettings {
   readonly filter?: string | undefined;
   /** Searched in the bytes and in the decoded JSON. */
   readonly texts?: FieldTexts | undefined;
+  /** Used instead of any schema. */
+  readonly chosen?: Readonly<Partial<Record<Part, ChosenDecoder>>>;
   /** Longer JSON is cut. */
   readonly maxChars: number;
   /** Fails if the registry does not answer. Otherwise the records have that as their reason. */

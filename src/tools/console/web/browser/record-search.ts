@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals';
+import { useEffect, useMemo } from 'preact/hooks';
 import type { BrowsedRecord, RecordsEvent } from '../../api/api-types.ts';
 import { buildUrl, type Query } from '../model/url.ts';
 import { ApiError, asApiError, open } from './api.ts';
@@ -32,6 +33,17 @@ const BEGINNING: SearchState = {
 function compareLive(a: BrowsedRecord, b: BrowsedRecord): number {
   if (a.partition === b.partition) return Number(b.offset) - Number(a.offset);
   return b.timestamp - a.timestamp;
+}
+
+/** Runs a search while the component is shown. It starts again if the query or `run` changes. */
+export function useRecordSearch(topic: string, query: Query, { run = '', isNeeded = true } = {}): RecordSearch {
+  const search = useMemo(() => new RecordSearch(topic, query), [topic, JSON.stringify(query), run]);
+  useEffect(() => {
+    if (!isNeeded) return;
+    void search.read();
+    return () => search.stop();
+  }, [search, isNeeded]);
+  return search;
 }
 
 /** Reads records as the server finds them. Aborting the request stops the server too. */

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { fullPath } from '../browser/base-path.ts';
 import { hasPage, navigate } from '../browser/location.ts';
-import { formatAge, formatTime, UNKNOWN } from '../model/format.ts';
+import { formatAge, formatTimestamp, UNKNOWN } from '../model/format.ts';
 import { buildUrl } from '../model/url.ts';
 import { visibleLine } from '../model/visible-text.ts';
 
@@ -50,7 +50,7 @@ export function Link({ href, children, class: className, isCurrent = false, onFo
 export function Age({ time }: { time: number | null }) {
   if (time === null || Number.isNaN(new Date(time).getTime())) return <span class="quiet">{UNKNOWN}</span>;
   return (
-    <time dateTime={new Date(time).toISOString()} title={formatTime(time, { hasMilliseconds: true })}>
+    <time dateTime={new Date(time).toISOString()} title={formatTimestamp(time)}>
       {formatAge(time, Date.now())}
     </time>
   );

@@ -84,7 +84,15 @@ export function formatExactDuration(ms: number): string {
 export function formatTimestamp(timestamp: number): string {
   if (timestamp < 0) return 'no timestamp';
   const time = formatTime(timestamp, { hasMilliseconds: true });
-  return time === UNKNOWN ? String(timestamp) : time;
+  return time === UNKNOWN ? String(timestamp) : `${time} ${formatZone(timestamp)}`;
+}
+
+/** The browser's zone at that time: `UTC`, `UTC+2` or `UTC-3:30`. */
+export function formatZone(time: number): string {
+  const ahead = -Math.round(new Date(time).getTimezoneOffset());
+  if (!ahead) return 'UTC';
+  const [hours, minutes] = [Math.floor(Math.abs(ahead) / 60), Math.abs(ahead) % 60];
+  return `UTC${ahead > 0 ? '+' : '-'}${hours}${minutes === 0 ? '' : `:${String(minutes).padStart(2, '0')}`}`;
 }
 
 export function formatAge(time: OptionalNumber, now: number): string {

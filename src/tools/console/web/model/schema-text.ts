@@ -7,6 +7,8 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
   PROTOBUF: 'Protobuf',
   JSON: 'JSON Schema',
   INTERNAL: 'Internal record',
+  LONG: 'Number',
+  RAW_PROTOBUF: 'Protobuf',
 };
 
 export function typeName(type: string): string {

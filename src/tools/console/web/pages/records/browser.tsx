@@ -1,77 +1,57 @@
-import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { BrowsedRecord, PartitionDetails, RecordData } from '../../../api/api-types.ts';
+import { useEffect, useState } from 'preact/hooks';
+import type { PartitionDetails } from '../../../api/api-types.ts';
 import { location, setQuery } from '../../browser/location.ts';
-import { RecordSearch, type SearchState } from '../../browser/record-search.ts';
+import { type RecordSearch, useRecordSearch } from '../../browser/record-search.ts';
 import { changes } from '../../browser/resource.ts';
-import { commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
-import { CopyBox } from '../../components/dialog.tsx';
 import { Empty, ErrorMessage, Message, Progress } from '../../components/messages.tsx';
-import { type Column, Table } from '../../components/table.tsx';
-import { Badge } from '../../components/text.tsx';
-import { formatBytes, formatCount, formatTimestamp, plural } from '../../model/format.ts';
+import { formatBytes, formatCount, plural } from '../../model/format.ts';
 import { outsideLogNotes } from '../../model/log-bounds.ts';
-import { previewText, readableData } from '../../model/record-text.ts';
+import { formatSearchLine } from '../../model/search-line.ts';
 import type { Query } from '../../model/url.ts';
-import { useTopicSchemas } from '../topics/schemas.tsx';
 import { RecordDetail } from './detail.tsx';
-import { Filters } from './filters.tsx';
+import { FieldHint } from './field-hint.tsx';
 import { recordsQuery, startOf } from './query.ts';
+import { positionOf, RecordTable } from './record-table.tsx';
+import { SearchForm } from './search-form.tsx';
+import { ViewOptions } from './view-options.tsx';
 
 interface RecordsProps {
   readonly topic: string;
   readonly partitions: readonly PartitionDetails[];
 }
 
-function keyOf({ partition, offset }: BrowsedRecord): string {
-  return `${partition}:${offset}`;
-}
-
 export function RecordBrowser({ topic, partitions }: RecordsProps) {
   const { query } = location.value;
   const [runs, setRuns] = useState(0);
+  const repeat = (): void => setRuns(runs + 1);
   const searchQuery = recordsQuery(query);
-  const search = useMemo(
-    () => new RecordSearch(topic, searchQuery),
-    [topic, JSON.stringify(searchQuery), runs, searchQuery['live'] === '1' ? 0 : changes.value],
-  );
+  const search = useRecordSearch(topic, searchQuery, { run: `${runs} ${query['live'] === '1' ? 0 : changes.value}` });
+  const { records, status, error, scannedRecords } = search.state.value;
+  const { record: open, filter } = query;
   useEffect(() => {
-    void search.read();
-    return () => search.stop();
-  }, [search]);
-  const state = search.state.value;
-  const open = query['record'];
+    const isOnlyMatch = status === 'ended' && records.length === 1 && formatSearchLine(query) !== '';
+    if (isOnlyMatch && open === undefined) setQuery({ record: positionOf(records[0]!) });
+  }, [search, status]);
+  const findsNothing = records.length === 0 && error === undefined && (scannedRecords > 0 || search.isLive);
   return (
-    <>
-      <Filters query={query} partitions={partitions.length} />
-      {searchQuery['filter'] !== undefined && state.error?.status !== 400 && (
-        <FilterCommand topic={topic} query={searchQuery} />
-      )}
+    <div class="records">
+      <SearchForm query={query} partitions={partitions.length} onSearch={repeat} />
+      <div class="toolbar search-status">
+        <Status search={search} onRepeat={repeat} />
+        <ViewOptions topic={topic} query={query} records={records} />
+      </div>
       <StartNotes query={searchQuery} partitions={partitions} />
-      <Status search={search} onRepeat={() => setRuns(runs + 1)} />
-      {state.error !== undefined && <ErrorMessage error={state.error} onRetry={() => setRuns(runs + 1)} />}
+      {error !== undefined && <ErrorMessage error={error} onRetry={repeat} />}
+      {filter && findsNothing && <FieldHint topic={topic} filter={filter} query={query} />}
       <div class={open === undefined ? undefined : 'split'}>
         <div>
-          <Found search={search} state={state} openRow={open} />
+          <Found search={search} query={query} />
         </div>
-        {open !== undefined && (
-          <RecordDetail
-            key={open}
-            topic={topic}
-            partitions={partitions}
-            position={open}
-            known={state.records.find((record) => keyOf(record) === open)}
-            onClose={() => setQuery({ record: undefined })}
-          />
-        )}
+        {open !== undefined && <RecordDetail topic={topic} partitions={partitions} position={open} records={records} />}
       </div>
-    </>
+    </div>
   );
-}
-
-function FilterCommand({ topic, query }: { topic: string; query: Query }) {
-  const command = commands.value.filterRecords(topic, query, useTopicSchemas(topic).data);
-  return <CopyBox label="Command with this filter" text={command} />;
 }
 
 /** The search begins at the nearest offset that exists, so say if that is not the requested one. */
@@ -93,28 +73,15 @@ function StartNotes({ query, partitions }: { query: Query; partitions: readonly 
   );
 }
 
-interface FoundProps {
-  readonly search: RecordSearch;
-  readonly state: SearchState;
-  readonly openRow: string | undefined;
-}
-
-function Found({ search, state, openRow }: FoundProps) {
-  const { records, status, next, error } = state;
+function Found({ search, query }: { search: RecordSearch; query: Query }) {
+  const { records, status, next, error } = search.state.value;
   if (records.length === 0) {
     if (status === 'running' || error !== undefined) return null;
     return <Empty title={status === 'stopped' ? 'Nothing found before the search was stopped' : 'No records found'} />;
   }
   return (
     <>
-      <Table
-        label="Records"
-        rows={records}
-        columns={COLUMNS}
-        rowKey={keyOf}
-        onOpen={(record) => setQuery({ record: keyOf(record) })}
-        openRow={openRow}
-      />
+      <RecordTable records={records} query={query} />
       {status !== 'running' && next !== null && (
         <div class="after-table">
           <Button onClick={() => void search.read()}>Show more</Button>
@@ -130,12 +97,7 @@ function Status({ search, onRepeat }: { search: RecordSearch; onRepeat: () => vo
   const isRunning = status === 'running';
   const searched = `${formatCount(scannedRecords)}${totalRecords === null ? '' : ` of ${formatCount(totalRecords)}`} searched`;
   return (
-    <div class="toolbar search-status">
-      {isRunning ? (
-        <Button onClick={() => search.stop()}>Stop</Button>
-      ) : (
-        <Button onClick={onRepeat}>{search.isLive ? 'Continue' : 'Refresh'}</Button>
-      )}
+    <>
       <span role="status">
         {search.isLive && isRunning
           ? 'Live: new records appear at the top. A busy topic shows only its newest.'
@@ -144,83 +106,12 @@ function Status({ search, onRepeat }: { search: RecordSearch; onRepeat: () => vo
       <span class="quiet">
         {searched}, {formatBytes(scannedBytes)}
       </span>
+      <button type="button" class="text-button" onClick={isRunning ? () => search.stop() : onRepeat}>
+        {isRunning ? 'Stop' : search.isLive ? 'Continue' : 'Refresh'}
+      </button>
       {isRunning && totalRecords !== null && (
         <Progress label="Searched" value={scannedRecords / Math.max(1, totalRecords)} />
       )}
-    </div>
-  );
-}
-
-/** One line of a key or value. */
-export function Preview({ data }: { data: RecordData | null }) {
-  if (data === null) return <span class="quiet">null</span>;
-  const shown = readableData(data);
-  if (shown.text === '') return <span class="quiet">empty</span>;
-  return (
-    <>
-      {data.decoded?.json === null && (
-        <>
-          <Badge tone="warning">Not decoded</Badge>{' '}
-        </>
-      )}
-      <bdi class={`mono ${shown.kind === 'binary' ? 'quiet' : ''}`} dir="auto">
-        {previewText(shown)}
-      </bdi>
     </>
   );
 }
-
-const COLUMNS: readonly Column<BrowsedRecord>[] = [
-  {
-    id: 'offset',
-    title: 'Offset',
-    width: '7rem',
-    render: (record) => (
-      <button type="button" class="text-button" aria-label={`Record ${record.offset} of partition ${record.partition}`}>
-        {record.offset}
-      </button>
-    ),
-  },
-  {
-    id: 'partition',
-    title: 'Partition',
-    width: '6rem',
-    from: 'tablet',
-    render: ({ partition }) => partition,
-  },
-  {
-    id: 'time',
-    title: 'Time',
-    width: '13rem',
-    from: 'tablet',
-    render: ({ timestamp, exactTimestamp }) => exactTimestamp ?? formatTimestamp(timestamp),
-  },
-  { id: 'key', title: 'Key', width: '13%', from: 'desktop', render: ({ key }) => <Preview data={key} /> },
-  {
-    id: 'value',
-    title: 'Value',
-    render: ({ value, transaction }) => (
-      <>
-        {transaction === 'aborted' && (
-          <>
-            <Badge tone="bad">Aborted</Badge>{' '}
-          </>
-        )}
-        {transaction === 'pending' && (
-          <>
-            <Badge tone="warning">Pending</Badge>{' '}
-          </>
-        )}
-        <Preview data={value} />
-      </>
-    ),
-  },
-  {
-    id: 'bytes',
-    title: 'Size',
-    width: '6rem',
-    isNumber: true,
-    from: 'desktop',
-    render: ({ bytes }) => formatBytes(bytes),
-  },
-];

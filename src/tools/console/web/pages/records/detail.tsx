@@ -1,4 +1,4 @@
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type {
   BrowsedRecord,
   DecodedData,
@@ -9,8 +9,9 @@ import type {
 import { asApiError, open } from '../../browser/api.ts';
 import { fullPath } from '../../browser/base-path.ts';
 import { copy } from '../../browser/clipboard.ts';
+import { location, setQuery } from '../../browser/location.ts';
 import { notify } from '../../browser/notices.ts';
-import { RecordSearch } from '../../browser/record-search.ts';
+import { useRecordSearch } from '../../browser/record-search.ts';
 import { allowsChanges } from '../../browser/session.ts';
 import { JsonText, PlainText } from '../../components/code.tsx';
 import { Button } from '../../components/controls.tsx';
@@ -24,6 +25,8 @@ import { typeName } from '../../model/schema-text.ts';
 import { buildUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 import { SubjectLink } from '../schemas/link.tsx';
+import { decodersOf } from './query.ts';
+import { neighbourOf, positionOf } from './record-table.tsx';
 import { SendDialog } from './send.tsx';
 
 interface DetailProps {
@@ -31,9 +34,8 @@ interface DetailProps {
   readonly partitions: readonly PartitionDetails[];
   /** `PARTITION:OFFSET` */
   readonly position: string;
-  /** The record as the list has it, perhaps only with the beginning of its value. */
-  readonly known: BrowsedRecord | undefined;
-  readonly onClose: () => void;
+  /** The list, which may have only the beginning of a value. */
+  readonly records: readonly BrowsedRecord[];
 }
 
 function isComplete({ key, value, headers }: BrowsedRecord): boolean {
@@ -45,32 +47,25 @@ function isComplete({ key, value, headers }: BrowsedRecord): boolean {
 /** Loads one record with all of its value. */
 function useWholeRecord(topic: string, position: string, known: BrowsedRecord | undefined) {
   const [partition = '', offset = ''] = position.split(':');
-  const search = useMemo(
-    () => new RecordSearch(topic, { partition, from: `offset:${offset}`, limit: '1' }),
-    [topic, position],
-  );
-  const isNeeded = known === undefined || !isComplete(known);
-  useEffect(() => {
-    if (!isNeeded) return;
-    void search.read();
-    return () => search.stop();
-  }, [search, isNeeded]);
+  const query = { partition, from: `offset:${offset}`, limit: '1', ...decodersOf(location.value.query) };
+  const search = useRecordSearch(topic, query, { isNeeded: known === undefined || !isComplete(known) });
   const { records, status, error } = search.state.value;
   return { record: records.find((record) => record.offset === offset) ?? known, status, error };
 }
 
-export function RecordDetail({ topic, partitions, position, known, onClose }: DetailProps) {
+export function RecordDetail({ topic, partitions, position, records }: DetailProps) {
+  const known = records.find((each) => positionOf(each) === position);
   const { record, status, error } = useWholeRecord(topic, position, known);
   const [partition, offset] = position.split(':');
   const [isSending, setSending] = useState(false);
   const panel = useRef<HTMLElement>(null);
   useEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
-      if (event.key === 'Escape' && document.querySelector('dialog[open]') === null) onClose();
+      if (event.key === 'Escape' && document.querySelector('dialog[open]') === null) close();
     };
     window.addEventListener('keydown', onKey);
     return () => window.removeEventListener('keydown', onKey);
-  }, [onClose]);
+  }, []);
   useEffect(() => {
     const element = panel.current;
     const previous = document.activeElement;
@@ -83,7 +78,9 @@ export function RecordDetail({ topic, partitions, position, known, onClose }: De
     <aside ref={panel} tabIndex={-1} class="panel" aria-label="Record">
       <div class="panel-head">
         <h2>Record {offset}</h2>
-        <Button kind="plain" icon="close" label="Close" onClick={onClose} />
+        <StepButton icon="up" label="Previous record" to={neighbourOf(records, position, -1)} />
+        <StepButton icon="down" label="Next record" to={neighbourOf(records, position, 1)} />
+        <Button kind="plain" icon="close" label="Close" onClick={close} />
       </div>
       {error !== undefined && <ErrorMessage error={error} />}
       {record === undefined &&
@@ -100,6 +97,7 @@ export function RecordDetail({ topic, partitions, position, known, onClose }: De
         ))}
       {record !== undefined && (
         <>
+          <Parts key={position} topic={topic} record={record} />
           <div class="record-actions">
             <CopyButton
               class="button"
@@ -115,7 +113,6 @@ export function RecordDetail({ topic, partitions, position, known, onClose }: De
               </Button>
             )}
           </div>
-          <Parts topic={topic} record={record} />
         </>
       )}
       {isSending && (
@@ -125,9 +122,19 @@ export function RecordDetail({ topic, partitions, position, known, onClose }: De
   );
 }
 
+function close(): void {
+  setQuery({ record: undefined });
+}
+
+function StepButton({ icon, label, to }: { icon: 'up' | 'down'; label: string; to: BrowsedRecord | undefined }) {
+  const onClick = (): void => to && setQuery({ record: positionOf(to) });
+  return <Button kind="plain" icon={icon} label={label} isDisabled={to === undefined} onClick={onClick} />;
+}
+
 /** Where the whole record is, or all bytes of its key or value. */
 function fileUrl(topic: string, { partition, offset }: BrowsedRecord, part: 'record' | 'key' | 'value'): string {
-  return buildUrl(['api', 'topics', topic, 'record'], { partition: String(partition), offset, part });
+  const decoders = decodersOf(location.value.query);
+  return buildUrl(['api', 'topics', topic, 'record'], { partition: String(partition), offset, part, ...decoders });
 }
 
 interface CopyButtonProps {
@@ -168,6 +175,8 @@ function Parts({ topic, record }: { topic: string; record: BrowsedRecord }) {
           <p>{OUTCOMES[transaction]}</p>
         </Message>
       )}
+      <Data title="Value" data={value} url={fileUrl(topic, record, 'value')} />
+      <Data title="Key" data={key} url={fileUrl(topic, record, 'key')} />
       <Facts
         facts={[
           ['Partition', partition],
@@ -177,8 +186,6 @@ function Parts({ topic, record }: { topic: string; record: BrowsedRecord }) {
           ['Transaction', transaction ?? 'none'],
         ]}
       />
-      <Data title="Key" data={key} url={fileUrl(topic, record, 'key')} />
-      <Data title="Value" data={value} url={fileUrl(topic, record, 'value')} />
       {headers.length > 0 && (
         <section class="data">
           <h3>Headers</h3>
@@ -210,7 +217,7 @@ function Data({ title, data, url }: { title: string; data: RecordData | null; ur
         )}
         {isDecodable && (
           <button type="button" class="text-button" onClick={() => setShowsBytes(!showsBytes)}>
-            {showsBytes ? 'Show JSON' : 'Show bytes'}
+            {showsBytes ? 'Show decoded' : 'Show bytes'}
           </button>
         )}
         {shown !== null && !shown.isTruncated && (

@@ -9,7 +9,7 @@ import { recordsQuery } from './query.ts';
 
 /** The browser saves the file while the server reads the topic, so its size does not matter. */
 export function ExportDialog({ topic, onClose }: { topic: string; onClose: () => void }) {
-  const { live: _, aborted: __, ...filters } = recordsQuery(location.value.query);
+  const { live: _, aborted: __, keyDecoder, valueDecoder, ...filters } = recordsQuery(location.value.query);
   const hasFilters = Object.keys(filters).length > 0;
   const [format, setFormat] = useState<'jsonl' | 'csv'>('jsonl');
   const [isFiltered, setFiltered] = useState(hasFilters);
@@ -18,6 +18,8 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
   const [isDecoded, setDecoded] = useState(false);
   const url = buildUrl(['api', 'topics', topic, 'export'], {
     ...(isFiltered ? filters : {}),
+    keyDecoder,
+    valueDecoder,
     format,
     decode: isDecoded ? '1' : undefined,
     aborted: hasAborted ? 'show' : 'hide',
@@ -39,7 +41,7 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
           <Check label="Only what the filters of the page match" isChecked={isFiltered} onChange={setFiltered} />
         )}
         <Check label="Include records of aborted transactions" isChecked={hasAborted} onChange={setAborted} />
-        <Check label="Decode keys and values that have a schema" isChecked={isDecoded} onChange={setDecoded} />
+        <Check label="Decode keys and values as on the page" isChecked={isDecoded} onChange={setDecoded} />
         {isDecoded && <p class="quiet">An import of this file would send JSON, and not the original bytes.</p>}
         <div class="actions">
           <Button onClick={onClose}>Cancel</Button>

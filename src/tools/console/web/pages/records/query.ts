@@ -5,6 +5,7 @@ import type { Query } from '../../model/url.ts';
 const PARAMETERS = [
   'partition',
   'from',
+  'text',
   'key',
   'value',
   'header',
@@ -13,12 +14,19 @@ const PARAMETERS = [
   'case',
   'aborted',
   'live',
+  'keyDecoder',
+  'valueDecoder',
 ] as const satisfies readonly (keyof RecordsQuery)[];
 
 export function recordsQuery(query: Query): Query {
   // A live view always begins at the end.
   const names = PARAMETERS.filter((name) => name !== 'from' || query['live'] !== '1');
   return Object.fromEntries(names.filter((name) => query[name]).map((name) => [name, query[name]!]));
+}
+
+/** The parameters that determine how any one record is shown. */
+export function decodersOf({ keyDecoder = '', valueDecoder = '' }: Query): Query {
+  return { keyDecoder, valueDecoder };
 }
 
 export type Start = 'newest' | 'oldest' | 'time' | 'offset';

@@ -1,99 +1,93 @@
-import { useLayoutEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { setQuery } from '../../browser/location.ts';
-import { Button, Check, Select, TextField } from '../../components/controls.tsx';
+import { Button, Check, Select } from '../../components/controls.tsx';
+import { Icon } from '../../components/icon.tsx';
 import { PositionField } from '../../components/position-field.tsx';
+import { formatZone } from '../../model/format.ts';
+import { formatSearchLine, parseSearchLine } from '../../model/search-line.ts';
 import type { Query } from '../../model/url.ts';
 import { formatStart, type Start, startOf } from './query.ts';
 
-interface FiltersProps {
+interface SearchFormProps {
   readonly query: Query;
   readonly partitions: number;
+  /** Called for each search, also if it equals the previous one. */
+  readonly onSearch: () => void;
 }
 
 const STARTS = [
-  ['newest', 'Newest'],
-  ['oldest', 'Oldest'],
-  ['time', 'Time'],
-  ['offset', 'Offset'],
+  ['newest', 'Newest first'],
+  ['oldest', 'Oldest first'],
+  ['time', 'From a time'],
+  ['offset', 'From an offset'],
 ] as const;
 
-/** The label, the parameter of the URL, and its value while the box is checked. */
-const SWITCHES = [
-  ['Live', 'live', '1'],
-  ['Exact key', 'keyMatch', 'exact'],
-  ['Ignore case', 'case', 'ignore'],
-  ['Hide aborted records', 'aborted', 'hide'],
-] as const;
-
-/** Choices apply at once, texts when the user presses Enter or Search. */
-export function Filters({ query, partitions }: FiltersProps) {
-  const applied = {
-    key: query['key'] ?? '',
-    value: query['value'] ?? '',
-    header: query['header'] ?? '',
-    filter: query['filter'] ?? '',
-  };
-  const [texts, setTexts] = useState(applied);
+export function SearchForm({ query, partitions, onSearch }: SearchFormProps) {
+  const applied = formatSearchLine(query);
+  const [line, setLine] = useState(applied);
   const [{ start, position }, setStart] = useState(() => startOf(query['from']));
   // Links and the browser's history change the URL too.
-  useLayoutEffect(() => setTexts(applied), Object.values(applied));
+  useLayoutEffect(() => setLine(applied), [applied]);
   useLayoutEffect(() => setStart(startOf(query['from'])), [query['from']]);
+  const input = useRef<HTMLInputElement>(null);
+  useEffect(() => {
+    // On a phone, the keyboard would cover the records.
+    if (query['record'] === undefined && !matchMedia('(pointer: coarse)').matches) input.current?.focus();
+  }, []);
+  const apply = (changes: Record<string, string | undefined>): void =>
+    setQuery({ ...parseSearchLine(line), ...changes, record: undefined });
   const search = (event: Event): void => {
     event.preventDefault();
-    setQuery({ ...texts, from: formatStart(start, position), record: undefined });
+    apply({ from: formatStart(start, position) });
+    onSearch();
   };
   const choose = (next: Start): void => {
     setStart({ start: next, position: '' });
-    if (next === 'newest' || next === 'oldest') setQuery({ from: next, record: undefined });
+    if (next === 'newest' || next === 'oldest') apply({ from: next });
   };
+  const isLive = query['live'] === '1';
   return (
-    <form class="filters" onSubmit={search}>
-      {query['live'] !== '1' && (
+    <form class="search-line" onSubmit={search}>
+      <div class="search-input">
+        <Icon name="search" />
+        <input
+          ref={input}
+          class="input"
+          type="text"
+          enterkeyhint="search"
+          aria-label="Search records"
+          placeholder="Text, key:text or value.id == 7"
+          autocomplete="off"
+          autocapitalize="off"
+          spellcheck={false}
+          value={line}
+          onInput={(event) => setLine(event.currentTarget.value)}
+        />
+      </div>
+      <Button type="submit">Search</Button>
+      {!isLive && (
         <>
           <Select label="From" value={start} options={STARTS} onChange={choose} />
           <PositionField kind={start} value={position} onInput={(to) => setStart({ start, position: to })} />
+          {start === 'time' && <span class="quiet">{formatZone(Number(position) || Date.now())}</span>}
         </>
       )}
       <Select
         label="Partition"
         value={query['partition'] ?? ''}
-        options={[
-          ['', 'All'],
-          ...Array.from({ length: partitions }, (_, partition) => [String(partition), String(partition)] as const),
-        ]}
-        onChange={(partition) => setQuery({ partition, record: undefined })}
+        options={partitionOptions(partitions, query['partition'])}
+        onChange={(partition) => apply({ partition })}
       />
-      <TextField
-        label={query['keyMatch'] === 'exact' ? 'Key is' : 'Key contains'}
-        value={texts.key}
-        onInput={(key) => setTexts({ ...texts, key })}
-      />
-      <TextField label="Value contains" value={texts.value} onInput={(value) => setTexts({ ...texts, value })} />
-      <TextField
-        label="Header contains"
-        placeholder="name or name=text"
-        value={texts.header}
-        onInput={(header) => setTexts({ ...texts, header })}
-      />
-      <Button type="submit">Search</Button>
-      <div class="expression">
-        <TextField
-          label="Filter on fields"
-          placeholder="value.orderId == 4711 && value.country in ['DE', 'FR']"
-          value={texts.filter}
-          onInput={(filter) => setTexts({ ...texts, filter })}
-        />
-      </div>
-      <div class="switches">
-        {SWITCHES.map(([label, name, on]) => (
-          <Check
-            key={name}
-            label={label}
-            isChecked={query[name] === on}
-            onChange={(isOn) => setQuery({ ...texts, [name]: isOn ? on : undefined, record: undefined })}
-          />
-        ))}
-      </div>
+      <Check label="Live" isChecked={isLive} onChange={(isOn) => apply({ live: isOn ? '1' : undefined })} />
     </form>
   );
+}
+
+/** A URL can name several partitions. */
+function partitionOptions(count: number, chosen: string | undefined): (readonly [string, string])[] {
+  return [
+    ['', 'All partitions'],
+    ...(chosen?.includes(',') ? [[chosen, `Partitions ${chosen}`] as const] : []),
+    ...Array.from({ length: count }, (_, partition) => [String(partition), `Partition ${partition}`] as const),
+  ];
 }

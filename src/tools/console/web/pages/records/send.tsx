@@ -40,9 +40,14 @@ function draftOf(data: RecordData | null | undefined): Draft {
 function decodedDraftOf(data: RecordData | null | undefined): Draft {
   if (typeof data?.decoded?.json !== 'string') return draftOf(data);
   const { json, type, id, subject, version, message } = data.decoded;
-  if (type === 'INTERNAL' || (id !== null && subject === null)) return draftOf(data);
+  const hasSchema = type === 'AVRO' || type === 'PROTOBUF' || type === 'JSON';
+  if (!hasSchema || (id !== null && subject === null)) return draftOf(data);
   const schema = { subject: subject ?? undefined, version: version ?? undefined, message: message ?? undefined };
   return { form: 'schema', text: indentedJson(json), schema };
+}
+
+function isSameData(a: Draft, b: Draft): boolean {
+  return a.form === b.form && (a.form === 'null' || a.text === b.text);
 }
 
 function schemaOf({ form, schema = {} }: Draft): SchemaChoice | undefined {
@@ -92,7 +97,7 @@ interface SendDialogProps {
 }
 
 export function SendDialog({ topic, partitions, record, onClose }: SendDialogProps) {
-  const [partition, setPartition] = useState('');
+  const [chosenPartition, setPartition] = useState<string>();
   const [key, setKey] = useState(() => decodedDraftOf(record?.key));
   const [value, setValue] = useState(() => decodedDraftOf(record?.value));
   const [headers, setHeaders] = useState<readonly HeaderDraft[]>(() =>
@@ -100,6 +105,9 @@ export function SendDialog({ topic, partitions, record, onClose }: SendDialogPro
       .filter((header) => !isOutdated(header.key, key, value))
       .map((header) => ({ key: header.key, ...draftOf(header.value) })),
   );
+  // The producer of the record may have another partitioner, so the key alone could lead to another partition.
+  const hasSameKey = record !== undefined && isSameData(key, decodedDraftOf(record.key));
+  const partition = chosenPartition ?? (hasSameKey ? String(record.partition) : '');
   const schemas = useTopicSchemas(topic).data;
   const hasKey = record !== undefined || key.text !== '';
   const draft: NewRecord = {
@@ -151,6 +159,11 @@ export function SendDialog({ topic, partitions, record, onClose }: SendDialogPro
       <Select
         label="Partition"
         value={partition}
+        hint={
+          hasSameKey
+            ? `The record is in partition ${record.partition}. A key keeps its order only within one partition.`
+            : undefined
+        }
         options={[
           ['', 'Chosen by the key'],
           ...Array.from({ length: partitions }, (_, index) => [String(index), String(index)] as const),

@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fc } from '../../../../common/base/random-tests.test-support.ts';
+import type { ChosenDecoder } from '../api-types.ts';
+import { decodeAs } from './chosen-decoders.ts';
+
+function decoded(decoder: ChosenDecoder, hex: string): string {
+  const part = decodeAs(decoder, Buffer.from(hex.replaceAll(' ', ''), 'hex'));
+  return part.kind === 'decoded' ? part.json : part.reason;
+}
+
+test('longs keep all digits, and UUIDs have their usual form', () => {
+  assert.equal(decoded('long', '7fffffffffffffff'), '9223372036854775807');
+  assert.equal(decoded('long', 'fffffffe'), '-2');
+  assert.equal(decoded('long', '010203'), 'A long has 8 bytes and an int has 4, but this has 3.');
+  assert.equal(decoded('uuid', '123e4567e89b12d3a456426614174000'), '"123e4567-e89b-12d3-a456-426614174000"');
+  assert.equal(decoded('uuid', '12'), 'A UUID has 16 bytes, but this has 1.');
+});
+
+test('Protobuf without a schema shows the fields by their numbers', () => {
+  for (const [hex, json] of [
+    ['', '{}'],
+    ['08 9601 12 02 6869', '{"1":150,"2":"hi"}'],
+    ['08 ffffffffffffffffff01', '{"1":-1}'],
+    ['1a 03 089601 20 01 20 02 20 03', '{"3":{"1":150},"4":[1,2,3]}'],
+    ['09 3d0ad7a370fd3340 15 85eb9f41 1d 07000000', '{"1":19.99,"2":19.99,"3":7}'],
+    ['0a 02 fffe', '{"1":"0xfffe"}'],
+    ['00 00000007 00 08 01', '{"1":1}'],
+    ['0a 05 61', 'These bytes are not a Protobuf message.'],
+  ] as const) {
+    assert.equal(decoded('raw_protobuf', hex), json);
+  }
+});
+
+test('any bytes become JSON or have a reason', () => {
+  fc.assert(
+    fc.property(fc.uint8Array({ max: 40 }), (bytes) => {
+      const part = decodeAs('raw_protobuf', Buffer.from(bytes));
+      assert.ok(part.kind === 'failed' ? part.reason !== '' : typeof JSON.parse(part.json) === 'object');
+    }),
+  );
+});

@@ -1,0 +1,57 @@
+/**
+ * The search line of the records, and the parameters of the URL that it stands for. A line begins with any terms such as `key:42`.
+ * Its rest is a condition on fields, or else a text.
+ */
+import type { Query } from './url.ts';
+
+/** Has every parameter of a search, so that it replaces the previous one. Those that the line does not set are empty. */
+export type SearchParameters = Record<'text' | 'key' | 'keyMatch' | 'value' | 'header' | 'filter', string>;
+
+const TERM = /^(key=(?!=)|(?:text|key|value|header|filter):)("(?:[^"\\]|\\.)*"|\S+)(?:\s+|$)/;
+const VARIABLE = '(?:key|value|headers|partition|offset|timestamp)';
+const OPERATOR = String.raw`(?:\s*[=!<>]=|\s*[<>]|\s+=\s|\s+in\s)`;
+const CONDITION = new RegExp(String.raw`^(?:[!(\s]|\w+\()*${VARIABLE}(?:\.[A-Za-z_]|\[|\)|${OPERATOR})`);
+/** Such as `order == 7`. Without spaces, `a=b` and `a>b` are more likely text. */
+const CONDITION_ON_VALUE = /^[A-Za-z_]\w*(?:\.\w+)*(?:\s*[=!]=\s*[^\s=]|\s+(?:[<>]=?|=)\s|\s+in\s+\[)/;
+
+export function parseSearchLine(line: string): SearchParameters {
+  const search: SearchParameters = { text: '', key: '', keyMatch: '', value: '', header: '', filter: '' };
+  let rest = line.trim();
+  for (let term = TERM.exec(rest); term !== null; term = TERM.exec(rest)) {
+    const name = term[1]!.slice(0, -1) as keyof SearchParameters;
+    if (search[name] !== '') break;
+    search[name] = unquoted(term[2]!);
+    if (term[1] === 'key=') search.keyMatch = 'exact';
+    rest = rest.slice(term[0].length);
+  }
+  if (rest === '') return search;
+  const condition = CONDITION.test(rest) ? rest : CONDITION_ON_VALUE.test(rest) ? `value.${rest}` : undefined;
+  if (condition === undefined) search.text = search.text === '' ? rest : `${search.text} ${rest}`;
+  else search.filter = search.filter === '' ? condition : `(${search.filter}) && (${condition})`;
+  return search;
+}
+
+function unquoted(text: string): string {
+  try {
+    return text.startsWith('"') ? JSON.parse(text) : text;
+  } catch {
+    return text;
+  }
+}
+
+/** A line that `parseSearchLine` reads as the same search. */
+export function formatSearchLine(query: Query): string {
+  const term = (name: keyof SearchParameters): string[] => {
+    const text = query[name];
+    if (!text) return [];
+    const sign = name === 'key' && query['keyMatch'] === 'exact' ? '=' : ':';
+    const isPlain = !/^=|\s/.test(text) && unquoted(text) === text && !/^"(?:[^"\\]|\\.)*$/.test(text);
+    return [`${name}${sign}${isPlain ? text : JSON.stringify(text)}`];
+  };
+  const last = query['filter'] ? 'filter' : 'text';
+  const rest = query[last] ?? '';
+  // An input drops line ends.
+  const needsName = parseSearchLine(rest)[last] !== rest || TERM.test(rest) || /[\r\n]/.test(rest);
+  const terms = (['key', 'value', 'header', 'text'] as const).filter((name) => name !== last).flatMap(term);
+  return [...terms, ...(needsName ? term(last) : [rest])].join(' ').trim();
+}
