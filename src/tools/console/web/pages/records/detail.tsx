@@ -59,6 +59,7 @@ export function RecordDetail({ topic, partitions, position, records }: DetailPro
   const [partition, offset] = position.split(':');
   const [isSending, setSending] = useState(false);
   const panel = useRef<HTMLElement>(null);
+  useEffect(() => void panel.current?.scrollTo(0, 0), [position]);
   useEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       if (event.key === 'Escape' && document.querySelector('dialog[open]') === null) close();

@@ -22,7 +22,9 @@ export function FieldHint({ topic, filter, query }: { topic: string; filter: str
   const { field, correction } = unknown;
   const correct = correction && (
     <Button onClick={() => setQuery({ filter: correction.filter })}>
-      Use <Name>{correction.field}</Name>
+      <span>
+        Use <Name>{correction.field}</Name>
+      </span>
     </Button>
   );
   const listed = [...names.slice(0, MAX_LISTED_FIELDS), ...(names.length > MAX_LISTED_FIELDS ? ['…'] : [])];

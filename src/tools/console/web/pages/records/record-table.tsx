@@ -1,4 +1,4 @@
-import { useEffect } from 'preact/hooks';
+import { useLayoutEffect } from 'preact/hooks';
 import { stringifyExactJson } from '../../../../../common/schemas/exact-json.ts';
 import type { BrowsedRecord, RecordData } from '../../../api/api-types.ts';
 import { setQuery } from '../../browser/location.ts';
@@ -55,7 +55,8 @@ export function neighbourOf(records: readonly BrowsedRecord[], open: string | un
 
 /** Up and down open the neighbouring record. Down also leads from the search line to the records. */
 function useArrowKeys(records: readonly BrowsedRecord[], open: string | undefined): void {
-  useEffect(() => {
+  // A held key repeats before a deferred effect would run.
+  useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       const step = event.key === 'ArrowDown' ? 1 : event.key === 'ArrowUp' ? -1 : undefined;
       if (step === undefined || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;

@@ -56,7 +56,7 @@ export function SearchForm({ query, partitions, onSearch }: SearchFormProps) {
           type="text"
           enterkeyhint="search"
           aria-label="Search records"
-          placeholder="Text, key:text or value.id == 7"
+          placeholder="Text, or value.id == 7"
           autocomplete="off"
           autocapitalize="off"
           spellcheck={false}
