@@ -15,7 +15,7 @@ test('groups share the lookups of a partition, and their lag in seconds grows wh
   const lookUp = mock.method(Leaders.prototype, 'offset', async (_: unknown, at: string) => ({
     offset: at === 'latest' ? 1 : 0,
   }));
-  mock.method(Leaders.prototype, 'read', async () => batch);
+  mock.method(Leaders.prototype, 'readIsolated', async () => ({ batches: batch, aborted: [], lastStableOffset: 1 }));
   const state = { leader: 2, leaderEpoch: 0, isr: [2] };
   const partitions = [{ topic: 'a', partition: 0, offset: 0 }];
   const lags = new GroupLags({
