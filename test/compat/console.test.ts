@@ -8,6 +8,7 @@ import { Client } from '../../src/client/public/client.ts';
 import { until } from '../../src/common/base/until.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import type * as Api from '../../src/tools/console/api/api-types.ts';
+import type { TopicPicture } from '../../src/tools/console/api/picture/picture-types.ts';
 import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
@@ -107,6 +108,15 @@ async function checkTopics(api: string): Promise<void> {
     orders,
   );
   checkFields(await get<Api.TopicDetails>(`${api}/topics/orders`), orders);
+  assert.deepEqual((await get<TopicPicture>(`${api}/topics/orders/picture`)).partitions, [
+    {
+      partition: 0,
+      leader: 1,
+      log: { start: 0, localStart: 0, bucketEnd: null, highWatermark: 3, end: 3, segments: null },
+      replicas: [{ broker: 1, state: 'in-sync', end: 3 }],
+      places: [{ group: 'billing', isQueue: false, offset: 1, lag: 2 }],
+    },
+  ]);
   checkFields(await configOf(api, 'topic/orders', 'retention.ms'), { value: '86400000', source: 'topic' });
   const browse = async (query: string): Promise<unknown[]> => {
     const events = await getLines<Api.RecordsEvent>(`${api}/topics/orders/records?${query}`);

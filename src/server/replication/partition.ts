@@ -7,9 +7,11 @@
  *
  * Appends and reads are synchronous. Therefore nothing can change between the check of a leader epoch and what depends on it.
  */
+
 import { assert } from '../../common/base/assert.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
+import type { PartitionOutline } from '../../common/protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { TopicPolicy } from '../state/config-policies.ts';
 import type { Log } from '../storage/log/log.ts';
@@ -32,6 +34,7 @@ import {
   type ReadLimits,
   type ReadResult,
 } from './partition-fetch.ts';
+import { outlineOf } from './partition-outline.ts';
 import { PartitionReader } from './partition-reader.ts';
 import type { PartitionState } from './partition-state.ts';
 import { ClientTraffic, TopicStatistics } from './statistics.ts';
@@ -162,6 +165,10 @@ export class Partition {
 
   get lastStableOffset(): Offset {
     return this.log.lastStableOffset;
+  }
+
+  outline(): PartitionOutline | undefined {
+    return outlineOf(this);
   }
 
   get policy(): TopicPolicy {

@@ -5,7 +5,7 @@ import type { Partition } from './partition.ts';
 
 type Identity = 'topic' | 'partition' | 'policy' | 'traffic' | 'checkLeaderEpoch' | 'onLeadershipChange';
 type Appends = 'append' | 'costOf' | 'beginVerification' | 'wouldAddProducer' | 'commits' | 'copy';
-type Reads = 'startOffset' | 'highWatermark' | 'lastStableOffset' | 'read' | 'reader';
+type Reads = 'startOffset' | 'highWatermark' | 'lastStableOffset' | 'read' | 'reader' | 'outline';
 
 /** A partition as request handlers see it. They cannot change its role, and append only through the partition. */
 export interface ServedPartition extends Pick<Partition, Identity | Appends | Reads> {

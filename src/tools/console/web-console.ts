@@ -9,6 +9,7 @@ import { sendPlainText } from '../../server/http/responses.ts';
 import { type HttpRoute, serveRoutes } from '../../server/http/routes.ts';
 import { ApiServer } from './api/api-server.ts';
 import { ConsoleConnection } from './api/console-connection.ts';
+import { pictureRoutes } from './api/picture/routes.ts';
 import { recordRoutes } from './api/records/routes.ts';
 import type { Route } from './api/route.ts';
 import { schemaRoutes } from './api/schemas/routes.ts';
@@ -50,6 +51,7 @@ export interface WebConsoleDependencies extends SessionDependencies {
 export const ROUTES: readonly Route[] = [
   ...brokerRoutes,
   ...topicRoutes,
+  ...pictureRoutes,
   ...recordRoutes,
   ...schemaRoutes,
   ...groupRoutes,

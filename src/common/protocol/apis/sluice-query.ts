@@ -20,7 +20,7 @@ const CURSOR = { offset: int64('4+'), page: string('4+', { nullable: '4+' }) };
 const TIER_QUESTION = { topic: string('4+'), partition: int32('4+'), cursor: struct('4+', CURSOR) };
 
 /** Each field that does not have its default asks for one field of the response. */
-const request = message('SluiceQueryRequest', '0-4', '0+', {
+const request = message('SluiceQueryRequest', '0-5', '0+', {
   wantsConsoleSample: bool('0+', { default: false }),
   /** Asks for `clients`, with the last values of these metrics. */
   clientMetrics: array('0+', string('0+'), { nullable: '0+', default: null }),
@@ -46,6 +46,9 @@ const request = message('SluiceQueryRequest', '0-4', '0+', {
   wantsProblems: bool('4+', { default: false }),
   /** Asks the leader for `tierComparison`, or else `tierFailure`. */
   tierQuestion: struct('4+', TIER_QUESTION, { nullable: '4+', default: null }),
+  /** Asks for `outlines`, of those `outlinePartitions` that the broker leads. */
+  outlineTopic: string('5+', { nullable: '5+', default: null }),
+  outlinePartitions: array('5+', int32('5+'), { nullable: '5+', default: null }),
 });
 
 /** An online log directory. The counters of a replica start at 0 when the broker opens it. */
@@ -162,6 +165,21 @@ const PROBLEM = {
   commands: array('4+', { words: array('4+', string('4+')), name: string('4+') }),
 };
 
+/** Where the parts of a partition begin and end, as its leader knows it. Ends are exclusive, and -1 if unknown. */
+const OUTLINE = {
+  partition: int32('5+'),
+  startOffset: int64('5+'),
+  localStartOffset: int64('5+'),
+  tieredEndOffset: int64('5+'),
+  highWatermark: int64('5+'),
+  endOffset: int64('5+'),
+  /** Of the local log. */
+  segmentCount: int32('5+'),
+  /** The base offsets of the newest segments, ascending. */
+  segmentStarts: array('5+', int64('5+')),
+  followers: array('5+', { broker: int32('5+'), endOffset: int64('5+') }),
+};
+
 /** A client that sends its metrics to the broker (KIP-714). */
 export const MEASURED_CLIENT = {
   instanceId: string('0+'),
@@ -175,7 +193,7 @@ export const MEASURED_CLIENT = {
   values: array('0+', float64('0+')),
 };
 
-const response = message('SluiceQueryResponse', '0-4', '0+', {
+const response = message('SluiceQueryResponse', '0-5', '0+', {
   throttleTimeMs: int32('0+'),
   errorCode: int16('0+'),
   /** A frame as in src/tools/console/history/frames.ts; null if this broker takes no samples. */
@@ -194,6 +212,7 @@ const response = message('SluiceQueryResponse', '0-4', '0+', {
   problems: array('4+', PROBLEM, { nullable: '4+', default: null }),
   tierComparison: struct('4+', TIER_COMPARISON, { nullable: '4+', default: null }),
   tierFailure: string('4+', { nullable: '4+', default: null }),
+  outlines: array('5+', OUTLINE, { nullable: '5+', default: null }),
 });
 
 /** The key is "SL" in ASCII, far from those of Kafka and of other brokers. */
@@ -201,6 +220,7 @@ export const sluiceQuery = api({ key: 0x534c, name: 'SluiceQuery', request, resp
 
 export type DiskLoad = DecodedFields<typeof DISK>;
 export type BalancerReport = DecodedFields<typeof BALANCER>;
+export type PartitionOutline = DecodedFields<typeof OUTLINE>;
 export type ReportedProblem = DecodedFields<typeof PROBLEM>;
 export type TierCursor = DecodedFields<typeof CURSOR>;
 export type TierQuestion = DecodedFields<typeof TIER_QUESTION>;

@@ -209,6 +209,12 @@ export class LogUpkeep {
     }));
   }
 
+  /** The number of local segments, and the base offsets of the last `limit`. */
+  newestSegmentStarts(limit: number): { readonly count: number; readonly starts: Offset[] } {
+    const { all } = this.#log.segments;
+    return { count: all.length, starts: all.slice(-limit).map(({ baseOffset }) => baseOffset) };
+  }
+
   /** Reads what a copy of a closed segment needs. Undefined if the segment is gone. Rejects if it is damaged. */
   closedSegment(
     baseOffset: Offset,

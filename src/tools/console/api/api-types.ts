@@ -183,6 +183,10 @@ export interface TopicDetails extends TopicSummary {
   readonly retention: Retention | null;
   /** Absent if the topic is not tiered, or the user may not describe the cluster. */
   readonly tier?: TopicTier;
+  /** Only if the topic is a queue. Like `mirror`, it needs the right to describe the configs. */
+  readonly queue?: { readonly groups: readonly string[] };
+  /** The mirror that copies the topic into this cluster, if one does. */
+  readonly mirror?: string;
 }
 
 /** Sums over the partitions whose leader responds. */

@@ -1,18 +1,20 @@
-/** SluiceQuery (21324), versions 0-4: what the web console, the command line and the balancer need from a broker and Kafka's APIs do not have. */
+/** SluiceQuery (21324), versions 0-5: what the web console, the command line and the balancer need from a broker and Kafka's APIs do not have. */
 
 import { type SluiceQueryResponse, sluiceQuery } from '../../../../common/protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import { ResourceType } from '../../../../common/security/acl-types.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster, type Right } from '../rights.ts';
 import { tierReport } from '../tier-report.ts';
 
 /** The response has a value for each name and each client. */
 const MAX_METRIC_NAMES = 100;
+const MAX_OUTLINES = 100;
 
 /** A ticket needs no right, because it only proves an address. */
-const RIGHTS = [
+const RIGHTS: readonly Right[] = [
   // The sample consists of what DescribeLogDirs and ListOffsets return.
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsConsoleSample'] === true }),
   onCluster(Operation.describeConfigs, { appliesTo: (request) => request['clientMetrics'] !== null }),
@@ -23,6 +25,13 @@ const RIGHTS = [
   onCluster(Operation.describe, { appliesTo: (request) => request['tierQuestion'] !== null }),
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsProblems'] === true }),
   onCluster(Operation.clusterAction, { appliesTo: (request) => request['catalogFile'] !== null }),
+  // Like ListOffsets, an outline has only offsets.
+  {
+    operation: Operation.describe,
+    resourceType: ResourceType.topic,
+    name: 'outlineTopic',
+    appliesTo: (request) => request['outlineTopic'] !== null,
+  },
 ];
 
 export const handleSluiceQuery = (services: BrokerServices) =>
@@ -31,11 +40,12 @@ export const handleSluiceQuery = (services: BrokerServices) =>
     RIGHTS,
     async (request, { connection }): Promise<SluiceQueryResponse> => {
       const { wantsConsoleSample, clientMetrics, addressTicket, wantsLoad, wantsBalancer, wantsPreview } = request;
-      const { catalogFile, tierQuestion, wantsProblems } = request;
+      const { catalogFile, tierQuestion, wantsProblems, outlineTopic } = request;
       const isAboutTier = request.wantsTier || catalogFile !== null || tierQuestion !== null;
+      const isAboutLogs = isAboutTier || outlineTopic !== null;
       // Only tickets are handled while the broker serves no clients, because its ACLs may be out of date.
       if (
-        (wantsConsoleSample || clientMetrics !== null || wantsLoad || wantsBalancer || isAboutTier || wantsProblems) &&
+        (wantsConsoleSample || clientMetrics !== null || wantsLoad || wantsBalancer || isAboutLogs || wantsProblems) &&
         !services.servingGate.isOpen
       ) {
         return { errorCode: ErrorCode.BROKER_NOT_AVAILABLE };
@@ -44,6 +54,7 @@ export const handleSluiceQuery = (services: BrokerServices) =>
       return {
         consoleSample: wantsConsoleSample ? (services.consoleSample() ?? null) : null,
         ...(clientMetrics && clientsWith(clientMetrics, services)),
+        ...(outlineTopic !== null && outlinesOf(outlineTopic, request.outlinePartitions ?? [], services)),
         disks: wantsLoad ? await services.balancer.ownLoad() : null,
         balancer: wantsBalancer ? await services.balancer.report({ wantsPreview }) : null,
         schemaRegistryUrl: request.wantsSchemaRegistry
@@ -65,6 +76,16 @@ export const handleSluiceQuery = (services: BrokerServices) =>
     },
     { skipsServingGate: true, onlyForSluice: true },
   );
+
+function outlinesOf(
+  topic: string,
+  partitions: readonly number[],
+  { replicas }: BrokerServices,
+): Pick<SluiceQueryResponse, 'errorCode' | 'outlines'> {
+  if (partitions.length > MAX_OUTLINES) return { errorCode: ErrorCode.INVALID_REQUEST };
+  const found = partitions.map((partition) => replicas.find(topic, partition));
+  return { outlines: found.flatMap((each) => (typeof each === 'number' ? [] : (each.outline() ?? []))) };
+}
 
 export function clientsWith(
   names: readonly string[],

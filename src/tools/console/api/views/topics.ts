@@ -9,6 +9,7 @@ import { permanentBrokerError } from '../../../../client/errors.ts';
 import { type TopicInfo, topicInfo } from '../../../../client/metadata-cache.ts';
 import { recoverWith } from '../../../../common/base/errors.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import { MIRROR_CONFIG, type MirroredTopic, parseStored } from '../../../../server/config/mirrors.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
 import { allOffsets } from '../../../../server/inspect/cluster/all-offsets.ts';
 import { partitionHealth, readAddingReplicas, silentReplicas } from '../../../../server/inspect/partition-health.ts';
@@ -92,13 +93,13 @@ function difference(end: number | undefined, start: number | undefined): number 
 /** Reads the topic itself now, and takes only rates and groups from the snapshot. */
 async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest): Promise<TopicDetails> {
   const info = await readTopic({ params, cluster });
-  const [starts, ends, newest, directories, snapshot, retention, tier, silent] = await Promise.all([
+  const [starts, ends, newest, directories, snapshot, configs, tier, silent] = await Promise.all([
     allOffsets(cluster, [info], 'earliest'),
     allOffsets(cluster, [info], 'latest'),
     allOffsets(cluster, [info], 'newest'),
     logDirectoriesOf(cluster, [info.name]),
     snapshots.read(),
-    readRetention(admin, info.name),
+    readConfigs(admin, info.name),
     readTier(admin, info),
     silentReplicas(cluster, info.partitions),
   ]);
@@ -120,13 +121,19 @@ async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest):
     lastRecordAt: lastRecordAt < 0 ? undefined : lastRecordAt,
   };
   const consumers = consumersOf(info.name, snapshot);
+  // The group with the topic's name has no offsets before its first worker.
+  const readers = new Set([info.name, ...(consumers ?? []).map(({ group }) => group)]);
+  const shareGroups = [...readers].filter((id) => snapshot.groups?.get(id)?.type === 'share');
+  const mirror = parseStored<MirroredTopic>(configs.get(MIRROR_CONFIG))?.mirror;
   return {
     ...summaryOf(state, consumers?.length, silent),
     id: info.id,
     partitionList: partitionsOf(state),
     consumers: consumers ?? [],
-    retention,
+    retention: retentionOf(configs),
     ...(tier && { tier }),
+    ...(configs.get('sluice.queue.enable') === 'true' && { queue: { groups: shareGroups } }),
+    ...(mirror !== undefined && { mirror }),
   };
 }
 
@@ -136,11 +143,19 @@ async function readTier(admin: Admin, { name, partitions }: TopicInfo): Promise<
   return sumByTopic(described?.partitions ?? [])[0];
 }
 
-async function readRetention(admin: Admin, name: string): Promise<Retention | null> {
-  const options = ['cleanup.policy', 'retention.ms', 'retention.bytes'];
+type Configs = ReadonlyMap<string, string | null>;
+
+const RETENTION_CONFIGS = ['cleanup.policy', 'retention.ms', 'retention.bytes'];
+
+/** Empty if the user may not describe them. */
+async function readConfigs(admin: Admin, name: string): Promise<Configs> {
+  const options = [...RETENTION_CONFIGS, 'sluice.queue.enable', MIRROR_CONFIG];
   const [described] = await admin.describeConfigs([{ type: 'topic', name, options }]).catch(recoverWith([]));
-  if (described?.ok !== true) return null;
-  const [policy, ms, bytes] = options.map((option) => described.entries.find((each) => each.name === option)?.value);
+  return new Map(described?.ok === true ? described.entries.map((each) => [each.name, each.value]) : []);
+}
+
+function retentionOf(configs: Configs): Retention | null {
+  const [policy, ms, bytes] = RETENTION_CONFIGS.map((option) => configs.get(option));
   if (typeof policy !== 'string') return null;
   return {
     compacts: policy.includes('compact'),
@@ -150,7 +165,7 @@ async function readRetention(admin: Admin, name: string): Promise<Retention | nu
   };
 }
 
-async function readTopic({ params, cluster }: Pick<ApiRequest, 'params' | 'cluster'>): Promise<TopicInfo> {
+export async function readTopic({ params, cluster }: Pick<ApiRequest, 'params' | 'cluster'>): Promise<TopicInfo> {
   const name = params['name']!;
   const response = await cluster.retrying(undefined, () => cluster.fetchMetadata([name]));
   const found = response.topics.find((topic) => topic.name === name);

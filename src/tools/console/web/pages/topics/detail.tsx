@@ -1,12 +1,12 @@
-import type { PartitionDetails, TopicConsumer, TopicDetails } from '../../../api/api-types.ts';
+import type { TopicConsumer, TopicDetails } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx';
 import { Empty } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
 import { Facts, Figures, Page } from '../../components/page.tsx';
-import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
+import { type Column, fieldColumn, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
-import { Age, Badge, Link, NameLink } from '../../components/text.tsx';
+import { Age, Badge, NameLink } from '../../components/text.tsx';
 import { retentionText } from '../../model/config-meaning.ts';
 import { formatByteRate, formatBytes, formatCount, formatRate, UNKNOWN } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
@@ -14,13 +14,15 @@ import { ConfigView } from '../config-view.tsx';
 import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN } from '../groups/columns.tsx';
 import { RecordBrowser } from '../records/browser.tsx';
 import { TopicActions } from './actions.tsx';
+import { Picture } from './picture/picture.tsx';
+import { TopicRole } from './role.tsx';
 import { useSchemaFacts } from './schemas.tsx';
 import { tierFacts } from './tier.tsx';
 
 const TABS: readonly Tab<TopicDetails>[] = [
   ['', 'Overview', (topic) => <TopicOverview topic={topic} />],
   ['records', 'Records', (topic) => <RecordBrowser topic={topic.name} partitions={topic.partitionList} />],
-  ['partitions', 'Partitions', (topic) => <Partitions topic={topic} />],
+  ['partitions', 'Partitions', (topic) => <Picture topic={topic} />],
   ['consumers', 'Consumers', (topic) => <Consumers consumers={topic.consumers} />],
   ['config', 'Configuration', (topic) => <ConfigView type="topic" name={topic.name} />],
 ];
@@ -36,6 +38,7 @@ export function TopicPage({ params }: { params: Query }) {
     >
       <Tabs label="Topic" tabs={TABS} current={tab} path={['topics', name]} resource={topic}>
         {tab !== 'records' && <UnavailablePartitions count={topic.data?.unavailable} />}
+        {tab !== 'records' && topic.data && <TopicRole topic={topic.data} />}
       </Tabs>
     </Page>
   );
@@ -96,47 +99,6 @@ function recordsFigure({ records, retention }: TopicDetails) {
     return { label: 'Records', value: `≤ ${formatCount(records)}`, note: 'Fewer after compaction' };
   }
   return { label: 'Records', value: formatCount(records), note: 'Counted by offsets' };
-}
-
-/** The preferred leader comes first. Replicas that are not in sync are named. */
-function Replicas({ replicas, inSyncReplicas }: PartitionDetails) {
-  const missing = replicas.filter((id) => !inSyncReplicas.includes(id));
-  return (
-    <>
-      {replicas.join(', ')} {missing.length > 0 && <Badge tone="warning">{missing.join(', ')} not in sync</Badge>}
-    </>
-  );
-}
-
-function Partitions({ topic: { name, partitionList } }: { topic: TopicDetails }) {
-  const columns: readonly Column<PartitionDetails>[] = [
-    fieldColumn('partition', 'Partition', { width: '7rem' }, ({ partition }) => (
-      <Link href={buildUrl(['topics', name, 'records'], { partition: String(partition) })}>{partition}</Link>
-    )),
-    fieldColumn('leader', 'Leader', { width: '6rem' }, ({ leader }) =>
-      leader === null ? <Badge tone="bad">None</Badge> : leader,
-    ),
-    { id: 'replicas', title: 'Replicas', from: 'tablet', render: (partition) => <Replicas {...partition} /> },
-    {
-      id: 'start',
-      title: 'First offset',
-      width: '9rem',
-      isNumber: true,
-      from: 'desktop',
-      render: ({ startOffset }) => startOffset,
-    },
-    { id: 'end', title: 'Next offset', width: '9rem', isNumber: true, render: ({ endOffset }) => endOffset },
-    numberColumn('bytes', 'Size', { width: '6rem', from: 'tablet' }, formatBytes),
-  ];
-  return (
-    <Table
-      label="Partitions"
-      rows={partitionList}
-      columns={columns}
-      rowKey={({ partition }) => String(partition)}
-      defaultSort="partition"
-    />
-  );
 }
 
 const CONSUMER_COLUMNS: readonly Column<TopicConsumer>[] = [

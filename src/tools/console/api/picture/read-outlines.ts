@@ -1,0 +1,122 @@
+/** Asks the leaders where the parts of some partitions begin and end. Needs the right to describe the topic. */
+import type { Cluster } from '../../../../client/cluster.ts';
+import type { PartitionInfo } from '../../../../client/metadata-cache.ts';
+import { unlessSilent } from '../../../../client/silent-brokers.ts';
+import { recoverWith } from '../../../../common/base/errors.ts';
+import type { BrokerId, Offset } from '../../../../common/base/units.ts';
+import { listOffsets } from '../../../../common/protocol/apis/list-offsets.ts';
+import { type PartitionOutline, sluiceQuery } from '../../../../common/protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+
+const FIRST_VERSION = 5;
+/** Kafka's special timestamps, and the first version of ListOffsets that has each. */
+const PLACES = {
+  latest: { timestamp: -1, since: 0 },
+  earliest: { timestamp: -2, since: 0 },
+  earliestLocal: { timestamp: -4, since: listOffsets.since.earliestLocal },
+  latestTiered: { timestamp: -5, since: listOffsets.since.latestTiered },
+} as const;
+const CONSUMER = -1;
+/** Any replica responds to this id, and with its own end instead of the high watermark. */
+const DEBUGGING_REPLICA = -2;
+const TIER_TIMEOUT_MS = 1000;
+
+/** By partition. Those whose leader does not respond are missing. */
+export async function readOutlines(
+  cluster: Cluster,
+  topic: string,
+  partitions: readonly PartitionInfo[],
+): Promise<Map<number, PartitionOutline>> {
+  const leaders = new Set(partitions.map(({ leader }) => leader).filter((id) => id >= 0));
+  const ofOtherBrokers: PartitionInfo[] = [];
+  const askLeader = async (id: BrokerId): Promise<readonly PartitionOutline[]> => {
+    const led = partitions.filter(({ leader }) => leader === id);
+    const connection = await cluster.connection(id);
+    const { versions } = connection;
+    if (!versions.serves(sluiceQuery) || versions.choose(sluiceQuery) < FIRST_VERSION) {
+      ofOtherBrokers.push(...led);
+      return [];
+    }
+    const request = { outlineTopic: topic, outlinePartitions: led.map(({ partition }) => partition) };
+    return (await connection.request(sluiceQuery, request)).outlines ?? [];
+  };
+  const found = await Promise.all(
+    [...leaders].map((id) => unlessSilent(cluster, id, () => askLeader(id)).catch(recoverWith([]))),
+  );
+  const listed = await outlinesFromOffsets(cluster, topic, ofOtherBrokers);
+  return new Map([...found.flat(), ...listed].map((outline) => [outline.partition, outline]));
+}
+
+/** For Apache Kafka and earlier releases, which do not tell their segments. */
+export async function outlinesFromOffsets(
+  cluster: Cluster,
+  topic: string,
+  partitions: readonly PartitionInfo[],
+): Promise<PartitionOutline[]> {
+  const ask = (place: keyof typeof PLACES, replicaId = CONSUMER) =>
+    offsetsAt(cluster, { topic, partitions, place, replicaId });
+  const [starts, localStarts, tiered, watermarks] = await Promise.all([
+    ask('earliest'),
+    ask('earliestLocal'),
+    ask('latestTiered'),
+    ask('latest'),
+  ]);
+  // Read last, so that no in-sync replica seems to end before the high watermark.
+  const ends = await ask('latest', DEBUGGING_REPLICA);
+  return partitions.flatMap(({ partition, leader, replicas }) => {
+    const key = keyOf(leader, partition);
+    const [startOffset, highWatermark] = [starts.get(key), watermarks.get(key)];
+    if (startOffset === undefined || highWatermark === undefined) return [];
+    const endOffset = ends.get(key) ?? highWatermark;
+    const highestTiered = tiered.get(key);
+    const followers = replicas
+      .filter((broker) => broker !== leader)
+      .map((broker) => ({ broker, endOffset: Math.min(endOffset, ends.get(keyOf(broker, partition)) ?? -1) }));
+    return {
+      partition,
+      startOffset,
+      localStartOffset: localStarts.get(key) ?? startOffset,
+      tieredEndOffset: highestTiered === undefined ? -1 : highestTiered + 1,
+      highWatermark,
+      endOffset,
+      segmentCount: 0,
+      segmentStarts: [],
+      followers,
+    };
+  });
+}
+
+const keyOf = (broker: BrokerId, partition: number): string => `${broker} ${partition}`;
+
+interface OffsetQuestion {
+  readonly topic: string;
+  readonly partitions: readonly PartitionInfo[];
+  readonly place: keyof typeof PLACES;
+  readonly replicaId: number;
+}
+
+/** By `keyOf`. A consumer asks the leaders, and a debugging replica asks all replicas. */
+async function offsetsAt(cluster: Cluster, question: OffsetQuestion): Promise<Map<string, Offset>> {
+  const { topic: name, partitions, place, replicaId } = question;
+  const { timestamp, since } = PLACES[place];
+  const offsets = new Map<string, Offset>();
+  const askBroker = async (id: BrokerId, asked: readonly PartitionInfo[]): Promise<void> => {
+    const connection = await cluster.connection(id);
+    if (connection.versions.choose(listOffsets) < since) return;
+    const topics = [{ name, partitions: asked.map(({ partition }) => ({ partitionIndex: partition, timestamp })) }];
+    const request = { replicaId, isolationLevel: 0, topics, timeoutMs: TIER_TIMEOUT_MS };
+    const response = await connection.request(listOffsets, request);
+    for (const { partitionIndex, errorCode, offset } of response.topics.flatMap((each) => each.partitions)) {
+      if (errorCode === ErrorCode.NONE && offset >= 0) offsets.set(keyOf(id, partitionIndex), offset);
+    }
+  };
+  await Promise.all(
+    cluster.brokers.map(async ({ id }) => {
+      const asked = partitions.filter(({ leader, replicas }) =>
+        replicaId === CONSUMER ? leader === id : replicas.includes(id),
+      );
+      if (asked.length > 0) await unlessSilent(cluster, id, () => askBroker(id, asked)).catch(recoverWith(undefined));
+    }),
+  );
+  return offsets;
+}

@@ -1,0 +1,65 @@
+/** Where a group is in some partitions. Unlike the snapshot, this is current, and costs the same for a group of any size. */
+import type { BrokerConnection } from '../../../../client/broker-connection.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { unlessSilent } from '../../../../client/silent-brokers.ts';
+import { recoverWith } from '../../../../common/base/errors.ts';
+import { describeShareGroupOffsets } from '../../../../common/protocol/apis/describe-share-group-offsets.ts';
+import { offsetFetch } from '../../../../common/protocol/apis/offset-fetch.ts';
+import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import type { GroupOverview } from '../../../../server/inspect/cluster/all-groups.ts';
+
+export interface Place {
+  readonly partition: number;
+  /** Negative if the group has none. */
+  readonly offset: number;
+  /** Of a share group, which may have finished records after `offset`. */
+  readonly lag?: number;
+}
+
+/** Undefined if the coordinator does not respond, or refuses. */
+export function readPlaces(
+  cluster: Cluster,
+  { id, type, coordinator }: GroupOverview,
+  topic: string,
+  partitions: number[],
+): Promise<Place[] | undefined> {
+  const read = type === 'share' ? startOffsets : committedOffsets;
+  return unlessSilent(cluster, coordinator, async () =>
+    read(await cluster.connection(coordinator), id, topic, partitions),
+  ).catch(recoverWith(undefined));
+}
+
+async function committedOffsets(
+  connection: BrokerConnection,
+  groupId: string,
+  name: string,
+  partitionIndexes: number[],
+): Promise<Place[] | undefined> {
+  const atMostVersion = offsetFetch.before.topicIds;
+  const takesList = connection.versions.choose(offsetFetch, atMostVersion) >= offsetFetch.since.groupList;
+  const group = { groupId, topics: [{ name, partitionIndexes }] };
+  const body = takesList ? { groupId: '', topics: [], groups: [group] } : { ...group, groups: [] };
+  const response = await connection.request(offsetFetch, body, { atMostVersion });
+  const found = takesList ? response.groups[0] : response;
+  if (found?.errorCode !== ErrorCode.NONE) return undefined;
+  return found.topics[0]?.partitions.map((each) => ({
+    partition: each.partitionIndex,
+    offset: Number(each.committedOffset),
+  }));
+}
+
+async function startOffsets(
+  connection: BrokerConnection,
+  groupId: string,
+  topicName: string,
+  partitions: number[],
+): Promise<Place[] | undefined> {
+  const groups = [{ groupId, topics: [{ topicName, partitions }] }];
+  const [found] = (await connection.request(describeShareGroupOffsets, { groups })).groups;
+  if (found?.errorCode !== ErrorCode.NONE) return undefined;
+  return found.topics[0]?.partitions.map(({ partitionIndex, startOffset, lag }) => ({
+    partition: partitionIndex,
+    offset: startOffset,
+    ...(lag >= 0 && { lag }),
+  }));
+}
