@@ -156,6 +156,20 @@ export async function findHangingTransactions(
   throw new SluiceError('COORDINATOR_NOT_AVAILABLE', message, { retriable: true, remedy: OUTAGE_REMEDY });
 }
 
+/** The producer of the transaction that begins at an offset. Rejects with INVALID_TXN_STATE if none begins there. */
+export async function producerOfTransaction(
+  cluster: Cluster,
+  topicPartition: TopicPartition,
+  start: Offset,
+  settings: CallSettings = {},
+): Promise<ProducerState> {
+  const [described] = allOrThrow(await describeProducers(cluster, [topicPartition], settings));
+  const producer = described?.producers.find(({ transactionStart }) => transactionStart === BigInt(start));
+  if (producer !== undefined) return producer;
+  const subject = `${topicPartition.topic}-${topicPartition.partition}`;
+  throw brokerError(ErrorCode.INVALID_TXN_STATE, subject, `no open transaction begins at offset ${start}`);
+}
+
 /**
  * Aborts the transaction that begins at an offset of a partition. Only for hanging ones: the coordinator does not learn of it.
  * Rejects with INVALID_TXN_STATE if no transaction begins there.
@@ -167,15 +181,7 @@ export async function abortTransaction(
   settings: CallSettings = {},
 ): Promise<ProducerState> {
   const { topic: name, partition } = topicPartition;
-  const [described] = allOrThrow(await describeProducers(cluster, [topicPartition], settings));
-  const producer = described?.producers.find(({ transactionStart }) => transactionStart === BigInt(start));
-  if (producer === undefined) {
-    throw brokerError(
-      ErrorCode.INVALID_TXN_STATE,
-      `${name}-${partition}`,
-      `no open transaction begins at offset ${start}`,
-    );
-  }
+  const producer = await producerOfTransaction(cluster, topicPartition, start, settings);
   const { producerId, producerEpoch, coordinatorEpoch } = producer;
   const marker = {
     producerId,

@@ -11,10 +11,14 @@ export function addChangeOptions(command: Command, description = 'show the plan,
 
 /** For a command that destroys something: adds --dry-run and --yes. With the latter, `approve` asks at a terminal. */
 export function addDestroyOptions(command: Command, description?: string): Command {
-  return addChangeOptions(command, description).option('-y, --yes', 'do not ask for confirmation', false);
+  return addChangeOptions(command, description).addOption(yesOption());
 }
 
-/** Adds --execute to a command that prints only a plan without it, and says so in the command's help. */
+export function yesOption(): Option {
+  return new Option('-y, --yes', 'do not ask for confirmation').default(false);
+}
+
+/** Adds --execute to a command that prints only a plan without it, and says so in the command's help. It needs one of the above too. */
 export function addExecuteOption(command: Command, description: string): Command {
   const summary = command.description();
   return command

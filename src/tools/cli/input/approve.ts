@@ -37,25 +37,35 @@ export async function approve(
   makePlan: () => Plan | Promise<Plan>,
   asking: Asking = 'terminal',
 ): Promise<boolean> {
-  if (options.dryRun) printPlan(await makePlan(), options);
-  else await confirm(options, makePlan, asking);
-  return !options.dryRun;
+  if (!options.dryRun && !mustAsk(options, asking)) return true;
+  const plan = await makePlan();
+  if (options.dryRun || plan.targets?.length === 0) {
+    printPlan(plan, options);
+    return false;
+  }
+  await askFor(plan);
+  return true;
 }
 
 /** The second half of `approve`, for a command whose dry run has an output of its own. */
 export async function confirm(
-  { yes }: Pick<SafetyOptions, 'yes'>,
+  options: Pick<SafetyOptions, 'yes'>,
   makePlan: () => Plan | Promise<Plan>,
   asking: Asking = 'terminal',
 ): Promise<void> {
-  if (yes !== false || asking === 'never') return;
+  if (mustAsk(options, asking)) await askFor(await makePlan());
+}
+
+function mustAsk({ yes }: Pick<SafetyOptions, 'yes'>, asking: Asking): boolean {
+  if (yes !== false || asking === 'never') return false;
   if (!process.stdin.isTTY && asking === 'always') {
     throw new SluiceError('NOT_CONFIRMED', 'this cannot be undone, so it needs --yes; nothing was changed');
   }
-  if (!process.stdin.isTTY || (asking === 'terminal' && !process.stderr.isTTY)) return;
-  const { action, targets } = await makePlan();
-  if (targets?.length === 0) return;
-  if (targets !== undefined) process.stderr.write(formatTable(targets, Object.keys(targets[0]!)));
+  return process.stdin.isTTY === true && (asking !== 'terminal' || process.stderr.isTTY === true);
+}
+
+async function askFor({ action, targets }: Plan): Promise<void> {
+  if (targets?.[0] !== undefined) process.stderr.write(formatTable(targets, Object.keys(targets[0])));
   const answer = await ask(`${visibleText(action.charAt(0).toUpperCase() + action.slice(1))}? [y/N] `);
   if (!/^y(es)?$/i.test(answer.trim())) throw new SluiceError('NOT_CONFIRMED', 'cancelled: nothing was changed');
 }

@@ -43,7 +43,10 @@ export function printMessage(text: string): void {
 }
 
 /** For commands that print a plan, unless --execute is given. */
-export const PLAN_MESSAGE = 'Nothing was changed. Add --execute to apply the plan.';
+export function planMessage({ dryRun }: { readonly dryRun: boolean }): string {
+  return `Nothing was changed. ${dryRun ? 'Replace --dry-run by' : 'Add'} --execute to apply the plan.`;
+}
+
 export const DRY_RUN_MESSAGE = 'Nothing was changed. Run the command without --dry-run to apply the change.';
 
 /** Pads columns to their widest cell and aligns numbers to the right. */

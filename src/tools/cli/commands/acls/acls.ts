@@ -1,8 +1,10 @@
 /** `sluice acls` */
+
 import { type Command, Option } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect, once } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
+import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 
 export function addAclsCommand(program: Command): void {
   const acls = program.command('acls').description('manage what users may do');
@@ -34,8 +36,10 @@ export function addAclsCommand(program: Command): void {
       .optionsGroup('Options:');
 
   command('list', 'list ACLs').action(lazy(async () => (await import('./list.ts')).listAcls));
-  changing('create', 'allow a user to do something').action(lazy(async () => (await import('./change.ts')).createAcls));
-  changing('delete', 'delete ACLs that were created with the same options').action(
+  addChangeOptions(changing('create', 'allow a user to do something')).action(
+    lazy(async () => (await import('./change.ts')).createAcls),
+  );
+  addDestroyOptions(changing('delete', 'delete ACLs that were created with the same options')).action(
     lazy(async () => (await import('./change.ts')).deleteAcls),
   );
   command('explain', 'show whether a user may do something, and the ACL that decides')

@@ -1,4 +1,5 @@
 /** `sluice acls create` and `sluice acls delete` */
+
 import type { Acl } from '../../../../client/admin/acls.ts';
 import { Admin } from '../../../../client/admin/admin.ts';
 import { allOrThrow } from '../../../../client/admin/outcome.ts';
@@ -11,11 +12,13 @@ import {
   type Rights,
 } from '../../../../common/security/user-rights.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { approve, type Plan, type SafetyOptions } from '../../input/approve.ts';
 import { invalidArgument } from '../../input/arguments.ts';
+import { formatCounted } from '../../output/progress.ts';
 import { printAcls } from './list.ts';
 import { operationOf, principalOf, type ResourceOptions, requiredResource, resourceOf } from './resources.ts';
 
-interface ChangeAclsOptions extends ResourceOptions, Rights {
+interface ChangeAclsOptions extends ResourceOptions, Rights, SafetyOptions {
   readonly operation: readonly string[];
   readonly prefixed: boolean;
   readonly deny: boolean;
@@ -25,6 +28,7 @@ interface ChangeAclsOptions extends ResourceOptions, Rights {
 export async function createAcls(options: ChangeAclsOptions): Promise<void> {
   const acls = aclsOf(options);
   await using cluster = await openCluster(options, 'sluice-acls');
+  if (!(await approve(options, () => planOf('create', acls)))) return;
   allOrThrow(await new Admin(cluster).createAcls(acls));
   printAcls(acls, options.json);
 }
@@ -32,12 +36,25 @@ export async function createAcls(options: ChangeAclsOptions): Promise<void> {
 export async function deleteAcls(options: ChangeAclsOptions): Promise<void> {
   const acls = aclsOf(options);
   await using cluster = await openCluster(options, 'sluice-acls');
-  const outcomes = allOrThrow(await new Admin(cluster).deleteAcls(acls));
+  const admin = new Admin(cluster);
+  const makePlan = async (): Promise<Plan> => {
+    const found = (await Promise.all(acls.map((acl) => admin.describeAcls(acl)))).flat();
+    if (found.length === 0) throw noSuchAcl();
+    return planOf('delete', found);
+  };
+  if (!(await approve(options, makePlan))) return;
+  const outcomes = allOrThrow(await admin.deleteAcls(acls));
   const deleted = outcomes.flatMap((each) => each.deleted);
-  if (deleted.length === 0) {
-    throw new SluiceError('RESOURCE_NOT_FOUND', 'there is no such ACL', { remedy: 'sluice acls list shows them.' });
-  }
+  if (deleted.length === 0) throw noSuchAcl();
   printAcls(deleted, options.json);
+}
+
+function planOf(verb: string, acls: readonly Acl[]): Plan {
+  return { action: `${verb} ${formatCounted(acls.length, 'ACL')}`, targets: acls.map((acl) => ({ ...acl })) };
+}
+
+function noSuchAcl(): SluiceError {
+  return new SluiceError('RESOURCE_NOT_FOUND', 'there is no such ACL', { remedy: 'sluice acls list shows them.' });
 }
 
 function aclsOf(options: ChangeAclsOptions): Acl[] {

@@ -1,8 +1,10 @@
 /** `sluice backup` */
+
 import { type Command, Option } from 'commander';
 import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
+import { addDestroyOptions, yesOption } from '../safety-options.ts';
 import { addCopyFlags } from './restore-flags.ts';
 
 export function addBackupCommand(program: Command): void {
@@ -22,6 +24,7 @@ export function addBackupCommand(program: Command): void {
     .action(lazy(async () => (await import('./transfer.ts')).create));
 
   addCopyFlags(addClientOptions(command('restore', 'restore a backup, with all records at their offsets')))
+    .addOption(yesOption())
     .option('--until <time>', 'only the records up to this time (ISO 8601 or epoch milliseconds)')
     .addOption(
       new Option('--tier <url>', 'add the newer records that this store of tiered topics has').conflicts('until'),
@@ -51,9 +54,8 @@ export function addBackupCommand(program: Command): void {
     .addHelpText('after', '\nThe exit code is 1 if a file is missing or damaged.')
     .action(lazy(async () => (await import('./stored-backups.ts')).verify));
 
-  command('prune', 'remove old backups, and the files that only they need')
+  addDestroyOptions(command('prune', 'remove old backups, and the files that only they need'))
     .requiredOption('--keep <count>', 'number of the newest backups to keep')
-    .option('--dry-run', 'show what would be removed', false)
     .addOption(jsonOption())
     .action(lazy(async () => (await import('./stored-backups.ts')).prune));
 }

@@ -1,17 +1,18 @@
 /** The flags that `backup restore`, `tier restore` and `tier attach` share. */
+
 import type { Command } from 'commander';
 import { collect } from '../../input/arguments.ts';
+import { addChangeOptions } from '../safety-options.ts';
 
 export function addRestoreFlags(command: Command): Command {
-  return command
+  return addChangeOptions(command, 'check the source and the cluster without changing anything')
     .option('--backup <id>', 'the backup to use (default: the newest)')
     .option('--topic <name>', 'only the topic with this name or id (repeatable)', collect, [])
     .option('--exclude <name>', 'leave out this topic; * stands for any text (repeatable)', collect, [])
     .option('--as <name>', 'name of the topic in this cluster (default: as before)')
     .option('--skip-existing', 'leave topics that exist as they are, and take the rest', false)
     .option('--no-schemas', 'restore no schemas, and do not check what their ids mean in the cluster')
-    .option('--allow-incomplete', 'also if records, offsets, schemas or configs would be missing', false)
-    .option('--dry-run', 'check the source and the cluster without changing anything', false);
+    .option('--allow-incomplete', 'also if records, offsets, schemas or configs would be missing', false);
 }
 
 /** For the commands that copy records. */

@@ -1,4 +1,5 @@
 /** `sluice backup restore` */
+
 import { systemClock } from '../../../../common/base/clock.ts';
 import { SCHEMAS_TOPIC } from '../../../../common/config-names/system-topics.ts';
 import { type Job, matchesAny } from '../../../../server/backup/job.ts';
@@ -15,6 +16,7 @@ import { openObjectStore } from '../../../../server/object-store/open-object-sto
 import { schemasPart } from '../../../../server/registry/restore/schemas-part.ts';
 import { RESTORE_ID_CONFIG } from '../../../../server/state/config-policies.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
+import { confirm } from '../../input/approve.ts';
 import { invalidArgument, keyAndValue, wholeNumber } from '../../input/arguments.ts';
 import { pointInTime } from '../../input/times.ts';
 import { DRY_RUN_MESSAGE, printMessage } from '../../output/output.ts';
@@ -42,6 +44,7 @@ interface RestoreCommandOptions extends ClientOptions, RestoreFlags {
   readonly until?: string;
   readonly tier?: string;
   readonly offsetsOnly?: boolean;
+  readonly yes: boolean;
   readonly acls: boolean;
   readonly settings?: boolean;
 }
@@ -51,6 +54,11 @@ export async function restore(directory: string, flags: RestoreCommandOptions): 
   const untilMs = flags.until === undefined ? undefined : pointInTime('--until', flags.until, systemClock.wallMs());
   const store = await findBackupStore(directory, flags.backup);
   const id = (await requireBackupIds(store, flags.backup)).at(-1)!;
+  // Only these options replace something that the cluster has.
+  const replaced = flags.offsetsOnly
+    ? 'the offsets of groups and queues'
+    : flags.settings && 'users, quotas and configs';
+  if (replaced && !flags.dryRun) await confirm(flags, () => ({ action: `set ${replaced} back to backup ${id}` }));
   const tier = flags.tier === undefined ? undefined : openObjectStore(flags.tier, {});
   await transfer(store, flags, async (job) => {
     await using _note = announceRestore(job, flags.dryRun ? undefined : (store.tier ?? tier));

@@ -1,10 +1,12 @@
 /** `sluice backup list`, `verify` and `prune`, which need no cluster. */
+
 import { isDamage, manifestName, readManifest, requireBackupIds } from '../../../../server/backup/manifest.ts';
 import { findBackupStore, openBackupStore } from '../../../../server/backup/open-backup-store.ts';
 import { pruneBackups } from '../../../../server/backup/prune.ts';
 import { verifyBackups } from '../../../../server/backup/verify.ts';
 import type { JsonOptions } from '../../connection/connection-options.ts';
 import { ExitCode } from '../../exit-codes.ts';
+import { confirm, type SafetyOptions } from '../../input/approve.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { DRY_RUN_MESSAGE, printJson, printLine, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
@@ -14,9 +16,8 @@ export interface VerifyOptions extends JsonOptions {
   readonly backup?: string;
 }
 
-interface PruneOptions extends JsonOptions {
+interface PruneOptions extends SafetyOptions {
   readonly keep: string;
-  readonly dryRun: boolean;
 }
 
 export async function list(directory: string, { json }: JsonOptions): Promise<void> {
@@ -49,8 +50,15 @@ export async function verify(directory: string, options: VerifyOptions): Promise
   }
 }
 
-export async function prune(directory: string, { keep, dryRun, json }: PruneOptions): Promise<void> {
-  const pruned = await pruneBackups(openBackupStore(directory), { keep: wholeNumber('--keep', keep, 1), dryRun });
+export async function prune(directory: string, options: PruneOptions): Promise<void> {
+  const { dryRun, json } = options;
+  const [store, keep] = [openBackupStore(directory), wholeNumber('--keep', options.keep, 1)];
+  const makePlan = async () => {
+    const plan = await pruneBackups(store, { keep, dryRun: true });
+    return { action: `remove ${describe(plan)}`, targets: plan.backups.map((backup) => ({ backup })) };
+  };
+  if (!dryRun) await confirm(options, makePlan);
+  const pruned = await pruneBackups(store, { keep, dryRun });
   if (json) printJson(pruned);
   else {
     printLine(`${dryRun ? 'Would remove' : 'Removed'} ${describe(pruned)}.`);

@@ -4,7 +4,7 @@ import { type AddCommand, clientCommands, jsonOption } from '../../connection/co
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { lazy } from '../lazy-action.ts';
-import { addExecuteOption } from '../safety-options.ts';
+import { addChangeOptions, addDestroyOptions, addExecuteOption } from '../safety-options.ts';
 import { addStoppedNodeOptions } from '../start/configuration-options.ts';
 
 export function addClusterCommand(program: Command): void {
@@ -22,7 +22,7 @@ export function addClusterCommand(program: Command): void {
   addRecoverQuorumCommand(cluster);
   addBrokerCommands(command);
 
-  addTopicSelectionOption(command('elect-leaders', 'make the preferred replicas leaders again'))
+  addTopicSelectionOption(addDestroyOptions(command('elect-leaders', 'make the preferred replicas leaders again')))
     .option(
       '--unclean',
       'elect any available replica for partitions without a leader, even one that is not in sync: records can be lost',
@@ -61,7 +61,7 @@ function addInitCommand(cluster: Command): void {
 
 function addReassignmentCommands(command: AddCommand): void {
   const moveCommand: AddCommand = (usage, description) =>
-    addExecuteOption(command(usage, description), 'start the reassignment')
+    addExecuteOption(addChangeOptions(command(usage, description)), 'start the reassignment')
       .option('--throttle <bytes>', 'limit the replication traffic of each broker to this many bytes/s, such as 50MiB')
       .option('--watch', 'wait until all replicas have moved, then remove the throttle', false)
       .option('--cancel', 'cancel the reassignments in progress and remove the throttle', false);
@@ -92,7 +92,9 @@ function addReassignmentCommands(command: AddCommand): void {
 
   addTopicSelectionOption(
     addExecuteOption(
-      command('move-log-dirs <broker> <directory>', 'move replicas to another log directory of their broker'),
+      addChangeOptions(
+        command('move-log-dirs <broker> <directory>', 'move replicas to another log directory of their broker'),
+      ),
       'start the move',
     ),
   )
@@ -114,15 +116,14 @@ function addBrokerCommands(command: AddCommand): void {
     lazy(async () => (await import('./api-versions.ts')).describeApiVersions),
   );
 
-  command('features', 'show the feature levels of the cluster, or change them')
+  addDestroyOptions(command('features', 'show the feature levels of the cluster, or change them'))
     .option('--upgrade <name=level>', 'raise a feature to this level (repeatable)', collect, [])
     .option('--downgrade <name=level>', 'lower a feature to this level (repeatable)', collect, [])
     .option('--disable <name>', 'disable a feature (repeatable)', collect, [])
     .option('--unsafe', 'downgrade even if metadata is lost', false)
-    .option('--dry-run', 'check the change without applying it', false)
     .action(lazy(async () => (await import('./features.ts')).updateFeatures));
 
-  command('unregister <broker>', 'remove a stopped broker from the cluster')
+  addDestroyOptions(command('unregister <broker>', 'remove a stopped broker from the cluster'))
     .option('--force', 'remove it even if it still has replicas; their partitions then stay under-replicated', false)
     .action(lazy(async () => (await import('./unregister.ts')).unregisterBroker));
 }
@@ -134,7 +135,7 @@ replaced is renamed, not deleted. See docs/recovery.md, "A lost majority".`;
 
 function addRecoverQuorumCommand(cluster: Command): void {
   const command = cluster.command('recover-quorum').description('make a stopped controller the only voter');
-  addExecuteOption(addStoppedNodeOptions(command), 'change the directories of the node')
+  addExecuteOption(addDestroyOptions(addStoppedNodeOptions(command)), 'change the directories of the node')
     .option('--from <dir>', 'use the metadata of another node: a copy of its meta.properties and __cluster_metadata-0')
     .addOption(
       new Option('--rejoin', 'prepare this node to follow the recovered controller instead')

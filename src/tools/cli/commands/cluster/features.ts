@@ -1,17 +1,18 @@
 /** `sluice cluster features` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { FeatureUpdate } from '../../../../client/admin/features.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { confirm, type SafetyOptions } from '../../input/approve.ts';
 import { keyAndValue, wholeNumber } from '../../input/arguments.ts';
 import { DRY_RUN_MESSAGE, printMessage, printRows, type Row } from '../../output/output.ts';
 
-interface FeaturesOptions extends ClientOptions {
+interface FeaturesOptions extends ClientOptions, SafetyOptions {
   readonly upgrade: readonly string[];
   readonly downgrade: readonly string[];
   readonly disable: readonly string[];
   readonly unsafe: boolean;
-  readonly dryRun: boolean;
 }
 
 const COLUMNS = ['feature', 'level', 'supportedFrom', 'supportedTo'];
@@ -21,6 +22,9 @@ export async function updateFeatures(options: FeaturesOptions): Promise<void> {
   await using cluster = await openCluster(options, 'sluice-cluster');
   const admin = new Admin(cluster);
   if (updates.length > 0) {
+    const targets = updates.map(({ name: feature, level, change }) => ({ feature, level, change }));
+    const losesMetadata = !options.dryRun && updates.some(({ change }) => change === 'unsafe-downgrade');
+    if (losesMetadata) await confirm(options, () => ({ action: 'downgrade, even if metadata is lost', targets }));
     await admin.updateFeatures(updates, { validateOnly: options.dryRun });
     if (options.dryRun) printMessage(DRY_RUN_MESSAGE);
   }

@@ -11,13 +11,14 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { isSelected, parseTopicSelection, type TopicSelection } from '../../input/topic-selection.ts';
 import { reportFailures } from '../../output/outcomes.ts';
-import { PLAN_MESSAGE, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
+import { planMessage, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatBytes, formatCounted, startProgress } from '../../output/progress.ts';
 
 interface MoveLogDirsOptions extends ClientOptions {
   readonly topic: readonly string[];
   readonly from?: string;
   readonly execute: boolean;
+  readonly dryRun: boolean;
   readonly watch: boolean;
 }
 
@@ -38,7 +39,7 @@ export async function moveLogDirectories(broker: string, path: string, options: 
   const moves = planMoves(await readDirectories(admin, brokerId), brokerId, path, options);
   printPlan(moves, options);
   if (moves.length === 0) printMessage('nothing to move');
-  else if (!options.execute) printMessage(PLAN_MESSAGE);
+  else if (!options.execute) printMessage(planMessage(options));
   if (!options.execute || moves.length === 0) return;
   const outcomes = await admin.moveReplicas(moves);
   reportFailures(outcomes);

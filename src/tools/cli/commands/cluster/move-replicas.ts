@@ -2,6 +2,7 @@
  * What `cluster rebalance`, `drain` and `reassign` have in common: they print a plan and, with --execute, start the
  * reassignment. The controller stores its progress, so the command can be interrupted and run again.
  */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import { type ClusterState, readClusterState } from '../../../../client/admin/cluster-state.ts';
 import type { PlannedMove, RebalancePlan } from '../../../../client/admin/rebalance-plan.ts';
@@ -16,15 +17,17 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../../../common/base/units.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { approve } from '../../input/approve.ts';
 import { byteCount } from '../../input/arguments.ts';
 import { printOutcomes, reportFailures } from '../../output/outcomes.ts';
-import { PLAN_MESSAGE, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
+import { DRY_RUN_MESSAGE, planMessage, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
 import { beforeCopies, checkExcluded, enabledBalancer, ongoingBeside } from './beside-balancer.ts';
 import { watchReassignments } from './watch-reassignments.ts';
 
 export interface MoveOptions extends ClientOptions {
   readonly execute: boolean;
+  readonly dryRun: boolean;
   readonly watch: boolean;
   readonly cancel: boolean;
   /** Bytes per second for each broker, with an optional unit. */
@@ -54,7 +57,8 @@ export async function moveReplicas(
   const watch = (own: readonly TopicPartition[]) => watchUntilMoved(admin, drainedId, balancer && own);
   if (ongoing.length > 0) {
     checkFollowing(ongoing.length, options);
-    return await watch(ongoing);
+    // Watching ends with the removal of the throttle and an election.
+    return options.dryRun ? printMessage(DRY_RUN_MESSAGE) : await watch(ongoing);
   }
   let state = await readClusterState(admin);
   if (balancer !== undefined) state = beforeCopies(state, [...all, ...(await admin.ongoingReassignments())]);
@@ -66,7 +70,7 @@ export async function moveReplicas(
   printPlan(plan, options);
   const { moves, directories = [] } = plan;
   if (!options.execute) {
-    if (moves.length + directories.length > 0) printMessage(PLAN_MESSAGE);
+    if (moves.length + directories.length > 0) printMessage(planMessage(options));
     return;
   }
   await startMoves(admin, plan, { throttle, brokers: state.brokers, onOutcomes: reportFailures });
@@ -166,7 +170,13 @@ async function checkDrained(admin: Admin, id: BrokerId): Promise<void> {
   reportError(new SluiceError('BROKER_NOT_DRAINED', message, { remedy }));
 }
 
-async function cancelReassignments(admin: Admin, { json }: MoveOptions): Promise<void> {
+async function cancelReassignments(admin: Admin, options: MoveOptions): Promise<void> {
+  const { json } = options;
+  const makePlan = async () => ({
+    action: 'cancel these reassignments, and remove the throttle',
+    targets: (await admin.ongoingReassignments()).map(({ topic, partition }) => ({ topic, partition })),
+  });
+  if (!(await approve(options, makePlan))) return;
   const outcomes = await cancelMoves(admin);
   if (outcomes.length === 0 && !json) printMessage('no reassignment is in progress');
   else {

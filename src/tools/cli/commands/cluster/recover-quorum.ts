@@ -1,4 +1,5 @@
 /** `sluice cluster recover-quorum` */
+
 import { systemClock } from '../../../../common/base/clock.ts';
 import { systemRandom } from '../../../../common/base/random.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
@@ -10,14 +11,14 @@ import {
 } from '../../../repair/recover-quorum.ts';
 import { roleOf } from '../../../repair/replace-metadata-log.ts';
 import { type StoppedNode, withStoppedNode } from '../../../repair/stopped-node.ts';
-import { formatTable, PLAN_MESSAGE, printJson, printLine, printMessage } from '../../output/output.ts';
+import { confirm, type SafetyOptions } from '../../input/approve.ts';
+import { formatTable, planMessage, printJson, printLine, printMessage } from '../../output/output.ts';
 import { type ConfigurationOptions, loadConfiguration } from '../start/configuration.ts';
 
-interface RecoverQuorumOptions extends ConfigurationOptions {
+interface RecoverQuorumOptions extends ConfigurationOptions, SafetyOptions {
   readonly from?: string;
   readonly rejoin: boolean;
   readonly execute: boolean;
-  readonly json: boolean;
 }
 
 const COLUMNS = ['node', 'epoch', 'endOffset', 'lastChange', 'topics', 'voters'];
@@ -29,6 +30,11 @@ export function recoverQuorum(options: RecoverQuorumOptions): Promise<void> {
     // A node whose log is damaged must be able to rejoin.
     const source = rejoin && execute ? undefined : readRecoverySource(node, options.from, disk);
     const metadata = source === undefined ? null : summaryOf(source);
+    const action = rejoin
+      ? `set the metadata of node ${node.nodeId} aside`
+      : `make node ${node.nodeId} the only voter, and lose the changes that it lacks`;
+    const targets = metadata === null ? undefined : [{ ...metadata, voters: metadata.voters.join(',') }];
+    if (execute) await confirm(options, () => ({ action, targets }));
     let setAside: string | undefined;
     if (source === undefined) setAside = prepareToRejoin(node, dependencies);
     else if (execute) setAside = await becomeOnlyVoter(node, source, dependencies);
@@ -61,16 +67,16 @@ function summaryOf({ metadata }: RecoverySource) {
 function planOf(
   { nodeId, config, metadataDirectory }: StoppedNode,
   hasMetadata: boolean,
-  { rejoin }: RecoverQuorumOptions,
+  options: RecoverQuorumOptions,
 ): string {
-  if (rejoin)
-    return `Node ${nodeId} would set its metadata aside, and get it from the active controller. ${PLAN_MESSAGE}`;
+  if (options.rejoin)
+    return `Node ${nodeId} would set its metadata aside, and get it from the active controller. ${planMessage(options)}`;
   if (!hasMetadata) return `Node ${nodeId} has no metadata in ${metadataDirectory}. Use that of another node.`;
   const compare =
     'Compare all nodes, brokers too: the highest epoch, and then the highest end offset, is the most recent.';
   if (roleOf(config) === 'broker')
     return `${compare}\nNode ${nodeId} is not a controller. A controller can use its metadata with --from.`;
-  return `${compare}\nNode ${nodeId} would become the only voter, and later changes would be lost. ${PLAN_MESSAGE}`;
+  return `${compare}\nNode ${nodeId} would become the only voter, and later changes would be lost. ${planMessage(options)}`;
 }
 
 function resultOf({ nodeId }: StoppedNode, { rejoin }: RecoverQuorumOptions): string {

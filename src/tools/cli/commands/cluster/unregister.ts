@@ -1,13 +1,15 @@
 /** `sluice cluster unregister` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import { availableBrokers } from '../../../../client/admin/cluster-state.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { printRows } from '../../output/output.ts';
 
-interface UnregisterOptions extends ClientOptions {
+interface UnregisterOptions extends ClientOptions, SafetyOptions {
   readonly force: boolean;
 }
 
@@ -27,6 +29,7 @@ export async function unregisterBroker(broker: string, options: UnregisterOption
       remedy: `Move them to other brokers (sluice cluster drain ${id} --execute --watch), or use --force.`,
     });
   }
+  if (!(await approve(options, () => ({ action: `remove broker ${id} from the cluster` })))) return;
   await admin.unregisterBroker(id);
   printRows([{ broker: id, unregistered: true }], { json: options.json, columns: ['broker', 'unregistered'] });
 }

@@ -1,11 +1,14 @@
 /** `sluice config alter` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { ResourceType } from '../../../../client/admin/configs.ts';
+import { listAvailableGroups } from '../../../../client/admin/groups.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { shownValue } from '../../../../server/config/hidden-values.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { keyAndValue } from '../../input/arguments.ts';
+import { noteUnknownName } from '../../input/name-selection.ts';
 import { DRY_RUN_MESSAGE, printMessage, printRows, type Row, reportError } from '../../output/output.ts';
 import { rejectUnknownConfigs } from './unknown-configs.ts';
 
@@ -50,6 +53,10 @@ export async function alterConfig(
   if (!outcome!.ok) {
     reportError(outcome!.error);
     return;
+  }
+  if (type === 'group') {
+    const known = (await listAvailableGroups(cluster)).results.map(({ id }) => id);
+    noteUnknownName('group', resource.name, known, ', so its configs apply only once it exists');
   }
   const shownName = options.json ? resource.name : resource.name || '(all)';
   const rows = changes.map(([change, config, value]): Row => {

@@ -1,9 +1,11 @@
 /** `sluice config` */
+
 import { type Command, Option } from 'commander';
 import { RESOURCE_TYPES, type ResourceType } from '../../../../client/admin/configs.ts';
 import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
+import { addChangeOptions } from '../safety-options.ts';
 import { addConfigurationOptions } from '../start/configuration-options.ts';
 
 const TYPES = Object.keys(RESOURCE_TYPES) as ResourceType[];
@@ -30,13 +32,12 @@ export function addConfigCommand(program: Command): void {
     )
     .action(lazy(async () => (await import('./describe.ts')).describeConfig));
 
-  addResourceArguments(config.command('alter'))
+  addChangeOptions(addResourceArguments(config.command('alter')))
     .description('change dynamic configs, without a restart')
     .option('--set <key=value>', 'set a config (repeatable)', collect, [])
     .option('--reset <key>', 'reset a config to its default (repeatable)', collect, [])
     .option('--append <key=value>', 'add a value to a list (repeatable)', collect, [])
     .option('--subtract <key=value>', 'remove a value from a list (repeatable)', collect, [])
-    .option('--dry-run', 'check the change without applying it', false)
     .addHelpText('after', `${NAME_HELP}\n\`broker\` without NAME changes the cluster-wide defaults of all brokers.`)
     .action(lazy(async () => (await import('./alter.ts')).alterConfig));
 

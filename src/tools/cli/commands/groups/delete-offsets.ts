@@ -1,4 +1,5 @@
 /** `sluice groups delete-offsets` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import { shareGroupOffsets } from '../../../../client/admin/groups.ts';
 import type { Outcome } from '../../../../client/admin/outcome.ts';
@@ -7,11 +8,13 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../common/base/units.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { confirm, type SafetyOptions } from '../../input/approve.ts';
 import { isSelected, parseTopicSelection } from '../../input/topic-selection.ts';
 import { reportFailures } from '../../output/outcomes.ts';
-import { PLAN_MESSAGE, printMessage, printRows, type Row } from '../../output/output.ts';
+import { planMessage, printMessage, printRows, type Row } from '../../output/output.ts';
+import { formatCounted } from '../../output/progress.ts';
 
-interface DeleteOffsetsOptions extends ClientOptions {
+interface DeleteOffsetsOptions extends ClientOptions, SafetyOptions {
   readonly topic: readonly string[];
   readonly execute: boolean;
 }
@@ -37,13 +40,19 @@ export async function deleteOffsets(group: string, options: DeleteOffsetsOptions
     });
   }
   const remove = () => (isShare ? deleteTopicsOf(admin, group, offsets) : admin.deleteGroupOffsets(group, offsets));
+  const rowOf = ({ topic, partition, offset }: (typeof offsets)[number]): Row => ({
+    group,
+    topic,
+    partition,
+    currentOffset: offset,
+  });
+  const action = `delete ${formatCounted(offsets.length, 'committed offset')} of group ${group}`;
+  if (options.execute) await confirm(options, () => ({ action, targets: offsets.map(rowOf) }));
   const outcomes = options.execute ? await remove() : [];
   const failed = new Set(outcomes.filter(({ ok }) => !ok).map((each) => partitionName(each.topic, each.partition)));
-  const rows = offsets
-    .filter(({ topic, partition }) => !failed.has(partitionName(topic, partition)))
-    .map(({ topic, partition, offset }): Row => ({ group, topic, partition, currentOffset: offset }));
+  const rows = offsets.filter(({ topic, partition }) => !failed.has(partitionName(topic, partition))).map(rowOf);
   if (rows.length > 0 || options.json) printRows(rows, { json: options.json, columns: COLUMNS });
-  if (!options.execute) printMessage(PLAN_MESSAGE);
+  if (!options.execute) printMessage(planMessage(options));
   reportFailures(outcomes);
 }
 

@@ -1,10 +1,12 @@
 /** `sluice groups` */
+
 import type { Command } from 'commander';
 import { type AddCommand, clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
+import { addRegexOption } from '../../input/name-selection.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { lazy } from '../lazy-action.ts';
-import { addExecuteOption } from '../safety-options.ts';
+import { addDestroyOptions, addExecuteOption } from '../safety-options.ts';
 
 const LAG_HELP = `
 As in Kafka, the lag includes offsets that retention has deleted; "deleted" counts them. The lag in seconds is the age of the first
@@ -33,16 +35,16 @@ export function addGroupsCommand(program: Command): void {
     .option('--stuck-after <duration>', 'report a group whose member has not moved its offset for so long', '5m')
     .action(lazy(async () => (await import('./describe.ts')).describeGroups));
 
-  command('delete <groups...>', 'delete groups without members, and their committed offsets').action(
-    lazy(async () => (await import('./delete.ts')).deleteGroups),
-  );
+  addRegexOption(
+    addDestroyOptions(command('delete <groups...>', 'delete groups without members, and their committed offsets')),
+  ).action(lazy(async () => (await import('./delete.ts')).deleteGroups));
 
   addOffsetCommands(command);
 }
 
 function addOffsetCommands(command: AddCommand): void {
   addExecuteOption(
-    command('skip <group>', 'show the record that a group reads next in a partition, and skip it'),
+    addDestroyOptions(command('skip <group>', 'show the record that a group reads next in a partition, and skip it')),
     'skip the record',
   )
     .requiredOption('--topic <name:partition>', 'the partition, such as orders:2')
@@ -53,7 +55,9 @@ function addOffsetCommands(command: AddCommand): void {
 
   addTopicSelectionOption(
     addExecuteOption(
-      command('reset-offsets <group>', 'change the offsets of a consumer group or share group without members'),
+      addDestroyOptions(
+        command('reset-offsets <group>', 'change the offsets of a consumer group or share group without members'),
+      ),
       'commit the new offsets, for all partitions or none; waits for missing leaders',
     ),
   )
@@ -78,7 +82,9 @@ function addOffsetCommands(command: AddCommand): void {
 
   addTopicSelectionOption(
     addExecuteOption(
-      command('delete-offsets <group>', 'delete committed offsets of topics that a group no longer reads'),
+      addDestroyOptions(
+        command('delete-offsets <group>', 'delete committed offsets of topics that a group no longer reads'),
+      ),
       'delete the offsets',
     ),
   ).action(lazy(async () => (await import('./delete-offsets.ts')).deleteOffsets));

@@ -1,7 +1,8 @@
 /** `sluice groups reset-offsets`: prints the new offsets of a group and, with --execute, commits them. */
+
 import { availablePartitions, incompleteResult } from '../../../../client/admin/availability.ts';
 import { fromCoordinator } from '../../../../client/admin/coordinators.ts';
-import { compareTopicPartitions } from '../../../../client/admin/groups.ts';
+import { compareTopicPartitions, listAvailableGroups } from '../../../../client/admin/groups.ts';
 import {
   type OffsetTarget,
   type PlannedOffset,
@@ -12,15 +13,19 @@ import {
 import type { Cluster } from '../../../../client/cluster.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
+import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { partitionName, type TopicPartition } from '../../../../common/base/units.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { confirm, type SafetyOptions } from '../../input/approve.ts';
+import { noteUnknownName } from '../../input/name-selection.ts';
 import { isSelected, parseTopicSelection, selectedPartitions } from '../../input/topic-selection.ts';
 import { reportFailures } from '../../output/outcomes.ts';
-import { PLAN_MESSAGE, printLine, printMessage, printRows, reportError } from '../../output/output.ts';
+import { planMessage, printLine, printMessage, printRows, reportError } from '../../output/output.ts';
+import { formatCounted } from '../../output/progress.ts';
 import { parseResetTarget, type ResetTargetOptions } from './reset-target.ts';
 
-export interface ResetOffsetsOptions extends ClientOptions, ResetTargetOptions {
+export interface ResetOffsetsOptions extends ClientOptions, ResetTargetOptions, SafetyOptions {
   readonly topic: readonly string[];
   readonly allTopics: boolean;
   readonly execute: boolean;
@@ -45,6 +50,7 @@ export async function resetOffsets(group: string, options: ResetOffsetsOptions):
   const offsets = await (options.execute ? read() : fromCoordinator(cluster, { kind: 'group', key: group }, read));
   const { committed } = offsets;
   if (offsets.isShare && !options.export && !json) printMessage(SHARE_MESSAGE);
+  if (committed.length === 0) await noteEmptyGroup(cluster, group, target.to === 'listed' || options.topic.length > 0);
   const selected = await partitionsToReset(cluster, committed, target, options);
   const partitions = await partitionsToPlan(cluster, selected, options);
   const changes = await planOffsetReset(cluster, partitions, { target, committed });
@@ -55,11 +61,22 @@ export async function resetOffsets(group: string, options: ResetOffsetsOptions):
   }
   if (options.export) {
     for (const { topic, partition, next } of changes) printLine(`${topic},${partition},${next}`);
-  } else if (options.execute) await commitOffsets(offsets, group, changes, json);
-  else {
+  } else if (options.execute) {
+    const action = `reset the offsets of group ${group} in ${formatCounted(changes.length, 'partition')}`;
+    if (changes.length > 0) await confirm(options, () => ({ action, targets: changeRows(group, changes) }));
+    await commitOffsets(offsets, group, changes, json);
+  } else {
     printRows(changeRows(group, changes), { json, columns: COLUMNS });
-    printMessage(PLAN_MESSAGE);
+    if (changes.length > 0) printMessage(planMessage(options));
   }
+}
+
+/** A reset can create a group, to set where its first consumer starts. So a misspelt name is no error. */
+async function noteEmptyGroup(cluster: Cluster, group: string, namesTopics: boolean): Promise<void> {
+  const known = (await listAvailableGroups(cluster)).results.map(({ id }) => id);
+  noteUnknownName('group', group, known, namesTopics ? ', so the reset creates it' : ', so there is nothing to reset');
+  if (namesTopics || !known.includes(group)) return;
+  printMessage(visibleText(`note: group ${group} has no committed offsets, so --all-topics selects nothing.`));
 }
 
 /** Kafka's tool ignores --topic next to --from-file. This refuses to change a partition that the user has left out. */

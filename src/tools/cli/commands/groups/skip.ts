@@ -1,4 +1,5 @@
 /** `sluice groups skip`: shows the record that a group reads next and, with --execute, commits the offset after it. */
+
 import { fromCoordinator } from '../../../../client/admin/coordinators.ts';
 import { checkResettable } from '../../../../client/admin/reset-offsets.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
@@ -10,12 +11,13 @@ import { formatRecord } from '../../../../server/inspect/checks/group-checks.ts'
 import { commitSkip, planSkip } from '../../../../server/inspect/cluster/next-record.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { confirm, type SafetyOptions } from '../../input/approve.ts';
 import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { duration } from '../../input/times.ts';
 import { parseTopicSelection } from '../../input/topic-selection.ts';
-import { PLAN_MESSAGE, printMessage, printRows } from '../../output/output.ts';
+import { planMessage, printMessage, printRows } from '../../output/output.ts';
 
-interface SkipOptions extends ClientOptions {
+interface SkipOptions extends ClientOptions, SafetyOptions {
   readonly topic: string;
   readonly offset?: string;
   readonly wait: string;
@@ -39,6 +41,7 @@ export async function skipRecord(group: string, options: SkipOptions): Promise<v
     printMessage('That record is aborted. Only aborted records are skipped, which read_committed never gets.');
   }
   if (options.execute) {
+    await confirm(options, () => ({ action: `let group ${group} skip it` }));
     await untilEmpty(cluster, group, waitMs);
     // A member may have passed the record before it stopped.
     plan = await planSkip(cluster, { ...wanted, offset: skipped.offset });
@@ -49,7 +52,7 @@ export async function skipRecord(group: string, options: SkipOptions): Promise<v
     json: options.json,
     columns: COLUMNS,
   });
-  printMessage(options.execute ? 'Skipped. Start the consumers again.' : PLAN_MESSAGE);
+  printMessage(options.execute ? 'Skipped. Start the consumers again.' : planMessage(options));
 }
 
 function onePartition(text: string): TopicPartition {

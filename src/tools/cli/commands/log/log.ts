@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
-import { addExecuteOption } from '../safety-options.ts';
+import { addChangeOptions, addExecuteOption } from '../safety-options.ts';
 import { addStoppedNodeOptions } from '../start/configuration-options.ts';
 
 export function addLogCommand(program: Command): void {
@@ -34,7 +34,7 @@ export function addLogCommand(program: Command): void {
   const restore = log
     .command('restore-strays')
     .description('bring back logs that a stopped broker has renamed to -stray');
-  addExecuteOption(addStoppedNodeOptions(restore), 'restore the logs')
+  addExecuteOption(addChangeOptions(addStoppedNodeOptions(restore)), 'restore the logs')
     .option('--only <name>', 'only this topic, or this stray directory (repeatable)', collect, [])
     .option('--replace', 'also if the partition has records again; these become a stray log', false)
     .option('--rebuild-metadata', 'on a single node, create the topics again that the metadata lacks', false)

@@ -7,12 +7,13 @@ import { disk } from '../../../../server/system/files/disk.ts';
 import { planStrays, type RestoreOptions, restoreStrays, type StrayPlan } from '../../../repair/restore-strays.ts';
 import { type StoppedNode, withStoppedNode } from '../../../repair/stopped-node.ts';
 import { REASONS, type StrayStep } from '../../../repair/stray-plan.ts';
-import { formatTable, PLAN_MESSAGE, printJson, printLine, printMessage } from '../../output/output.ts';
+import { formatTable, planMessage, printJson, printLine, printMessage } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
 import { type ConfigurationOptions, loadConfiguration } from '../start/configuration.ts';
 
 interface RestoreStraysOptions extends ConfigurationOptions, RestoreOptions {
   readonly execute: boolean;
+  readonly dryRun: boolean;
   readonly json: boolean;
 }
 
@@ -93,8 +94,8 @@ function explainLogs({ steps, undeleting }: StrayPlan): string[] {
   return lines;
 }
 
-function conclusionOf({ steps, newMetadata, otherMetadata }: StrayPlan, { execute }: RestoreStraysOptions): string {
+function conclusionOf({ steps, newMetadata, otherMetadata }: StrayPlan, options: RestoreStraysOptions): string {
   const count = steps.filter(({ action }) => action !== 'leave').length;
   if (count === 0 && newMetadata === undefined && otherMetadata.length === 0) return 'There is nothing to restore.';
-  return execute ? `${formatCounted(count, 'log')} restored. Start the node.` : PLAN_MESSAGE;
+  return options.execute ? `${formatCounted(count, 'log')} restored. Start the node.` : planMessage(options);
 }

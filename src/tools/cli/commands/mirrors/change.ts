@@ -5,12 +5,16 @@ import type { MirrorChange } from '../../../../client/admin/mirror-types.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { confirm } from '../../input/approve.ts';
+import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { byteCount } from '../../input/arguments.ts';
 import { printJson, printMessage } from '../../output/output.ts';
 import { readSource, type SourceFlags } from './source-login.ts';
 
-interface AlterOptions extends ClientOptions, SourceFlags {
+type ChangeOptions = ClientOptions & SafetyOptions;
+
+const DONE = { change: 'changed', pause: 'paused', resume: 'resumed', delete: 'deleted' } as const;
+
+interface AlterOptions extends ChangeOptions, SourceFlags {
   readonly exclude: readonly string[];
   readonly throttle?: string;
 }
@@ -29,7 +33,7 @@ export async function alterMirror(name: string, options: AlterOptions): Promise<
       'INVALID_ARGUMENT',
       'name a change: --from, --from-config, --from-registry, --exclude or --throttle',
     );
-  await change(name, options, 'changed', async (admin) => {
+  await change(name, options, 'change', async (admin) => {
     await admin.alterMirror(name, { ...limits, ...(changesSource && (await sourceChange(admin, name, options))) });
   });
   if (limits.exclude?.length)
@@ -43,27 +47,32 @@ async function sourceChange(admin: Admin, name: string, flags: SourceFlags): Pro
   return (flags.fromConfig ?? flags.fromRegistry) === undefined ? { from: source.from } : source;
 }
 
-export function pauseMirror(name: string, options: ClientOptions): Promise<void> {
-  return change(name, options, 'paused', (admin) => admin.pauseMirror(name));
+export function pauseMirror(name: string, options: ChangeOptions): Promise<void> {
+  return change(name, options, 'pause', (admin) => admin.pauseMirror(name));
 }
 
-export function resumeMirror(name: string, options: ClientOptions): Promise<void> {
-  return change(name, options, 'resumed', (admin) => admin.resumeMirror(name));
+export function resumeMirror(name: string, options: ChangeOptions): Promise<void> {
+  return change(name, options, 'resume', (admin) => admin.resumeMirror(name));
 }
 
-export async function deleteMirror(name: string, options: ClientOptions & { readonly yes: boolean }): Promise<void> {
-  await confirm(options, () => ({ action: `delete the mirror ${name}` }), 'keyboard');
-  await change(name, options, 'deleted', (admin) => admin.deleteMirror(name));
+export async function deleteMirror(name: string, options: ChangeOptions): Promise<void> {
+  await change(name, options, 'delete', (admin) => admin.deleteMirror(name));
 }
 
 async function change(
   name: string,
-  options: ClientOptions,
-  done: string,
+  options: ChangeOptions,
+  verb: keyof typeof DONE,
   run: (admin: Admin) => Promise<void>,
 ): Promise<void> {
   await using cluster = await openCluster(options, 'sluice-mirrors');
-  await run(new Admin(cluster));
+  const admin = new Admin(cluster);
+  const makePlan = async () => {
+    const { from, state, topicCount } = await admin.describeMirror(name);
+    return { action: `${verb} the mirror ${name}`, targets: [{ name, from, state, topics: topicCount }] };
+  };
+  if (!(await approve(options, makePlan, 'keyboard'))) return;
+  await run(admin);
   if (options.json) printJson({ name });
-  else printMessage(`${done} mirror ${name}`);
+  else printMessage(`${DONE[verb]} mirror ${name}`);
 }

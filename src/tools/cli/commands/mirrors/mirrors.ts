@@ -1,8 +1,10 @@
 /** `sluice mirrors` */
+
 import type { Command } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
+import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 
 const FROM = [
   '--from <list>',
@@ -16,7 +18,6 @@ const FROM_REGISTRY = [
   '--from-registry <url>',
   'copy schemas from this registry instead of the topic _schemas (default: schema.registry.url of --from-config). Its login is basic.auth.user.info there, or SLUICE_SOURCE_REGISTRY_USERNAME and SLUICE_SOURCE_REGISTRY_PASSWORD. Permanent deletions follow for up to 1,900 subjects, as soft ones unless the source uses the version again',
 ] as const;
-const YES = ['-y, --yes', 'do not ask for confirmation', false] as const;
 const SWITCHES = [
   ['promote', 'copy the rest and open the topics for writing; stop the clients of the source first'],
   ['failover', 'open the topics for writing without the source, and show what may be missing'],
@@ -34,7 +35,12 @@ export function addMirrorsCommand(program: Command): void {
       [],
     );
 
-  withTopics(add('create <mirror>', 'start to copy topics, configs, group offsets and schemas from a source'))
+  withTopics(
+    addDestroyOptions(
+      add('create <mirror>', 'start to copy topics, configs, group offsets and schemas from a source'),
+      'only show missing rights, conflicts and the amount of data',
+    ),
+  )
     .option('--exclude <pattern>', 'leave out these topics (repeatable)', collect, [])
     .option(...FROM)
     .option(...FROM_CONFIG)
@@ -58,8 +64,6 @@ export function addMirrorsCommand(program: Command): void {
       'with --reverse: accept that schema ids of this cluster change their meaning; the former schemas are saved in _schemas.unmirrored-ID',
       false,
     )
-    .option('--dry-run', 'only show missing rights, conflicts and the amount of data', false)
-    .option(...YES)
     .action(lazy(async () => (await import('./create.ts')).createMirror));
   add('list', 'list the mirrors with their state and lag').action(
     lazy(async () => (await import('./describe.ts')).listMirrors),
@@ -67,7 +71,7 @@ export function addMirrorsCommand(program: Command): void {
   add('describe <mirror>', 'show the lag of each partition, problems and the last switch').action(
     lazy(async () => (await import('./describe.ts')).describeMirror),
   );
-  add('alter <mirror>', 'change the address, the login, the excluded topics or the throttle')
+  addChangeOptions(add('alter <mirror>', 'change the address, the login, the excluded topics or the throttle'))
     .option(...FROM)
     .option(...FROM_CONFIG)
     .option(...FROM_REGISTRY)
@@ -79,23 +83,21 @@ export function addMirrorsCommand(program: Command): void {
     )
     .option('--throttle <size>', 'most bytes per second for the whole cluster, or none')
     .action(lazy(async () => (await import('./change.ts')).alterMirror));
-  add('pause <mirror>', 'stop copying; the topics stay read-only').action(
+  addChangeOptions(add('pause <mirror>', 'stop copying; the topics stay read-only')).action(
     lazy(async () => (await import('./change.ts')).pauseMirror),
   );
-  add('resume <mirror>', 'continue copying, and check failed partitions again').action(
+  addChangeOptions(add('resume <mirror>', 'continue copying, and check failed partitions again')).action(
     lazy(async () => (await import('./change.ts')).resumeMirror),
   );
   withTopics(add('verify <mirror>', 'compare the copy with the source; exits with 1 if they differ'))
     .option('--full', 'compare all records, not only the first and last ones of each partition', false)
     .action(lazy(async () => (await import('./describe.ts')).verifyMirror));
   for (const [kind, description] of SWITCHES) {
-    withTopics(add(`${kind} <mirror>`, description))
+    withTopics(addDestroyOptions(add(`${kind} <mirror>`, description)))
       .option('--wait <duration>', 'time limit for the switch', '5m')
-      .option('--dry-run', 'only show what would happen', false)
-      .option(...YES)
       .action(lazy(async () => (await import('./switch.ts')).switchTopics.bind(undefined, kind)));
   }
-  add('delete <mirror>', 'remove a mirror that has no mirrored topics left; no topic is deleted')
-    .option(...YES)
-    .action(lazy(async () => (await import('./change.ts')).deleteMirror));
+  addDestroyOptions(
+    add('delete <mirror>', 'remove a mirror that has no mirrored topics left; no topic is deleted'),
+  ).action(lazy(async () => (await import('./change.ts')).deleteMirror));
 }

@@ -22,19 +22,20 @@ const DONE =
 
 export async function switchTopics(kind: MirrorSwitch['kind'], name: string, options: SwitchOptions): Promise<void> {
   const { topic: topics, dryRun } = options;
-  const settings = { topics, dryRun, timeoutMs: Math.max(1, Math.round(duration('--wait', options.wait))) };
+  const settings = { topics, timeoutMs: Math.max(1, Math.round(duration('--wait', options.wait))) };
   const loss = kind === 'failover' ? ', without the records that only the source has' : '';
-  if (!dryRun)
-    await confirm(
-      options,
-      () => ({ action: `end the mirroring of ${topics.join(', ') || `all topics of ${name}`} for good${loss}` }),
-      'always',
-    );
   await using cluster = await openCluster(options, 'sluice-mirrors');
   const admin = new Admin(cluster);
-  const result = await (kind === 'promote'
-    ? admin.promoteMirror(name, settings)
-    : admin.failOverMirror(name, settings));
+  const run = (dryRun: boolean) =>
+    kind === 'promote'
+      ? admin.promoteMirror(name, { ...settings, dryRun })
+      : admin.failOverMirror(name, { ...settings, dryRun });
+  const makePlan = async () => ({
+    action: `end the mirroring of ${topics.join(', ') || `all topics of ${name}`} for good${loss}`,
+    targets: (await run(true)).topics.map(({ name: topic, missingRecords }) => ({ topic, missingRecords })),
+  });
+  if (!dryRun) await confirm(options, makePlan, 'always');
+  const result = await run(dryRun);
   if (result.refusal !== null) process.exitCode = ExitCode.FAILED;
   if (options.json) return printJson(result);
   printSwitch(result);

@@ -1,15 +1,16 @@
 /** `sluice profile create` */
+
 import { resolve } from 'node:path';
 import { parseBootstrapServers } from '../../../../client/bootstrap.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { brokersIn, readClientProperties } from '../../connection/client-file.ts';
-import type { JsonOptions } from '../../connection/connection-options.ts';
 import { type Profile, readProfiles, writeProfiles } from '../../connection/profiles.ts';
 import { securityOfProfile } from '../../connection/target-cluster.ts';
+import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { readPassword } from '../../input/password-file.ts';
 import { printProfiles } from './list.ts';
 
-interface CreateProfileOptions extends JsonOptions {
+interface CreateProfileOptions extends SafetyOptions {
   readonly brokers?: string;
   readonly use: boolean;
   readonly commandConfig?: string;
@@ -44,6 +45,9 @@ export async function createProfile(name: string, options: CreateProfileOptions)
     current: options.use || current === null ? name : current,
     profiles: { ...profiles, [name]: profile },
   };
+  const replaces = Object.hasOwn(profiles, name);
+  const plan = { action: `${replaces ? 'replace' : 'create'} the profile ${name}`, targets: [{ name, brokers }] };
+  if (!(await approve(options, () => plan, replaces ? 'terminal' : 'never'))) return;
   writeProfiles(next);
   printProfiles(next, options, [name]);
 }

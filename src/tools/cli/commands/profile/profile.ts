@@ -1,9 +1,11 @@
 /** `sluice profile`: names for clusters, as a replacement for --brokers and --command-config. */
+
 import { type Command, Option } from 'commander';
 import { SCRAM_MECHANISMS } from '../../../../common/security/sasl/scram-keys.ts';
 import { jsonOption } from '../../connection/connection-options.ts';
 import { profilesPath } from '../../connection/profiles.ts';
 import { lazy } from '../lazy-action.ts';
+import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 
 export function addProfileCommand(program: Command): void {
   const profile = program
@@ -13,7 +15,7 @@ export function addProfileCommand(program: Command): void {
   const command = (usage: string, description: string): Command =>
     profile.command(usage).description(description).addOption(jsonOption());
 
-  command('create <name>', 'create or replace a profile; the first one becomes the current profile')
+  addDestroyOptions(command('create <name>', 'create or replace a profile; the first one becomes the current profile'))
     .option('-b, --brokers <list>', 'addresses of one or more brokers: HOST:PORT,...')
     .option('--use', 'make it the current profile', false)
     .option(
@@ -31,12 +33,14 @@ export function addProfileCommand(program: Command): void {
     )
     .option('--plaintext', 'log in without TLS', false)
     .action(lazy(async () => (await import('./create.ts')).createProfile));
-  command(
-    'use [profile]',
-    'set the current profile, which commands use without --brokers or --profile; without a name, unset it',
+  addChangeOptions(
+    command(
+      'use [profile]',
+      'set the current profile, which commands use without --brokers or --profile; without a name, unset it',
+    ),
   ).action(lazy(async () => (await import('./use.ts')).useProfile));
   command('list', 'list profiles').action(lazy(async () => (await import('./list.ts')).listProfiles));
-  command('delete <profiles...>', 'delete profiles').action(
+  addDestroyOptions(command('delete <profiles...>', 'delete profiles')).action(
     lazy(async () => (await import('./delete.ts')).deleteProfiles),
   );
 }

@@ -1,4 +1,5 @@
 /** `sluice queues` */
+
 import { type Command, Option } from 'commander';
 import { clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
@@ -48,7 +49,7 @@ export function addQueuesCommand(program: Command): void {
 }
 
 function addSettingCommands(command: AddCommand): void {
-  command('create <queue>', 'create a queue, change its options, or make a topic a queue for good')
+  addChangeOptions(command('create <queue>', 'create a queue, change its options, or make a topic a queue for good'))
     .option(...GROUP)
     .option('--partitions <count>', 'of a new topic (default: 1)')
     .option('--replication-factor <count>', "of new topics (default: the broker's)")
@@ -64,15 +65,15 @@ function addSettingCommands(command: AddCommand): void {
     .option('--keep-finished <duration>', 'how long a finished job and its result can be looked up')
     .action(lazy(async () => (await import('./settings.ts')).create));
 
-  command('pause <queue>', 'give no more jobs to the workers')
+  addChangeOptions(command('pause <queue>', 'give no more jobs to the workers'))
     .option(...GROUP)
     .action(lazy(async () => (await import('./settings.ts')).pause));
 
-  command('resume <queue>', 'end a pause')
+  addChangeOptions(command('resume <queue>', 'end a pause'))
     .option(...GROUP)
     .action(lazy(async () => (await import('./settings.ts')).resume));
 
-  command('limit <queue> <jobs|off>', 'limit how many jobs all workers start together')
+  addChangeOptions(command('limit <queue> <jobs|off>', 'limit how many jobs all workers start together'))
     .option('--per <duration>', 'within this time', '1s')
     .option(...GROUP)
     .action(lazy(async () => (await import('./settings.ts')).limit));
@@ -118,13 +119,15 @@ function addScheduleCommands(command: AddCommand): void {
     lazy(async () => (await import('./schedules.ts')).printSchedules),
   );
 
-  withJobOptions(command('schedule <queue> <schedule> <json>', 'add a job regularly, or replace a schedule'))
+  withJobOptions(
+    addChangeOptions(command('schedule <queue> <schedule> <json>', 'add a job regularly, or replace a schedule')),
+  )
     .option('--cron <expression>', 'such as "0 8 * * MON"')
     .option('--time-zone <zone>', 'of --cron, such as Europe/Berlin (default: UTC)')
     .option('--every <duration>', 'such as 10m')
     .action(lazy(async () => (await import('./schedules.ts')).schedule));
 
-  command('unschedule <queue> <schedule>', 'remove a schedule').action(
+  addDestroyOptions(command('unschedule <queue> <schedule>', 'remove a schedule')).action(
     lazy(async () => (await import('./schedules.ts')).unschedule),
   );
 }

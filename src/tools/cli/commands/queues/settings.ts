@@ -1,16 +1,21 @@
 /** `sluice queues create`, `pause`, `resume` and `limit` */
 
+import { Admin } from '../../../../client/admin/admin.ts';
 import { mayReadTopic } from '../../../../client/admin/queue-counts.ts';
+import { checkQueueOptions } from '../../../../client/queue/queue-options.ts';
 import { createQueue } from '../../../../client/queue/queue-setup.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { QueueAction } from '../../../../server/inspect/jobs.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { duration } from '../../input/times.ts';
 import { formatRateLimit } from './cells.ts';
 import { countIfSet, durationIfSet, onQueue, printDone, type QueueFlags } from './queue-flags.ts';
 
-interface CreateFlags extends QueueFlags {
+type ChangeFlags = QueueFlags & SafetyOptions;
+
+interface CreateFlags extends ChangeFlags {
   readonly partitions?: string;
   readonly replicationFactor?: string;
   readonly attempts?: string;
@@ -37,13 +42,25 @@ export async function create(queue: string, flags: CreateFlags): Promise<void> {
     deadLetterTopic,
   };
   await using cluster = await openCluster(flags, 'sluice-queues');
+  const makePlan = async () => {
+    checkQueueOptions(options);
+    const exists = (await new Admin(cluster).listTopics()).some(({ name }) => name === queue);
+    const given = Object.entries(options).flatMap(([option, value]) =>
+      value === undefined ? [] : [{ option, value: String(value) }],
+    );
+    return {
+      action: exists ? `make the topic ${queue} a queue with these options` : `create the queue ${queue}`,
+      targets: given,
+    };
+  };
+  if (!(await approve(flags, makePlan))) return;
   await createQueue(cluster, queue, options);
   printDone(flags, { queue, group }, `Queue ${queue} is ready for the workers of group ${group}.`);
 }
 
-export async function pause(queue: string, flags: QueueFlags): Promise<void> {
+export async function pause(queue: string, flags: ChangeFlags): Promise<void> {
   const { group = queue } = flags;
-  await onGroup(queue, flags, (jobs) => jobs.pause());
+  if (!(await onGroup(queue, flags, `pause group ${group}`, (jobs) => jobs.pause()))) return;
   printDone(
     flags,
     { queue, group, isPaused: true },
@@ -51,26 +68,34 @@ export async function pause(queue: string, flags: QueueFlags): Promise<void> {
   );
 }
 
-export async function resume(queue: string, flags: QueueFlags): Promise<void> {
+export async function resume(queue: string, flags: ChangeFlags): Promise<void> {
   const { group = queue } = flags;
-  await onGroup(queue, flags, (jobs) => jobs.resume());
+  if (!(await onGroup(queue, flags, `resume group ${group}`, (jobs) => jobs.resume()))) return;
   printDone(flags, { queue, group, isPaused: false }, `Resumed group ${group}.`);
 }
 
-export async function limit(queue: string, max: string, flags: QueueFlags & { readonly per: string }): Promise<void> {
+export async function limit(queue: string, max: string, flags: ChangeFlags & { readonly per: string }): Promise<void> {
   const { group = queue } = flags;
   const rateLimit =
     max === 'off' ? undefined : { max: wholeNumber('the limit', max, 1), perMs: duration('--per', flags.per) };
-  await onGroup(queue, flags, (_, setup) => setup.setRateLimit(rateLimit ?? false));
   const text = rateLimit === undefined ? 'no rate limit' : `a limit of ${formatRateLimit(rateLimit)}`;
+  const action = `give group ${group} ${text}`;
+  if (!(await onGroup(queue, flags, action, (_, setup) => setup.setRateLimit(rateLimit ?? false)))) return;
   printDone(flags, { queue, group, rateLimit }, `Group ${group} has ${text}.`);
 }
 
-/** Any name can have the configs of a group. So with a wrong one the command would succeed, and the workers continue. */
-function onGroup(queue: string, flags: QueueFlags, action: QueueAction<void>): Promise<void> {
+/**
+ * Returns false for a dry run. Any name can have the configs of a group. So with a wrong one the command would succeed, and the
+ * workers continue.
+ */
+function onGroup(queue: string, flags: ChangeFlags, action: string, change: QueueAction<void>): Promise<boolean> {
   const { group = queue } = flags;
   return onQueue(queue, flags, async (jobs, setup, cluster) => {
-    if (await mayReadTopic(cluster, group, queue)) return action(jobs, setup, cluster);
+    if (await mayReadTopic(cluster, group, queue)) {
+      if (!(await approve(flags, () => ({ action })))) return false;
+      await change(jobs, setup, cluster);
+      return true;
+    }
     throw new SluiceError('GROUP_ID_NOT_FOUND', `queue ${queue} has no group ${group}`, {
       remedy: `Name the group of its workers with --group. If it has never had a worker, first run sluice queues create ${queue}`,
     });

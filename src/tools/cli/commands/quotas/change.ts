@@ -7,21 +7,24 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import { QuotaName } from '../../../../common/security/quotas/quota-names.ts';
 import { entityColumns } from '../../../../server/inspect/views/quotas.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { byteCount, invalidArgument, keyAndValue } from '../../input/arguments.ts';
-import { printRows } from '../../output/output.ts';
+import { DRY_RUN_MESSAGE, printMessage, printRows } from '../../output/output.ts';
+import { formatCounted } from '../../output/progress.ts';
 import { type EntityOptions, requiredEntity } from './entity.ts';
 import { ENTITY_COLUMNS } from './list.ts';
 
 const BYTE_RATES: ReadonlySet<string> = new Set([QuotaName.produce, QuotaName.fetch]);
 
-export async function setQuotas(assignments: readonly string[], options: EntityOptions): Promise<void> {
+export async function setQuotas(assignments: readonly string[], options: EntityOptions & SafetyOptions): Promise<void> {
   const entity = requiredEntity(options);
   const quotas = new Map(assignments.map(parseQuota));
   await using cluster = await openCluster(options, 'sluice-quotas');
   const admin = new Admin(cluster);
-  allOrThrow(await admin.alterQuotas([{ entity, set: Object.fromEntries(quotas) }]));
+  allOrThrow(await admin.alterQuotas([{ entity, set: Object.fromEntries(quotas) }], { validateOnly: options.dryRun }));
   const rows = [...quotas].map(([quota, value]) => ({ ...entityColumns(entity), quota, value }));
   printRows(rows, { json: options.json, columns: [...ENTITY_COLUMNS, 'quota', 'value'] });
+  if (options.dryRun) printMessage(DRY_RUN_MESSAGE);
 }
 
 function parseQuota(text: string): readonly [name: string, value: number] {
@@ -32,7 +35,7 @@ function parseQuota(text: string): readonly [name: string, value: number] {
   throw invalidArgument(name, value, 'give a number above 0');
 }
 
-export async function removeQuotas(names: readonly string[], options: EntityOptions): Promise<void> {
+export async function removeQuotas(names: readonly string[], options: EntityOptions & SafetyOptions): Promise<void> {
   const entity = requiredEntity(options);
   await using cluster = await openCluster(options, 'sluice-quotas');
   const admin = new Admin(cluster);
@@ -48,8 +51,11 @@ export async function removeQuotas(names: readonly string[], options: EntityOpti
       },
     );
   }
+  const targets = removed.map((quota) => ({ ...entityColumns(entity), quota }));
+  if (!(await approve(options, () => ({ action: `remove ${formatCounted(removed.length, 'quota')}`, targets }))))
+    return;
   allOrThrow(await admin.alterQuotas([{ entity, remove: removed }]));
-  const rows = removed.map((quota) => ({ ...entityColumns(entity), quota, removed: true }));
+  const rows = targets.map((target) => ({ ...target, removed: true }));
   printRows(rows, { json: options.json, columns: [...ENTITY_COLUMNS, 'quota', 'removed'] });
 }
 

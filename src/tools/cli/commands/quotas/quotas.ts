@@ -1,8 +1,10 @@
 /** `sluice quotas` */
+
 import { type Command, Option } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
 import { once } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
+import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 
 const NAMES_HELP = `
 Quotas of users and client ids: producer_byte_rate and consumer_byte_rate (bytes per second on each broker), request_percentage (of
@@ -25,10 +27,12 @@ export function addQuotasCommand(program: Command): void {
       .addOption(new Option('--default-ip', 'all IP addresses without a quota of their own').default(false));
 
   command('list', 'list quotas').action(lazy(async () => (await import('./list.ts')).listQuotas));
-  command('set <quota=value...>', 'set quotas, such as producer_byte_rate=10MiB')
+  addChangeOptions(command('set <quota=value...>', 'set quotas, such as producer_byte_rate=10MiB'))
     .addHelpText('after', NAMES_HELP)
     .action(lazy(async () => (await import('./change.ts')).setQuotas));
-  command('remove [quota...]', 'remove quotas of a user, client id or IP address (default: all of its quotas)')
+  addDestroyOptions(
+    command('remove [quota...]', 'remove quotas of a user, client id or IP address (default: all of its quotas)'),
+  )
     .addHelpText('after', NAMES_HELP)
     .action(lazy(async () => (await import('./change.ts')).removeQuotas));
 }

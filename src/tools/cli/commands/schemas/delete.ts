@@ -3,13 +3,12 @@
 import { unlessNotFound } from '../../../../client/schemas/registry-errors.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { withRegistry } from '../../connection/open-registry.ts';
-import { confirm } from '../../input/approve.ts';
+import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { printRows } from '../../output/output.ts';
 import { parseVersion } from './versions.ts';
 
-interface DeleteOptions extends RegistryFlags {
+interface DeleteOptions extends RegistryFlags, SafetyOptions {
   readonly permanent: boolean;
-  readonly yes: boolean;
 }
 
 export async function deleteSchemas(
@@ -23,7 +22,15 @@ export async function deleteSchemas(
     // After the soft deletion, another version would be the latest.
     const number = given === 'latest' ? (await registry.version(subject, given)).version : given;
     const what = number === undefined ? `all versions of ${subject}` : `version ${number} of ${subject}`;
-    await confirm(options, () => ({ action: `delete ${what}` }), 'keyboard');
+    const makePlan = async () => {
+      const found =
+        number === undefined
+          ? await registry.versions(subject, { deleted: permanent })
+          : [(await registry.version(subject, number, { deleted: permanent })).version];
+      const action = `delete ${what}${permanent ? ' for good, so that its records cannot be decoded any more' : ''}`;
+      return { action, targets: found.map((each) => ({ subject, version: each })) };
+    };
+    if (!(await approve(options, makePlan, 'keyboard'))) return undefined;
     const remove = async (settings?: { readonly permanent: boolean }): Promise<number[]> =>
       number === undefined
         ? registry.deleteSubject(subject, settings)
@@ -32,6 +39,7 @@ export async function deleteSchemas(
     if (permanent) await remove().catch(unlessNotFound);
     return remove({ permanent });
   });
+  if (versions === undefined) return;
   const rows = versions.map((number) => ({ subject, version: number, permanent }));
   printRows(rows, { json, columns: ['subject', 'version', 'permanent'] });
 }

@@ -1,4 +1,5 @@
 /** `sluice schemas register` and `check` */
+
 import { inContextOf, schemaTypeOf } from '../../../../client/schemas/load-schema.ts';
 import type { SchemaReference, SchemaTypeName } from '../../../../client/schemas/registry-types.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
@@ -7,9 +8,11 @@ import { disk } from '../../../../server/system/files/disk.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { withRegistry } from '../../connection/open-registry.ts';
 import { ExitCode } from '../../exit-codes.ts';
+import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { invalidArgument } from '../../input/arguments.ts';
 import { readSchemaFile } from '../../input/schema-files.ts';
 import { printJson, printLine, printMessage, printRows } from '../../output/output.ts';
+import { formatCounted } from '../../output/progress.ts';
 import { Proposal } from './proposal.ts';
 import { parseVersion, VERSION_COLUMNS, versionRow } from './versions.ts';
 
@@ -24,16 +27,19 @@ interface CheckOptions extends ProposalOptions {
   readonly against?: string;
 }
 
-export function registerSchema(subject: string, path: string, options: ProposalOptions): Promise<void> {
+export function registerSchema(subject: string, path: string, options: ProposalOptions & SafetyOptions): Promise<void> {
   return withProposal(subject, path, options, async (proposal) => {
     const { main, newImports } = proposal;
     // A schema that is refused must not leave its imports behind.
-    for (const file of newImports.length === 0 ? [] : [...newImports, main]) {
+    for (const file of newImports.length === 0 && !options.dryRun ? [] : [...newImports, main]) {
       const { isCompatible, messages } = await proposal.check(file);
       if (isCompatible) continue;
       const lines = [`${file.path} is not compatible with ${file.subject}, so nothing was registered`, ...messages];
       throw new SluiceError('SCHEMA_INCOMPATIBLE', lines.join('\n  '));
     }
+    const targets = [...newImports, main].map((file) => ({ file: file.path, subject: file.subject }));
+    const action = `register ${formatCounted(targets.length, 'schema')}, except those that are registered already`;
+    if (!(await approve(options, () => ({ action, targets })))) return;
     for (const file of [...newImports, main]) {
       const registered = await proposal.register(file);
       printWarnings(registered.warnings);

@@ -1,8 +1,10 @@
 /** `sluice schemas` */
+
 import { type Command, Option } from 'commander';
 import { addClientOptions, registryOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
+import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 import type { DiffOptions } from './diff.ts';
 
 const HELP = `
@@ -42,9 +44,11 @@ export function addSchemasCommand(program: Command): void {
     .option('--id <id>', 'the schema with this id or GUID')
     .action(lazy(async () => (await import('./get.ts')).getSchema));
 
-  withFile(
-    'register <subject> <file>',
-    'add a schema file and its imports as new versions, unless they are registered',
+  addChangeOptions(
+    withFile(
+      'register <subject> <file>',
+      'add a schema file and its imports as new versions, unless they are registered',
+    ),
   ).action(lazy(async () => (await import('./register.ts')).registerSchema));
 
   withFile('check <subject> <file>', 'explain why a schema could not be registered, and then exit with 1')
@@ -67,26 +71,31 @@ export function addSchemasCommand(program: Command): void {
     )
     .action(lazy(async () => (await import('./get.ts')).printTypes));
 
-  command('delete <subject> [version]', 'delete a subject or a version softly: its records stay readable')
+  addDestroyOptions(
+    command('delete <subject> [version]', 'delete a subject or a version softly: its records stay readable'),
+  )
     .option('--permanent', 'delete for good: records with this schema cannot be decoded any more', false)
-    .option('-y, --yes', 'do not ask for confirmation', false)
     .action(lazy(async () => (await import('./delete.ts')).deleteSchemas));
 
-  command('config [subject]', 'show or change the compatibility level of a subject, or the default one')
+  addChangeOptions(
+    command('config [subject]', 'show or change the compatibility level of a subject, or the default one'),
+  )
     .addOption(choice('--compatibility <level>', 'set the level', LEVELS))
     .addOption(new Option('--normalize <boolean>', 'set whether schemas are normalized').choices(['true', 'false']))
     .addOption(new Option('--reset', 'return to the default').default(false).conflicts(['compatibility', 'normalize']))
     .action(lazy(async () => (await import('./settings.ts')).configure));
 
-  command('mode [subject]', 'show or change the mode of a subject, or of the registry')
+  addChangeOptions(command('mode [subject]', 'show or change the mode of a subject, or of the registry'))
     .addOption(choice('--set <mode>', 'set the mode', ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT']))
     .option('--force', 'allow IMPORT although there are schemas', false)
     .addOption(new Option('--reset', 'return to the default').default(false).conflicts('set'))
     .action(lazy(async () => (await import('./settings.ts')).changeMode));
 
-  command('import', 'copy all schemas of another registry with their ids and versions; can be repeated')
+  addChangeOptions(
+    command('import', 'copy all schemas of another registry with their ids and versions; can be repeated'),
+    'only look for conflicts, and count what is missing',
+  )
     .requiredOption('--from <url>', 'the registry to read; its variables begin with SLUICE_SOURCE_REGISTRY_')
-    .option('--dry-run', 'only look for conflicts, and count what is missing', false)
     .action(lazy(async () => (await import('./import.ts')).importSchemas));
 }
 

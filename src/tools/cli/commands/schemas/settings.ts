@@ -1,15 +1,20 @@
 /** `sluice schemas config` and `mode` */
+
+import type { RegistryClient } from '../../../../client/schemas/registry-client.ts';
+import { recoverWith } from '../../../../common/base/errors.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { withRegistry } from '../../connection/open-registry.ts';
+import { approve, type SafetyOptions } from '../../input/approve.ts';
+import { noteUnknownName } from '../../input/name-selection.ts';
 import { printRows } from '../../output/output.ts';
 
-interface ConfigOptions extends RegistryFlags {
+interface ConfigOptions extends RegistryFlags, SafetyOptions {
   readonly compatibility?: string;
   readonly normalize?: 'true' | 'false';
   readonly reset: boolean;
 }
 
-interface ModeOptions extends RegistryFlags {
+interface ModeOptions extends RegistryFlags, SafetyOptions {
   readonly set?: string;
   readonly force: boolean;
   readonly reset: boolean;
@@ -18,6 +23,12 @@ interface ModeOptions extends RegistryFlags {
 export async function configure(subject: string | undefined, options: ConfigOptions): Promise<void> {
   const { compatibility: compatibilityLevel, normalize, reset, json } = options;
   const row = await withRegistry(options, async (registry) => {
+    const changes = [
+      compatibilityLevel && `compatibility ${compatibilityLevel}`,
+      normalize && `normalize ${normalize}`,
+    ];
+    const config = reset ? 'the default config' : changes.filter(Boolean).join(' and ');
+    if (!(await approveChange(registry, subject, config, options))) return undefined;
     if (reset) await registry.deleteConfig(subject);
     if (compatibilityLevel !== undefined || normalize !== undefined) {
       await registry.setConfig(subject, {
@@ -26,26 +37,45 @@ export async function configure(subject: string | undefined, options: ConfigOpti
       });
     }
     const own = await registry.config(subject);
-    const config = { ...(await registry.config(subject, { defaultToGlobal: true })), ...own };
-    const compatibility = config.compatibilityLevel ?? null;
+    const effective = { ...(await registry.config(subject, { defaultToGlobal: true })), ...own };
+    const compatibility = effective.compatibilityLevel ?? null;
     return {
       subject: subject ?? null,
       compatibility,
-      normalize: config.normalize === true,
+      normalize: effective.normalize === true,
       inherited: own === undefined,
     };
   });
-  printRows([row], { json, columns: Object.keys(row) });
+  if (row !== undefined) printRows([row], { json, columns: Object.keys(row) });
 }
 
 export async function changeMode(subject: string | undefined, options: ModeOptions): Promise<void> {
   const { set, force, reset, json } = options;
   const row = await withRegistry(options, async (registry) => {
+    const change = reset ? 'the default mode' : set === undefined ? '' : `the mode ${set}`;
+    if (!(await approveChange(registry, subject, change, options))) return undefined;
     if (reset) await (subject === undefined ? registry.setMode(undefined, 'READWRITE') : registry.deleteMode(subject));
     if (set !== undefined) await registry.setMode(subject, set, { force });
     const own = await registry.mode(subject);
     const mode = (await registry.mode(subject, { defaultToGlobal: true })) ?? null;
     return { subject: subject ?? null, mode, inherited: own === undefined };
   });
-  printRows([row], { json, columns: Object.keys(row) });
+  if (row !== undefined) printRows([row], { json, columns: Object.keys(row) });
+}
+
+/** `change` is empty if the command only shows. A registry accepts any subject, because settings can come before the first schema. */
+async function approveChange(
+  registry: RegistryClient,
+  subject: string | undefined,
+  change: string,
+  options: SafetyOptions,
+): Promise<boolean> {
+  // A context, such as `:.eu:`, is no subject.
+  if (subject !== undefined && !subject.endsWith(':')) {
+    const known = await registry
+      .subjects(subject.startsWith(':') ? { prefix: subject } : {})
+      .catch(recoverWith([subject]));
+    noteUnknownName('subject', subject, known, ', so its settings apply only once it exists');
+  }
+  return change === '' || approve(options, () => ({ action: `give ${subject ?? 'the registry'} ${change}` }));
 }

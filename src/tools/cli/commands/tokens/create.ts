@@ -1,12 +1,14 @@
 /** `sluice tokens create` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { duration } from '../../input/times.ts';
 import { printRows } from '../../output/output.ts';
 import { TOKEN_COLUMNS, tokenRow, userNamed } from './list.ts';
 
-interface CreateTokenOptions extends ClientOptions {
+interface CreateTokenOptions extends ClientOptions, SafetyOptions {
   readonly owner?: string;
   readonly renewer: readonly string[];
   readonly lifetime?: string;
@@ -20,6 +22,7 @@ export async function createToken(options: CreateTokenOptions): Promise<void> {
     renewers: renewer.map(userNamed),
   };
   await using cluster = await openCluster(options, 'sluice-tokens');
+  if (!(await approve(options, () => ({ action: `create a delegation token for ${owner ?? 'you'}` })))) return;
   const created = await new Admin(cluster).createDelegationToken(token);
   const [id, ...columns] = TOKEN_COLUMNS;
   printRows([{ ...tokenRow(created), hmac: created.hmac }], { json: options.json, columns: [id, 'hmac', ...columns] });

@@ -1,16 +1,18 @@
 /** `sluice tokens renew` and `sluice tokens expire` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { duration } from '../../input/times.ts';
 import { printRows } from '../../output/output.ts';
 
-interface RenewTokenOptions extends ClientOptions {
+interface RenewTokenOptions extends ClientOptions, SafetyOptions {
   readonly for?: string;
 }
 
-interface ExpireTokenOptions extends ClientOptions {
+interface ExpireTokenOptions extends ClientOptions, SafetyOptions {
   readonly in?: string;
 }
 
@@ -18,7 +20,10 @@ export async function renewToken(id: string, options: RenewTokenOptions): Promis
   const periodMs = options.for === undefined ? undefined : duration('--for', options.for);
   await using cluster = await openCluster(options, 'sluice-tokens');
   const admin = new Admin(cluster);
-  const expires = await admin.renewDelegationToken(await hmacOf(admin, id), periodMs);
+  const hmac = await hmacOf(admin, id);
+  const action = `renew token ${id} for ${options.for ?? 'as long as the brokers allow'}`;
+  if (!(await approve(options, () => ({ action })))) return;
+  const expires = await admin.renewDelegationToken(hmac, periodMs);
   print(id, expires, options);
 }
 
@@ -26,7 +31,10 @@ export async function expireToken(id: string, options: ExpireTokenOptions): Prom
   const periodMs = options.in === undefined ? undefined : duration('--in', options.in);
   await using cluster = await openCluster(options, 'sluice-tokens');
   const admin = new Admin(cluster);
-  const expires = await admin.expireDelegationToken(await hmacOf(admin, id), periodMs);
+  const hmac = await hmacOf(admin, id);
+  const action = options.in === undefined ? `delete token ${id}` : `let token ${id} expire in ${options.in}`;
+  if (!(await approve(options, () => ({ action })))) return;
+  const expires = await admin.expireDelegationToken(hmac, periodMs);
   print(id, expires, options);
 }
 

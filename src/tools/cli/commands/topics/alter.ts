@@ -1,4 +1,5 @@
 /** `sluice topics alter` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { Outcome } from '../../../../client/admin/outcome.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
@@ -6,12 +7,14 @@ import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { keyAndValue, wholeNumber } from '../../input/arguments.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
+import { DRY_RUN_MESSAGE, printMessage } from '../../output/output.ts';
 import { rejectUnknownConfigs } from '../config/unknown-configs.ts';
 
 interface AlterTopicOptions extends ClientOptions {
   readonly partitions?: string;
   readonly config: readonly string[];
   readonly reset: readonly string[];
+  readonly dryRun: boolean;
 }
 
 interface Change {
@@ -21,7 +24,7 @@ interface Change {
 }
 
 export async function alterTopic(name: string, options: AlterTopicOptions): Promise<void> {
-  const { partitions, reset, json } = options;
+  const { partitions, reset, json, dryRun: validateOnly } = options;
   const set = Object.fromEntries(options.config.map((text) => keyAndValue('--config', text)));
   const changesConfigs = options.config.length > 0 || reset.length > 0;
   if (!changesConfigs && partitions === undefined) {
@@ -36,12 +39,12 @@ export async function alterTopic(name: string, options: AlterTopicOptions): Prom
   const changes: Outcome<Change>[] = [];
   if (partitions !== undefined) {
     const count = wholeNumber('--partitions', partitions, 1);
-    const [outcome] = await admin.createPartitions([{ name, count }]);
+    const [outcome] = await admin.createPartitions([{ name, count }], { validateOnly });
     changes.push(outcomeOfChange(outcome!, { name, change: 'partitions', value: count }));
   }
   if (changesConfigs) {
     await rejectUnknownConfigs(admin, { type: 'topic', name }, reset);
-    const [outcome] = await admin.alterConfigs([{ type: 'topic', name, set, remove: reset }]);
+    const [outcome] = await admin.alterConfigs([{ type: 'topic', name, set, remove: reset }], { validateOnly });
     const configChanges: Change[] = [
       ...Object.entries(set).map(([key, value]) => ({ name, change: key, value })),
       ...reset.map((key) => ({ name, change: key, value: null })),
@@ -53,6 +56,7 @@ export async function alterTopic(name: string, options: AlterTopicOptions): Prom
   printOutcomes(changes, { json, columns: ['name', 'change', 'value'] }, ({ name: topic, change, value }) => {
     return { name: topic, change, value };
   });
+  if (validateOnly) printMessage(DRY_RUN_MESSAGE);
 }
 
 function outcomeOfChange(outcome: Outcome<object>, change: Change): Outcome<Change> {

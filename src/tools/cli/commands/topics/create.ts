@@ -1,10 +1,12 @@
 /** `sluice topics create` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { invalidArgument, keyAndValue, wholeNumber } from '../../input/arguments.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
+import { DRY_RUN_MESSAGE, printMessage } from '../../output/output.ts';
 
 export interface CreateTopicsOptions extends ClientOptions {
   readonly partitions?: string;
@@ -38,6 +40,7 @@ export async function createTopics(names: readonly string[], options: CreateTopi
     { json: options.json, columns: ['name', 'id', 'partitions', 'replicationFactor'] },
     ({ name, id, partitions, replicationFactor }) => ({ name, id, partitions, replicationFactor }),
   );
+  if (options.dryRun && !options.json) printMessage(DRY_RUN_MESSAGE);
 }
 
 /** Parses the notation of kafka-topics: `1:2,2:3` puts partition 0 on brokers 1 and 2, partition 1 on brokers 2 and 3. */

@@ -1,8 +1,11 @@
 /** `sluice topics` */
+
 import type { Command } from 'commander';
 import { type AddCommand, clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
+import { addRegexOption } from '../../input/name-selection.ts';
 import { lazy } from '../lazy-action.ts';
+import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 
 export function addTopicsCommand(program: Command): void {
   const topics = program.command('topics').description('create, list, describe, alter and delete topics');
@@ -11,12 +14,8 @@ export function addTopicsCommand(program: Command): void {
   addReadingCommands(command);
 }
 
-function addYesOption(command: Command): Command {
-  return command.option('-y, --yes', 'do not ask for confirmation (a script is never asked)', false);
-}
-
 function addWritingCommands(command: AddCommand): void {
-  command('create <names...>', 'create topics')
+  addChangeOptions(command('create <names...>', 'create topics'))
     .option('--partitions <count>', 'number of partitions (default: num.partitions of the broker)')
     .option(
       '--replication-factor <count>',
@@ -28,20 +27,22 @@ function addWritingCommands(command: AddCommand): void {
     )
     .option('--config <key=value>', 'topic config (repeatable)', collect, [])
     .option('--if-not-exists', 'skip topics that exist', false)
-    .option('--dry-run', 'check the request without creating topics', false)
     .action(lazy(async () => (await import('./create.ts')).createTopics));
 
-  command('alter <topic>', 'change the configs of a topic or add partitions')
+  addChangeOptions(command('alter <topic>', 'change the configs of a topic or add partitions'))
     .option('--partitions <count>', 'new number of partitions, higher than the current one')
     .option('--config <key=value>', 'topic config to set (repeatable)', collect, [])
     .option('--reset <key>', 'topic config to reset to its default (repeatable)', collect, [])
     .action(lazy(async () => (await import('./alter.ts')).alterTopic));
 
-  addYesOption(command('delete <topics...>', 'delete topics and all their records'))
+  addRegexOption(
+    addDestroyOptions(command('delete <topics...>', 'delete topics and all their records')),
+    ', except those that begin with _',
+  )
     .option('--if-exists', 'skip topics that do not exist', false)
     .action(lazy(async () => (await import('./delete.ts')).deleteTopics));
 
-  addYesOption(command('delete-records [topics...]', 'delete all records before an offset'))
+  addDestroyOptions(command('delete-records [topics...]', 'delete all records before an offset'))
     .option('--before <offset>', 'first offset to keep: 42, end, -1000, @-7d, ... (see consume --help)')
     .option('-p, --partition <list>', 'partitions, such as 0,2 or 0-3 (repeatable; default: all)', collect, [])
     .option(

@@ -1,9 +1,11 @@
 /** `sluice transactions` */
+
 import type { Command } from 'commander';
 import { clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { lazy } from '../lazy-action.ts';
+import { addDestroyOptions } from '../safety-options.ts';
 
 export function addTransactionsCommand(program: Command): void {
   const transactions = program
@@ -19,9 +21,9 @@ export function addTransactionsCommand(program: Command): void {
     lazy(async () => (await import('./describe.ts')).describeTransactions),
   );
 
-  command('terminate <id>', 'abort the open transaction of a transactional id and fence its producer').action(
-    lazy(async () => (await import('./terminate.ts')).terminateTransaction),
-  );
+  addDestroyOptions(
+    command('terminate <id>', 'abort the open transaction of a transactional id and fence its producer'),
+  ).action(lazy(async () => (await import('./terminate.ts')).terminateTransaction));
 
   addTopicSelectionOption(
     command(
@@ -32,7 +34,7 @@ export function addTransactionsCommand(program: Command): void {
     .option('--min-age <duration>', 'ignore transactions whose last record is younger than this', '15m')
     .action(lazy(async () => (await import('./find-hanging.ts')).findHangingTransactions));
 
-  command('abort <topic> <partition>', 'abort a hanging transaction in a partition')
+  addDestroyOptions(command('abort <topic> <partition>', 'abort a hanging transaction in a partition'))
     .requiredOption('--start-offset <offset>', 'the first offset of the transaction, as find-hanging shows it')
     .action(lazy(async () => (await import('./abort.ts')).abortTransaction));
 }

@@ -1,4 +1,5 @@
 /** `sluice users` */
+
 import type { Command } from 'commander';
 import { clientCommands } from '../../connection/connection-options.ts';
 import { lazy } from '../lazy-action.ts';
@@ -15,7 +16,7 @@ export function addUsersCommand(program: Command): void {
     .option('--mechanism <mechanism>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-256')
     .action(lazy(async () => (await import('./create.ts')).createUser));
 
-  command('delete <user>', 'delete a user with all its passwords')
+  addDestroyOptions(command('delete <user>', 'delete a user with all its passwords'))
     .option('--mechanism <mechanism>', 'delete only the password for SCRAM-SHA-256 or SCRAM-SHA-512')
     .action(lazy(async () => (await import('./delete.ts')).deleteUser));
 }
