@@ -545,7 +545,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   'quotas list': value([{ ...QUOTA, value: 'number' }]),
   'quotas set': value([{ ...QUOTA, value: 'number' }]),
   'quotas remove': value([{ ...QUOTA, removed: 'boolean' }]),
-  'groups list': value([{ group: 'string', type: 'string', state: 'string', protocolType: 'string' }]),
+  'groups list': value([{ group: 'string', type: 'string', state: 'string', protocolType: 'string', lag: 'number?' }]),
   'groups skip': value([{ group: 'string', ...PARTITION, currentOffset: 'number', newOffset: 'number' }]),
   'groups describe': value([GROUP_LAG]),
   'groups describe --watch': lines({ time: 'number', groups: [GROUP_LAG] }),

@@ -72,6 +72,38 @@ The file is the \`client.properties\` of a Java client, or that of librdkafka an
 They refuse, by name, a security setting that they do not support, such as a Java class, Kerberos or an OpenSSL engine, and a
 password that is still a placeholder such as \`\${env:PASSWORD}\`.
 
+## Changes
+
+Every command that reconfigures or deletes something takes \`--dry-run\`, which shows the plan and changes nothing. At a terminal, a
+command that destroys something shows its plan and asks:
+
+\`\`\`text
+$ sluice topics delete --regex 'test-.*'
+NAME    PARTITIONS  RECORDS
+test-a           3     1200
+test-b           1        0
+Delete 2 topics with all records? [y/N]
+\`\`\`
+
+- \`--yes\` skips the question.
+- Without a terminal, nothing is asked. \`mirrors promote\`, \`failover\` and \`create --reverse\` then need \`--yes\`.
+- A command with \`--execute\` only shows its plan until you give that option.
+- With \`--dry-run --json\`, a command prints its usual type, or \`{"executed": false, "action": "...", "targets": [...]}\`.
+
+## Names, patterns and units
+
+\`\`\`sh
+sluice topic create orders -p 6 -r 3 --config retention.ms=7d --config retention.bytes=1GiB
+sluice group ls -r 'billing-.*'
+sluice cluster reassign --topic orders:2 --replicas 3,1,2 --execute
+\`\`\`
+
+- Nouns work in the singular too. \`ls\` stands for \`list\`, and \`rm\` for \`delete\`.
+- Names are literal. With \`-r\` or \`--regex\`, they are regular expressions for whole names.
+- A pattern never deletes an internal topic, or one whose name begins with \`_\`.
+- Durations are written \`500ms\`, \`30s\`, \`1h30m\`, \`7d\` or \`2w\`, and sizes \`1GiB\` or \`50MB\`. They also work as values in \`--config\` and
+  \`--set\`, where a plain number has the unit of the config.
+
 ## Output
 
 Commands print data to standard output, and messages, progress and errors to standard error. Colours and progress bars appear

@@ -84,11 +84,29 @@ export function createProgram(version: string): Command {
     program.commandsGroup(title);
     for (const add of commands) add(program);
   }
+  program
+    .command('version')
+    .description('print the version')
+    .action(() => void process.stdout.write(`${version}\n`));
   for (const command of commandsOf(program)) {
+    const alias = aliasOf(command);
+    if (alias !== undefined) command.alias(alias);
     const path = pathOf(command);
     command.showHelpAfterError(`try: ${path} --help`);
   }
   return program;
+}
+
+const VERB_ALIASES: Readonly<Record<string, string>> = { list: 'ls', delete: 'rm' };
+
+const COUNTABLE_NOUNS = ['backup', 'config', 'profile'];
+
+/** A noun works in the singular and in the plural. */
+function aliasOf(command: Command): string | undefined {
+  const name = command.name();
+  if (command.commands.length === 0) return VERB_ALIASES[name];
+  if (command.parent === null) return undefined;
+  return name.endsWith('s') ? name.slice(0, -1) : COUNTABLE_NOUNS.includes(name) ? `${name}s` : undefined;
 }
 
 function isEmptyList(value: unknown): boolean {

@@ -79,6 +79,8 @@ export interface CaptureOptions {
   readonly env: NodeJS.ProcessEnv;
   readonly input: string | Buffer;
   readonly cwd: string | undefined;
+  /** The streams that claim to be a terminal. */
+  readonly terminal?: readonly ('stdin' | 'stderr')[] | undefined;
   /** Called with each text that the command writes to standard output. */
   readonly onOutput?: ((text: string) => void) | undefined;
   /** Called with each text that the command writes to standard error. */
@@ -125,6 +127,7 @@ function start(main: () => Promise<void>, options: CaptureOptions, continues: bo
     send: undefined,
     exitCode: undefined,
   };
+  for (const name of options.terminal ?? []) Object.assign(view[name], { isTTY: true });
   const run = async (): Promise<CapturedRun> => {
     if (running++ === 0) callerDirectory = realProcess.cwd();
     // Commander reads the real exit code, which the test runner sets after a test has failed.

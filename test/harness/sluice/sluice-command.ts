@@ -5,7 +5,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { PassThrough, type Readable } from 'node:stream';
 import { JSON_OUTPUT, mismatch } from '../../../scripts/json-output.ts';
 import { runCommandLine } from '../../../src/tools/cli/run-command-line.ts';
-import { captureRun, startCapturedRun } from './captured-process.ts';
+import { type CaptureOptions, captureRun, startCapturedRun } from './captured-process.ts';
 import { MAIN } from './sluice-process.ts';
 
 export interface CommandResult {
@@ -20,7 +20,7 @@ export interface CommandOptions {
   readonly environment?: Readonly<Record<string, string | undefined>>;
 }
 
-export interface RunOptions extends CommandOptions {
+export interface RunOptions extends CommandOptions, Pick<CaptureOptions, 'terminal'> {
   /** Called with each text that the command writes to standard error. */
   readonly onError?: (text: string) => void;
 }
@@ -55,10 +55,10 @@ export class SluiceCommand {
   /** Runs a command in this process. */
   run(
     args: readonly string[],
-    { cwd = this.#cwd, input = '', environment, onError }: RunOptions = {},
+    { cwd = this.#cwd, input = '', environment, onError, terminal }: RunOptions = {},
   ): Promise<CommandResult> {
     const env = { ...this.#environment, ...environment };
-    return captureRun(() => runCommandLine(args), { cwd, input, env, onError });
+    return captureRun(() => runCommandLine(args), { cwd, input, env, onError, terminal });
   }
 
   /** Starts a command in this process. It must have a handler for the signal that ends it. */

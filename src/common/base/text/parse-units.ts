@@ -12,8 +12,9 @@ const UNITS_MS: Readonly<Record<string, number>> = {
 
 const ISO_DURATION = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/i;
 
-/** Parses `90m`, `1h30m`, `2d` and `PT1H30M`. Returns milliseconds, or undefined for anything else. */
-export function parseDuration(text: string): number | undefined {
+/** Parses `90m`, `1h 30m`, `2d` and `PT1H30M`. Returns milliseconds, or undefined for anything else. */
+export function parseDuration(typed: string): number | undefined {
+  const text = typed.replace(/(?<=\d) +(?=[a-z])|(?<=[a-z]) +(?=\d)/g, '');
   // Zero needs no unit.
   if (text === '0') return 0;
   if (/^(\d+(?:\.\d+)?(ms|s|m|h|d|w))+$/.test(text)) {

@@ -1,5 +1,7 @@
 /** Parses the values of command-line options. All functions that take the name of the option throw INVALID_ARGUMENT. */
+
 import { SluiceError } from '../../../common/base/errors.ts';
+import { typedValue } from '../../../common/base/text/config-value.ts';
 import { parseBytes } from '../../../common/base/text/parse-units.ts';
 
 /** Collects the values of a repeatable option, for commander. */
@@ -33,6 +35,12 @@ export function keyAndValue(option: string, text: string): readonly [key: string
   const at = text.indexOf('=');
   if (at < 1) throw invalidArgument(option, text, 'give it as KEY=VALUE');
   return [text.slice(0, at).trim(), text.slice(at + 1).trim()];
+}
+
+/** Like `keyAndValue`, and converts `7d` or `1GiB` to the unit of the config. Any other value is for the broker to judge. */
+export function configAssignment(option: string, text: string): readonly [name: string, value: string] {
+  const [name, value] = keyAndValue(option, text);
+  return [name, typedValue(name, value).value ?? value];
 }
 
 const MAX_PORT = 65_535;

@@ -18,7 +18,7 @@ export function addRestoreFlags(command: Command): Command {
 /** For the commands that copy records. */
 export function addCopyFlags(command: Command): Command {
   return addRestoreFlags(command)
-    .option('--replication-factor <count>', 'number of replicas of all topics (default: as before)')
+    .option('-r, --replication-factor <count>', 'number of replicas of all topics (default: as before)')
     .option('--config <key=value>', 'topic config to set for all topics (repeatable)', collect, [])
     .option('--reset <key>', 'topic config to leave out (repeatable)', collect, [])
     .option('--allow-expired', 'also if retention will delete restored records at once', false)

@@ -17,7 +17,7 @@ import { schemasPart } from '../../../../server/registry/restore/schemas-part.ts
 import { RESTORE_ID_CONFIG } from '../../../../server/state/config-policies.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { confirm } from '../../input/approve.ts';
-import { invalidArgument, keyAndValue, wholeNumber } from '../../input/arguments.ts';
+import { configAssignment, invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { pointInTime } from '../../input/times.ts';
 import { DRY_RUN_MESSAGE, printMessage } from '../../output/output.ts';
 import { transfer } from './transfer.ts';
@@ -86,7 +86,7 @@ export function restoreOptionsOf<Flags extends RestoreFlags>(
   flags: Flags,
 ): Omit<Flags, 'replicationFactor'> & RestoreOptions {
   const { config = [], reset = [], group = [], allowExpired = false, replicationFactor: count } = flags;
-  const configs = Object.fromEntries(config.map((text) => keyAndValue('--config', text)));
+  const configs = Object.fromEntries(config.map((text) => configAssignment('--config', text)));
   if (RESTORE_ID_CONFIG in configs)
     throw invalidArgument('--config', RESTORE_ID_CONFIG, 'Leave it out: the restore sets it.');
   const hasSchemas = flags.schemas && !flags.exclude.includes(SCHEMAS_TOPIC);

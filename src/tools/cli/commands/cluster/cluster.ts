@@ -1,7 +1,7 @@
 /** `sluice cluster`: the commands about brokers and replicas. */
 import { type Command, Option } from 'commander';
 import { type AddCommand, clientCommands, jsonOption } from '../../connection/connection-options.ts';
-import { collect } from '../../input/arguments.ts';
+import { collect, once } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { lazy } from '../lazy-action.ts';
 import { addChangeOptions, addDestroyOptions, addExecuteOption } from '../safety-options.ts';
@@ -68,15 +68,23 @@ function addReassignmentCommands(command: AddCommand): void {
 
   moveCommand('rebalance', 'spread replicas and leaders evenly over brokers and racks')
     .option('--topic <name>', 'topic to rebalance (repeatable; default: all topics that are not internal)', collect, [])
-    .option('--replication-factor <count>', 'add replicas to partitions that have fewer than this')
+    .option('-r, --replication-factor <count>', 'add replicas to partitions that have fewer than this')
     .action(lazy(async () => (await import('./rebalance.ts')).rebalance));
 
   moveCommand('drain <broker>', 'move all replicas off a broker that you want to remove').action(
     lazy(async () => (await import('./drain.ts')).drain),
   );
 
-  moveCommand('reassign', 'move replicas to the brokers that a file names')
-    .requiredOption(
+  moveCommand('reassign', 'move the replicas of a partition, or of all that a file names')
+    .addOption(
+      new Option('--topic <name:partitions>', 'the partitions to move, such as orders:2')
+        .argParser(once('--topic'))
+        .conflicts(['fromFile', 'cancel']),
+    )
+    .addOption(
+      new Option('--replicas <list>', 'their new brokers, preferred leader first, such as 3,1,2').conflicts('fromFile'),
+    )
+    .option(
       '--from-file <file>',
       'JSON in the format of kafka-reassign-partitions or of rebalance --json; - is standard input',
     )

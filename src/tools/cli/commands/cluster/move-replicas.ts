@@ -127,6 +127,8 @@ function printPlan({ moves }: RebalancePlan, { json }: MoveOptions): void {
     printMessage('nothing to move');
     return;
   }
+  const reduced = moves.filter(({ replicas, target }) => target.length < replicas.length).length;
+  if (reduced > 0) printMessage(`note: this leaves ${formatCounted(reduced, 'partition')} with fewer replicas`);
   const copied = moves.filter((move) => newReplicas(move).length > 0).length;
   const copying = `${formatCounted(copied, 'partition')} to copy to other brokers (${formatBytes(totalBytes)})`;
   printMessage(`${copying}, ${moves.length - copied} to change without copying`);

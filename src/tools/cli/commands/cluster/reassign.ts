@@ -1,15 +1,20 @@
 /** `sluice cluster reassign` */
+import { SluiceError } from '../../../../common/base/errors.ts';
+import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
+import { parseTopicSelection } from '../../input/topic-selection.ts';
 import { printMessage } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
 import { type MoveOptions, moveReplicas } from './move-replicas.ts';
-import { logDirectoriesOf, planOf, readReassignmentFile } from './reassignment-file.ts';
+import { logDirectoriesOf, planOf, type ReplicaAssignment, readReassignmentFile } from './reassignment-file.ts';
 
 interface ReassignOptions extends MoveOptions {
-  readonly fromFile: string;
+  readonly fromFile?: string;
+  readonly topic?: string;
+  readonly replicas?: string;
 }
 
 export async function reassign(options: ReassignOptions): Promise<void> {
-  const assignments = options.cancel ? [] : await readReassignmentFile(options.fromFile);
+  const assignments = options.cancel ? [] : await assignmentsOf(options);
   const directories = logDirectoriesOf(assignments);
   await moveReplicas(options, (state) => {
     const plan = planOf(assignments, state);
@@ -18,4 +23,16 @@ export async function reassign(options: ReassignOptions): Promise<void> {
     }
     return { ...plan, directories };
   });
+}
+
+async function assignmentsOf({ fromFile, topic: selection, replicas }: ReassignOptions): Promise<ReplicaAssignment[]> {
+  if (fromFile !== undefined) return readReassignmentFile(fromFile);
+  if (selection === undefined || replicas === undefined) {
+    throw new SluiceError('INVALID_ARGUMENT', 'give --topic and --replicas, or --from-file');
+  }
+  const { topic, partitions } = parseTopicSelection(selection);
+  if (partitions === undefined) throw invalidArgument('--topic', selection, `name the partition, as in ${topic}:0`);
+  const target = replicas.split(',').map((id) => wholeNumber('--replicas', id));
+  if (new Set(target).size < target.length) throw invalidArgument('--replicas', replicas, 'name each broker once');
+  return [...new Set(partitions)].map((partition) => ({ topic, partition, target, directories: undefined }));
 }

@@ -7,7 +7,7 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import { shownValue } from '../../../../server/config/hidden-values.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { keyAndValue } from '../../input/arguments.ts';
+import { configAssignment } from '../../input/arguments.ts';
 import { noteUnknownName } from '../../input/name-selection.ts';
 import { DRY_RUN_MESSAGE, printMessage, printRows, type Row, reportError } from '../../output/output.ts';
 import { rejectUnknownConfigs } from './unknown-configs.ts';
@@ -28,7 +28,7 @@ export async function alterConfig(
   options: AlterConfigOptions,
 ): Promise<void> {
   const parse = (change: 'set' | 'append' | 'subtract') =>
-    Object.fromEntries(options[change].map((text) => keyAndValue(`--${change}`, text)));
+    Object.fromEntries(options[change].map((text) => configAssignment(`--${change}`, text)));
   const [set, append, subtract] = [parse('set'), parse('append'), parse('subtract')];
   const changes: (readonly [Change, string, string | null])[] = [
     ...Object.entries(set).map(([config, value]) => ['set', config, value] as const),

@@ -14,7 +14,8 @@ import { systemClock, type Timer } from '../../../../common/base/clock.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { TopicPartition } from '../../../../common/base/units.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { numberList, regularExpression, wholeNumber } from '../../input/arguments.ts';
+import { numberList, wholeNumber } from '../../input/arguments.ts';
+import { wholeNamePattern } from '../../input/name-selection.ts';
 import { type OffsetRange, parseOffsetRange, resolveOffsetRange } from '../../input/offset-range.ts';
 import { recordFilter, searches } from '../../input/record-filter.ts';
 import { duration } from '../../input/times.ts';
@@ -25,6 +26,7 @@ import { recordUnpacker, type UnpackedRecord } from '../../output/record-unpack.
 import { RecordWriter } from '../../output/record-writer.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import type { DecodedOutput, Decoding, DecodingOptions } from './decoding.ts';
+import { noteEnd } from './end-note.ts';
 
 export interface ConsumeOptions extends DecodingOptions {
   readonly regex: boolean;
@@ -57,7 +59,7 @@ export async function consumeRecords(topics: readonly string[], options: Consume
     idleMs: options.idle === undefined ? undefined : duration('--idle', options.idle),
   };
   if (options.group !== undefined) checkGroupOptions(settings);
-  const patterns = options.regex ? topics.map((text) => regularExpression('--regex', `^(?:${text})$`)) : undefined;
+  const patterns = options.regex ? topics.map(wholeNamePattern) : undefined;
   if (printer.max === 0) return;
   await using cluster = await openCluster(options, 'sluice-consume');
   decoding?.connect(cluster);
@@ -159,6 +161,13 @@ async function readPartitions(
   });
   using idle = new IdleTimer(idleMs, () => void reader.close());
   using _ = onInterrupted(() => void reader.close());
+  using _note = noteEnd({
+    isAtEnd: () =>
+      !options.exit &&
+      reader.progress().every(({ next, highWatermark }) => highWatermark >= 0 && next >= highWatermark),
+    count: () => printer.count,
+    hint: range === undefined ? '--from-beginning prints the earlier ones.' : '',
+  });
   for await (const batch of reader.batches()) {
     idle.restart();
     for (const record of batch.records()) {
@@ -228,6 +237,12 @@ async function consumeAsMember(
   consumer.subscribe(topics);
   using idle = new IdleTimer(idleMs, () => void consumer.close());
   using _ = onInterrupted(() => void consumer.close());
+  using _note = noteEnd({
+    isAtEnd: () =>
+      !options.exit && consumer.assignment.length > 0 && consumer.assignment.every((each) => consumer.lag(each) === 0),
+    count: () => printer.count,
+    hint: 'sluice groups reset-offsets moves the group back.',
+  });
   try {
     for await (const record of consumer) {
       idle.restart();

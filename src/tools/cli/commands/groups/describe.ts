@@ -7,6 +7,7 @@ import type { Cluster } from '../../../../client/cluster.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { sleep } from '../../../../common/base/scheduling/waiting.ts';
+import { parseDuration } from '../../../../common/base/text/parse-units.ts';
 import type { Findings } from '../../../../server/inspect/checks/findings.ts';
 import { reportStandstills } from '../../../../server/inspect/checks/group-checks.ts';
 import { incidentsOf } from '../../../../server/inspect/checks/incidents.ts';
@@ -67,12 +68,17 @@ export async function describeGroups(names: readonly string[], options: Describe
     await printGroups(cluster, names, options);
     return;
   }
-  const seconds = options.watch === true ? DEFAULT_WATCH_SECONDS : wholeNumber('--watch', options.watch, 1);
+  const intervalMs = watchIntervalMs(options.watch);
   for (;;) {
     if (process.stdout.isTTY && !options.json) process.stdout.write(CLEAR_SCREEN);
     await printGroups(cluster, names, options);
-    await sleep(systemClock, seconds * 1000);
+    await sleep(systemClock, intervalMs);
   }
+}
+
+function watchIntervalMs(watch: string | true): number {
+  if (watch === true) return DEFAULT_WATCH_SECONDS * 1000;
+  return parseDuration(watch) || wholeNumber('--watch', watch, 1) * 1000;
 }
 
 async function printGroups(cluster: Cluster, names: readonly string[], options: DescribeGroupsOptions): Promise<void> {

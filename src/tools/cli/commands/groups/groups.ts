@@ -20,7 +20,7 @@ export function addGroupsCommand(program: Command): void {
   const groups = program.command('groups').description('list and describe consumer groups, reset their offsets');
   const command = clientCommands(groups);
 
-  command('list', 'list groups')
+  addRegexOption(command('list [groups...]', 'list groups'))
     .option('--state <state>', 'only groups in this state: empty, stable, ... (repeatable)', collect, [])
     .option('--type <type>', 'only groups of this type: classic, consumer, ... (repeatable)', collect, [])
     .action(lazy(async () => (await import('./list.ts')).listGroups));
@@ -31,7 +31,7 @@ export function addGroupsCommand(program: Command): void {
     .option('--members', 'show members and their assigned partitions instead of offsets', false)
     .option('--state', 'show state, coordinator and number of members instead of offsets', false)
     .option('--seconds', 'also show the lag in seconds, which needs the right to read the topics', false)
-    .option('--watch [seconds]', 'repeat at this interval (default: 2)')
+    .option('--watch [seconds]', 'repeat at this interval, such as 5 or 1m (default: 2)')
     .option('--stuck-after <duration>', 'report a group whose member has not moved its offset for so long', '5m')
     .action(lazy(async () => (await import('./describe.ts')).describeGroups));
 

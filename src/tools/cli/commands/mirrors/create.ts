@@ -8,7 +8,7 @@ import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { confirm } from '../../input/approve.ts';
-import { byteCount, keyAndValue, wholeNumber } from '../../input/arguments.ts';
+import { byteCount, configAssignment, wholeNumber } from '../../input/arguments.ts';
 import { DRY_RUN_MESSAGE, formatTable, printJson, printLine, printMessage } from '../../output/output.ts';
 import { printProblems, printRanges } from './display.ts';
 import { readSource, type SourceFlags } from './source-login.ts';
@@ -70,7 +70,7 @@ async function mirrorOf(name: string, options: CreateOptions): Promise<NewMirror
     schemas,
     reverse,
     ...(options.replaceSchemas && { replaceSchemas: true }),
-    configs: Object.fromEntries(options.config.map((each) => keyAndValue('--config', each))),
+    configs: Object.fromEntries(options.config.map((each) => configAssignment('--config', each))),
     ...(replicationFactor !== undefined && {
       replicationFactor: wholeNumber('--replication-factor', replicationFactor, 1),
     }),

@@ -1,4 +1,5 @@
 /** `sluice mirrors list`, `describe` and `verify` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { MirrorProgress, MirrorSummary } from '../../../../client/admin/mirror-types.ts';
 import { formatBytes, formatCount, formatCounted } from '../../../../common/base/text/quantities.ts';
@@ -6,14 +7,16 @@ import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { ExitCode } from '../../exit-codes.ts';
+import { NameSelection, type SelectionOptions } from '../../input/name-selection.ts';
 import { formatTable, printJson, printLine } from '../../output/output.ts';
 import { printProblems, printRanges, printSwitch } from './display.ts';
 
 const PROGRESS = ['state', 'lagRecords', 'lagSeconds'];
 
-export async function listMirrors(options: ClientOptions): Promise<void> {
+export async function listMirrors(names: readonly string[], options: ClientOptions & SelectionOptions): Promise<void> {
+  const selection = new NameSelection('mirror', names, options);
   await using cluster = await openCluster(options, 'sluice-mirrors');
-  const mirrors = await new Admin(cluster).listMirrors();
+  const mirrors = selection.filter(await new Admin(cluster).listMirrors(), ({ name }) => name);
   if (options.json) printJson(mirrors);
   else printLine(formatSummaries(mirrors).trimEnd());
 }

@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
+import { addRegexOption } from '../../input/name-selection.ts';
 import { lazy } from '../lazy-action.ts';
 import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 
@@ -54,7 +55,7 @@ export function addMirrorsCommand(program: Command): void {
       [],
     )
     .option(
-      '--replication-factor <count>',
+      '-r, --replication-factor <count>',
       'replicas of each partition (default: as at the source if there are enough brokers, and at least default.replication.factor)',
     )
     .option('--throttle <size>', 'most bytes per second for the whole cluster, such as 50MB')
@@ -65,7 +66,7 @@ export function addMirrorsCommand(program: Command): void {
       false,
     )
     .action(lazy(async () => (await import('./create.ts')).createMirror));
-  add('list', 'list the mirrors with their state and lag').action(
+  addRegexOption(add('list [mirrors...]', 'list the mirrors with their state and lag')).action(
     lazy(async () => (await import('./describe.ts')).listMirrors),
   );
   add('describe <mirror>', 'show the lag of each partition, problems and the last switch').action(

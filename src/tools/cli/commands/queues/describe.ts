@@ -13,19 +13,22 @@ import { partitionName } from '../../../../common/base/units.ts';
 import { queueSummary, queueWorkers } from '../../../../server/inspect/views/queue.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { NameSelection, type SelectionOptions } from '../../input/name-selection.ts';
 import { reportMissing, reportUnavailable } from '../../output/outcomes.ts';
 import { formatTable, printJson, printLine, printMessage, type Row, reportError } from '../../output/output.ts';
 import { formatRateLimit, formatSpan } from './cells.ts';
 
 const COUNT_COLUMNS = ['waiting', 'inProgress', 'retrying', 'delayed'];
 
-export async function listQueues(options: ClientOptions): Promise<void> {
+export async function listQueues(names: readonly string[], options: ClientOptions & SelectionOptions): Promise<void> {
+  const selection = new NameSelection('queue', names, options);
   await using cluster = await openCluster(options, 'sluice-queues');
-  const ids = reportMissing(await listAvailableGroups(cluster, { types: ['share'] })).map(({ id }) => id);
+  const groups = reportMissing(await listAvailableGroups(cluster, { types: ['share'] }));
+  const ids = selection.filter(groups, ({ id }) => id).map(({ id }) => id);
   const { results, errors } = await describeQueues(cluster, ids, { wantsFailures: false });
   if (options.json) printJson(results.map(summaryOf));
   else if (results.length > 0) printLine(formatSummaries(results).trimEnd());
-  else if (errors.length === 0)
+  else if (errors.length === 0 && names.length === 0)
     printMessage('There are no queues. A queue appears when its first worker starts, or by sluice queues create.');
   for (const error of errors) reportError(error);
   reportGaps(results, options);

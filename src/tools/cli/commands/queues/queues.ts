@@ -3,6 +3,7 @@
 import { type Command, Option } from 'commander';
 import { clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
+import { addRegexOption } from '../../input/name-selection.ts';
 import { lazy } from '../lazy-action.ts';
 import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 
@@ -18,7 +19,7 @@ export function addQueuesCommand(program: Command): void {
   const queues = program.command('queues').description('manage job queues: jobs, schedules, pauses, dead letters');
   const command = clientCommands(queues);
 
-  command('list', 'list queues with the counts of their jobs').action(
+  addRegexOption(command('list [queues...]', 'list queues with the counts of their jobs')).action(
     lazy(async () => (await import('./describe.ts')).listQueues),
   );
 
@@ -51,8 +52,8 @@ export function addQueuesCommand(program: Command): void {
 function addSettingCommands(command: AddCommand): void {
   addChangeOptions(command('create <queue>', 'create a queue, change its options, or make a topic a queue for good'))
     .option(...GROUP)
-    .option('--partitions <count>', 'of a new topic (default: 1)')
-    .option('--replication-factor <count>', "of new topics (default: the broker's)")
+    .option('-p, --partitions <count>', 'of a new topic (default: 1)')
+    .option('-r, --replication-factor <count>', "of new topics (default: the broker's)")
     .option(...ATTEMPTS)
     .option(...BACKOFF)
     .option('--lock <duration>', 'after this time, the jobs of a silent worker go to others')

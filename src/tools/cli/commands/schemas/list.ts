@@ -5,6 +5,7 @@ import { unlessNotFound } from '../../../../client/schemas/registry-errors.ts';
 import { inParallel } from '../../../../common/base/scheduling/semaphore.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { withRegistry } from '../../connection/open-registry.ts';
+import { NameSelection, type SelectionOptions } from '../../input/name-selection.ts';
 import { printRows, type Row } from '../../output/output.ts';
 import { VERSION_COLUMNS, versionRow } from './versions.ts';
 
@@ -12,17 +13,18 @@ interface VersionsOptions extends RegistryFlags {
   readonly deleted: boolean;
 }
 
-export interface ListOptions extends VersionsOptions {
+export interface ListOptions extends VersionsOptions, SelectionOptions {
   readonly prefix?: string;
   readonly context?: string;
 }
 
-export async function listSubjects(options: ListOptions): Promise<void> {
+export async function listSubjects(names: readonly string[], options: ListOptions): Promise<void> {
+  const selection = new NameSelection('subject', names, options);
   const { deleted, context, prefix = '' } = options;
   const qualified = context === undefined ? prefix : `:.${context.replace(/^\./, '')}:${prefix}`;
   const rows = await withRegistry(options, async (registry) => {
     const subjects = await registry.subjects({ prefix: qualified || undefined, deleted });
-    return inParallel(subjects.sort(), PARALLEL_REQUESTS, async (subject) => {
+    return inParallel(selection.filter(subjects, String).sort(), PARALLEL_REQUESTS, async (subject) => {
       const live = await registry.version(subject, 'latest').catch(unlessNotFound);
       if (live !== undefined) return [{ ...versionRow(live), deleted: false }];
       if (!deleted) return [];

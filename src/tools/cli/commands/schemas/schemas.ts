@@ -3,6 +3,7 @@
 import { type Command, Option } from 'commander';
 import { addClientOptions, registryOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
+import { addRegexOption } from '../../input/name-selection.ts';
 import { lazy } from '../lazy-action.ts';
 import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 import type { DiffOptions } from './diff.ts';
@@ -30,7 +31,7 @@ export function addSchemasCommand(program: Command): void {
       .option('--import-path <folder>', 'look here too for the files that it refers to (repeatable)', collect, [])
       .option('--normalize', 'ignore differences in spelling, such as the order of properties', false);
 
-  command('list', 'list subjects with their latest version')
+  addRegexOption(command('list [subjects...]', 'list subjects with their latest version'))
     .option('--prefix <text>', 'only subjects that begin with this text')
     .option('--context <name>', 'only the subjects of this context; . is the default one')
     .option('--deleted', 'also subjects that are deleted softly', false)

@@ -11,7 +11,7 @@ import { decodeProperties } from '../../../../server/config/properties-file.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
 import { isVolumeRoot } from '../../../../server/system/files/volume-root.ts';
 import { containerEnvironment, containerPath } from '../../image/saved-variables.ts';
-import { keyAndValue, portNumber } from '../../input/arguments.ts';
+import { configAssignment, portNumber } from '../../input/arguments.ts';
 import { unreadableFile } from '../../input/input-file.ts';
 import { listenersForAdvertised, listenersWithFlags, openListener } from './listener-flags.ts';
 
@@ -35,7 +35,7 @@ export function loadConfiguration(options: ConfigurationOptions): BrokerConfig {
   if (options.dataDir === '') throw new SluiceError('INVALID_ARGUMENT', '--data-dir is empty: give a directory');
   if (options.dataDir !== undefined) overrides['log.dirs'] = resolve(options.dataDir);
   for (const assignment of options.set) {
-    const [name, value] = keyAndValue('--set', assignment);
+    const [name, value] = configAssignment('--set', assignment);
     overrides[name] = value;
   }
   const sources = sourcesOf(options, overrides);

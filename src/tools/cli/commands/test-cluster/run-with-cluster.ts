@@ -7,7 +7,7 @@ import { ForegroundCommand } from '../../../../server/system/process/foreground-
 import type { TestClusterOptions } from '../../../../testing/cluster-options.ts';
 import { openControlServer } from '../../../../testing/control/control-server.ts';
 import { startCluster } from '../../../../testing/test-cluster.ts';
-import { keyAndValue, wholeNumber } from '../../input/arguments.ts';
+import { configAssignment, wholeNumber } from '../../input/arguments.ts';
 import { commandEnvironment } from './command-environment.ts';
 
 interface Flags {
@@ -45,7 +45,7 @@ function clusterOptionsOf({ brokers, topic, user, tls, schemaRegistry, set, logL
     ...(user.length > 0 && { users: Object.fromEntries(user.map(userOf)) }),
     tls,
     schemaRegistry,
-    config: Object.fromEntries(set.map((each) => keyAndValue('--set', each))),
+    config: Object.fromEntries(set.map((each) => configAssignment('--set', each))),
     logLevel,
   };
 }

@@ -34,7 +34,7 @@ export function addBucketCommands(tier: Command): void {
   addRestoreFlags(
     addClientOptions(command('attach', 'serve topics of a bucket read-only, at their offsets, without a copy')),
   )
-    .option('--replication-factor <count>', 'number of brokers that can serve a partition (default: up to 3)')
+    .option('-r, --replication-factor <count>', 'number of brokers that can serve a partition (default: up to 3)')
     .option('--no-backup', 'use only the segments, and no automatic backup')
     .option('--allow-gaps', 'if segments are missing, attach the records after the last gap', false)
     .addHelpText('after', '\nNo segment is changed. To detach a topic, delete it. See docs/tiered-storage.md.')

@@ -5,7 +5,7 @@ import type { Outcome } from '../../../../client/admin/outcome.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { keyAndValue, wholeNumber } from '../../input/arguments.ts';
+import { configAssignment, wholeNumber } from '../../input/arguments.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
 import { DRY_RUN_MESSAGE, printMessage } from '../../output/output.ts';
 import { rejectUnknownConfigs } from '../config/unknown-configs.ts';
@@ -25,7 +25,7 @@ interface Change {
 
 export async function alterTopic(name: string, options: AlterTopicOptions): Promise<void> {
   const { partitions, reset, json, dryRun: validateOnly } = options;
-  const set = Object.fromEntries(options.config.map((text) => keyAndValue('--config', text)));
+  const set = Object.fromEntries(options.config.map((text) => configAssignment('--config', text)));
   const changesConfigs = options.config.length > 0 || reset.length > 0;
   if (!changesConfigs && partitions === undefined) {
     throw new SluiceError('INVALID_ARGUMENT', 'nothing to change: give --partitions, --config or --reset');

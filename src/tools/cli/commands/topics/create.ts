@@ -4,7 +4,7 @@ import { Admin } from '../../../../client/admin/admin.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { invalidArgument, keyAndValue, wholeNumber } from '../../input/arguments.ts';
+import { configAssignment, invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
 import { DRY_RUN_MESSAGE, printMessage } from '../../output/output.ts';
 
@@ -28,7 +28,7 @@ export async function createTopics(names: readonly string[], options: CreateTopi
     replicationFactor:
       replicationFactor === undefined ? undefined : wholeNumber('--replication-factor', replicationFactor, 1),
     assignments: replicaAssignment === undefined ? undefined : parseReplicaAssignment(replicaAssignment),
-    configs: Object.fromEntries(options.config.map((text) => keyAndValue('--config', text))),
+    configs: Object.fromEntries(options.config.map((text) => configAssignment('--config', text))),
   };
   await using cluster = await openCluster(options, 'sluice-topics');
   const outcomes = await new Admin(cluster).createTopics(

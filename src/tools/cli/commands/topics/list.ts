@@ -7,17 +7,21 @@ import { partitionHealth, readAddingReplicas } from '../../../../server/inspect/
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { regularExpression } from '../../input/arguments.ts';
+import { NameSelection, type SelectionOptions } from '../../input/name-selection.ts';
 import { printRows } from '../../output/output.ts';
 
-interface ListTopicsOptions extends ClientOptions {
+interface ListTopicsOptions extends ClientOptions, SelectionOptions {
   readonly internal: boolean;
   readonly match?: string;
 }
 
-export async function listTopics(options: ListTopicsOptions): Promise<void> {
+export async function listTopics(names: readonly string[], options: ListTopicsOptions): Promise<void> {
+  const selection = new NameSelection('topic', names, options);
   const match = options.match === undefined ? undefined : regularExpression('--match', options.match);
   await using cluster = await openCluster(options, 'sluice-topics');
-  const topics = await new Admin(cluster).listTopics();
+  const showsInternal = options.internal || (names.length > 0 && !options.regex);
+  const listed = (await new Admin(cluster).listTopics()).filter(({ internal }) => showsInternal || !internal);
+  const topics = selection.filter(listed, ({ name }) => name);
   const all = topics.flatMap(({ partitions }) => partitions);
   const [silent, withAdding] = await Promise.all([
     silentBrokers(
@@ -27,7 +31,6 @@ export async function listTopics(options: ListTopicsOptions): Promise<void> {
     readAddingReplicas(cluster, all),
   ]);
   const rows = topics
-    .filter(({ internal }) => options.internal || !internal)
     .filter(({ name }) => match === undefined || match.test(name))
     .map(({ name, id, partitions }) => ({
       name,

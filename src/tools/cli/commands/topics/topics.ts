@@ -16,21 +16,21 @@ export function addTopicsCommand(program: Command): void {
 
 function addWritingCommands(command: AddCommand): void {
   addChangeOptions(command('create <names...>', 'create topics'))
-    .option('--partitions <count>', 'number of partitions (default: num.partitions of the broker)')
+    .option('-p, --partitions <count>', 'number of partitions (default: num.partitions of the broker)')
     .option(
-      '--replication-factor <count>',
+      '-r, --replication-factor <count>',
       'replicas per partition (default: default.replication.factor of the broker)',
     )
     .option(
       '--replica-assignment <list>',
       'brokers of each partition, preferred leader first, such as 1:2,2:3 for two partitions',
     )
-    .option('--config <key=value>', 'topic config (repeatable)', collect, [])
+    .option('--config <key=value>', 'topic config, such as retention.ms=7d (repeatable)', collect, [])
     .option('--if-not-exists', 'skip topics that exist', false)
     .action(lazy(async () => (await import('./create.ts')).createTopics));
 
   addChangeOptions(command('alter <topic>', 'change the configs of a topic or add partitions'))
-    .option('--partitions <count>', 'new number of partitions, higher than the current one')
+    .option('-p, --partitions <count>', 'new number of partitions, higher than the current one')
     .option('--config <key=value>', 'topic config to set (repeatable)', collect, [])
     .option('--reset <key>', 'topic config to reset to its default (repeatable)', collect, [])
     .action(lazy(async () => (await import('./alter.ts')).alterTopic));
@@ -53,7 +53,7 @@ function addWritingCommands(command: AddCommand): void {
 }
 
 function addReadingCommands(command: AddCommand): void {
-  command('list', 'list topics')
+  addRegexOption(command('list [topics...]', 'list topics'))
     .option('--internal', 'include internal topics such as __consumer_offsets', false)
     .option('--match <regex>', 'only topics whose name matches')
     .action(lazy(async () => (await import('./list.ts')).listTopics));

@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import { clientCommands } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
+import { addRegexOption } from '../../input/name-selection.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { lazy } from '../lazy-action.ts';
 import { addDestroyOptions } from '../safety-options.ts';
@@ -13,7 +14,7 @@ export function addTransactionsCommand(program: Command): void {
     .description('list and describe transactions, and abort hanging ones');
   const command = clientCommands(transactions);
 
-  command('list', 'list transactional ids')
+  addRegexOption(command('list [ids...]', 'list transactional ids'))
     .option('--state <state>', 'only ids in this state: Empty, Ongoing, CompleteCommit, ... (repeatable)', collect, [])
     .action(lazy(async () => (await import('./list.ts')).listTransactions));
 

@@ -1,11 +1,14 @@
 /** `sluice users list` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { NameSelection, type SelectionOptions } from '../../input/name-selection.ts';
 import { printRows } from '../../output/output.ts';
 
-export async function listUsers(options: ClientOptions): Promise<void> {
+export async function listUsers(names: readonly string[], options: ClientOptions & SelectionOptions): Promise<void> {
+  const selection = new NameSelection('user', names, options);
   await using cluster = await openCluster(options, 'sluice-users');
-  const rows = (await new Admin(cluster).listUsers()).map((user) => ({ ...user }));
+  const rows = selection.filter(await new Admin(cluster).listUsers(), ({ name }) => name).map((user) => ({ ...user }));
   printRows(rows, { json: options.json, columns: ['name', 'mechanism', 'iterations'] });
 }

@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander';
 import { clientCommands } from '../../connection/connection-options.ts';
+import { addRegexOption } from '../../input/name-selection.ts';
 import { lazy } from '../lazy-action.ts';
 import { addDestroyOptions } from '../safety-options.ts';
 
@@ -9,7 +10,9 @@ export function addUsersCommand(program: Command): void {
   const users = program.command('users').description('manage users that log in with a password (SCRAM)');
   const command = clientCommands(users);
 
-  command('list', 'list users').action(lazy(async () => (await import('./list.ts')).listUsers));
+  addRegexOption(command('list [users...]', 'list users')).action(
+    lazy(async () => (await import('./list.ts')).listUsers),
+  );
 
   addDestroyOptions(command('create <user>', 'create a user with a new random password, or replace its password'))
     .option('--password-file <file>', 'use the password in this file; - reads standard input')

@@ -20,7 +20,7 @@ const KINDS = {
 /** Refuses a number without a unit, because `30` for days would be taken as milliseconds. A `min` of -1 allows "no limit". */
 export function parseAmount(kind: AmountKind, text: string, min = 0): Amount {
   const { parse, format, units, example } = KINDS[kind];
-  const typed = text.trim().replace(/(?<=\d) +(?=[a-z])|(?<=[a-z]) +(?=\d)/gi, '');
+  const typed = text.trim();
   if (typed === '') return {};
   if (typed === '-1' && min < 0) return { value: -1, meaning: 'no limit' };
   if (/^\d+(\.\d+)?$/.test(typed) && typed !== '0') {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { meaningOf, retentionText, typedValue } from './config-meaning.ts';
+import { typedValue } from '../../../../common/base/text/config-value.ts';
+import { meaningOf, retentionText } from './config-meaning.ts';
 
 test('durations and sizes are converted to the unit of the config', () => {
   for (const [name, text, value] of [

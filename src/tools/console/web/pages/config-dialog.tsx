@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { typedValue } from '../../../../common/base/text/config-value.ts';
 import type { ChangeConfigsRequest, ConfigEntry, ConfigResourceType } from '../../api/api-types.ts';
 import { request } from '../browser/api.ts';
 import { allowsChanges, commands } from '../browser/session.ts';
@@ -6,7 +7,7 @@ import { Button, Check, Select, TextField } from '../components/controls.tsx';
 import { ChangeDialog, Dialog } from '../components/dialog.tsx';
 import { Facts } from '../components/page.tsx';
 import { Name } from '../components/text.tsx';
-import { typedMeaning, typedValue } from '../model/config-meaning.ts';
+import { typedMeaning } from '../model/config-meaning.ts';
 import { buildUrl } from '../model/url.ts';
 import { visibleText } from '../model/visible-text.ts';
 

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { typedValue } from '../../../../../common/base/text/config-value.ts';
 import type { CreateTopicRequest } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { commands } from '../../browser/session.ts';
@@ -6,7 +7,7 @@ import { AmountField } from '../../components/amount-field.tsx';
 import { Select, TextArea, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { parseAmount } from '../../model/amounts.ts';
-import { typedMeaning, typedValue } from '../../model/config-meaning.ts';
+import { typedMeaning } from '../../model/config-meaning.ts';
 
 const MAX_NAME_LENGTH = 249;
 

@@ -1,0 +1,28 @@
+/** Tells a user at a terminal that `consume` waits at the end of the log, which otherwise looks like a hang. */
+import { systemClock, type Timer } from '../../../../common/base/clock.ts';
+import { colours } from '../../output/colours.ts';
+import { printMessage } from '../../output/output.ts';
+
+const CHECK_INTERVAL_MS = 500;
+
+interface Reading {
+  readonly isAtEnd: () => boolean;
+  /** The number of printed records. */
+  readonly count: () => number;
+  /** How to get the earlier records, if the command leaves them out. */
+  readonly hint: string;
+}
+
+/** Prints the note once, after an interval without records. It polls, so it costs nothing for each record. */
+export function noteEnd({ isAtEnd, count, hint }: Reading): Disposable {
+  let timer: Timer | undefined;
+  const checkLater = (countBefore: number): void => {
+    timer = systemClock.after(CHECK_INTERVAL_MS, () => {
+      if (count() > countBefore || !isAtEnd()) return checkLater(count());
+      const advice = countBefore === 0 && hint !== '' ? hint : '--exit stops here.';
+      printMessage(colours.dim(`At the end of the log. Waiting for new records until Ctrl-C. ${advice}`));
+    });
+  };
+  if (process.stderr.isTTY) checkLater(0);
+  return { [Symbol.dispose]: () => timer?.cancel() };
+}

@@ -1,0 +1,201 @@
+/** Every command, by what it does. */
+import { once } from 'node:events';
+import { renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { startTestBroker } from '../../harness/sluice/test-broker.ts';
+import type { Site } from './site.ts';
+
+/** These read, run a program, or only add records, jobs or new files. */
+export const OTHERS: readonly string[] = [
+  ...['produce', 'consume', 'start', 'wait', 'stop', 'demo', 'test-cluster', 'console', 'doctor', 'version'],
+  ...Object.entries({
+    acls: 'list explain',
+    backup: 'create list verify',
+    certificates: 'create',
+    cluster: 'init describe balancer reassignments log-dirs api-versions',
+    completion: 'bash zsh fish',
+    config: 'describe list explain',
+    groups: 'list describe',
+    log: 'verify dump',
+    mirrors: 'list describe verify',
+    perf: 'produce consume latency',
+    profile: 'list',
+    queues: 'list describe add jobs job result schedules dead-letters redrive cancel',
+    quotas: 'list',
+    schemas: 'list versions get check diff types',
+    tier: 'status verify list',
+    tokens: 'list',
+    topics: 'list describe offsets producers',
+    transactions: 'list describe find-hanging',
+    users: 'list create',
+  }).flatMap(([noun, verbs]) => verbs.split(' ').map((verb) => `${noun} ${verb}`)),
+];
+
+interface Change {
+  readonly line: string;
+  /** If it destroys something: what it shows at a terminal. */
+  readonly asks?: RegExp;
+  /** Whether a script needs --yes. */
+  readonly needsYes?: boolean;
+  readonly prepare?: (site: Site) => Promise<unknown>;
+  /** Waits for work that the command leaves to the brokers. */
+  readonly settle?: (site: Site) => Promise<unknown>;
+}
+
+const run =
+  (...lines: string[]) =>
+  async (site: Site): Promise<void> => {
+    for (const line of lines) await site.output(line, { input: 'a\nb\nc\n' });
+  };
+
+const until = (line: string, pattern: RegExp) => (site: Site) =>
+  site.waitFor(`${pattern} from ${line}`, async () => pattern.test((await site.run(line)).stdout));
+
+const moved = until('cluster reassignments --json', /^\[]/);
+
+const openTransaction = (transactionalId: string) => async (site: Site) => {
+  await site.output(`topics create ${transactionalId}`);
+  const producer = site.client.producer({ transactionalId });
+  await new Promise<void>((resolve, reject) => {
+    const stayOpen = async (): Promise<void> => {
+      await producer.send({ topic: transactionalId, value: 'open' });
+      resolve();
+      await once(site.closing.signal, 'abort');
+    };
+    producer.transaction(stayOpen).catch(reject);
+  });
+};
+
+const mirror = (name: string) => async (site: Site) => {
+  await run(`topics create ${name} -b OTHER`, `produce ${name} -b OTHER`)(site);
+};
+const mirrored = (name: string) => until(`topics offsets ${name}`, /\b3\b/);
+const createMirror = (name: string) => `mirrors create ${name} --from OTHER --topic ${name} --no-schemas`;
+
+async function stoppedNodeWithStray(site: Site): Promise<void> {
+  const dataDirectory = join(site.home, 'node');
+  const broker = await startTestBroker({ dataDirectory });
+  await run(`topics create lost -b 127.0.0.1:${broker.port}`, `produce lost -b 127.0.0.1:${broker.port}`)(site);
+  await broker.close();
+  renameSync(join(dataDirectory, 'lost-0'), join(dataDirectory, `lost-0.${'a'.repeat(32)}-stray`));
+}
+
+const ACL = '--user ann --topic orders --operation read';
+const BUCKET = 'file://HOME/bucket';
+
+export const CHANGES: readonly Change[] = [
+  { line: 'schemas import --from REGISTRY', prepare: run('schemas register old order.avsc --registry REGISTRY') },
+  { line: 'schemas register orders-value order.avsc' },
+  { line: 'schemas config orders-value --compatibility full' },
+  { line: 'schemas mode old --set readonly' },
+  { line: 'schemas delete orders-value', asks: /orders-value +1\nDelete all versions/ },
+
+  { line: 'topics create orders -p 1 -r 2 --config retention.ms=7d' },
+  { line: 'topics alter orders -p 2' },
+  { line: 'topics alter orders --config retention.bytes=1GiB' },
+  { line: 'config alter topic orders --set segment.ms=1d' },
+  {
+    line: 'groups reset-offsets billing --topic orders --to-earliest --execute',
+    asks: /billing +orders +0 +- +0/,
+    prepare: run('produce orders -p 0'),
+  },
+  {
+    line: 'backup restore backups --offsets-only',
+    asks: /Set the offsets/,
+    prepare: run('backup create backups', 'groups reset-offsets billing --topic orders --to-latest --execute'),
+  },
+  {
+    line: 'backup prune backups --keep 1',
+    asks: /Remove 1 backup/,
+    prepare: run('produce orders -p 1', 'backup create backups'),
+  },
+  { line: 'groups skip billing --topic orders:0 --execute', asks: /offset 0.*skip it/s },
+  { line: 'groups delete-offsets billing --topic orders:1 --execute', asks: /Delete 1 committed offset/ },
+  { line: 'groups delete billing', asks: /billing +classic +Empty/ },
+  { line: 'topics delete-records orders -p 0 --before 2', asks: /orders +0 +0 +2 +2\n/ },
+  { line: 'topics delete orders', asks: /orders +2 +4\nDelete 1 topic/ },
+  {
+    line: 'transactions terminate paying',
+    asks: /Ongoing/,
+    prepare: openTransaction('paying'),
+    settle: until('topics offsets paying', /\b2\b/),
+  },
+  {
+    line: 'transactions abort hanging 0 --start-offset 0',
+    asks: /Abort this/,
+    prepare: openTransaction('hanging'),
+    settle: until('topics offsets hanging', /\b2\b/),
+  },
+
+  { line: 'queues create mails --attempts 3' },
+  { line: 'queues pause mails' },
+  { line: 'queues limit mails 10' },
+  { line: 'queues schedule mails daily {} --every 1d' },
+  { line: 'queues unschedule mails daily', asks: /Remove the schedule daily/ },
+  { line: 'queues resume mails' },
+
+  { line: `acls create ${ACL}` },
+  { line: `acls delete ${ACL}`, asks: /User:ann.*Delete 1 ACL/s },
+  { line: 'quotas set --user ann producer_byte_rate=1MiB' },
+  { line: 'quotas remove --user ann', asks: /producer_byte_rate\nRemove 1 quota/ },
+  { line: 'users delete ann', asks: /ann +SCRAM-SHA-256\nDelete 1 password/, prepare: run('users create ann') },
+  { line: 'tokens create' },
+  { line: 'tokens renew TOKEN --for 1h' },
+  { line: 'tokens expire TOKEN', asks: /Delete token/ },
+
+  { line: 'profile create dev -b OTHER' },
+  { line: 'profile create dev -b OTHER,OTHER', asks: /Replace the profile dev/ },
+  { line: 'profile use' },
+  { line: 'profile delete dev', asks: /Delete 1 profile/ },
+
+  { line: createMirror('moved'), prepare: mirror('moved'), settle: mirrored('moved') },
+  { line: 'mirrors alter moved --throttle 1MB' },
+  { line: 'mirrors pause moved' },
+  { line: 'mirrors resume moved' },
+  { line: 'mirrors promote moved', asks: /moved.*End the mirroring/s, needsYes: true },
+  { line: 'mirrors delete moved', asks: /Delete the mirror moved/ },
+  {
+    line: 'mirrors failover failed',
+    asks: /without the records/,
+    needsYes: true,
+    async prepare(site) {
+      await mirror('failed')(site);
+      await site.output(createMirror('failed'));
+      await mirrored('failed')(site);
+    },
+  },
+
+  {
+    line: `tier restore ${BUCKET} --topic tiered --as copy --no-backup --reset remote.storage.enable`,
+    async prepare(site) {
+      await run(
+        'topics create tiered --config remote.storage.enable=true --config segment.ms=1',
+        'produce tiered',
+        'produce tiered',
+      )(site);
+      await until(`tier list ${BUCKET}`, /tiered/)(site);
+      await site.output('topics delete tiered');
+    },
+  },
+  { line: `tier attach ${BUCKET} --topic tiered --as attached --no-backup` },
+  { line: `tier take-ownership ${BUCKET}`, asks: /only a clone needs/ },
+  {
+    line: `tier purge ${BUCKET} --topic tiered --force`,
+    asks: /Remove the objects/,
+    prepare: run('topics delete attached'),
+  },
+
+  { line: 'cluster move-log-dirs 1 HOME/disks/b --from HOME/disks/a -b OTHER --execute --watch' },
+  {
+    line: 'cluster reassign --topic wide:0 --replicas 2,1 --execute',
+    prepare: run('topics create wide --replica-assignment 1:2,1:2,1:2'),
+    settle: moved,
+  },
+  { line: 'cluster elect-leaders --topic wide:0' },
+  { line: 'cluster rebalance --topic wide --execute --watch' },
+  { line: 'cluster drain 4 --execute --watch', prepare: run('topics create last --replica-assignment 4') },
+  { line: 'cluster features --disable streams.version --unsafe', asks: /streams.version.*metadata is lost/s },
+  { line: 'log restore-strays --data-dir node --execute', prepare: stoppedNodeWithStray },
+  { line: 'cluster recover-quorum --data-dir node --execute', asks: /only voter/ },
+  { line: 'cluster unregister 4', asks: /Remove broker 4/, prepare: (site) => site.cluster.broker(4).stop() },
+];
