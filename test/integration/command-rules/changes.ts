@@ -20,7 +20,7 @@ export const OTHERS: readonly string[] = [
     mirrors: 'list describe verify',
     perf: 'produce consume latency',
     profile: 'list',
-    queues: 'list describe add jobs job result schedules dead-letters redrive cancel',
+    queues: 'list describe add jobs job result schedules dead-letters redrive',
     quotas: 'list',
     schemas: 'list versions get check diff types',
     tier: 'status verify list',
@@ -132,6 +132,8 @@ export const CHANGES: readonly Change[] = [
   { line: 'queues limit mails 10' },
   { line: 'queues schedule mails daily {} --every 1d' },
   { line: 'queues unschedule mails daily', asks: /Remove the schedule daily/ },
+  { line: 'queues retry mails late', prepare: run('queues add mails {} --id late --delay 1d') },
+  { line: 'queues cancel mails later', asks: /later/, prepare: run('queues add mails {} --id later --delay 1d') },
   { line: 'queues resume mails' },
 
   { line: `acls create ${ACL}` },

@@ -23,7 +23,7 @@ test('parses durations with units and ISO 8601 durations', () => {
 });
 
 test('rejects invalid durations and names the option', () => {
-  for (const text of ['', '5', 'm', '5 m', '-5m', 'P', 'PT', '1h30', 'soon']) {
+  for (const text of ['', '5', 'm', '5 x', '-5m', 'P', 'PT', '1h30', 'soon']) {
     assert.throws(
       () => duration('--idle', text),
       (error) => error instanceof SluiceError && error.code === 'INVALID_ARGUMENT' && error.message.includes('--idle'),
