@@ -12,8 +12,8 @@ const COMMANDS = new Map(
     .filter(({ commands }) => commands.length === 0)
     .map((command) => [pathOf(command).replace('sluice ', ''), command]),
 );
-/** With --unclean and --reverse, which need a failed cluster. */
-const DESTROY_WITH_OPTION = ['cluster elect-leaders', 'mirrors create'];
+/** Only with --unclean, with --reverse, and for a user who exists. */
+const DESTROY_WITH_OPTION = ['cluster elect-leaders', 'mirrors create', 'users create'];
 const has = (command: Command, flag: string): boolean => command.options.some(({ long }) => long === flag);
 const nameOf = (line: string): string => line.split(' ', 2).join(' ');
 

@@ -1,6 +1,6 @@
 /** Every command, by what it does. */
 import { once } from 'node:events';
-import { renameSync } from 'node:fs';
+import { readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { startTestBroker } from '../../harness/sluice/test-broker.ts';
 import type { Site } from './site.ts';
@@ -27,7 +27,7 @@ export const OTHERS: readonly string[] = [
     tokens: 'list',
     topics: 'list describe offsets producers',
     transactions: 'list describe find-hanging',
-    users: 'list create',
+    users: 'list',
   }).flatMap(([noun, verbs]) => verbs.split(' ').map((verb) => `${noun} ${verb}`)),
 ];
 
@@ -140,7 +140,8 @@ export const CHANGES: readonly Change[] = [
   { line: `acls delete ${ACL}`, asks: /User:ann.*Delete 1 ACL/s },
   { line: 'quotas set --user ann producer_byte_rate=1MiB' },
   { line: 'quotas remove --user ann', asks: /producer_byte_rate\nRemove 1 quota/ },
-  { line: 'users delete ann', asks: /ann +SCRAM-SHA-256\nDelete 1 password/, prepare: run('users create ann') },
+  { line: 'users create ann' },
+  { line: 'users delete ann', asks: /ann +SCRAM-SHA-256\nDelete 1 password/ },
   { line: 'tokens create' },
   { line: 'tokens renew TOKEN --for 1h' },
   { line: 'tokens expire TOKEN', asks: /Delete token/ },
@@ -185,6 +186,11 @@ export const CHANGES: readonly Change[] = [
     line: `tier purge ${BUCKET} --topic tiered --force`,
     asks: /Remove the objects/,
     prepare: run('topics delete attached'),
+    settle: (site) =>
+      site.waitFor(
+        'the purge',
+        async () => !readdirSync(join(site.home, 'bucket')).some((name) => name.startsWith('tiered')),
+      ),
   },
 
   { line: 'cluster move-log-dirs 1 HOME/disks/b --from HOME/disks/a -b OTHER --execute --watch' },
