@@ -24,10 +24,11 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     consumer/read-position consumer/reader producer/options producer/pending-batch producer/producer
     producer/producer-events producer/producer-record public/client public/client-producer public/received-record
     public/serializers queue/job-lookup queue/job-queue queue/job-record queue/queue queue/queue-leaders
-    queue/queue-setup schemas/cluster-login schemas/find-registry schemas/internal-topics/internal-topics
-    schemas/load-schema schemas/own-registry schemas/record-decoder schemas/record-encoder schemas/registry-client
-    schemas/registry-contents schemas/registry-errors schemas/registry-import schemas/registry-options
-    schemas/registry-types schemas/schema-cache schemas/schema-diff schemas/schema-reads schemas/serdes`,
+    queue/queue-options queue/queue-setup schemas/cluster-login schemas/find-registry
+    schemas/internal-topics/internal-topics schemas/load-schema schemas/own-registry schemas/record-decoder
+    schemas/record-encoder schemas/registry-client schemas/registry-contents schemas/registry-errors
+    schemas/registry-import schemas/registry-options schemas/registry-types schemas/schema-cache schemas/schema-diff
+    schemas/schema-reads schemas/serdes`,
   'server/backup': `automatic create job leader-log manifest open-backup-store point-in-time prune restore-partition
     save-settings series store verify parts/share-progress restore/announce restore/backup-source restore/restore
     restore/saved-batches restore/scope restore/settings tier/attach-tier tier/bucket-source tier/restore-tier
