@@ -137,11 +137,11 @@ export class Site {
     rmSync(this.home, { recursive: true, force: true });
   }
 
-  /** Brokers write on their own inside the folders of partitions, and inside the folders of the bucket. */
+  /** Brokers write on their own inside the folders of partitions, and keep notes in the bucket. */
   #files(): string[] {
     return readdirSync(this.home, { recursive: true, encoding: 'utf8' })
       .filter((path) => !path.startsWith('disks') || /^disks.\w.[\w-]+-\d+$/.test(path))
-      .filter((path) => !/^bucket.(sluice-purges|[\w-]+[/\\])/.test(path))
+      .filter((path) => !/^bucket.(sluice-(?!sole-cluster)|[\w-]+[/\\])/.test(path))
       .map((path) => {
         const stats = statSync(join(this.home, path), { throwIfNoEntry: false });
         return stats?.isFile() ? `${path} ${stats.size}` : path;
