@@ -54,6 +54,7 @@ let realDateNow: unknown;
 /** What a test runner has put in place of `Date.now`. Undefined if that is the real one. */
 export function fakeDateNow(): unknown {
   const { now } = Date;
-  if (now !== realDateNow && now.name === 'now' && String(now).includes('[native code]')) realDateNow = now;
+  // The text of a proxy, such as a mock of node:test, is native code too, but has no name.
+  if (now !== realDateNow && /^function now\(\)\s*\{\s*\[native code\]/.test(String(now))) realDateNow = now;
   return now === realDateNow ? undefined : now;
 }
