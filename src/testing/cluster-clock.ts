@@ -21,12 +21,31 @@ export class ClusterClock implements Clock {
   #fakeSource: unknown;
   /** The last reading of a fake `Date`, and the difference between the running time and the monotonic one. */
   #fake: { dateMs: Timestamp; originMs: number } | undefined;
+  /** The last reading, without `#aheadMs`, less the monotonic time. */
+  #lastOriginMs = -Infinity;
+  /** How far `Date` has gone back without the cluster. */
+  #keptMs = 0;
+  readonly #waitsForTime: () => boolean;
+
+  /** While `waitsForTime` is true, the clock does not go back with `Date`. Schedules and delays would stand still for years. */
+  constructor(waitsForTime: () => boolean) {
+    this.#waitsForTime = waitsForTime;
+  }
 
   wallMs(): Timestamp {
     const source = fakeDateNow();
-    if (source !== this.#fakeSource) this.#fake = undefined;
+    const isOtherSource = source !== this.#fakeSource;
+    if (isOtherSource) this.#fake = undefined;
     this.#fakeSource = source;
-    return this.#aheadMs + (source === undefined ? systemClock.wallMs() : this.#runningFakeMs());
+    const earlierDateMs = this.#fake?.dateMs ?? -Infinity;
+    const dateMs = source === undefined ? systemClock.wallMs() : this.#runningFakeMs();
+    const nowMs = this.monotonicMs();
+    if (isOtherSource || (this.#fake?.dateMs ?? Infinity) < earlierDateMs) {
+      this.#keptMs = Math.max(0, Math.ceil(this.#lastOriginMs + nowMs - dateMs));
+      if (this.#keptMs > 0 && !this.#waitsForTime()) this.#keptMs = 0;
+    }
+    this.#lastOriginMs = dateMs + this.#keptMs - nowMs;
+    return dateMs + this.#keptMs + this.#aheadMs;
   }
 
   /** Follows the jumps of a fake `Date`, but runs on while that stands still. Otherwise no pause would ever end. */
@@ -75,6 +94,8 @@ export class ClusterClock implements Clock {
 
   reset(): void {
     this.#aheadMs = 0;
+    this.#keptMs = 0;
+    this.#lastOriginMs = -Infinity;
     this.#fake = undefined;
   }
 }

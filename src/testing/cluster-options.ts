@@ -19,6 +19,7 @@ import {
   text,
   wholeNumber,
 } from '../client/arguments.ts';
+import { SluiceError } from '../common/base/errors.ts';
 import type { LogLevel } from '../common/base/logging/logger.ts';
 import type { BrokerOptionName, BrokerOptionValue, OtherOptionName } from '../server/config/broker-options.ts';
 
@@ -83,6 +84,17 @@ const userAcl = fields<UserAcl>(
 const limitedUser = fields<LimitedUser>({ password: text, acls: listOf(userAcl) }, {});
 const user: Check = (value, name) => (typeof value === 'string' ? anything : limitedUser)(value, name);
 
+const TOPIC_FIELDS: readonly (keyof NewTopic)[] = ['partitions', 'replicationFactor', 'assignments', 'configs'];
+const USER_FIELDS: readonly (keyof LimitedUser)[] = ['password', 'acls'];
+const ACL_FIELDS: readonly (keyof UserAcl)[] = [
+  'resourceType',
+  'resourceName',
+  'operation',
+  'patternType',
+  'permission',
+  'host',
+];
+
 const COMMON_CHECKS = {
   host: text,
   topics: either('a list of names, or the number of partitions by name', listOf(text), anObject),
@@ -99,12 +111,35 @@ export function checkClusterOptions(options: TestClusterOptions): void {
     typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= MAX_BROKERS;
   const brokers = must(`a whole number from 1 to ${MAX_BROKERS}`, isCount);
   checkOptions(checked('options', options, anObject), { ...COMMON_CHECKS, brokers });
+  checkInnerNames(options);
 }
 
 /** Throws INVALID_OPTION. */
 export function checkBrokerOptions(options: EmbeddedBrokerOptions): void {
   const checks = { ...COMMON_CHECKS, port: wholeNumber(0), dataDir: text, http: flag };
   checkOptions(checked('options', options, anObject), checks);
+  checkInnerNames(options);
+}
+
+/** A misspelled field would give the test another topic or more rights than it asks for. */
+function checkInnerNames({ topics = [], users = {} }: CommonOptions): void {
+  for (const [name, topic] of Object.entries(topics)) {
+    if (typeof topic === 'object' && topic !== null) checkNames(`topics.${name}`, topic, TOPIC_FIELDS);
+  }
+  for (const [name, each] of Object.entries(users)) {
+    if (typeof each === 'string') continue;
+    checkNames(`users.${name}`, each, USER_FIELDS);
+    for (const [index, acl] of each.acls.entries()) checkNames(`users.${name}.acls[${index}]`, acl, ACL_FIELDS);
+  }
+}
+
+function checkNames(path: string, value: object, names: readonly string[]): void {
+  try {
+    checkOptions<object>(value, Object.fromEntries(names.map((name) => [name, anything])));
+  } catch (error) {
+    const { code, message, remedy } = error as SluiceError;
+    throw new SluiceError(code, `${path}: ${message}`, { remedy });
+  }
 }
 
 export function initialTopics({ topics = [] }: CommonOptions): NewTopic[] {

@@ -15,9 +15,14 @@ const MAX_SECTION_LINES = 50;
 export async function clusterReport(running: RunningCluster): Promise<string> {
   const { brokers, isClosed } = running;
   const stopped = brokers.filter(({ services }) => services === undefined).map(({ id }) => id);
-  const warnings = section('Warnings', running.warnings.list());
-  if (isClosed) return `The cluster is closed.\n${warnings}`;
-  if (stopped.length === brokers.length) return `All brokers are stopped.\n${warnings}`;
+  const [waits, faults] = [running.waits.list(), isClosed ? [] : running.faults.list()];
+  const ending = [
+    ...(waits.length > 0 ? [section('Unfinished waits', waits)] : []),
+    ...(faults.length > 0 ? [section('Faults', faults)] : []),
+    section('Warnings', running.warnings.list()),
+  ].join('\n');
+  if (isClosed) return `The cluster is closed.\n${ending}`;
+  if (stopped.length === brokers.length) return `All brokers are stopped.\n${ending}`;
   const admin = running.ownClient.admin();
   const topics = [...(running.image?.topics.byName.values() ?? [])]
     .filter(({ name }) => !isInternalTopic(name))
@@ -30,7 +35,7 @@ export async function clusterReport(running: RunningCluster): Promise<string> {
     ...(stopped.length > 0 ? [`Stopped brokers: ${stopped.join(', ')}`] : []),
     section('Topics', ofTopics.flat()),
     section('Groups', ofGroups),
-    warnings,
+    ending,
   ].join('\n');
 }
 

@@ -28,6 +28,7 @@ export interface ClientSettings {
   /** For `new Kafka()` of KafkaJS. */
   readonly kafkajs: {
     brokers: string[];
+    retry: { initialRetryTime: number; maxRetryTime: number; retries: number };
     ssl?: { ca: string[] };
     sasl?: { mechanism: 'plain'; username: string; password: string };
   };
@@ -43,6 +44,8 @@ const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule';
 const SCRAM_MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const;
 /** Names are part of a JAAS entry and of the list `super.users`. */
 const USER_NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]*$/;
+/** With its defaults, KafkaJS tries a dead broker for ten seconds, and a dead coordinator several times as long. */
+const KAFKAJS_RETRY = { initialRetryTime: 20, maxRetryTime: 200, retries: 10 };
 const DAY_MS = 86_400_000;
 const [VALID_FROM_MS, VALID_UNTIL_MS] = [Date.UTC(2000, 0), Date.UTC(2049, 0) - DAY_MS];
 
@@ -135,6 +138,7 @@ export class ClusterSecurity {
       },
       kafkajs: {
         brokers: [...addresses],
+        retry: { ...KAFKAJS_RETRY },
         ...(tls && { ssl: { ca: [tls.authority] } }),
         ...(login && { sasl: { mechanism: 'plain', ...login } }),
       },

@@ -23,7 +23,8 @@ export interface EmbeddedBroker extends TestCluster, Pick<TestBroker, 'stop' | '
 export async function startBroker(options: EmbeddedBrokerOptions = {}): Promise<EmbeddedBroker> {
   checkBrokerOptions(options);
   const running = await RunningCluster.start(options);
-  const cluster = testCluster(running);
+  // Released programs may expect aborted records and those of open transactions.
+  const cluster = testCluster(running, 'read_uncommitted');
   const { address, directory: dataDir, httpUrl } = running.brokers[0]!;
   const { stop, kill, start } = cluster.brokers[0]!;
   return { ...cluster, ...address, dataDir, ...(httpUrl !== undefined && { httpUrl }), stop, kill, start };

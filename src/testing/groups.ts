@@ -1,10 +1,13 @@
 /** Looks at the groups of a test cluster in their coordinator, and changes them there. */
 
+import { subscribedTopicsIn } from '../common/protocol/consumer-protocol.ts';
 import { ClassicGroup } from '../server/coordinator/group/classic/classic-group.ts';
+import { metadataOf } from '../server/coordinator/group/classic/member.ts';
 import type { Group } from '../server/coordinator/group/group.ts';
 import type { GroupCoordinator } from '../server/coordinator/group/group-coordinator.ts';
 import type { GroupShard } from '../server/coordinator/group/group-shard.ts';
 import { ConsumerGroups } from '../server/coordinator/group/modern/consumer/consumer-groups.ts';
+import { ModernGroup } from '../server/coordinator/group/modern/modern-group.ts';
 import type { RunningCluster } from './running-cluster.ts';
 
 export interface FoundGroup {
@@ -36,6 +39,15 @@ export function isSettled(group: Group): boolean {
     group.isEmpty ||
     (group.stateName === 'Stable' && !(group instanceof ClassicGroup && group.pendingSyncMembers.size > 0))
   );
+}
+
+/** The topics that the members name, also those that do not exist. */
+export function namedTopics(group: Group): string[] {
+  if (group instanceof ModernGroup) return [...group.subscriptions.topics()];
+  if (!(group instanceof ClassicGroup)) return [];
+  return [...group.members.values()]
+    .flatMap((member) => subscribedTopicsIn(metadataOf(member, group.protocol)) ?? [])
+    .filter((topic) => group.isSubscribedTo(topic));
 }
 
 /** Removes a member, as the end of its session does. */

@@ -12,7 +12,7 @@ export { type EmbeddedBroker, startBroker } from './embedded.ts';
 export type { Disturbance, DisturbanceAction, DisturbOptions } from './faults/disturb.ts';
 export type { AddedFault, RequestFault } from './faults/fault.ts';
 export type { ProduceOptions, TestRecord } from './produce.ts';
-export type { WaitOptions } from './read-records.ts';
+export type { ReadOptions, WaitOptions } from './read-records.ts';
 export { startCluster, type TestBroker, type TestClientOptions, type TestCluster } from './test-cluster.ts';
 export type { GroupWaitOptions } from './wait-for-group.ts';
 export type { QueueWaitOptions } from './wait-for-queue.ts';

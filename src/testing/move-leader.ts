@@ -4,6 +4,7 @@ import { SluiceError } from '../common/base/errors.ts';
 import { type BrokerId, partitionName } from '../common/base/units.ts';
 import type { PartitionImage } from '../server/metadata/image.ts';
 import type { RunningCluster } from './running-cluster.ts';
+import { stoppedBrokers, unavailable } from './stopped-brokers.ts';
 import { until } from './until.ts';
 
 const MAX_MOVE_MS = 30_000;
@@ -28,6 +29,7 @@ export async function moveLeader(
   };
   let target = id;
   await cluster.change(async () => {
+    if (cluster.image === undefined) throw unavailable(stoppedBrokers(cluster)!);
     const before = current();
     const leader = checkedLeader(cluster, name, id ?? nextLeader(cluster, before));
     target = leader;
@@ -45,7 +47,7 @@ export async function moveLeader(
 }
 
 /** The next broker in a circle, so that repeated moves reach all of them. Replicas come first. */
-function nextLeader(cluster: RunningCluster, { leader, isr }: PartitionImage): BrokerId | undefined {
+export function nextLeader(cluster: RunningCluster, { leader, isr }: PartitionImage): BrokerId | undefined {
   const running = cluster.brokers.flatMap(({ id, services }) => (services === undefined || id === leader ? [] : [id]));
   const inSync = running.filter((id) => isr.includes(id));
   const candidates = inSync.length > 0 ? inSync : running;

@@ -11,10 +11,17 @@ export interface PartitionBounds extends TopicPartition {
 /** The partitions of a topic as their leaders have them now. Undefined while one has no leader. */
 export function partitionBounds(cluster: RunningCluster, topic: string): PartitionBounds[] | undefined {
   const bounds: PartitionBounds[] = [];
-  for (const [partition, { leader }] of cluster.image?.topics.byName.get(topic)?.partitions.entries() ?? []) {
-    const served = cluster.brokers.find(({ id }) => id === leader)?.services?.replicas.find(topic, partition);
-    if (typeof served !== 'object') return undefined;
-    bounds.push({ topic, partition, start: served.startOffset, end: (served as Partition).log.endOffset });
+  for (const partition of cluster.image?.topics.byName.get(topic)?.partitions.keys() ?? []) {
+    const leader = leaderOf(cluster, topic, partition);
+    if (leader === undefined) return undefined;
+    bounds.push({ topic, partition, start: leader.startOffset, end: leader.log.endOffset });
   }
   return bounds;
+}
+
+/** Undefined while no running broker leads the partition. */
+export function leaderOf(cluster: RunningCluster, topic: string, partition: number): Partition | undefined {
+  const leader = cluster.image?.topics.byName.get(topic)?.partitions[partition]?.leader;
+  const served = cluster.brokers.find(({ id }) => id === leader)?.services?.replicas.find(topic, partition);
+  return typeof served === 'object' ? (served as Partition) : undefined;
 }

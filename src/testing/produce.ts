@@ -4,6 +4,7 @@ import { anObject, checked, checkOptions, iterable, listOf, text } from '../clie
 import type { OutgoingRecord, Receipt } from '../client/public/client-producer.ts';
 import { type Content, type Serializer, serializer, unchanged } from '../client/public/serializers.ts';
 import type { RunningCluster } from './running-cluster.ts';
+import { checkAvailable } from './stopped-brokers.ts';
 
 export type TestRecord<K = Content, V = Content> = Omit<OutgoingRecord<K, V>, 'topic'>;
 
@@ -22,7 +23,8 @@ export async function produce<K, V>(
   const remedy = "Pass records such as [{ key: 'a', value: 'b' }].";
   const list = checked('records', [...checked('records', records, iterable, remedy)], listOf(anObject), remedy);
   checkOptions(checked('serializers', serializers, anObject), { key: serializer, value: serializer });
-  running.checkOpen();
+  const named = list.flatMap(({ partition }) => partition ?? []);
+  await checkAvailable(running, { topic, partitions: named.length === list.length ? named : undefined, writes: true });
   const client = running.ownClient;
   if (running.image?.topics.byName.has(topic) === false) {
     for (const outcome of await client.admin().createTopics([{ name: topic }])) {

@@ -1,6 +1,6 @@
 /** Reads whole topics of a test cluster. */
 
-import { anObject, checked, checkOptions, fields, oneOf, text, wholeNumber } from '../client/arguments.ts';
+import { anObject, checked, checkOptions, knownOptions, oneOf, text, wholeNumber } from '../client/arguments.ts';
 import { Cluster } from '../client/cluster.ts';
 import { PartitionReader } from '../client/consumer/reader.ts';
 import type { Isolation } from '../client/list-offsets.ts';
@@ -9,29 +9,47 @@ import { type Deserializer, deserializer, string } from '../client/public/serial
 import { SchemaReads } from '../client/schemas/schema-reads.ts';
 import { OWN_USER } from './cluster-security.ts';
 import { OWN_CLIENT_ID, type RunningCluster } from './running-cluster.ts';
+import { checkAvailable, whyUnavailable } from './stopped-brokers.ts';
 import { DEFAULT_WAIT_MS, until } from './until.ts';
 
-export interface WaitOptions<K, V> {
-  /** Default: 1. */
-  readonly count?: number;
-  /** In real time, also under fake timers. Default: 4000, which is below the time that test runners give a test. */
-  readonly timeoutMs?: number;
-  /** Default: `read_committed`, so that a test does not pass on the records of an aborted transaction. */
+export interface ReadOptions<K, V> {
+  /**
+   * Default: `read_committed`, so that a test does not pass on the records of an aborted transaction. Only `records` of
+   * `startBroker` has `read_uncommitted`.
+   */
   readonly isolation?: Isolation;
   readonly key?: Deserializer<K>;
   readonly value?: Deserializer<V>;
 }
 
+export interface WaitOptions<K, V> extends ReadOptions<K, V> {
+  /** Default: 1. */
+  readonly count?: number;
+  /** In real time, also under fake timers. Default: 4000, which is below the time that test runners give a test. */
+  readonly timeoutMs?: number;
+}
+
 const MAX_SCHEMA_WAIT_MS = 30_000;
+const READ_CHECKS = { isolation: oneOf('read_uncommitted', 'read_committed'), key: deserializer, value: deserializer };
 
 export async function readRecords<K = string, V = string>(
   running: RunningCluster,
   topic: string,
-  deserializers: { readonly key?: Deserializer<K>; readonly value?: Deserializer<V> } = {},
-  reading: { readonly isolation?: Isolation; readonly signal?: AbortSignal } = {},
+  options: ReadOptions<K, V> = {},
+  defaultIsolation: Isolation = 'read_committed',
 ): Promise<ReceivedRecord<K, V>[]> {
   checked('topic', topic, text);
-  checked('deserializers', deserializers, fields<typeof deserializers>({}, { key: deserializer, value: deserializer }));
+  checked('deserializers', options, knownOptions<ReadOptions<K, V>>(READ_CHECKS));
+  await checkAvailable(running, { topic });
+  return read(running, topic, options, { isolation: options.isolation ?? defaultIsolation });
+}
+
+async function read<K, V>(
+  running: RunningCluster,
+  topic: string,
+  deserializers: ReadOptions<K, V>,
+  reading: { readonly isolation: Isolation; readonly signal?: AbortSignal },
+): Promise<ReceivedRecord<K, V>[]> {
   // Without a deserializer, the type is `string`.
   const asText = string as Deserializer<unknown>;
   const key = deserializers.key ?? (asText as Deserializer<K>);
@@ -68,30 +86,26 @@ export async function waitForRecords<K, V>(
   checkOptions(checked('options', options, anObject), {
     count: wholeNumber(0),
     timeoutMs: wholeNumber(0),
-    isolation: oneOf('read_uncommitted', 'read_committed'),
-    key: deserializer,
-    value: deserializer,
+    ...READ_CHECKS,
   });
   const { count = 1, timeoutMs = DEFAULT_WAIT_MS, isolation = 'read_committed' } = options;
   let records: ReceivedRecord<K, V>[] = [];
   const problem = async (): Promise<string | undefined> => {
     running.checkOpen();
-    const { image } = running;
     const signal = running.controller.running;
-    if (image?.topics.byName.has(topic) !== true) {
-      return count === 0
-        ? undefined
-        : `topic ${topic} ${image === undefined ? 'is on a stopped broker' : 'does not exist'}`;
-    }
+    if (running.image?.topics.byName.has(topic) !== true && count === 0) return undefined;
+    const outage = whyUnavailable(running, { topic });
+    if (outage !== undefined) return outage;
+    if (running.image?.topics.byName.has(topic) !== true) return `topic ${topic} does not exist`;
     try {
-      records = await readRecords(running, topic, options, { isolation, signal });
+      records = await read(running, topic, options, { isolation, signal });
     } catch (error) {
       if (!signal.aborted) throw error;
     }
     return records.length >= count ? undefined : `topic ${topic} has ${records.length} of ${count} records`;
   };
   const remedy = 'Check that the program sends to this cluster and topic, or raise timeoutMs.';
-  await until(problem, { timeoutMs, remedy });
+  await running.waits.run(`waitForRecords(${JSON.stringify(topic)})`, problem, { timeoutMs, remedy });
   return records;
 }
 

@@ -8,6 +8,7 @@ import { EMPTY_RESULT, type GroupResult } from '../server/coordinator/group/grou
 import { ConsumerGroups } from '../server/coordinator/group/modern/consumer/consumer-groups.ts';
 import { findGroup, isSettled } from './groups.ts';
 import type { RunningCluster } from './running-cluster.ts';
+import { unavailable, whyUnavailable } from './stopped-brokers.ts';
 import { until } from './until.ts';
 
 const MAX_STEP_MS = 30_000;
@@ -37,6 +38,8 @@ export async function rebalance(cluster: RunningCluster, id: string, signal?: Ab
 function checkedType(cluster: RunningCluster, id: string): string {
   const group = findGroup(cluster, id)?.group;
   if (group === undefined) {
+    const outage = whyUnavailable(cluster, { topic: '__consumer_offsets' });
+    if (outage !== undefined) throw unavailable(outage);
     throw new SluiceError('GROUP_ID_NOT_FOUND', `the cluster has no group ${id}`, {
       remedy: 'Wait for its members with waitForGroup(id, { members }).',
     });

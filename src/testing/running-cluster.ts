@@ -12,8 +12,7 @@ import { newUuid } from '../common/base/uuid.ts';
 import { createTopics } from '../common/protocol/apis/create-topics.ts';
 import { ErrorCode } from '../common/protocol/error-codes.ts';
 import type { MetadataImage } from '../server/metadata/image.ts';
-import { makeTemporaryDirectory } from '../server/system/files/temporary-directory.ts';
-import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
+import { waitsForTime } from './advance-time.ts';
 import { ClusterClock } from './cluster-clock.ts';
 import { type AllOptions, initialTopics } from './cluster-options.ts';
 import { type ClientSettings, ClusterSecurity, OWN_USER } from './cluster-security.ts';
@@ -22,10 +21,14 @@ import { CONTROLLER_ID, LOOPBACK } from './node-config.ts';
 import { OpenPorts } from './node-transport.ts';
 import { RecentWarnings } from './recent-warnings.ts';
 import { RecordAges } from './record-ages.ts';
+import { SeenJobs } from './seen-jobs.ts';
 import { whyUnsettled } from './settled.ts';
+import { createDirectory, removeDirectory } from './temporary-directories.ts';
 import { newTestClient } from './test-client.ts';
 import { TestNode } from './test-node.ts';
+import { UnsentRecords } from './unsent-records.ts';
 import { until } from './until.ts';
+import { Waits } from './waits.ts';
 
 /** Of the requests that the methods of the cluster send. */
 export const OWN_CLIENT_ID = 'sluice-test-cluster';
@@ -34,9 +37,12 @@ const MAX_SETTLE_MS = 30_000;
 
 export class RunningCluster {
   readonly options: AllOptions;
-  readonly clock = new ClusterClock();
+  readonly clock: ClusterClock = new ClusterClock(() => waitsForTime(this));
   readonly faults: RequestFaults = new RequestFaults(this, OWN_CLIENT_ID);
   readonly recordAges = new RecordAges();
+  readonly seenJobs = new SeenJobs();
+  readonly unsent = new UnsentRecords();
+  readonly waits: Waits = new Waits(() => this.faults.list());
   readonly warnings = new RecentWarnings();
   readonly brokers: TestNode[] = [];
   readonly #security: ClusterSecurity;
@@ -83,7 +89,7 @@ export class RunningCluster {
 
   /** The latest metadata. Undefined while the only broker is stopped. */
   get image(): MetadataImage | undefined {
-    return this.controller.services?.quorum.image();
+    return this.controller?.services?.quorum.image();
   }
 
   get addresses(): string[] {
@@ -112,7 +118,7 @@ export class RunningCluster {
   /** The cluster closes it at a reset and at its end. */
   openClient(options: Partial<ClientOptions> = {}, user?: string): Client {
     this.checkOpen();
-    const client = newTestClient({ ...this.clientSettings(user).sluice, ...options });
+    const client = newTestClient({ ...this.clientSettings(user).sluice, ...options }, this.unsent);
     this.#clients.add(client);
     return client;
   }
@@ -145,6 +151,7 @@ export class RunningCluster {
         remedy: 'Start the broker without the option dataDir.',
       });
     }
+    this.waits.endAll('reset');
     // It must not queue another move behind the reset.
     this.faults.disturber?.end();
     await this.change(() =>
@@ -155,6 +162,7 @@ export class RunningCluster {
         await Promise.all(this.#nodes.map((node) => node.erase()));
         this.clock.reset();
         this.recordAges.clear();
+        this.seenJobs.clear();
         await this.#startEmpty();
         this.warnings.clear();
       }),
@@ -162,6 +170,7 @@ export class RunningCluster {
   }
 
   close(): Promise<void> {
+    this.waits.endAll('closed');
     this.faults.disturber?.end();
     this.#closing ??= this.#changes.run(async () => {
       try {
@@ -169,7 +178,7 @@ export class RunningCluster {
         // A single broker finishes the requests in flight. Several would hand their partitions to each other.
         await Promise.all(this.#nodes.map((node) => (this.brokers.length === 1 ? node.stop() : node.kill())));
       } finally {
-        for (const path of this.#temporaryDirectories) await unsyncedDisk.removeTree(path);
+        for (const path of this.#temporaryDirectories) await removeDirectory(path);
       }
     });
     return this.#closing;
@@ -202,7 +211,7 @@ export class RunningCluster {
   }
 
   #newDirectory(): string {
-    const path = makeTemporaryDirectory('sluice');
+    const path = createDirectory();
     this.#temporaryDirectories.push(path);
     return path;
   }
@@ -234,6 +243,7 @@ export class RunningCluster {
   async #closeClients(): Promise<void> {
     const clients = [...this.#clients];
     this.#clients.clear();
+    this.unsent.clear();
     this.#ownClient = undefined;
     await Promise.allSettled(clients.map((client) => client.close({ timeoutMs: 0 })));
   }

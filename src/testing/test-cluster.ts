@@ -2,10 +2,11 @@
 
 import type { QueueDescription } from '../client/admin/queues.ts';
 import { anObject, checked } from '../client/arguments.ts';
+import type { Isolation } from '../client/list-offsets.ts';
 import type { Client, ClientOptions } from '../client/public/client.ts';
 import type { Receipt } from '../client/public/client-producer.ts';
 import type { ReceivedRecord } from '../client/public/received-record.ts';
-import type { Content, Deserializer } from '../client/public/serializers.ts';
+import type { Content } from '../client/public/serializers.ts';
 import { formatEndpoint } from '../common/base/endpoint.ts';
 import type { BrokerId } from '../common/base/units.ts';
 import { advanceTime } from './advance-time.ts';
@@ -17,7 +18,7 @@ import type { AddedFault, RequestFault } from './faults/fault.ts';
 import { moveLeader } from './move-leader.ts';
 import { LOOPBACK } from './node-config.ts';
 import { type ProduceOptions, produce, type TestRecord } from './produce.ts';
-import { readRecords, type WaitOptions, waitForRecords } from './read-records.ts';
+import { type ReadOptions, readRecords, type WaitOptions, waitForRecords } from './read-records.ts';
 import { rebalance } from './rebalance.ts';
 import { RunningCluster } from './running-cluster.ts';
 import type { TestNode } from './test-node.ts';
@@ -32,7 +33,7 @@ export interface TestCluster extends AsyncDisposable {
   readonly schemaRegistryUrl?: string;
   /** Addresses, certificate and login, for each kind of client. Default: of the first of `users`. */
   clientSettings(user?: string): ClientSettings;
-  /** A new client with these settings, and with short pauses between batches, retries, heartbeats and commits. `reset` and `close` close it. */
+  /** A new client with these settings, and with short pauses between batches, retries, heartbeats and commits. Its new groups start at the earliest offset. `reset` and `close` close it. */
   client(options?: TestClientOptions): Client;
   /** The ids begin with 1. */
   broker(id: BrokerId): TestBroker;
@@ -47,15 +48,12 @@ export interface TestCluster extends AsyncDisposable {
     records: Iterable<TestRecord<NoInfer<K>, NoInfer<V>>>,
     serializers?: ProduceOptions<K, V>,
   ): Promise<Receipt[]>;
-  /** Reads all records of a topic, sorted by partition and offset. Keys and values are strings unless you pass deserializers. */
+  /** Reads the committed records of a topic, sorted by partition and offset. Keys and values are strings unless you pass deserializers. */
   records(topic: string): Promise<ReceivedRecord<string, string>[]>;
-  records<K = string, V = string>(
-    topic: string,
-    deserializers: { readonly key?: Deserializer<K>; readonly value?: Deserializer<V> },
-  ): Promise<ReceivedRecord<K, V>[]>;
+  records<K = string, V = string>(topic: string, options: ReadOptions<K, V>): Promise<ReceivedRecord<K, V>[]>;
   /** Like `records`, but waits until the topic exists and has at least `count` records. Rejects with REQUEST_TIMED_OUT. */
   waitForRecords<K = string, V = string>(topic: string, options?: WaitOptions<K, V>): Promise<ReceivedRecord<K, V>[]>;
-  /** Waits until a group has committed all records of its topics, or has the given lag or members. Rejects with REQUEST_TIMED_OUT. */
+  /** Waits until a group has members and has committed all records of its topics, or has the given lag or members. Rejects with REQUEST_TIMED_OUT. */
   waitForGroup(id: string, options?: GroupWaitOptions): Promise<void>;
   /** Waits until a queue has had jobs, and all are finished. Rejects with REQUEST_TIMED_OUT. */
   waitForQueue(name: string, options?: QueueWaitOptions): Promise<QueueDescription>;
@@ -73,7 +71,7 @@ export interface TestCluster extends AsyncDisposable {
 
   /** The last warnings and errors of the brokers, oldest first. */
   warnings(): string[];
-  /** Topics, groups and warnings as text, to print after a failed test. It never rejects. */
+  /** Topics, groups, unfinished waits, faults and warnings as text, to print after a failed test. It never rejects. */
   report(): Promise<string>;
   /** Makes the cluster as it was after its start, at the same addresses. It closes all connections. */
   reset(): Promise<void>;
@@ -114,7 +112,7 @@ export async function startCluster(options: TestClusterOptions = {}): Promise<Te
 }
 
 /** A plain object, so that programs can destructure it. */
-export function testCluster(running: RunningCluster): TestCluster {
+export function testCluster(running: RunningCluster, isolationOfRecords?: Isolation): TestCluster {
   const brokers = running.brokers.map((node) => testBroker(running, node));
   const { schemaRegistryUrl } = running.brokers[0]!;
   const close = (): Promise<void> => running.close();
@@ -133,7 +131,7 @@ export function testCluster(running: RunningCluster): TestCluster {
 
     produce: (topic, records, serializers) => produce(running, topic, records, serializers),
     // An implementation cannot repeat the two signatures of the interface.
-    records: ((topic, deserializers) => readRecords(running, topic, deserializers)) as TestCluster['records'],
+    records: ((topic, options) => readRecords(running, topic, options, isolationOfRecords)) as TestCluster['records'],
     waitForRecords: (topic, options) => waitForRecords(running, topic, options),
     waitForGroup: (id, options) => waitForGroup(running, id, options),
     waitForQueue: (name, options) => waitForQueue(running, name, options),

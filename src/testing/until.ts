@@ -6,6 +6,8 @@ export interface UntilOptions {
   /** In real time, also under fake timers. */
   readonly timeoutMs: number;
   readonly remedy?: string;
+  /** Possible causes, for the end of the message. */
+  readonly hindrances?: () => readonly string[];
 }
 
 /** Below the time that test runners give a test. */
@@ -18,12 +20,15 @@ const PAUSE_SHARE = 0.1;
 /** Resolves when `problem` returns undefined. Rejects with REQUEST_TIMED_OUT, whose message has the last problem. */
 export async function until(
   problem: () => string | undefined | Promise<string | undefined>,
-  { timeoutMs, remedy }: UntilOptions,
+  { timeoutMs, remedy, hindrances }: UntilOptions,
 ): Promise<void> {
   const startedMs = systemClock.monotonicMs();
   for (let seen = await problem(); seen !== undefined; seen = await problem()) {
     const waitedMs = systemClock.monotonicMs() - startedMs;
-    if (waitedMs >= timeoutMs) throw new SluiceError('REQUEST_TIMED_OUT', `${seen} after ${timeoutMs} ms`, { remedy });
+    if (waitedMs >= timeoutMs) {
+      const message = [`${seen} after ${timeoutMs} ms`, ...(hindrances?.() ?? [])].join('; ');
+      throw new SluiceError('REQUEST_TIMED_OUT', message, { remedy });
+    }
     const pauseMs = Math.min(MAX_PAUSE_MS, waitedMs * PAUSE_SHARE);
     if (pauseMs >= 1) await sleep(systemClock, pauseMs);
     else await new Promise<void>((resolve) => systemClock.afterTurn(resolve));

@@ -5,16 +5,16 @@ import { PartitionReader } from '../client/consumer/reader.ts';
 import { SluiceError } from '../common/base/errors.ts';
 import { type Offset, partitionName } from '../common/base/units.ts';
 import { isInternalTopic } from '../server/config/system-topics.ts';
-import { allGroups, type FoundGroup, findGroup, isSettled } from './groups.ts';
+import { allGroups, type FoundGroup, findGroup, isSettled, namedTopics } from './groups.ts';
 import { type PartitionBounds, partitionBounds } from './partition-bounds.ts';
 import { ownConnections } from './read-records.ts';
 import type { RunningCluster } from './running-cluster.ts';
-import { until } from './until.ts';
+import { whyUnavailable } from './stopped-brokers.ts';
 
 export interface GroupWaitOptions {
   /** At most this many records of its topics are not committed. Default: 0, unless `members` is set. */
   readonly lag?: number;
-  /** Exactly this many members have their partitions. */
+  /** Exactly this many members have their partitions, and only their topics count. Default: at least one. */
   readonly members?: number;
   /** In real time, also under fake timers. Default: 15000, because many clients commit only every 5 seconds. */
   readonly timeoutMs?: number;
@@ -34,11 +34,13 @@ export async function waitForGroup(cluster: RunningCluster, id: string, options:
   const count = wholeNumber(0);
   checkOptions(checked('options', options, anObject), { lag: count, members: count, timeoutMs: count });
   const { members, lag = members === undefined ? 0 : undefined, timeoutMs = DEFAULT_GROUP_WAIT_MS } = options;
-  const lags = new Lags(cluster);
+  const lags = new Lags(cluster, { countsUnread: (members ?? 0) === 0 });
   const problem = async (): Promise<string | undefined> => {
     cluster.checkOpen();
     const found = findGroup(cluster, id);
     if (found === undefined) {
+      const outage = whyUnavailable(cluster, { topic: '__consumer_offsets' });
+      if (outage !== undefined) return outage;
       const others = allGroups(cluster).map(({ groupId }) => groupId);
       return `group ${id} does not exist${others.length === 0 ? '' : ` (the cluster has ${some(others)})`}`;
     }
@@ -46,10 +48,18 @@ export async function waitForGroup(cluster: RunningCluster, id: string, options:
     if (members !== undefined && (group.members.size !== members || !isSettled(group))) {
       return `group ${id} has ${group.members.size} of ${members} members and is in state ${group.stateName}`;
     }
-    return lag === undefined ? undefined : lags.problemOf(found, lag);
+    if (lag === undefined) return undefined;
+    // Until the members have joined, their topics are unknown. Those of the offsets may be of an earlier release.
+    const whyIncomplete = (): string | undefined => {
+      if (!isSettled(group)) return `group ${id} is in state ${group.stateName}`;
+      if (members !== undefined || !group.isEmpty) return undefined;
+      return `group ${id} has no member (if none is to come, pass { members: 0, lag: 0 })`;
+    };
+    const before = whyIncomplete();
+    return (await lags.problemOf(found, lag)) ?? before ?? whyIncomplete();
   };
   const remedy = 'Check that the consumer runs, reads from the earliest offset and commits, or raise timeoutMs.';
-  await until(problem, { timeoutMs, remedy });
+  await cluster.waits.run(`waitForGroup(${JSON.stringify(id)})`, problem, { timeoutMs, remedy });
 }
 
 /** The lag of one group during one wait. */
@@ -59,8 +69,11 @@ class Lags {
   readonly #topics = new Set<string>();
   /** By partition, the last range whose records were counted. */
   readonly #counted = new Map<string, { readonly range: string; readonly records: number }>();
+  /** Whether topics count that have offsets but no reader. Their consumer may have crashed, or may be about to join. */
+  readonly #countsUnread: boolean;
 
-  constructor(cluster: RunningCluster) {
+  constructor(cluster: RunningCluster, { countsUnread }: { readonly countsUnread: boolean }) {
+    this.#countsUnread = countsUnread;
     this.#cluster = cluster;
   }
 
@@ -75,16 +88,21 @@ class Lags {
     if (typeof positions === 'string') return positions;
     let lag = 0;
     const behind: string[] = [];
+    const unread = new Set<string>();
     for (const position of positions) {
       const records = await this.#recordsAfter(position);
       const { topic, partition, committed, end } = position;
       lag += records;
-      if (records > 0)
-        behind.push(`${partitionName(topic, partition)}: committed ${committed ?? 'nothing'}, end ${end}`);
+      if (records === 0) continue;
+      behind.push(`${partitionName(topic, partition)}: committed ${committed ?? 'nothing'}, end ${end}`);
+      if (members.size > 0 && isSettled(found.group) && !found.group.isSubscribedTo(topic)) unread.add(topic);
     }
-    return lag <= maxLag
-      ? undefined
-      : `group ${id} has a lag of ${lag} (members: ${members.size}; ${some(behind, '; ')})`;
+    if (lag <= maxLag) return undefined;
+    if (unread.size > 0) {
+      const way = `{ members: ${members.size}, lag: ${maxLag} }`;
+      return `no member of group ${id} reads ${some([...unread])}, where it has a lag (if that is intended, pass ${way})`;
+    }
+    return `group ${id} has a lag of ${lag} (members: ${members.size}; ${some(behind, '; ')})`;
   }
 
   /** Returns a text if they are not known yet. */
@@ -99,13 +117,19 @@ class Lags {
     if (offsets === undefined) return `group ${id} has no coordinator`;
     // A classic group knows its topics only when its members have joined.
     if (offsets.size === 0 && !isSettled(group)) return `group ${id} is in state ${group.stateName}, without offsets`;
+    // In this order: a record that a handler has written before its commit is either unsent or in the log.
+    const unsent = await this.#cluster.unsent.topics();
+    const missing = namedTopics(group).find((topic) => this.#cluster.image?.topics.byName.has(topic) === false);
+    if (missing !== undefined) return `group ${id} subscribes to topic ${missing}, which does not exist`;
     const positions: Position[] = [];
     for (const topic of this.#cluster.image?.topics.byName.keys() ?? []) {
       const isRead = !group.isEmpty && isSettled(group) && !isInternalTopic(topic) && group.isSubscribedTo(topic);
-      if (isRead || offsets.has(topic)) this.#topics.add(topic);
+      if (isRead || (this.#countsUnread && offsets.has(topic))) this.#topics.add(topic);
       if (!this.#topics.has(topic)) continue;
+      if (unsent.has(topic)) return `a producer still has records for topic ${topic}`;
       const partitions = partitionBounds(this.#cluster, topic);
-      if (partitions === undefined) return `a partition of topic ${topic} has no leader`;
+      if (partitions === undefined)
+        return whyUnavailable(this.#cluster, { topic }) ?? `a partition of topic ${topic} has no leader`;
       for (const bounds of partitions) {
         const offset = offsets.get(topic)?.get(bounds.partition)?.offset;
         const committed = offset === undefined ? undefined : Number(offset);

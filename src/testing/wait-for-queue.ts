@@ -4,9 +4,10 @@ import type { QueueDescription } from '../client/admin/queues.ts';
 import { anObject, checked, checkOptions, text, wholeNumber } from '../client/arguments.ts';
 import { SluiceError } from '../common/base/errors.ts';
 import { findGroup } from './groups.ts';
-import { type PartitionBounds, partitionBounds } from './partition-bounds.ts';
+import { leaderOf, type PartitionBounds, partitionBounds } from './partition-bounds.ts';
 import type { RunningCluster } from './running-cluster.ts';
-import { DEFAULT_WAIT_MS, until } from './until.ts';
+import { whyUnavailable } from './stopped-brokers.ts';
+import { DEFAULT_WAIT_MS } from './until.ts';
 
 export interface QueueWaitOptions {
   /** Exactly this many jobs wait for their time. Default: 0. */
@@ -36,10 +37,17 @@ export async function waitForQueue(
   let queue!: QueueDescription;
   const problem = async (): Promise<string | undefined> => {
     cluster.checkOpen();
+    const outage = whyUnavailable(cluster, { topic: name }) ?? whyUnavailable(cluster, { topic: '__consumer_offsets' });
+    if (outage !== undefined) return outage;
+    if ((await cluster.unsent.topics()).has(name)) return `a producer still has jobs for queue ${name}`;
     const before = partitionBounds(cluster, name);
     if (before === undefined) return `a partition of queue ${name} has no leader`;
     if (before.length === 0) return `queue ${name} does not exist`;
-    if (before.every(({ end }) => end === 0)) return `queue ${name} has had no job`;
+    const leaders = before.flatMap(({ partition }) => leaderOf(cluster, name, partition) ?? []);
+    if (leaders.some((each) => each.lastStableOffset < each.highWatermark))
+      return `queue ${name} has jobs in an open transaction`;
+    const hadJobs = await Promise.all(leaders.map((leader) => cluster.seenJobs.hasHadJob(leader)));
+    if (!hadJobs.includes(true)) return `queue ${name} has had no job`;
     if (findGroup(cluster, groupId) === undefined) return `queue ${name} has had no worker in group ${groupId}`;
     try {
       queue = await cluster.ownClient.admin().describeQueue(groupId);
@@ -54,7 +62,7 @@ export async function waitForQueue(
   };
   const remedy =
     'Check that a worker runs. For jobs that are delayed or retrying, call advanceTime, or pass their number.';
-  await until(problem, { timeoutMs, remedy });
+  await cluster.waits.run(`waitForQueue(${JSON.stringify(name)})`, problem, { timeoutMs, remedy });
   return queue;
 }
 

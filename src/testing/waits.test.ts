@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { json } from '../client/public/serializers.ts';
 import { avro } from '../client/schemas/serdes.ts';
-import { startCluster } from './index.ts';
+import { startBroker, startCluster } from './index.ts';
 
+const DAY = 86_400_000;
 const NOW = { timeoutMs: 0 };
 const QUICK = { offsetReset: 'earliest', autoCommitIntervalMs: 5, heartbeatIntervalMs: 20 } as const;
 
@@ -38,13 +39,158 @@ test('a wait for a group does not pass before the group has committed every part
     message: /a lag of 1 \(members: 0; orders-1: committed nothing, end 1\)/,
   });
   await assert.rejects(cluster.waitForGroup('billing', { members: 1, ...NOW }), /has 0 of 1 members/);
-  await cluster.waitForGroup('billing', { lag: 1, ...NOW });
+  await cluster.waitForGroup('billing', { lag: 1, members: 0, ...NOW });
   const seen: number[] = [];
   void client
     .consumer({ groupId: 'billing', topics: ['orders'], ...QUICK })
     .run(({ partition }) => void seen.push(partition));
   await cluster.waitForGroup('billing', { lag: 0, members: 1 });
   assert.deepEqual(seen, [1]);
+});
+
+for (const groupProtocol of ['classic', 'consumer'] as const) {
+  test(`a wait for a group covers the topics of its next release, with the ${groupProtocol} protocol`, async () => {
+    await using cluster = await startCluster();
+    for (const topic of ['orders', 'refunds']) await cluster.produce(topic, [{ value: topic }]);
+    const seen: string[] = [];
+    const release = (topics: string[]) => {
+      const client = cluster.client();
+      void client.consumer({ groupId: 'g', groupProtocol, topics }).run(({ value }) => void seen.push(String(value)));
+      return client;
+    };
+    const first = release(['orders']);
+    await cluster.waitForGroup('g');
+    await first.close();
+    await assert.rejects(cluster.waitForGroup('g', NOW), /group g has no member/);
+    const second = release(['orders', 'refunds']);
+    await cluster.waitForGroup('g');
+    assert.deepEqual(seen, ['orders', 'refunds']);
+    await second.close();
+
+    const third = release(['orders']);
+    await cluster.produce('refunds', [{ value: 'unread' }]);
+    await cluster.waitForGroup('g', { members: 1, lag: 0 });
+    await assert.rejects(cluster.waitForGroup('g', NOW), /no member of group g reads refunds.*members: 1, lag: 0/);
+    await third.close();
+
+    release(['orders', 'refnds']);
+    await cluster.waitForGroup('g', { members: 1 });
+    await assert.rejects(cluster.waitForGroup('g', NOW), /subscribes to topic refnds, which does not exist/);
+  });
+}
+
+test('waits cover the records that a producer still has for their topics, and no others', async () => {
+  await using cluster = await startCluster({ topics: ['orders', 'other'], schemaRegistry: true });
+  const client = cluster.client();
+  let handled = 0;
+  const queue = client.queue('mails');
+  queue.process(() => void handled++);
+  await queue.add(1);
+  void client.consumer({ groupId: 'g', topics: ['orders'] }).run(() => void handled++);
+  await Promise.all([cluster.waitForGroup('g'), cluster.waitForQueue('mails')]);
+  cluster.addFault({ requests: 'Produce', topic: 'other', error: 'NOT_ENOUGH_REPLICAS' });
+  cluster
+    .client()
+    .producer()
+    .write({ topic: 'other', value: 'stuck' }, () => undefined);
+  client.producer({ lingerMs: 50 }).write({ topic: 'orders', value: 'lamp' });
+  await cluster.waitForGroup('g');
+  assert.equal(handled, 2);
+  client.producer({ value: avro<number>({ schema: { type: 'int' } }) }).write({ topic: 'orders', value: 1 });
+  await cluster.waitForGroup('g');
+  assert.equal(handled, 3);
+  void client.producer({ lingerMs: 50 }).sendAll([{ topic: 'mails', value: '2' }]);
+  await cluster.waitForQueue('mails');
+  assert.equal(handled, 4);
+});
+
+test('a schedule and an aborted record are no job, and retention does not change what a queue has had', async () => {
+  await using cluster = await startCluster();
+  const client = cluster.client();
+  const queue = client.queue('reports');
+  await queue.schedule('rare', { everyMs: 1000 * DAY }, {});
+  await queue.unschedule('rare');
+  queue.process(() => undefined);
+  const aborted = client.producer({ transactionalId: 'shop' }).transaction(async (transaction) => {
+    await transaction.send({ topic: 'reports', value: '1' });
+    throw new Error('undone');
+  });
+  await assert.rejects(aborted, /undone/);
+  await cluster.advanceTime(100 * DAY);
+  await assert.rejects(cluster.waitForQueue('reports', { timeoutMs: 100 }), /has had no job/);
+  await queue.schedule('daily', { everyMs: DAY }, {});
+  await cluster.advanceTime(DAY);
+  await cluster.waitForQueue('reports');
+  await queue.unschedule('daily');
+  await cluster.advanceTime(100 * DAY);
+  await cluster.waitForQueue('reports');
+});
+
+test('a wait names faults and disturbances, is in the report, and shows its caller if nobody awaits it', async () => {
+  await using cluster = await startCluster();
+  cluster.disturb({ seed: 7 });
+  const fault = cluster.addFault({ requests: 'Fetch' });
+  const hindrances = /after 0 ms; a disturbance with seed 7 is running; the fault {"requests":"Fetch"} is active/;
+  await assert.rejects(cluster.waitForGroup('g', NOW), hindrances);
+  for (const end of [cluster.reset, cluster.close]) {
+    const waits = [
+      cluster.waitForGroup('g'),
+      cluster.waitForQueue('q'),
+      cluster.waitForRecords('t'),
+      fault.waitForHits(),
+    ];
+    const expected = { code: 'CLIENT_CLOSED', message: /Is an await missing/, stack: /waits\.test\./ };
+    const rejections = Promise.all(waits.map((wait) => assert.rejects(wait, expected)));
+    await cluster.report();
+    assert.match(await cluster.report(), /Unfinished waits:\n {2}waitForGroup\("g"\): group g does not exist/);
+    await end();
+    await rejections;
+  }
+});
+
+test('calls name the stopped brokers that they need', async () => {
+  await using single = await startCluster({ topics: ['orders'] });
+  await single.broker(1).stop();
+  for (const call of [
+    () => single.records('orders'),
+    () => single.produce('orders', [{ value: 'lamp' }]),
+    () => single.moveLeader('orders', 0),
+    () => single.rebalance('g'),
+    () => single.waitForGroup('g', NOW),
+    () => single.waitForQueue('q', NOW),
+    () => single.waitForRecords('orders', NOW),
+  ]) {
+    await assert.rejects(call, /broker 1 is stopped/);
+  }
+  assert.deepEqual((await Promise.all([single.records('orders'), single.broker(1).start()]))[0], []);
+
+  const safe = { assignments: [[1, 2]], configs: { 'min.insync.replicas': '2' } };
+  await using two = await startCluster({ brokers: 2, topics: { split: { assignments: [[1], [2]] }, safe } });
+  await two.broker(2).kill();
+  await assert.rejects(two.records('split'), /broker 2 is stopped, so split-1 has no leader/);
+  await assert.rejects(two.waitForRecords('split', NOW), /broker 2 is stopped/);
+  await assert.rejects(two.produce('safe', [{ value: 'lamp' }]), /safe-0 has too few in-sync replicas/);
+  await two.produce('split', [{ partition: 0, value: 'lamp' }]);
+});
+
+test('records leaves out aborted records, except for startBroker or on request', async () => {
+  for (const [start, count] of [
+    [startCluster, 0],
+    [startBroker, 1],
+  ] as const) {
+    await using cluster = await start({ topics: ['orders'] });
+    const aborted = cluster
+      .client()
+      .producer({ transactionalId: 'shop' })
+      .transaction(async (transaction) => {
+        await transaction.send({ topic: 'orders', value: 'dropped' });
+        throw new Error('undone');
+      });
+    await assert.rejects(aborted, /undone/);
+    assert.equal((await cluster.records('orders')).length, count);
+    assert.equal((await cluster.records('orders', { isolation: 'read_uncommitted' })).length, 1);
+    assert.equal((await cluster.records('orders', { isolation: 'read_committed' })).length, 0);
+  }
 });
 
 test('markers and aborted records are no lag', async () => {
@@ -62,7 +208,7 @@ test('markers and aborted records are no lag', async () => {
   await commit(0n);
   await assert.rejects(cluster.waitForGroup('g', NOW), /a lag of/);
   await commit(1n);
-  await cluster.waitForGroup('g');
+  await cluster.waitForGroup('g', { members: 0, lag: 0 });
 });
 
 test('a wait for a queue does not pass while its worker has joined but not fetched', async () => {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
@@ -69,3 +70,23 @@ for (const [seed, { name, client, groupProtocol, brokers }] of CASES.entries()) 
     assert.equal((await cluster.records('orders')).length, COUNT);
   });
 }
+
+test('a KafkaJS consumer with the settings of the cluster gets on after its coordinator is killed', async () => {
+  const { Kafka } = createRequire(join(kafkajs.value.directory, 'package.json'))('kafkajs');
+  await using cluster = await startCluster({ brokers: 3, topics: ['orders'] });
+  const kafka = new Kafka({ ...cluster.clientSettings().kafkajs, logLevel: 0 });
+  const consumer = kafka.consumer({ groupId: 'billing', sessionTimeout: 6000, maxWaitTimeInMs: 100 });
+  await using _ = { [Symbol.asyncDispose]: () => consumer.disconnect() };
+  await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+  const seen: string[] = [];
+  await consumer.run({
+    eachMessage: async ({ message }: { message: { value: Buffer } }) => seen.push(String(message.value)),
+  });
+  await cluster.moveLeader('__consumer_offsets', 0, 2);
+  await cluster.produce('orders', [{ value: 'lamp' }]);
+  await cluster.waitForGroup('billing', WAIT);
+  await cluster.broker(2).kill();
+  await cluster.produce('orders', [{ value: 'desk' }]);
+  await cluster.waitForGroup('billing', WAIT);
+  assert.deepEqual([...new Set(seen)], ['lamp', 'desk']);
+});

@@ -12,7 +12,10 @@ export type ControlCalls = Readonly<Record<string, (body: unknown) => unknown>>;
 
 /** `never` fits any parameter. */
 type Fields = Readonly<
-  Record<'id' | 'topic' | 'partition' | 'group' | 'name' | 'records' | 'encoding' | 'count' | 'ms' | 'user', never>
+  Record<
+    'id' | 'topic' | 'partition' | 'group' | 'name' | 'records' | 'encoding' | 'isolation' | 'count' | 'ms' | 'user',
+    never
+  >
 >;
 
 const MAX_WAIT_MS = 300_000;
@@ -35,8 +38,8 @@ export function controlCalls(cluster: TestCluster): ControlCalls {
       const receipts = await cluster.produce(topic, recordsFromJson(records, encoding));
       return receipts.map(({ partition, offset }) => ({ partition, offset: Number(offset) }));
     }),
-    records: only(['topic', 'encoding'], async ({ topic, encoding }) =>
-      recordsToJson(await cluster.records(checked('topic', topic, text)), encoding),
+    records: only(['topic', 'encoding', 'isolation'], async ({ topic, encoding, isolation }) =>
+      recordsToJson(await cluster.records(checked('topic', topic, text), { isolation }), encoding),
     ),
     waitForRecords: withOptions(async ({ topic, encoding, ...options }) =>
       recordsToJson(await cluster.waitForRecords(topic, options as object), encoding),

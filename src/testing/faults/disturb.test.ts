@@ -76,6 +76,21 @@ test('a producer with long pauses between few retries gets on, although leaders 
   assert.equal((await cluster.records('orders')).length, 2);
 });
 
+test('a client that has not recovered is not hit again', async () => {
+  await using cluster = await startCluster({ topics: ['orders'] });
+  const { actions } = cluster.disturb({ seed: 1 });
+  const hits = () => actions.filter(({ effect }) => effect !== undefined).length;
+  const send = (clientId: string, retries: number) =>
+    cluster.client({ clientId }).producer({ retries, idempotent: false }).send({ topic: 'orders', value: 'lamp' });
+  await assert.rejects(send('slow', 0));
+  await send('quick', 5);
+  assert.equal(hits(), 2);
+  const count = actions.length + 8;
+  await until(() => (actions.length >= count ? undefined : 'too few actions'), { timeoutMs: 30_000 });
+  await send('quick', 0);
+  assert.equal(hits(), 2);
+});
+
 test('a seed gives the same actions, and a reset ends them', async () => {
   await using cluster = await startCluster({ topics: ['orders'] });
   const typesOf = async (seed: number) => {

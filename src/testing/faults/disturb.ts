@@ -7,11 +7,13 @@ import { type Random, seededRandom, systemRandom } from '../../common/base/rando
 import { sleep } from '../../common/base/scheduling/waiting.ts';
 import { type Offset, partitionName } from '../../common/base/units.ts';
 import { isInternalTopic } from '../../server/config/system-topics.ts';
+import type { Group } from '../../server/coordinator/group/group.ts';
 import { allGroups, isSettled } from '../groups.ts';
-import { moveLeader } from '../move-leader.ts';
+import { moveLeader, nextLeader } from '../move-leader.ts';
 import { type PartitionBounds, partitionBounds } from '../partition-bounds.ts';
 import { rebalance } from '../rebalance.ts';
 import type { RunningCluster } from '../running-cluster.ts';
+import { Recoveries } from './recoveries.ts';
 import { RequestTraps } from './request-traps.ts';
 
 export interface DisturbOptions {
@@ -54,9 +56,13 @@ export function disturb(cluster: RunningCluster, options: DisturbOptions = {}): 
     });
   }
   const { seed = systemRandom.below(SEEDS) } = options;
-  const disturber = new Disturber(cluster, seededRandom(seed));
+  const disturber = new Disturber(cluster, seed);
   const stop = () => disturber.stop();
   return { seed, actions: disturber.actions, stop, [Symbol.asyncDispose]: async () => void (await stop()) };
+}
+
+function hasConsumers({ type, isEmpty }: Group): boolean {
+  return (type === 'classic' || type === 'consumer') && !isEmpty;
 }
 
 class Disturber {
@@ -64,6 +70,7 @@ class Disturber {
   readonly #cluster: RunningCluster;
   readonly #random: Random;
   readonly #traps: RequestTraps;
+  readonly #recoveries = new Recoveries();
   readonly #ended = new AbortController();
   /** At most one move and one rebalance are under way. */
   readonly #underWay = new Map<Action['type'], Promise<void>>();
@@ -71,11 +78,11 @@ class Disturber {
   readonly #movedAt = new Map<string, Offset>();
   #bug: unknown;
 
-  constructor(cluster: RunningCluster, random: Random) {
+  constructor(cluster: RunningCluster, seed: number) {
     this.#cluster = cluster;
-    this.#random = random;
-    this.#traps = new RequestTraps(cluster);
-    cluster.faults.disturber = { intercept: (arrival) => this.#traps.intercept(arrival), end: () => this.#end() };
+    this.#random = seededRandom(seed);
+    this.#traps = new RequestTraps(cluster, this.#recoveries);
+    cluster.faults.disturber = { seed, intercept: (arrival) => this.#traps.intercept(arrival), end: () => this.#end() };
     this.#run().catch((error: unknown) => {
       this.#bug = error;
     });
@@ -104,41 +111,49 @@ class Disturber {
         if (signal.aborted) return;
         const action: Action = { type: type!, effect: undefined };
         if (this.actions.length < MAX_LISTED_ACTIONS) this.actions.push(action);
-        this.#act(action, this.#random.fraction());
+        this.#act(action, this.#random.fraction(), pauseMs === 0);
       }
     }
   }
 
   /** `choice` is a fraction that picks the partition or the group. */
-  #act(action: Action, choice: number): void {
+  #act(action: Action, choice: number, isFirst: boolean): void {
     const pick = <T>(items: readonly T[]): T | undefined => items[Math.floor(choice * items.length)];
     const report = (effect: string): void => {
       action.effect = effect;
     };
     const cluster = this.#cluster;
-    if (this.#underWay.has(action.type)) return;
+    if (this.#underWay.has(action.type) || !(isFirst || this.#recoveries.areOver)) return;
     if (action.type === 'rebalance') {
       const id = pick(this.#groupsToRebalance());
       if (id === undefined) return;
       this.#traps.awaitsCommit.add(id);
       report(`rebalanced group ${id}`);
-      this.#track(action, rebalance(cluster, id, this.#ended.signal));
+      this.#recoveries.begin(`rebalance ${id}`);
+      const rebalanced = rebalance(cluster, id, this.#ended.signal);
+      this.#track(
+        action,
+        rebalanced.finally(() => this.#recoveries.end(`rebalance ${id}`)),
+      );
     } else if (action.type === 'change-leader' && cluster.brokers.filter(({ services }) => services).length > 1) {
       const picked = pick(this.#partitionsToMove());
       if (picked === undefined) return;
       const { topic, partition, end } = picked;
       const name = partitionName(topic, partition);
       this.#movedAt.set(name, end);
-      const moved = (id: number) => report(`moved the leader of ${name} to broker ${id}`);
-      this.#track(action, moveLeader(cluster, topic, partition).then(moved));
+      const leader = nextLeader(cluster, cluster.image!.topics.byName.get(topic)!.partitions[partition]!)!;
+      const isRead = allGroups(cluster).some((group) => hasConsumers(group) && group.isSubscribedTo(topic));
+      if (isRead) this.#traps.awaitFetch({ topic, partition }, leader);
+      const moved = () => report(`moved the leader of ${name} to broker ${leader}`);
+      this.#track(action, moveLeader(cluster, topic, partition, leader).then(moved));
     } else {
-      this.#traps.set(action.type, report);
+      this.#traps.set(action.type, report, isFirst);
     }
   }
 
   #groupsToRebalance(): string[] {
     return allGroups(this.#cluster)
-      .filter((group) => ['classic', 'consumer'].includes(group.type) && !group.isEmpty && isSettled(group))
+      .filter((group) => hasConsumers(group) && isSettled(group))
       .map(({ groupId }) => groupId)
       .filter((id) => !this.#traps.awaitsCommit.has(id));
   }

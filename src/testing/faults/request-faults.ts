@@ -13,7 +13,8 @@ import type { Reply } from '../../server/connections/reply-queue.ts';
 import type { MetadataImage } from '../../server/metadata/image.ts';
 import { NODE_LISTENER } from '../node-config.ts';
 import type { TestNode } from '../test-node.ts';
-import { DEFAULT_WAIT_MS, until } from '../until.ts';
+import { DEFAULT_WAIT_MS } from '../until.ts';
+import type { Waits } from '../waits.ts';
 import { disconnect, errorsFor, replyWith, withBody } from './fail-request.ts';
 import { type AddedFault, checkFault, type RequestFault, requestsOf } from './fault.ts';
 import { ShareFetches, withholding } from './share-fetches.ts';
@@ -28,6 +29,7 @@ export interface Arrival {
 
 /** Gets the requests that match no fault. */
 export interface RequestDisturber {
+  readonly seed: number;
   intercept(arrival: Arrival): Promise<Reply> | undefined;
   end(): void;
 }
@@ -35,6 +37,7 @@ export interface RequestDisturber {
 interface FaultyCluster {
   readonly image: MetadataImage | undefined;
   readonly brokers: readonly TestNode[];
+  readonly waits: Waits;
   broker(id: BrokerId): TestNode;
   checkOpen(): void;
 }
@@ -51,6 +54,7 @@ interface ActiveFault {
 /** Clients need the response to ApiVersions for every other request. */
 const EXEMPT = 'ApiVersions';
 const NO_FETCH_SESSION = -1;
+const MAX_LISTED_FAULTS = 5;
 
 export class RequestFaults {
   disturber: RequestDisturber | undefined;
@@ -77,6 +81,18 @@ export class RequestFaults {
     const waitForHits: AddedFault['waitForHits'] = (count, options) => this.#waitForHits(active, count, options);
     const remove = Object.assign(() => this.#remove(active), { waitForHits });
     return Object.defineProperty(remove, 'hits', { get: () => active.hits, enumerable: true }) as AddedFault;
+  }
+
+  /** The disturbance and the active faults, for messages. */
+  list(): string[] {
+    const omitted = this.#faults.length - MAX_LISTED_FAULTS;
+    return [
+      ...(this.disturber === undefined ? [] : [`a disturbance with seed ${this.disturber.seed} is running`]),
+      ...this.#faults
+        .slice(0, MAX_LISTED_FAULTS)
+        .map(({ fault, hits }) => `the fault ${JSON.stringify(fault)} is active (hits: ${hits})`),
+      ...(omitted > 0 ? [`more faults are active (${omitted})`] : []),
+    ];
   }
 
   /** Also drops the requests that are delayed. */
@@ -120,7 +136,10 @@ export class RequestFaults {
       return `the fault has hit ${active.hits} of ${count} requests (others that arrived: ${others})`;
     };
     const remedy = 'Add the fault before the program sends the request, and check what the fault selects.';
-    await until(problem, { timeoutMs: options.timeoutMs ?? DEFAULT_WAIT_MS, remedy });
+    await this.#cluster.waits.run(`waitForHits(${count})`, problem, {
+      timeoutMs: options.timeoutMs ?? DEFAULT_WAIT_MS,
+      remedy,
+    });
   }
 
   /** The login of a node does not show that it is one, but its listener does. */

@@ -3,8 +3,11 @@
  * same way.
  */
 
+import { type BrokerId, partitionName, type TopicPartition } from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
 import { FRAME_PREFIX_BYTES } from '../../common/network/frame-reader.ts';
 import type { OffsetCommitRequest } from '../../common/protocol/apis/offset-commit.ts';
+import type { ProduceRequest } from '../../common/protocol/apis/produce.ts';
 import type { ShareFetchRequest } from '../../common/protocol/apis/share-fetch.ts';
 import { joinParts } from '../../common/protocol/codec.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
@@ -17,8 +20,9 @@ import type { Reply } from '../../server/connections/reply-queue.ts';
 import { type FoundGroup, findGroup, removeMember } from '../groups.ts';
 import type { RunningCluster } from '../running-cluster.ts';
 import { disconnect, errorsFor, replyWith } from './fail-request.ts';
+import type { Recoveries } from './recoveries.ts';
 import type { Arrival } from './request-faults.ts';
-import type { Values } from './split-request.ts';
+import { splitRequest, type Values } from './split-request.ts';
 
 type Trap = 'lose-commit' | 'lose-response' | 'change-leader';
 type Report = (effect: string) => void;
@@ -31,32 +35,58 @@ export class RequestTraps {
   /** The groups that have committed nothing since their last rebalance. */
   readonly awaitsCommit = new Set<string>();
   readonly #cluster: RunningCluster;
-  readonly #traps = new Map<Trap, Report>();
-  /** By client and API: the traps that have hit since a request last reached its leader. */
+  readonly #traps = new Map<Trap, { readonly report: Report; readonly isFirst: boolean }>();
+  readonly #recoveries: Recoveries;
+  /** By name: the partitions whose consumers have not found the new leader yet. */
+  readonly #moved = new Map<string, TopicPartition & { readonly leader: BrokerId }>();
+  /** By client, API and topics: the traps that have hit since a request last reached its leader. */
   readonly #failures = new Map<string, Set<Trap>>();
   /** By group: the partitions of a lost commit that were not committed again yet. */
   readonly #lost = new Map<string, Set<string>>();
   /** A share group loses only one acknowledgement, because records have a limit of deliveries. */
   readonly #hitQueues = new Set<string>();
 
-  constructor(cluster: RunningCluster) {
+  constructor(cluster: RunningCluster, recoveries: Recoveries) {
+    this.#recoveries = recoveries;
     this.#cluster = cluster;
   }
 
-  /** A trap hits one request. It stays with the earlier action if it is set already. */
-  set(trap: Trap, report: Report): void {
-    if (!this.#traps.has(trap)) this.#traps.set(trap, report);
+  /** A trap hits one request. It stays with the earlier action if it is set already. The first ones wait for no recovery. */
+  set(trap: Trap, report: Report, isFirst: boolean): void {
+    if (!this.#traps.has(trap)) this.#traps.set(trap, { report, isFirst });
+  }
+
+  /** The consumers of the partition recover until one of them fetches from this broker. */
+  awaitFetch(moved: TopicPartition, leader: BrokerId): void {
+    const name = partitionName(moved.topic, moved.partition);
+    this.#moved.set(name, { ...moved, leader });
+    this.#recoveries.begin(`fetch ${name}`);
   }
 
   intercept(arrival: Arrival): Promise<Reply> | undefined {
     const { name } = arrival.request.handler.api;
+    if (name === 'Fetch') this.#onFetch(arrival);
     if (WRITES.includes(name)) return this.#onWrite(arrival);
     if (name === 'OffsetCommit' || name === 'TxnOffsetCommit') return this.#onCommit(arrival);
     return name === 'ShareAcknowledge' || name === 'ShareFetch' ? this.#onAcknowledgement(arrival) : undefined;
   }
 
+  #onFetch({ request, broker }: Arrival): void {
+    const topicName = (id: Uuid) => this.#cluster.image?.topics.byId.get(id)?.name;
+    for (const [name, { leader, ...moved }] of this.#moved) {
+      if (leader !== broker || splitRequest(request.body as Values, moved, topicName).selected === undefined) continue;
+      this.#moved.delete(name);
+      this.#recoveries.end(`fetch ${name}`);
+    }
+  }
+
+  #isReady(trap: Trap): boolean {
+    const set = this.#traps.get(trap);
+    return set !== undefined && (set.isFirst || this.#recoveries.areOver);
+  }
+
   #spring(trap: Trap, effect: string): void {
-    this.#traps.get(trap)!(effect);
+    this.#traps.get(trap)!.report(effect);
     this.#traps.delete(trap);
   }
 
@@ -65,18 +95,25 @@ export class RequestTraps {
     if (expectsNoResponse(request)) return undefined;
     const { name } = request.handler.api;
     const what = `${name} of client ${request.header.clientId} at broker ${broker}`;
-    const key = `${name} ${request.header.clientId}`;
+    // The producers of a program often share their client id.
+    const topics = name === 'Produce' ? (request.body as ProduceRequest).topicData : [];
+    const key = `${name} ${request.header.clientId} ${topics.map((each) => each.name || each.topicId).sort()}`;
     const failures = this.#failures.get(key) ?? new Set();
     const possible: readonly Trap[] = name === 'EndTxn' ? ['lose-response'] : ['lose-response', 'change-leader'];
-    const trap = [...this.#traps.keys()].find((each) => possible.includes(each) && !failures.has(each));
+    const trap = [...this.#traps.keys()].find(
+      (each) => possible.includes(each) && !failures.has(each) && this.#isReady(each),
+    );
     if (trap === undefined) {
       if (failures.size === 0) return undefined;
       return Promise.resolve(route(request)).then((reply) => {
-        if (hasReachedLeader(request, reply)) this.#failures.delete(key);
+        if (!hasReachedLeader(request, reply)) return reply;
+        this.#failures.delete(key);
+        this.#recoveries.end(key);
         return reply;
       });
     }
     this.#failures.set(key, failures.add(trap));
+    this.#recoveries.begin(key);
     if (trap === 'change-leader') {
       // The only broker has no successor. Its clients see what they would see during an election.
       this.#spring(trap, `refused ${what} with NOT_LEADER_OR_FOLLOWER`);
@@ -95,12 +132,14 @@ export class RequestTraps {
     const advanced = found.group.members.has(memberId) ? this.#advancedBy(commit, found) : [];
     if (advanced.length === 0) return undefined;
     const lost = this.#lost.get(groupId) ?? new Set();
-    if (lost.size > 0 || !this.#traps.has('lose-commit')) {
+    if (lost.size > 0 || !this.#isReady('lose-commit')) {
       for (const partition of advanced) lost.delete(partition);
+      if (lost.size === 0) this.#recoveries.end(`commit ${groupId}`);
       this.awaitsCommit.delete(groupId);
       return undefined;
     }
     this.#lost.set(groupId, new Set(advanced));
+    this.#recoveries.begin(`commit ${groupId}`);
     this.#spring('lose-commit', `removed a member of group ${groupId} before its commit for ${advanced.join(', ')}`);
     const removal = removeMember(found, memberId);
     // The coordinator has removed it already. Waiting for the replicas would let later commits overtake this one.
@@ -123,7 +162,7 @@ export class RequestTraps {
     const { groupId, memberId, topics } = request.body as ShareFetchRequest;
     const queues = this.#cluster.broker(broker).services?.queues;
     if (groupId === null || memberId === null || queues === undefined) return;
-    if (!this.#traps.has('lose-commit') || this.#hitQueues.has(groupId)) return;
+    if (!this.#isReady('lose-commit') || this.#hitQueues.has(groupId)) return;
     for (const { topicId, partitions } of topics) {
       const accepted = partitions.find(({ acknowledgementBatches }) =>
         acknowledgementBatches.some(({ acknowledgeTypes }) => acknowledgeTypes.includes(ACCEPT)),

@@ -8,7 +8,7 @@ const { settings, groupProtocol, count } = JSON.parse(json);
 const library = createRequire(join(directory, 'package.json'))(name);
 const isKafkajs = name === 'kafkajs';
 const kafka = isKafkajs
-  ? new library.Kafka({ ...settings.kafkajs, logLevel: 0, retry: { initialRetryTime: 20 } })
+  ? new library.Kafka({ ...settings.kafkajs, logLevel: 0 })
   : new library.KafkaJS.Kafka({ ...settings.librdkafka, log_level: 0, 'reconnect.backoff.ms': 20 });
 const forLibrdkafka = {
   'group.id': 'billing',

@@ -1,0 +1,30 @@
+/** The temporary directories of test clusters. They vanish also if the process exits before a cluster is closed. */
+
+import { rmSync } from 'node:fs';
+import { makeTemporaryDirectory } from '../server/system/files/temporary-directory.ts';
+import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
+
+const existing = new Set<string>();
+
+export function createDirectory(): string {
+  const path = makeTemporaryDirectory('sluice');
+  if (existing.size === 0) process.on('exit', removeAll);
+  existing.add(path);
+  return path;
+}
+
+export async function removeDirectory(path: string): Promise<void> {
+  await unsyncedDisk.removeTree(path);
+  existing.delete(path);
+  if (existing.size === 0) process.off('exit', removeAll);
+}
+
+function removeAll(): void {
+  for (const path of existing) {
+    try {
+      rmSync(path, { recursive: true, force: true, maxRetries: 2 });
+    } catch {
+      // Windows keeps open files. An error here would replace the exit code of the tests.
+    }
+  }
+}

@@ -1,0 +1,56 @@
+/** Knows for which topics the producers of `cluster.client()` still have records. No broker can see those. */
+
+import type { ClientProducer } from '../client/public/client-producer.ts';
+import { systemClock } from '../common/base/clock.ts';
+
+type Producer = ClientProducer<unknown, unknown>;
+
+export class UnsentRecords {
+  /** The topics that each producer has used since it was last seen idle. */
+  readonly #topics = new Map<Producer, Set<string>>();
+
+  watch(producer: Producer): Producer {
+    const { write, send, sendAll, close } = producer;
+    // The producer itself refuses what is no record.
+    const note = <R extends { readonly topic: string }>(record: R): R => {
+      this.#topics.set(producer, (this.#topics.get(producer) ?? new Set<string>()).add(record?.topic));
+      return record;
+    };
+    producer.write = (record, callback) => write.call(producer, note(record), callback);
+    producer.send = (record, settings) => send.call(producer, note(record), settings);
+    producer.sendAll = (records, settings) => {
+      const isList = typeof records === 'object' && records !== null && Symbol.iterator in records;
+      return sendAll.call(producer, isList ? mapped(records, note) : records, settings);
+    };
+    producer.close = (options) => close.call(producer, options).finally(() => this.#topics.delete(producer));
+    return producer;
+  }
+
+  async topics(): Promise<Set<string>> {
+    const unsent = new Set<string>();
+    for (const [producer, topics] of [...this.#topics]) {
+      const mayBeIdle = await hasRoom(producer);
+      const { bufferedBytes, waitingForRoom } = producer.metrics;
+      if (mayBeIdle && bufferedBytes + waitingForRoom === 0) this.#topics.delete(producer);
+      else for (const topic of topics) unsent.add(topic);
+    }
+    return unsent;
+  }
+
+  clear(): void {
+    this.#topics.clear();
+  }
+}
+
+/** False also while records wait for the id of their schema, which they do outside of the buffer. */
+function hasRoom(producer: Producer): Promise<boolean> {
+  return new Promise((resolve) => {
+    const onSettled = () => resolve(true);
+    producer.drained().then(onSettled, onSettled);
+    systemClock.afterTurn(() => resolve(false));
+  });
+}
+
+function* mapped<T>(items: Iterable<T>, map: (item: T) => T): Generator<T> {
+  for (const item of items) yield map(item);
+}
