@@ -49,7 +49,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'server/controller': `activation api-error controller delegation-tokens duplicates eligible-leaders internal-topics
     log-directories partition-quota partition-rules queues reassignments registration replica-hosts storable-names
     topic-names`,
-  'server/coordinator': `pattern group/classic/classic-group group/classic/rebalance group/group
+  'server/coordinator': `pattern group/classic/classic-group group/classic/member group/classic/rebalance group/group
     group/group-coordinator group/group-shard group/group-type group/modern/consumer/consumer-groups
     group/modern/consumer/describe group/modern/modern-group group/modern/partitions group/modern/request-error
     group/modern/share/describe group/modern/share/share-group-service group/modern/share/share-groups
