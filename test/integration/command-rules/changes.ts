@@ -7,7 +7,7 @@ import type { Site } from './site.ts';
 
 /** These read, run a program, or only add records, jobs or new files. */
 export const OTHERS: readonly string[] = [
-  ...['produce', 'consume', 'start', 'wait', 'stop', 'demo', 'test-cluster', 'console', 'doctor', 'version'],
+  ...'produce consume start wait stop demo test-cluster console doctor version'.split(' '),
   ...Object.entries({
     acls: 'list explain',
     backup: 'create list verify',
