@@ -206,6 +206,11 @@ export class EquivalentCommands {
   reassign({ moves }: ReassignRequest): string | null {
     if (moves.every(({ replicas }) => replicas === null)) return this.cancelReassignments();
     if (moves.some(({ replicas }) => replicas === null)) return null;
+    if (moves.length === 1) {
+      const { topic, partition, replicas } = moves[0]!;
+      const move: Option[] = [['--topic', `${topic}:${partition}`], ['--replicas', replicas!.join()], '--execute'];
+      return this.#command('cluster reassign', undefined, move);
+    }
     const partitions = moves.map(({ topic, partition, replicas }) => ({ topic, partition, replicas }));
     const options: Option[] = [['--from-file', '-'], '--execute'];
     return `${input([JSON.stringify({ partitions })])} | ${this.#command('cluster reassign', undefined, options)}`;
