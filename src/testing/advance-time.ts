@@ -2,7 +2,6 @@
 
 import { checked, must } from '../client/arguments.ts';
 import { partitionName, type Timestamp } from '../common/base/units.ts';
-import { JobState } from '../common/protocol/apis/sluice-jobs.ts';
 import type { BrokerServices } from '../server/broker/services.ts';
 import { isPrepared, type Transaction } from '../server/coordinator/transaction/transaction.ts';
 import type { JobLedger } from '../server/queues/jobs/job-ledger.ts';
@@ -70,21 +69,6 @@ export async function advanceTime(cluster: RunningCluster, ms: number): Promise<
     }
     await Promise.all(brokers.map(({ logs }) => logs.cleaner?.cleanNow()));
   });
-}
-
-/** Whether something waits for a time on the clock of the cluster. A stopped broker may have such things too. */
-export function waitsForTime({ brokers, image }: RunningCluster): boolean {
-  const hasTimes = (ledger: JobLedger): boolean =>
-    !ledger.schedules.isEmpty || [...ledger.tables()].some(([, table]) => table.count(JobState.waiting) > 0);
-  const isWaiting = (broker: BrokerServices): boolean =>
-    [...broker.queues.ledgers.loaded()].some(hasTimes) ||
-    replicasOf(broker).some(
-      (each) =>
-        each.isLeader &&
-        (each.lastStableOffset < each.highWatermark ||
-          (each.log.config.delaysDelivery && (broker.queues.delays.waiting(each).nextDueMs ?? Infinity) < Infinity)),
-    );
-  return image === undefined || brokers.some(({ services }) => services !== undefined && isWaiting(services));
 }
 
 /** The internal topics need no retention or compaction in a test, and both take time. */

@@ -12,7 +12,6 @@ import { newUuid } from '../common/base/uuid.ts';
 import { createTopics } from '../common/protocol/apis/create-topics.ts';
 import { ErrorCode } from '../common/protocol/error-codes.ts';
 import type { MetadataImage } from '../server/metadata/image.ts';
-import { waitsForTime } from './advance-time.ts';
 import { ClusterClock } from './cluster-clock.ts';
 import { type AllOptions, initialTopics } from './cluster-options.ts';
 import { type ClientSettings, ClusterSecurity, OWN_USER } from './cluster-security.ts';
@@ -29,6 +28,7 @@ import { TestNode } from './test-node.ts';
 import { UnsentRecords } from './unsent-records.ts';
 import { until } from './until.ts';
 import { Waits } from './waits.ts';
+import { waitsForTime } from './waits-for-time.ts';
 
 /** Of the requests that the methods of the cluster send. */
 export const OWN_CLIENT_ID = 'sluice-test-cluster';
@@ -37,7 +37,7 @@ const MAX_SETTLE_MS = 30_000;
 
 export class RunningCluster {
   readonly options: AllOptions;
-  readonly clock: ClusterClock = new ClusterClock(() => waitsForTime(this));
+  readonly clock: ClusterClock = new ClusterClock(() => waitsForTime(this.brokers));
   readonly faults: RequestFaults = new RequestFaults(this, OWN_CLIENT_ID);
   readonly recordAges = new RecordAges();
   readonly seenJobs = new SeenJobs();
@@ -89,7 +89,7 @@ export class RunningCluster {
 
   /** The latest metadata. Undefined while the only broker is stopped. */
   get image(): MetadataImage | undefined {
-    return this.controller?.services?.quorum.image();
+    return this.controller.services?.quorum.image();
   }
 
   get addresses(): string[] {

@@ -1,7 +1,6 @@
 /** The temporary directories of test clusters. They vanish also if the process exits before a cluster is closed. */
 
-import { rmSync } from 'node:fs';
-import { makeTemporaryDirectory } from '../server/system/files/temporary-directory.ts';
+import { makeTemporaryDirectory, removeTemporaryDirectory } from '../server/system/files/temporary-directory.ts';
 import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
 
 const existing = new Set<string>();
@@ -22,7 +21,7 @@ export async function removeDirectory(path: string): Promise<void> {
 function removeAll(): void {
   for (const path of existing) {
     try {
-      rmSync(path, { recursive: true, force: true, maxRetries: 2 });
+      removeTemporaryDirectory(path);
     } catch {
       // Windows keeps open files. An error here would replace the exit code of the tests.
     }
