@@ -1,14 +1,18 @@
 /** The console says what is wrong, once for each cause, and why a group lags. */
+
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { startCluster, type TestCluster } from '../../src/testing/index.ts';
+import type { GroupDetails } from '../../src/tools/console/api/api-types.ts';
 import { type AnyConsole, ConsolePage, serveConsoleOf, skipReason } from '../harness/console/browser.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { CountedTask, DEVICES } from './counted-task.ts';
 
 describe('findings in a browser', { skip: skipReason }, () => {
   let cluster: TestCluster;
   let served: AnyConsole;
   let page: ConsolePage;
+  let stopped = 3;
 
   before(async () => {
     const opening = ConsolePage.open();
@@ -81,5 +85,85 @@ describe('findings in a browser', { skip: skipReason }, () => {
     await page.photograph('outage');
     await cluster.broker(3).start();
     await allClear.waitFor();
+  });
+
+  const run = async (...words: string[]): Promise<string> => {
+    const { stdout, stderr } = await new SluiceCommand({ brokers: cluster.bootstrapServers }).run(words);
+    return stdout + stderr;
+  };
+
+  it('explains the group of redrives, and warns before it changes', async () => {
+    const id = 'emails.redrive';
+    await cluster
+      .client()
+      .admin()
+      .commitGroupOffsets(id, [{ topic: 'orders', partition: 0, offset: 1n }]);
+    await page.open(served, '/groups');
+    await page.row(id).getByText('Kept by Sluice').waitFor();
+    assert.deepEqual((await page.row(id).locator('td').allTextContents()).slice(-2), ['–', '–']);
+    await page.open(served, `/groups/${id}`);
+    await page.page.getByText('Sluice keeps this group for itself.').waitFor();
+    assert.equal(await page.page.getByText('No consumer of this group runs').count(), 0);
+    await page.photograph('redrive-group');
+    for (const action of ['Reset offsets', 'Delete group']) {
+      await page.button(action).click();
+      await page.page.locator('dialog').getByText('runs finished jobs again').waitFor();
+      await page.button('Cancel').click();
+    }
+    assert.match(await run('groups', 'reset-offsets', id, '--all-topics', '--to-earliest'), /runs finished jobs again/);
+    assert.match(await run('groups', 'delete', id), /runs finished jobs again/);
+  });
+
+  it('offers a condition if a text with a field finds nothing', async () => {
+    await cluster.client().producer().send({ topic: 'orders', value: '{"orderId":5}' });
+    await page.open(served, '/topics/orders/records?text=orderId%3D5');
+    await page.button('Use orderId == 5').click();
+    await page.page.getByText('1 record', { exact: true }).waitFor();
+  });
+
+  it('names the zone of the times of a job', async () => {
+    const { id } = await cluster.client().queue('mails').add({}, { delayMs: 3_600_000 });
+    await page.open(served, `/queues/mails/job?id=${encodeURIComponent(id)}`);
+    await page.page.getByText('Last queued').waitFor();
+    assert.equal(await page.page.getByText(/:\d\d UTC/).count(), 2);
+  });
+
+  it('offers to skip nothing while commits fail', async () => {
+    const client = cluster.client();
+    await client.admin().commitGroupOffsets('audit', [{ topic: 'orders', partition: 0, offset: 0n }]);
+    const consumer = client.consumer({ groupId: 'audit', topics: ['orders'], autoCommit: false });
+    await consumer[Symbol.asyncIterator]().next();
+    const describeAudit = () => run('groups', 'describe', 'audit', '--stuck-after', '1ms');
+    assert.match(await describeAudit(), /groups skip/);
+    await run('config', 'alter', 'topic', '__consumer_offsets', '--set', 'min.insync.replicas=3');
+    const { coordinator } = (await (
+      await page.page.request.get(`${served.url}/api/groups/audit`)
+    ).json()) as GroupDetails;
+    stopped = coordinator === 3 ? 2 : 3;
+    await cluster.broker(stopped).stop();
+    await page.open(served, '/groups/audit');
+    await page.page.getByText('Commits can fail').waitFor();
+    const output = await describeAudit();
+    assert.match(output, /commits can fail/);
+    assert.doesNotMatch(output, /groups skip/);
+  });
+
+  it('warns before a move drops replicas, and names a command that adds them again', async () => {
+    await page.open(served, '/brokers');
+    await page.button('Move replicas').click();
+    await page.field('Topic').fill('orders');
+    await page.button('Continue').click();
+    await page.page.getByText(`Broker ${stopped} is fenced`).waitFor();
+    await page.page.getByText('To keep all replicas, start the fenced brokers first.').waitFor();
+    await page.field('Replicas of each').fill('1');
+    await page.page.getByText('3 partitions will have only 1 replica').waitFor();
+    await page.page.getByText('fewer than min.insync.replicas=3').waitFor();
+    await page.photograph('move-drops-replicas');
+    await cluster.broker(stopped).start();
+    await cluster.client().admin().createTopic({ name: 'single', partitions: 1, replicationFactor: 1 });
+    const repair = 'cluster rebalance --topic single --replication-factor 3 --execute';
+    assert.match(await run('doctor'), new RegExp(repair));
+    await run(...repair.split(' '), '--watch');
+    assert.doesNotMatch(await run('doctor'), /only one replica/);
   });
 });

@@ -45,6 +45,8 @@ export interface Outage {
 
 const NO_OUTAGE: Outage = { silent: new Set(), isFrozen: false };
 const MAX_SUGGESTED_ELECTIONS = 5;
+/** Once these are repaired, the next run names the others. */
+const MAX_NAMED_TOPICS = 5;
 
 export function checkBrokers(state: ClusterState, findings: Findings, outage: Outage = NO_OUTAGE): void {
   const { brokers, partitions } = state;
@@ -156,9 +158,13 @@ function checkReplication({ partitions, brokers }: ClusterState, minIsr: MinIsrB
   if (brokers.length < RECOMMENDED_REPLICAS) return;
   const single = partitions.filter(({ replicas }) => replicas.length === 1);
   if (single.length > 0) {
-    const remedy = 'Create topics with --replication-factor 3, and set default.replication.factor=3 for new ones.';
+    const remedy =
+      'While at least three brokers run, add replicas with this command. For new topics, set default.replication.factor=3.';
+    const topics = [...new Set(single.map(({ topic }) => topic))];
+    const selection = topics.slice(0, MAX_NAMED_TOPICS).flatMap((topic) => ['--topic', topic]);
+    const words = ['cluster', 'rebalance', ...selection, '--replication-factor', '3', '--execute'];
     const message = `${formatPartitions(single)} with only one replica: if its disk fails, the records are lost`;
-    findings.warning('safety', message, remedy);
+    findings.warning('safety', message, { remedy, commands: [{ words }] });
   }
   const weak = partitions.filter(
     ({ topic, replicas }) => replicas.length >= RECOMMENDED_REPLICAS && minIsr.get(topic) === 1,

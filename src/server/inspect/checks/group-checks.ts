@@ -18,6 +18,7 @@ import {
 import type { Advice, Findings } from './findings.ts';
 
 const RARE_COMMITS = 'If it shows no failure, the consumer may only commit rarely: skip nothing.';
+const FAILING_COMMITS = 'commits can fail, because __consumer_offsets lacks a leader or in-sync replicas';
 const MAX_NAMED_RECORDS = 5;
 
 /** `brokers` are those that respond. */
@@ -40,7 +41,11 @@ export async function checkGroups(
   reportStandstills(standstills, findings);
 }
 
-export function reportStandstills({ stuck, waiting }: Standstills, findings: Findings): void {
+export function reportStandstills({ stuck, waiting, mayCommitsFail }: Standstills, findings: Findings): void {
+  if (mayCommitsFail && !findings.all.some(({ message }) => message === FAILING_COMMITS)) {
+    const remedy = 'Start the missing brokers. The consumers may be further than their offsets show, so skip nothing.';
+    findings.warning('coordinators', FAILING_COMMITS, remedy);
+  }
   const report = ({ message, advice }: Explanation) => findings.warning('stuck-group', visibleText(message), advice);
   for (const each of stuck.filter(({ isOnlySuspect }) => isOnlySuspect)) report(explainStuck(each));
   const unsure = stuck.filter(({ isOnlySuspect }) => !isOnlySuspect);

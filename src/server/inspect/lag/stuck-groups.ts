@@ -15,6 +15,7 @@ import {
   type TopicPartition,
 } from '../../../common/base/units.ts';
 import type { GroupOverview, TimedOffset } from '../cluster/all-groups.ts';
+import { mayCommitsFail } from '../cluster/failing-commits.ts';
 import { type AbortedRecords, type NextRecord, nextRecords } from '../cluster/next-record.ts';
 import { lagSeconds } from './lag.ts';
 
@@ -37,6 +38,8 @@ export type WaitingPartition = Pick<StuckPartition, 'group' | 'member' | 'topic'
 export interface Standstills {
   readonly stuck: readonly StuckPartition[];
   readonly waiting: readonly WaitingPartition[];
+  /** Offsets stand still, but the cluster may be the cause. Both lists are then empty. */
+  readonly mayCommitsFail?: true;
 }
 
 type Group = Pick<GroupOverview, 'id' | 'type' | 'members' | 'offsets'>;
@@ -78,6 +81,7 @@ export async function findStandstills(
     .filter(({ since }) => isLongAgo(since))
     // Members that stand still get the limited reads first.
     .sort((left, right) => +isLongAgo(right.memberSince) - +isLongAgo(left.memberSince) || right.lag - left.lag);
+  if (candidates.length > 0 && (await mayCommitsFail(cluster))) return { stuck: [], waiting: [], mayCommitsFail: true };
   const [stuck, waiting]: [Omit<StuckPartition, 'isOnlySuspect'>[], WaitingPartition[]] = [[], []];
   const suspects = new Map<string, number>();
   const suspect = (each: Lagging) => suspects.set(memberKey(each), (suspects.get(memberKey(each)) ?? 0) + 1);

@@ -571,10 +571,14 @@ export interface GroupSummary {
   readonly coordinator: number | null;
   /** A member has not moved its offset for minutes, although it has a record to read. */
   readonly isStuck?: true;
+  /** The group has no consumers and no lag: its offsets say which dead letters of this other group were sent again. */
+  readonly redriveOf?: string;
 }
 
 /** `GET /api/groups/ID` */
 export interface GroupDetails extends GroupSummary {
+  /** The topic of committed offsets lacks a leader or replicas, so a lag says nothing about the consumers. */
+  readonly mayCommitsFail?: true;
   /** Only with `isStuck`. */
   readonly stuckList?: readonly StuckGroupPartition[];
   /** Partitions that have had no turn for minutes, while their members commit in others. */
@@ -750,6 +754,8 @@ export interface PlannedMove {
   readonly target: readonly number[];
   /** Null if the size of the partition is unknown. */
   readonly bytesToCopy: number | null;
+  /** The topic's `min.insync.replicas`, if `target` has fewer replicas than that. */
+  readonly unmetMinInSync?: number;
 }
 
 /** `POST /api/reassignments`. A request that cancels the last reassignment also removes the throttle. */

@@ -13,6 +13,7 @@ import { isSelected, parseTopicSelection } from '../../input/topic-selection.ts'
 import { reportFailures } from '../../output/outcomes.ts';
 import { planMessage, printMessage, printRows, type Row } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
+import { warnOfRedriveGroup } from './redrive-warning.ts';
 
 interface DeleteOffsetsOptions extends ClientOptions, SafetyOptions {
   readonly topic: readonly string[];
@@ -39,6 +40,7 @@ export async function deleteOffsets(group: string, options: DeleteOffsetsOptions
       remedy: `sluice groups describe ${group} shows its committed offsets.`,
     });
   }
+  warnOfRedriveGroup({ id: group });
   const remove = () => (isShare ? deleteTopicsOf(admin, group, offsets) : admin.deleteGroupOffsets(group, offsets));
   const rowOf = ({ topic, partition, offset }: (typeof offsets)[number]): Row => ({
     group,

@@ -1,4 +1,5 @@
 /** `sluice groups delete` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import { listAvailableGroups } from '../../../../client/admin/groups.ts';
 import { forGroups } from '../../../../client/admin/queues.ts';
@@ -12,6 +13,7 @@ import { NameSelection, type SelectionOptions } from '../../input/name-selection
 import { printOutcomes, reportMissing } from '../../output/outcomes.ts';
 import { reportError } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
+import { warnOfRedriveGroup } from './redrive-warning.ts';
 
 type DeleteGroupsOptions = ClientOptions & SafetyOptions & SelectionOptions;
 
@@ -23,6 +25,7 @@ export async function deleteGroups(given: readonly string[], options: DeleteGrou
     const all = reportMissing(await listAvailableGroups(cluster)).map(({ id }) => id);
     names = selection.require(all, 'GROUP_ID_NOT_FOUND');
   }
+  for (const id of names) warnOfRedriveGroup({ id });
   const makePlan = async (): Promise<Plan> => {
     const targets = await describeTargets(cluster, names);
     // The user agrees only to what the plan shows.

@@ -28,6 +28,7 @@ import {
   type Row,
   reportError,
 } from '../../output/output.ts';
+import { warnOfRedriveGroup } from './redrive-warning.ts';
 
 interface DescribeGroupsOptions extends ClientOptions {
   readonly all: boolean;
@@ -94,6 +95,7 @@ async function printGroups(cluster: Cluster, names: readonly string[], options: 
     if (!options.json && !hasPartitions(group.protocolType) && columns !== STATE_COLUMNS) {
       printMessage(`group ${id} is not a consumer group (${group.protocolType}), so its members have no partitions`);
     }
+    if (!options.json) warnOfRedriveGroup(group);
     return groupRows(cluster, group, options, findings);
   };
   const errors: SluiceError[] = [];
@@ -119,12 +121,12 @@ async function groupRows(
     const { id, type, state, coordinator, assignor, members, protocolType } = group;
     return [{ group: id, type, state, coordinator, assignor: assignor || null, members: members.length, protocolType }];
   }
-  const { partitions, stuck, waiting } = await readGroupProgress(cluster, group, {
+  const { partitions, ...standstills } = await readGroupProgress(cluster, group, {
     maxTimes: options.seconds ? Number.POSITIVE_INFINITY : 0,
     stuckAfterMs: duration('--stuck-after', options.stuckAfter),
   });
   reportUnavailable(partitions.flatMap(({ topic, partition, error }) => (error ? [{ topic, partition, error }] : [])));
-  reportStandstills({ stuck, waiting }, findings);
+  reportStandstills(standstills, findings);
   const rows = partitions.map(({ topic, partition, current, end, lag, lagSeconds, deleted, member, error }) => ({
     group: group.id,
     topic,
@@ -138,7 +140,7 @@ async function groupRows(
     ...(options.seconds && { lagSeconds: lagSeconds === undefined ? null : Math.round(lagSeconds) }),
     ...(error && { unavailable: error.message }),
     ...(deleted > 0 && { deleted }),
-    ...stuckFields(stuck.find((each) => each.topic === topic && each.partition === partition)),
+    ...stuckFields(standstills.stuck.find((each) => each.topic === topic && each.partition === partition)),
   }));
   // Like Kafka's tool, the table also has a row for each member without partitions. In JSON, every row has a partition.
   const idle = options.json ? [] : group.members.filter(({ assignment }) => assignment.length === 0);

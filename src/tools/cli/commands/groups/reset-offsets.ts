@@ -23,6 +23,7 @@ import { isSelected, parseTopicSelection, selectedPartitions } from '../../input
 import { reportFailures } from '../../output/outcomes.ts';
 import { planMessage, printLine, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
+import { warnOfRedriveGroup } from './redrive-warning.ts';
 import { parseResetTarget, type ResetTargetOptions } from './reset-target.ts';
 
 export interface ResetOffsetsOptions extends ClientOptions, ResetTargetOptions, SafetyOptions {
@@ -50,6 +51,7 @@ export async function resetOffsets(group: string, options: ResetOffsetsOptions):
   const offsets = await (options.execute ? read() : fromCoordinator(cluster, { kind: 'group', key: group }, read));
   const { committed } = offsets;
   if (offsets.isShare && !options.export && !json) printMessage(SHARE_MESSAGE);
+  if (!options.export) warnOfRedriveGroup({ id: group });
   if (committed.length === 0) await noteEmptyGroup(cluster, group, target.to === 'listed' || options.topic.length > 0);
   const selected = await partitionsToReset(cluster, committed, target, options);
   const partitions = await partitionsToPlan(cluster, selected, options);

@@ -16,6 +16,7 @@ import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { duration } from '../../input/times.ts';
 import { parseTopicSelection } from '../../input/topic-selection.ts';
 import { planMessage, printMessage, printRows } from '../../output/output.ts';
+import { warnOfRedriveGroup } from './redrive-warning.ts';
 
 interface SkipOptions extends ClientOptions, SafetyOptions {
   readonly topic: string;
@@ -32,6 +33,7 @@ export async function skipRecord(group: string, options: SkipOptions): Promise<v
   const offset = options.offset === undefined ? undefined : wholeNumber('--offset', options.offset);
   const wanted = { ...onePartition(options.topic), group, offset };
   const waitMs = duration('--wait', options.wait);
+  warnOfRedriveGroup({ id: group });
   await using cluster = await openCluster(options, 'sluice-groups');
   let plan = await fromCoordinator(cluster, { kind: 'group', key: group }, () => planSkip(cluster, wanted));
   const { skipped } = plan;

@@ -1,9 +1,11 @@
 /** The picture of a topic. A response has one page of partitions and a few groups, so a large topic costs little more than a small one. */
+
 import type { PartitionInfo, TopicInfo } from '../../../../client/metadata-cache.ts';
 import { lagInRecords } from '../../../../common/base/units.ts';
 import type { PartitionOutline } from '../../../../common/protocol/apis/sluice-query.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { readAddingReplicas } from '../../../../server/inspect/partition-health.ts';
+import { redriveOwnerOf } from '../../../../server/inspect/redrive-groups.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import type { GroupState, TopicState } from '../snapshot/cluster-snapshot.ts';
 import { readTopic, topicsOf } from '../views/topics.ts';
@@ -26,7 +28,9 @@ async function readPicture({ params, query, cluster, snapshots }: ApiRequest): P
   if (!Number.isInteger(wantedPage) || wantedPage < 1) throw invalidRequest('page must be a whole number from 1');
 
   const [topic, snapshot] = await Promise.all([readTopic({ params, cluster }), snapshots.read()]);
-  const groups = [...(snapshot.groups?.values() ?? [])].filter((group) => topicsOf(group).includes(topic.name));
+  const groups = [...(snapshot.groups?.values() ?? [])].filter(
+    (group) => topicsOf(group).includes(topic.name) && redriveOwnerOf(group) === undefined,
+  );
   const chosen = query.has('group') ? groups.filter(({ id }) => id === query.get('group')) : groups;
   const shown = chosen.slice(0, MAX_SHOWN_GROUPS);
   const page = Math.min(wantedPage, Math.ceil(topic.partitions.length / PAGE_SIZE));

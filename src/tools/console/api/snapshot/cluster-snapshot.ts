@@ -11,6 +11,7 @@ import { JsonText } from '../../../../server/http/responses.ts';
 import type { GroupOverview } from '../../../../server/inspect/cluster/all-groups.ts';
 import type { Lag, LagTimes } from '../../../../server/inspect/lag/lag-times.ts';
 import { partitionHealth } from '../../../../server/inspect/partition-health.ts';
+import { redriveOwnerOf } from '../../../../server/inspect/redrive-groups.ts';
 
 export interface TopicState {
   readonly info: TopicInfo;
@@ -50,15 +51,15 @@ export interface ClusterSnapshot {
   readonly readAtMs: number;
 }
 
-/** How far the groups are behind, by id. The lag is unknown if a partition is gone, or if its leader did not respond. */
+/** How far the groups are behind, by id. The lag is unknown if a partition is gone, or if its leader did not respond. A group of redrives has none. */
 export async function groupStates(
   groups: readonly GroupOverview[],
   topics: ReadonlyMap<string, Pick<TopicState, 'ends'>>,
   lagTimes: LagTimes,
 ): Promise<Map<string, GroupState>> {
-  const lags = groups.map(({ offsets }) =>
-    offsets.map(({ topic, partition, offset: committed, lag }): Lag => {
-      const end = topics.get(topic)?.ends[partition];
+  const lags = groups.map((group) =>
+    group.offsets.map(({ topic, partition, offset: committed, lag }): Lag => {
+      const end = redriveOwnerOf(group) === undefined ? topics.get(topic)?.ends[partition] : undefined;
       return {
         topic,
         partition,

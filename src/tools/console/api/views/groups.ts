@@ -18,8 +18,10 @@ import type { JsonText } from '../../../../server/http/responses.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
 import { explainStuck, formatRecord } from '../../../../server/inspect/checks/group-checks.ts';
 import { allGroups, listedGroups } from '../../../../server/inspect/cluster/all-groups.ts';
+import { mayCommitsFail } from '../../../../server/inspect/cluster/failing-commits.ts';
 import { commitSkip, planSkip } from '../../../../server/inspect/cluster/next-record.ts';
 import type { StuckPartition } from '../../../../server/inspect/lag/stuck-groups.ts';
+import { redriveOwnerOf } from '../../../../server/inspect/redrive-groups.ts';
 import { readGroup, readGroupProgress } from '../../../../server/inspect/views/group.ts';
 import type {
   Done,
@@ -69,8 +71,19 @@ async function listGroups({ snapshots, cluster }: ApiRequest): Promise<JsonText 
 function summaryOf(group: GroupState): GroupSummary {
   const { id, type, state, coordinator, members, partitions } = group;
   const { lag, lagSeconds } = totalLag(partitions);
+  const redriveOf = redriveOwnerOf(group);
   // No spread: V8 is slow to add fields after one, and this runs for each group.
-  return { id, type, state, coordinator, members: members?.length ?? null, topics: topicsOf(group), lag, lagSeconds };
+  return {
+    id,
+    type,
+    state,
+    coordinator,
+    members: members?.length ?? null,
+    topics: topicsOf(group),
+    lag,
+    lagSeconds,
+    redriveOf,
+  };
 }
 
 const MAX_READ_TIMES = 100;
@@ -78,7 +91,13 @@ const MAX_READ_TIMES = 100;
 async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDetails> {
   const group = await readGroup(cluster, params['id']!);
   const { id, type, state, coordinator, assignor, members, lastRebalance } = group;
-  const { partitions, stuck, waiting } = await readGroupProgress(cluster, group, { maxTimes: MAX_READ_TIMES });
+  const { stuck, waiting, ...progress } = await readGroupProgress(cluster, group, { maxTimes: MAX_READ_TIMES });
+  const redriveOf = redriveOwnerOf(group);
+  const partitions = progress.partitions.map((each) =>
+    redriveOf === undefined ? each : { ...each, lag: undefined, lagSeconds: undefined, deleted: 0 },
+  );
+  const isBehind = members.length > 0 && partitions.some(({ lag = 0 }) => lag > 0);
+  const isBlocked = type !== 'share' && isBehind && (progress.mayCommitsFail ?? (await mayCommitsFail(cluster)));
   const partitionList = partitions.map((each): GroupPartition => {
     const { topic, partition, current, end, lag, lagSeconds, deleted, member, error } = each;
     return {
@@ -106,6 +125,8 @@ async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDeta
     memberList: members.map(({ assignment, ...member }) => ({ ...member, partitions: assignment })),
     partitionList,
     lastRebalance,
+    redriveOf,
+    ...(isBlocked && { mayCommitsFail: true }),
     ...(stuck.length > 0 && { isStuck: true, stuckList: stuck.map(stuckOf) }),
     ...(waiting.length > 0 && {
       waitingList: waiting.map(({ topic, partition, seconds }) => ({ topic, partition, seconds })),

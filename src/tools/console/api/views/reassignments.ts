@@ -9,10 +9,11 @@ import { planRebalance } from '../../../../client/admin/rebalance-plan.ts';
 import { newReplicas, removeThrottle } from '../../../../client/admin/replica-moves.ts';
 import { either, fields, listOf, oneOf, text, wholeNumber } from '../../../../client/arguments.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
-import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { messageOf, recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import { partitionName } from '../../../../common/base/units.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
+import { readMinIsr } from '../../../../server/inspect/cluster/min-isr.ts';
 import type { Balancer, Done, PlannedMove, Reassignment, ReassignRequest } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
@@ -84,11 +85,13 @@ async function removeUnusedThrottle(admin: Admin): Promise<void> {
 
 async function planReplicas({ params, query, admin, cluster }: ApiRequest): Promise<PlannedMove[]> {
   const topic = params['name']!;
-  const [described, { brokers }, directories] = await Promise.all([
+  const [described, { brokers }, directories, minIsrs] = await Promise.all([
     admin.describeTopics([topic]),
     admin.describeCluster(),
     logDirectoriesOf(cluster, [topic]),
+    readMinIsr(admin, [topic]).catch(recoverWith(undefined)),
   ]);
+  const minIsr = minIsrs?.get(topic) ?? 1;
   const sizes = replicaSizes(directories);
   const all = allOrThrow(described)[0]!.partitions;
   // A move to a fenced broker would not end before that broker returns.
@@ -109,6 +112,7 @@ async function planReplicas({ params, query, admin, cluster }: ApiRequest): Prom
       replicas,
       target,
       bytesToCopy: directories.length === 0 ? null : bytes * newReplicas(move).length,
+      ...(target.length < minIsr && { unmetMinInSync: minIsr }),
     };
   });
 }

@@ -87,6 +87,11 @@ export function formatTimestamp(timestamp: number): string {
   return time === UNKNOWN ? String(timestamp) : `${time} ${formatZone(timestamp)}`;
 }
 
+export function formatZonedTime(time: OptionalNumber): string {
+  const text = formatTime(time);
+  return text === UNKNOWN ? text : `${text} ${formatZone(time!)}`;
+}
+
 /** The browser's zone at that time: `UTC`, `UTC+2` or `UTC-3:30`. */
 export function formatZone(time: number): string {
   const ahead = -Math.round(new Date(time).getTimezoneOffset());

@@ -3,12 +3,13 @@ import { test } from 'node:test';
 import type { GroupPartition } from '../../api/api-types.ts';
 import { lagReasons } from './lag-reasons.ts';
 
-function reasonsOf(change: Partial<GroupPartition>, { state = 'Stable', assigned = 1 } = {}): string {
+function reasonsOf(change: Partial<GroupPartition>, { state = 'Stable', assigned = 1, leftSeconds = -1 } = {}): string {
   const partition = { topic: 'orders', partition: 0, committed: '0', endOffset: '9', lag: 9, lagSeconds: 600 };
   const partitions = Array.from({ length: assigned }, () => partition);
   const memberList = assigned === 0 ? [] : [{ id: 'm', instanceId: null, clientId: 'c', host: 'h', partitions }];
   const partitionList = [{ ...partition, member: 'm', ...change }];
-  return lagReasons({ type: 'classic', state, memberList, partitionList })
+  const lastRebalance = leftSeconds < 0 ? null : { at: 0, reason: 'a member left' };
+  return lagReasons({ type: 'classic', state, memberList, partitionList, lastRebalance }, leftSeconds * 1000)
     .map(({ cause, advice }) => `${cause} ${advice}`)
     .join();
 }
@@ -22,4 +23,17 @@ test('each cause of a lag has its explanation', () => {
   assert.match(reasonsOf({}), /More of them do not help/);
   assert.match(reasonsOf({ lagSeconds: 0 }), /keeps up/);
   assert.equal(reasonsOf({ lagSeconds: null }), '', 'an unknown age is no all-clear');
+});
+
+test('a group without consumers says when the last one left, and nothing advises its deletion', () => {
+  const after = (leftSeconds: number) => reasonsOf({}, { state: 'Empty', assigned: 0, leftSeconds });
+  assert.match(after(1), /left 1 s ago\. This is normal during a restart/);
+  assert.match(after(7200), /left 2 h ago\. Start one/);
+  assert.doesNotMatch(after(-1), /left/);
+  for (const seconds of [-1, 1, 7200]) assert.doesNotMatch(after(seconds), /delete/);
+});
+
+test('a lag of some seconds is no evidence that a group keeps up', () => {
+  for (const lagSeconds of [2, 24]) assert.doesNotMatch(reasonsOf({ lagSeconds }), /keeps up|transaction/);
+  assert.match(reasonsOf({ lagSeconds: 24 }), /waited for 24 s.*too slow/);
 });

@@ -8,19 +8,27 @@ export interface LagReason {
   readonly advice: string;
 }
 
-type Group = Pick<GroupDetails, 'type' | 'state' | 'memberList' | 'partitionList' | 'stuckList' | 'waitingList'>;
+type Group = Pick<
+  GroupDetails,
+  'type' | 'state' | 'memberList' | 'partitionList' | 'stuckList' | 'waitingList' | 'lastRebalance' | 'mayCommitsFail'
+>;
 
 /** Consumers commit every five seconds by default, so a younger lag says nothing. */
 const MIN_BEHIND_SECONDS = 30;
+/** Consumers that left less long ago may be restarting. */
+const MAX_RESTART_SECONDS = 300;
 const MAX_NAMES = 3;
 
-export function lagReasons(group: Group): LagReason[] {
+export function lagReasons(group: Group, nowMs: number): LagReason[] {
   const { type, state, memberList, partitionList, stuckList = [] } = group;
   const stuck = new Set(stuckList.map(nameOf));
   const lagging = partitionList.filter((each) => (each.lag ?? 0) > 0 && !stuck.has(nameOf(each)));
   if (lagging.length === 0 || type === 'share') return [];
-  if (memberList.length === 0) {
-    return [warning('No consumer of this group runs.', 'Start one, or delete the group if nobody needs it.')];
+  if (memberList.length === 0) return [emptyReason(group, nowMs)];
+  if (group.mayCommitsFail) {
+    const advice =
+      'The consumers may be further than the lag shows, so skip nothing. The overview of the cluster names the cause.';
+    return [warning('Commits can fail, because __consumer_offsets lacks a leader or in-sync replicas.', advice)];
   }
   if (state !== 'Stable') {
     const advice = 'If this lasts, see the reason of the last rebalance below, and the logs of the consumers.';
@@ -35,12 +43,41 @@ export function lagReasons(group: Group): LagReason[] {
   }
   if (behind.length > 0) reasons.push(slowReason(group, behind));
   if (reasons.length > 0 || stuck.size > 0 || lagging.some(({ lagSeconds }) => lagSeconds === null)) return reasons;
-  const advice = 'The lag consists of records of the last seconds, transaction markers or aborted records.';
-  return [{ tone: 'quiet', cause: 'The group keeps up.', advice }];
+  return [smallLagReason(oldestOf(lagging))];
+}
+
+/** Never advises to delete the group: it may belong to a nightly job, or to consumers that commit without joining it. */
+function emptyReason({ lastRebalance }: Group, nowMs: number): LagReason {
+  const cause = 'No consumer of this group runs.';
+  const advice = 'Start one: it continues at the committed offsets.';
+  if (lastRebalance === null) return warning(cause, advice);
+  // The last rebalance of an empty group is the departure of its last member.
+  const seconds = (nowMs - lastRebalance.at) / 1000;
+  const restart = 'This is normal during a restart. The next consumer continues at the committed offsets.';
+  return warning(
+    `${cause} The last one left ${formatDuration(seconds)} ago.`,
+    seconds < MAX_RESTART_SECONDS ? restart : advice,
+  );
+}
+
+/** One reading cannot tell a lag that stays at some seconds from one that has begun to grow. */
+function smallLagReason(oldestSeconds: number): LagReason {
+  if (oldestSeconds < 1) {
+    return { tone: 'quiet', cause: 'The group keeps up.', advice: 'No record has waited for as long as a second.' };
+  }
+  return {
+    tone: 'quiet',
+    cause: `The oldest record to read has waited for ${formatDuration(oldestSeconds)}.`,
+    advice:
+      'A few seconds are normal, because consumers commit at intervals. If the charts keep rising, the consumers are too slow.',
+  };
+}
+
+function oldestOf(partitions: readonly GroupPartition[]): number {
+  return partitions.reduce((most, { lagSeconds }) => Math.max(most, lagSeconds ?? 0), 0);
 }
 
 function slowReason({ memberList, waitingList = [] }: Group, behind: readonly GroupPartition[]): LagReason {
-  const oldestSeconds = behind.reduce((most, { lagSeconds }) => Math.max(most, lagSeconds ?? 0), 0);
   const slow = new Set(behind.map(({ member }) => member));
   const canSpread = memberList.some(({ id, partitions }) => slow.has(id) && partitions.length > 1);
   const turns =
@@ -51,7 +88,7 @@ function slowReason({ memberList, waitingList = [] }: Group, behind: readonly Gr
     ? 'add consumers or make them faster.'
     : 'make the consumers faster. More of them do not help, because a partition has only one reader.';
   return warning(
-    `The consumers are up to ${formatDuration(oldestSeconds)} behind in ${listOf(behind)}.${turns}`,
+    `The consumers are up to ${formatDuration(oldestOf(behind))} behind in ${listOf(behind)}.${turns}`,
     `If the lag does not fall, ${remedy}`,
   );
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '../../../../common/base/random-tests.test-support.ts';
-import { formatSearchLine, parseSearchLine } from './search-line.ts';
+import { formatSearchLine, intendedCondition, parseSearchLine } from './search-line.ts';
 
 const withoutEmpty = (query: object) => Object.fromEntries(Object.entries(query).filter(([, text]) => text !== ''));
 
@@ -38,4 +38,12 @@ test('the line of any URL means the same search', () => {
       },
     ),
   );
+});
+
+test('a text that names a field and a value suggests a condition', () => {
+  for (const text of ['orderId=5', 'orderId:5', 'orderId: 5']) assert.equal(intendedCondition(text), 'orderId == 5');
+  assert.equal(intendedCondition('user.name=Ann Lee'), 'user.name == "Ann Lee"');
+  assert.equal(intendedCondition('zip:01234'), 'zip == "01234"');
+  for (const text of ['lamp', 'https://example.com', 'dG9rZW4==', 'a='])
+    assert.equal(intendedCondition(text), undefined);
 });

@@ -55,3 +55,13 @@ export function formatSearchLine(query: Query): string {
   const terms = (['key', 'value', 'header', 'text'] as const).filter((name) => name !== last).flatMap(term);
   return [...terms, ...(needsName ? term(last) : [rest])].join(' ').trim();
 }
+
+const FIELD_AND_VALUE = /^([A-Za-z_]\w*(?:\.\w+)*)\s*[=:]\s*(?![=\s]|\/\/)(.+)$/;
+const LITERAL = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?|true|false|null|"(?:[^"\\]|\\.)*")$/;
+
+/** The condition that a text such as `order=7` or `order:7` probably means. */
+export function intendedCondition(text: string): string | undefined {
+  const [, field, value] = FIELD_AND_VALUE.exec(text) ?? [];
+  if (value === undefined) return undefined;
+  return `${field} == ${LITERAL.test(value) ? value : JSON.stringify(value)}`;
+}

@@ -5,7 +5,7 @@ import { useResource } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
 import { Check, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
-import { Loaded } from '../../components/messages.tsx';
+import { Loaded, Message } from '../../components/messages.tsx';
 import { PreviewTable } from '../../components/partition-columns.tsx';
 import type { Column } from '../../components/table.tsx';
 import { formatBytes, plural } from '../../model/format.ts';
@@ -83,6 +83,7 @@ export function ReassignDialog({ topic, partition, from, onClose }: ReassignDial
       action="Move replicas"
       command={body && commands.value.reassign(body)}
       isWide
+      isDangerous={moves?.some(dropsReplicas)}
       onApply={() => request('/api/reassignments', { method: 'POST', body })}
       done={`The replicas of ${plural(moves?.length ?? 0, 'partition')} are moving.`}
       onClose={onClose}
@@ -116,6 +117,7 @@ interface ReassignFieldsProps {
 function ReassignFields({ topic, brokers, draft, onChange }: ReassignFieldsProps) {
   const { brokers: chosen, replicas } = draft;
   const fenced = brokers.filter(({ isFenced }) => isFenced).map(({ id }) => id);
+  const lacksBrokers = fenced.length > 0 && brokers.length - fenced.length < topic.replicationFactor;
   const toggle = (id: number, isChosen: boolean): void =>
     onChange({ brokers: isChosen ? [...chosen, id] : chosen.filter((each) => each !== id) });
   return (
@@ -135,7 +137,8 @@ function ReassignFields({ topic, brokers, draft, onChange }: ReassignFieldsProps
       </fieldset>
       {fenced.length > 0 && (
         <p class="quiet">
-          Fenced brokers cannot take replicas, and give up those of these partitions: {fenced.join(', ')}.
+          {fenced.length === 1 ? 'Broker' : 'Brokers'} {fenced.join(', ')} {fenced.length === 1 ? 'is' : 'are'} fenced
+          (unavailable). A move takes the chosen partitions off every fenced broker.
         </p>
       )}
       <div class="form-row">
@@ -156,7 +159,11 @@ function ReassignFields({ topic, brokers, draft, onChange }: ReassignFieldsProps
           min={1}
           value={replicas}
           onInput={(text) => onChange({ replicas: text })}
-          fault={isPossible(draft) ? undefined : 'Each replica needs a broker of its own.'}
+          fault={
+            isPossible(draft)
+              ? undefined
+              : `Each replica needs a broker of its own.${lacksBrokers ? ' To keep all replicas, start the fenced brokers first.' : ''}`
+          }
         />
       </div>
     </>
@@ -186,6 +193,7 @@ function MovePreview({ moves }: { moves: readonly PlannedMove[] }) {
         {plural(moves.length, 'partition')} will change.{' '}
         {bytes === 0 ? 'No data is copied.' : `The brokers copy ${formatBytes(bytes)}.`}
       </p>
+      <DropWarning moves={moves.filter(dropsReplicas)} />
       <PreviewTable
         label="Replicas before and after"
         rows={moves}
@@ -193,5 +201,29 @@ function MovePreview({ moves }: { moves: readonly PlannedMove[] }) {
         rowKey={({ partition }) => String(partition)}
       />
     </>
+  );
+}
+
+function dropsReplicas({ replicas, target }: PlannedMove): boolean {
+  return target.length < replicas.length;
+}
+
+/** All moves of a plan end with the same number of replicas. */
+function DropWarning({ moves }: { moves: readonly PlannedMove[] }) {
+  if (moves[0] === undefined) return null;
+  const { target, unmetMinInSync } = moves[0];
+  return (
+    <Message tone={target.length === 1 || unmetMinInSync !== undefined ? 'bad' : 'warning'}>
+      <p>
+        This deletes replicas: {plural(moves.length, 'partition')} will have only {plural(target.length, 'replica')},
+        also after all brokers are back. {target.length === 1 && 'If that disk fails, the records are lost.'}
+      </p>
+      {unmetMinInSync !== undefined && (
+        <p>
+          That is fewer than min.insync.replicas={unmetMinInSync}, so acknowledged records have fewer copies than the
+          topic asks for.
+        </p>
+      )}
+    </Message>
   );
 }

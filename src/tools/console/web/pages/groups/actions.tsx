@@ -8,6 +8,7 @@ import { ChangeDialog } from '../../components/dialog.tsx';
 import { Message } from '../../components/messages.tsx';
 import { plural } from '../../model/format.ts';
 import { buildUrl } from '../../model/url.ts';
+import { RedriveWarning } from './redrive.tsx';
 import { ResetDialog } from './reset.tsx';
 
 export function GroupActions({ group }: { group: GroupDetails }) {
@@ -26,7 +27,8 @@ export function GroupActions({ group }: { group: GroupDetails }) {
   );
 }
 
-function DeleteDialog({ group: { id, members }, onClose }: { group: GroupDetails; onClose: () => void }) {
+function DeleteDialog({ group, onClose }: { group: GroupDetails; onClose: () => void }) {
+  const { id, members, redriveOf } = group;
   const remove = async (): Promise<void> => {
     await request(buildUrl(['api', 'groups', id]), { method: 'DELETE', body: {} });
     navigate('/groups');
@@ -42,10 +44,13 @@ function DeleteDialog({ group: { id, members }, onClose }: { group: GroupDetails
       done={`Group ${id} is deleted.`}
       onClose={onClose}
     >
-      <p>
-        This deletes the committed offsets. New consumers of the group start where their configuration
-        (auto.offset.reset) says.
-      </p>
+      <RedriveWarning group={group} />
+      {redriveOf === undefined && (
+        <p>
+          This deletes the committed offsets. New consumers of the group start where their configuration
+          (auto.offset.reset) says.
+        </p>
+      )}
       {(members ?? 0) > 0 && (
         <Message tone="warning">
           <p>The group has {plural(members!, 'member')}. Stop its consumers first.</p>

@@ -6,9 +6,11 @@ import { formatCount, formatDuration } from '../../model/format.ts';
 interface GroupState {
   readonly state: string;
   readonly isStuck?: boolean;
+  readonly redriveOf?: string;
 }
 
-export function StateBadge({ state, isStuck }: GroupState) {
+export function StateBadge({ state, isStuck, redriveOf }: GroupState) {
+  if (redriveOf !== undefined) return <Badge tone="quiet">Kept by Sluice</Badge>;
   return isStuck ? <Badge tone="bad">Stuck</Badge> : <Badge tone={stateTone(state)}>{state}</Badge>;
 }
 
@@ -23,7 +25,7 @@ export const STATE_COLUMN: Column<GroupState> = {
   width: '12rem',
   from: 'tablet',
   sortBy: ({ state, isStuck }) => (isStuck ? 'Stuck' : state),
-  render: ({ state, isStuck }) => <StateBadge state={state} isStuck={isStuck} />,
+  render: ({ state, isStuck, redriveOf }) => <StateBadge state={state} isStuck={isStuck} redriveOf={redriveOf} />,
 };
 
 export const LAG_COLUMN = numberColumn('lag', 'Lag', { width: '7rem' }, formatCount);

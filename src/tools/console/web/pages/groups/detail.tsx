@@ -14,6 +14,7 @@ import { GroupActions } from './actions.tsx';
 import { StateBadge } from './columns.tsx';
 import { Members } from './members.tsx';
 import { GroupPartitions } from './partitions.tsx';
+import { RedriveNote } from './redrive.tsx';
 import { StuckPartitions } from './stuck.tsx';
 
 const TABS: readonly Tab<GroupDetails>[] = [
@@ -38,6 +39,16 @@ export function GroupPage({ params }: { params: Query }) {
 
 function GroupOverview({ group }: { group: GroupDetails }) {
   const { id, lag, lagSeconds, members, partitionList } = group;
+  if (group.redriveOf !== undefined) {
+    return (
+      <>
+        <RedriveNote owner={group.redriveOf} />
+        <Section title="Partitions">
+          <GroupPartitions group={group} />
+        </Section>
+      </>
+    );
+  }
   if (group.otherProtocol !== null && partitionList.length === 0) {
     return (
       <>
@@ -53,7 +64,7 @@ function GroupOverview({ group }: { group: GroupDetails }) {
     <>
       <UnavailablePartitions count={partitionList.filter(({ unavailable }) => unavailable !== undefined).length} />
       <StuckPartitions group={group} />
-      {lagReasons(group).map(({ tone, cause, advice }) => (
+      {lagReasons(group, Date.now()).map(({ tone, cause, advice }) => (
         <Message key={advice} tone={tone}>
           <p>{cause}</p>
           <p class="quiet">{advice}</p>

@@ -9,6 +9,7 @@ import { PositionField } from '../../components/position-field.tsx';
 import { plural } from '../../model/format.ts';
 import { formatNumbers, parseNumbers } from '../../model/partitions.ts';
 import { buildUrl } from '../../model/url.ts';
+import { RedriveWarning } from './redrive.tsx';
 import { ResetPreview } from './reset-preview.tsx';
 
 /** What the user has entered. */
@@ -94,10 +95,12 @@ export function ResetDialog({ group, onClose }: { group: GroupDetails; onClose: 
       action="Reset offsets"
       command={isPossible ? commands.value.resetOffsets(group.id, reset) : undefined}
       isWide
+      isDangerous={group.redriveOf !== undefined}
       onApply={async () => apply()}
       done={(offsets) => `The offsets of ${plural(offsets.length, 'partition')} are reset.`}
       onClose={onClose}
     >
+      <RedriveWarning group={group} />
       <ResetFields group={group} draft={draft} onChange={(change) => setDraft({ ...draft, ...change })} />
       {reset !== undefined && preview === undefined && <Loading>Loading the preview</Loading>}
       {preview?.error !== undefined && <ErrorMessage error={preview.error} />}

@@ -11,7 +11,7 @@ import { partitionKey } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Badge, Link, Name } from '../../components/text.tsx';
-import { formatCount, formatShort, formatTime } from '../../model/format.ts';
+import { formatCount, formatShort, formatZonedTime } from '../../model/format.ts';
 import { jobUrl } from '../../model/jobs.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
@@ -209,7 +209,7 @@ function figuresOf(queue: QueueDetails): Figure[] {
     {
       label: 'Delayed',
       value: link('delayed', queue.delayed),
-      note: nextDueTimestamp === null ? 'For later' : `Next: ${formatTime(nextDueTimestamp)}`,
+      note: nextDueTimestamp === null ? 'For later' : `Next: ${formatZonedTime(nextDueTimestamp)}`,
     },
     deadLetters,
     { label: 'Oldest', value: formatOldest(queue), note: 'Of the unfinished jobs' },

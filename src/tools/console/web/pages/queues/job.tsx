@@ -9,7 +9,7 @@ import { Button } from '../../components/controls.tsx';
 import { Loaded, Message } from '../../components/messages.tsx';
 import { Columns, type Fact, Facts, Page, Section } from '../../components/page.tsx';
 import { Badge, Link, Name } from '../../components/text.tsx';
-import { formatBytes, formatTime } from '../../model/format.ts';
+import { formatBytes, formatZonedTime } from '../../model/format.ts';
 import { JOB_STATES, jobsUrl } from '../../model/jobs.ts';
 import { hexDump } from '../../model/record-text.ts';
 import { buildUrl, type Query, recordUrl } from '../../model/url.ts';
@@ -97,7 +97,7 @@ function noteOf({ state, letter }: JobDetails, queue: QueueDetails | undefined):
 
 function factsOf(job: JobDetails): Fact[] {
   const { title, tone } = JOB_STATES.get(job.state)!;
-  const time = (at: number | null) => (at === null ? null : formatTime(at));
+  const time = (at: number | null) => (at === null ? null : formatZonedTime(at));
   const name = (text: string | null) => (text === null ? null : <Name>{text}</Name>);
   const facts: Fact[] = [
     ['State', <Badge tone={tone}>{title}</Badge>],
@@ -105,7 +105,7 @@ function factsOf(job: JobDetails): Fact[] {
     ['Key', name(job.key)],
     ['Attempts', job.attempts],
     ['Priority', job.priority],
-    ['Added', time(job.addedAt)],
+    ['Last queued', time(job.addedAt)],
     ['Due', time(job.dueAt)],
     ['Ended', time(job.finishedAt)],
   ];

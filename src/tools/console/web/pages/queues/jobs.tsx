@@ -19,7 +19,7 @@ import { UnavailablePartitions } from '../../components/outage.tsx';
 import { Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Link, Name, Tag } from '../../components/text.tsx';
-import { formatCount, formatTime, UNKNOWN } from '../../model/format.ts';
+import { formatCount, formatZonedTime, UNKNOWN } from '../../model/format.ts';
 import { JOB_STATES, jobsUrl, jobUrl } from '../../model/jobs.ts';
 import { buildUrl } from '../../model/url.ts';
 import { visibleLine } from '../../model/visible-text.ts';
@@ -258,10 +258,10 @@ function columnsOf(group: string, state: string, rows: readonly Row[]): Column<R
     },
     {
       id: 'time',
-      title: isDue ? 'Due' : state === 'waiting' || state === 'running' ? 'Added' : 'Ended',
-      width: isDue ? '13rem' : '8rem',
+      title: isDue ? 'Due' : state === 'waiting' || state === 'running' ? 'Last queued' : 'Ended',
+      width: isDue ? '16rem' : '8rem',
       from: 'tablet',
-      render: ({ time }) => (isDue ? formatTime(time) : <Age time={time} />),
+      render: ({ time }) => (isDue ? formatZonedTime(time) : <Age time={time} />),
     },
     {
       id: 'attempts',

@@ -11,7 +11,7 @@ import { Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Name } from '../../components/text.tsx';
 import { parseAmount } from '../../model/amounts.ts';
-import { formatTime } from '../../model/format.ts';
+import { formatZonedTime } from '../../model/format.ts';
 import { type QueueDialogProps, queueUrl } from './settings.tsx';
 
 const KINDS = [
@@ -32,7 +32,12 @@ export function Schedules({ target }: { target: QueueTarget }) {
         <Name>{everyMs === null ? `${cron} in ${timeZone}` : `every ${everyMs / 1000} s`}</Name>
       ),
     },
-    { id: 'next', title: 'Next job', from: 'tablet', render: ({ nextAt, problem }) => problem ?? formatTime(nextAt) },
+    {
+      id: 'next',
+      title: 'Next job',
+      from: 'tablet',
+      render: ({ nextAt, problem }) => problem ?? formatZonedTime(nextAt),
+    },
     {
       id: 'remove',
       title: 'Action',

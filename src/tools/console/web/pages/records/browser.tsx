@@ -10,7 +10,7 @@ import { outsideLogNotes } from '../../model/log-bounds.ts';
 import { formatSearchLine } from '../../model/search-line.ts';
 import type { Query } from '../../model/url.ts';
 import { RecordDetail } from './detail.tsx';
-import { FieldHint } from './field-hint.tsx';
+import { ConditionHint, FieldHint } from './field-hint.tsx';
 import { recordsQuery, startOf } from './query.ts';
 import { positionOf, RecordTable } from './record-table.tsx';
 import { SearchForm } from './search-form.tsx';
@@ -28,7 +28,7 @@ export function RecordBrowser({ topic, partitions }: RecordsProps) {
   const searchQuery = recordsQuery(query);
   const search = useRecordSearch(topic, searchQuery, { run: `${runs} ${query['live'] === '1' ? 0 : changes.value}` });
   const { records, status, error, scannedRecords } = search.state.value;
-  const { record: open, filter } = query;
+  const { record: open, filter, text } = query;
   useEffect(() => {
     const isOnlyMatch = status === 'ended' && records.length === 1 && formatSearchLine(query) !== '';
     if (isOnlyMatch && open === undefined) setQuery({ record: positionOf(records[0]!) });
@@ -44,6 +44,7 @@ export function RecordBrowser({ topic, partitions }: RecordsProps) {
       <StartNotes query={searchQuery} partitions={partitions} />
       {error !== undefined && <ErrorMessage error={error} onRetry={repeat} />}
       {filter && findsNothing && <FieldHint topic={topic} filter={filter} query={query} />}
+      {text && !filter && findsNothing && <ConditionHint text={text} />}
       <div class={open === undefined ? undefined : 'split'}>
         <div>
           <Found search={search} query={query} />

@@ -6,6 +6,7 @@ import { Name } from '../../components/text.tsx';
 import { plural } from '../../model/format.ts';
 import { fieldNames, unknownField } from '../../model/record-fields.ts';
 import { readableData } from '../../model/record-text.ts';
+import { intendedCondition, parseSearchLine } from '../../model/search-line.ts';
 import type { Query } from '../../model/url.ts';
 import { decodersOf } from './query.ts';
 
@@ -38,6 +39,26 @@ export function FieldHint({ topic, filter, query }: { topic: string; filter: str
           The fields are <Name>{listed.join(', ')}</Name>
         </p>
       )}
+    </Message>
+  );
+}
+
+/** `order=7` is searched as text, which JSON does not contain. */
+export function ConditionHint({ text }: { text: string }) {
+  const condition = intendedCondition(text);
+  if (condition === undefined) return null;
+  const correct = (
+    <Button onClick={() => setQuery({ text: undefined, filter: parseSearchLine(condition).filter })}>
+      <span>
+        Use <Name>{condition}</Name>
+      </span>
+    </Button>
+  );
+  return (
+    <Message tone="warning" action={correct}>
+      <p>
+        This looks for the text <Name>{text}</Name>. To compare a field, write ==.
+      </p>
     </Message>
   );
 }

@@ -1,0 +1,23 @@
+/** While commits fail, offsets stand still whatever the consumers do. */
+import { Admin } from '../../../client/admin/admin.ts';
+import { isUnavailable } from '../../../client/admin/availability.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
+import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import { OFFSETS_TOPIC } from '../../../common/config-names/system-topics.ts';
+import { partitionHealth, silentReplicas } from '../partition-health.ts';
+import { readMinIsr } from './min-isr.ts';
+
+/** Whether a partition of the committed offsets refuses records. False if the user may not describe their topic. */
+export async function mayCommitsFail(cluster: Cluster): Promise<boolean> {
+  await cluster.fetchMetadata([OFFSETS_TOPIC]).catch(recoverWith(undefined));
+  const partitions = cluster.lastKnownTopic(OFFSETS_TOPIC)?.partitions ?? [];
+  const silent = await silentReplicas(cluster, partitions);
+  if (partitions.some((each) => isUnavailable(each, silent))) return true;
+  if (!partitions.some((each) => partitionHealth(each, { silent }).isUnderReplicated)) return false;
+  const reading = readMinIsr(new Admin(cluster), [OFFSETS_TOPIC]).catch(recoverWith(undefined));
+  const configs = await withTimeout(cluster.dependencies.clock, cluster.patienceMs, reading, () => undefined);
+  // If the minimum is unknown, any missing replica can be one too many.
+  const minIsr = configs?.get(OFFSETS_TOPIC) ?? Number.POSITIVE_INFINITY;
+  return partitions.some((each) => partitionHealth(each, { minIsr, silent }).isUnderMinIsr);
+}
