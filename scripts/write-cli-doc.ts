@@ -86,6 +86,7 @@ Delete 2 topics with all records? [y/N]
 \`\`\`
 
 - \`--yes\` skips the question.
+- A shorter retention, compaction, fewer replicas and a redrive of all dead letters also ask. A script gets a warning for the first three.
 - Without a terminal, nothing is asked. \`mirrors promote\`, \`failover\` and \`create --reverse\` then need \`--yes\`.
 - A command with \`--execute\` only shows its plan until you give that option.
 - With \`--dry-run --json\`, a command prints its usual type, or \`{"executed": false, "action": "...", "targets": [...]}\`.

@@ -2,6 +2,7 @@ import { CommanderError } from 'commander';
 import { disk } from '../../server/system/files/disk.ts';
 import { COMPLETE_COMMAND } from './commands/completion/completion-scripts.ts';
 import { ExitCode } from './exit-codes.ts';
+import { foreignCommandError } from './foreign-commands.ts';
 import { moveLeadingOptions } from './leading-options.ts';
 import { reportError, reportErrorsAsJson } from './output/output.ts';
 import { packageFile } from './package-file.ts';
@@ -28,7 +29,10 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
     await printCompletions(program, args.slice(1));
     return;
   }
-  await program.parseAsync(moveLeadingOptions(args), { from: 'user' }).catch((error: unknown) => {
+  const ordered = moveLeadingOptions(args);
+  const foreign = foreignCommandError(ordered);
+  if (foreign !== undefined) return reportError(foreign);
+  await program.parseAsync(ordered, { from: 'user' }).catch((error: unknown) => {
     if (!(error instanceof CommanderError)) reportError(error);
     else if (error.exitCode !== 0) process.exitCode = ExitCode.USAGE;
   });

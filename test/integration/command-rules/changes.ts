@@ -20,7 +20,7 @@ export const OTHERS: readonly string[] = [
     mirrors: 'list describe verify',
     perf: 'produce consume latency',
     profile: 'list',
-    queues: 'list describe add jobs job result schedules dead-letters redrive',
+    queues: 'list describe add jobs job result schedules dead-letters',
     quotas: 'list',
     schemas: 'list versions get check diff types',
     tier: 'status verify list',
@@ -66,6 +66,17 @@ const openTransaction = (transactionalId: string) => async (site: Site) => {
   });
 };
 
+async function deadJob(site: Site): Promise<void> {
+  await run('queues create failing --attempts 1', 'queues add failing {}')(site);
+  const worker = site.cluster.client();
+  const working = worker
+    .queue('failing')
+    .process(() => Promise.reject(new Error('broken')), { onError: () => undefined });
+  await until('queues dead-letters failing', /broken/)(site);
+  await worker.close();
+  await working;
+}
+
 const mirror = (name: string) => async (site: Site) => {
   await run(`topics create ${name} -b OTHER`, `produce ${name} -b OTHER`)(site);
 };
@@ -92,7 +103,9 @@ export const CHANGES: readonly Change[] = [
 
   { line: 'topics create orders -p 1 -r 2 --config retention.ms=7d' },
   { line: 'topics alter orders -p 2' },
-  { line: 'topics alter orders --config retention.bytes=1GiB' },
+  { line: 'topics alter orders --config retention.bytes=1GiB', asks: /beyond 1.0 GiB in a partition/ },
+  { line: 'topics alter orders --config retention.ms=8d' },
+  { line: 'config alter topic orders --set retention.ms=1d', asks: /older than 1 day get deleted \(before: 8 days/ },
   { line: 'config alter topic orders --set segment.ms=1d' },
   {
     line: 'groups reset-offsets billing --topic orders --to-earliest --execute',
@@ -135,6 +148,7 @@ export const CHANGES: readonly Change[] = [
   { line: 'queues retry mails late', prepare: run('queues add mails {} --id late --delay 1d') },
   { line: 'queues cancel mails later', asks: /later/, prepare: run('queues add mails {} --id later --delay 1d') },
   { line: 'queues resume mails' },
+  { line: 'queues redrive failing', asks: /broken.*Send 1 dead letter to failing again/s, prepare: deadJob },
 
   { line: `acls create ${ACL}` },
   { line: `acls delete ${ACL}`, asks: /User:ann.*Delete 1 ACL/s },
@@ -197,6 +211,12 @@ export const CHANGES: readonly Change[] = [
   {
     line: 'cluster reassign --topic wide:0 --replicas 2,1 --execute',
     prepare: run('topics create wide --replica-assignment 1:2,1:2,1:2'),
+    settle: moved,
+  },
+  {
+    line: 'cluster reassign --topic keep:0 --replicas 1 --execute',
+    asks: /min.insync.replicas=2\n.*Remove 2 replicas of 1 partition/s,
+    prepare: run('topics create keep --replica-assignment 1:2:3 --config min.insync.replicas=2'),
     settle: moved,
   },
   { line: 'cluster elect-leaders --topic wide:0' },

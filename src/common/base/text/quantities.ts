@@ -21,3 +21,24 @@ export function formatBytes(bytes: number): string {
   }
   return unit === 0 ? `${value} B` : `${value.toFixed(1)} ${units[unit]}`;
 }
+
+/** Seconds, and the name of one and of several. */
+export const DURATIONS: readonly (readonly [number, string, string])[] = [
+  [86_400, 'day', 'days'],
+  [3600, 'h', 'h'],
+  [60, 'min', 'min'],
+  [1, 's', 's'],
+];
+
+/** Without rounding, for limits: 36 hours are `1 day 12 h`. */
+export function formatExactDuration(ms: number): string {
+  const parts: string[] = [];
+  let rest = ms;
+  for (const [seconds, one, many] of DURATIONS) {
+    const count = Math.floor(rest / (seconds * 1000));
+    if (count > 0) parts.push(`${formatCount(count)} ${count === 1 ? one : many}`);
+    rest %= seconds * 1000;
+  }
+  if (rest > 0 || parts.length === 0) parts.push(`${rest} ms`);
+  return parts.join(' ');
+}

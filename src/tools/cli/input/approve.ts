@@ -2,7 +2,15 @@
 import { createInterface } from 'node:readline';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { visibleText } from '../../../common/base/text/visible-text.ts';
-import { DRY_RUN_MESSAGE, formatTable, printJson, printMessage, printRows, type Row } from '../output/output.ts';
+import {
+  DRY_RUN_MESSAGE,
+  formatTable,
+  printJson,
+  printMessage,
+  printRows,
+  printWarning,
+  type Row,
+} from '../output/output.ts';
 
 /** What `addChangeOptions` and `addDestroyOptions` declare. */
 export interface SafetyOptions {
@@ -17,6 +25,8 @@ export interface Plan {
   readonly action: string;
   /** What the action affects. All rows have the same fields. */
   readonly targets?: readonly Row[];
+  /** Why the brokers would refuse it: `you lack the right Delete on orders`. */
+  readonly refusal?: string | undefined;
 }
 
 /**
@@ -47,13 +57,14 @@ export async function approve(
   return true;
 }
 
-/** The second half of `approve`, for a command whose dry run has an output of its own. */
+/** The second half of `approve`, for a command whose dry run has an output of its own. Without a plan, it asks nothing. */
 export async function confirm(
   options: Pick<SafetyOptions, 'yes'>,
-  makePlan: () => Plan | Promise<Plan>,
+  makePlan: () => Plan | Promise<Plan | undefined>,
   asking: Asking = 'terminal',
 ): Promise<void> {
-  if (mustAsk(options, asking)) await askFor(await makePlan());
+  const plan = mustAsk(options, asking) ? await makePlan() : undefined;
+  if (plan !== undefined) await askFor(plan);
 }
 
 function mustAsk({ yes }: Pick<SafetyOptions, 'yes'>, asking: Asking): boolean {
@@ -64,16 +75,19 @@ function mustAsk({ yes }: Pick<SafetyOptions, 'yes'>, asking: Asking): boolean {
   return process.stdin.isTTY === true && (asking !== 'terminal' || process.stderr.isTTY === true);
 }
 
-async function askFor({ action, targets }: Plan): Promise<void> {
+async function askFor({ action, targets, refusal }: Plan): Promise<void> {
   if (targets?.[0] !== undefined) process.stderr.write(formatTable(targets, Object.keys(targets[0])));
+  if (refusal !== undefined) printWarning(refusal);
   const answer = await ask(`${visibleText(action.charAt(0).toUpperCase() + action.slice(1))}? [y/N] `);
   if (!/^y(es)?$/i.test(answer.trim())) throw new SluiceError('NOT_CONFIRMED', 'cancelled: nothing was changed');
 }
 
-function printPlan({ action, targets }: Plan, { json }: SafetyOptions): void {
+function printPlan({ action, targets, refusal }: Plan, { json }: SafetyOptions): void {
   if (json) printJson({ executed: false, action, targets: targets ?? [] });
   else if (targets?.[0] !== undefined) printRows(targets, { json, columns: Object.keys(targets[0]) });
-  printMessage(targets?.length === 0 ? 'Nothing to change.' : `Would ${visibleText(action)}.\n${DRY_RUN_MESSAGE}`);
+  if (targets?.length === 0) printMessage('Nothing to change.');
+  else if (refusal === undefined) printMessage(`Would ${visibleText(action)}.\n${DRY_RUN_MESSAGE}`);
+  else printMessage(`${visibleText(`The brokers would refuse to ${action}: ${refusal}`)}.\nNothing was changed.`);
 }
 
 /** Ctrl-C and Ctrl-D give an empty answer. */

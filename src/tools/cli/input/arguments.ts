@@ -3,6 +3,7 @@
 import { SluiceError } from '../../../common/base/errors.ts';
 import { typedValue } from '../../../common/base/text/config-value.ts';
 import { parseBytes } from '../../../common/base/text/parse-units.ts';
+import { printHint } from '../output/output.ts';
 
 /** Collects the values of a repeatable option, for commander. */
 export function collect(value: string, previous: readonly string[]): readonly string[] {
@@ -40,7 +41,10 @@ export function keyAndValue(option: string, text: string): readonly [key: string
 /** Like `keyAndValue`, and converts `7d` or `1GiB` to the unit of the config. Any other value is for the broker to judge. */
 export function configAssignment(option: string, text: string): readonly [name: string, value: string] {
   const [name, value] = keyAndValue(option, text);
-  return [name, typedValue(name, value).value ?? value];
+  const typed = typedValue(name, value);
+  // The broker's error names only numbers, because it knows no units.
+  if (typed.fault !== undefined && /^\d/.test(value)) printHint(`${name}=${value} is not understood. ${typed.fault}`);
+  return [name, typed.value ?? value];
 }
 
 const MAX_PORT = 65_535;

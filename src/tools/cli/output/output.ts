@@ -42,6 +42,16 @@ export function printMessage(text: string): void {
   process.stderr.write(`${text}\n`);
 }
 
+/** For a change that harms more than the user may expect. Names in the text may come from anybody. */
+export function printWarning(text: string): void {
+  printMessage(`warning: ${visibleText(text)}`);
+}
+
+/** Explains an error that follows. A script that reads errors as JSON gets only the error. */
+export function printHint(text: string): void {
+  if (!errorsAsJson) printMessage(`note: ${visibleText(text)}`);
+}
+
 /** For commands that print a plan, unless --execute is given. */
 export function planMessage({ dryRun }: { readonly dryRun: boolean }): string {
   return `Nothing was changed. ${dryRun ? 'Replace --dry-run by' : 'Add'} --execute to apply the plan.`;

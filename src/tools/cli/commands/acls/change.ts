@@ -3,6 +3,7 @@
 import type { Acl } from '../../../../client/admin/acls.ts';
 import { Admin } from '../../../../client/admin/admin.ts';
 import { allOrThrow } from '../../../../client/admin/outcome.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import {
   aclsOfRights,
@@ -14,7 +15,9 @@ import {
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, type Plan, type SafetyOptions } from '../../input/approve.ts';
 import { invalidArgument } from '../../input/arguments.ts';
+import { missingAlterRight } from '../../input/missing-rights.ts';
 import { formatCounted } from '../../output/progress.ts';
+import { noteSimilarUser } from '../users/similar-user.ts';
 import { printAcls } from './list.ts';
 import { operationOf, principalOf, type ResourceOptions, requiredResource, resourceOf } from './resources.ts';
 
@@ -28,8 +31,11 @@ interface ChangeAclsOptions extends ResourceOptions, Rights, SafetyOptions {
 export async function createAcls(options: ChangeAclsOptions): Promise<void> {
   const acls = aclsOf(options);
   await using cluster = await openCluster(options, 'sluice-acls');
-  if (!(await approve(options, () => planOf('create', acls)))) return;
-  allOrThrow(await new Admin(cluster).createAcls(acls));
+  const admin = new Admin(cluster);
+  const principal = principalOf(options);
+  if (principal.startsWith('User:')) await noteSimilarUser(admin, principal.slice('User:'.length));
+  if (!(await approve(options, () => planOf(cluster, 'create', acls)))) return;
+  allOrThrow(await admin.createAcls(acls));
   printAcls(acls, options.json);
 }
 
@@ -40,7 +46,7 @@ export async function deleteAcls(options: ChangeAclsOptions): Promise<void> {
   const makePlan = async (): Promise<Plan> => {
     const found = (await Promise.all(acls.map((acl) => admin.describeAcls(acl)))).flat();
     if (found.length === 0) throw noSuchAcl();
-    return planOf('delete', found);
+    return planOf(cluster, 'delete', found);
   };
   if (!(await approve(options, makePlan))) return;
   const outcomes = allOrThrow(await admin.deleteAcls(acls));
@@ -49,8 +55,12 @@ export async function deleteAcls(options: ChangeAclsOptions): Promise<void> {
   printAcls(deleted, options.json);
 }
 
-function planOf(verb: string, acls: readonly Acl[]): Plan {
-  return { action: `${verb} ${formatCounted(acls.length, 'ACL')}`, targets: acls.map((acl) => ({ ...acl })) };
+async function planOf(cluster: Cluster, verb: string, acls: readonly Acl[]): Promise<Plan> {
+  return {
+    action: `${verb} ${formatCounted(acls.length, 'ACL')}`,
+    targets: acls.map((acl) => ({ ...acl })),
+    refusal: await missingAlterRight(cluster),
+  };
 }
 
 function noSuchAcl(): SluiceError {

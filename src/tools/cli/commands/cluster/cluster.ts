@@ -4,7 +4,7 @@ import { type AddCommand, clientCommands, jsonOption } from '../../connection/co
 import { collect, once } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { lazy } from '../lazy-action.ts';
-import { addChangeOptions, addDestroyOptions, addExecuteOption } from '../safety-options.ts';
+import { addChangeOptions, addDestroyOptions, addExecuteOption, yesOption } from '../safety-options.ts';
 import { addStoppedNodeOptions } from '../start/configuration-options.ts';
 
 export function addClusterCommand(program: Command): void {
@@ -76,6 +76,7 @@ function addReassignmentCommands(command: AddCommand): void {
   );
 
   moveCommand('reassign', 'move the replicas of a partition, or of all that a file names')
+    .addOption(yesOption())
     .addOption(
       new Option('--topic <name:partitions>', 'the partitions to move, such as orders:2')
         .argParser(once('--topic'))

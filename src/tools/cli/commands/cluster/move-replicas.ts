@@ -13,14 +13,22 @@ import {
   removeThrottle,
   startMoves,
 } from '../../../../client/admin/replica-moves.ts';
-import { SluiceError } from '../../../../common/base/errors.ts';
+import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../../../common/base/units.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { approve } from '../../input/approve.ts';
+import { approve, confirm } from '../../input/approve.ts';
 import { byteCount } from '../../input/arguments.ts';
 import { printOutcomes, reportFailures } from '../../output/outcomes.ts';
-import { DRY_RUN_MESSAGE, planMessage, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
+import {
+  DRY_RUN_MESSAGE,
+  planMessage,
+  printJson,
+  printMessage,
+  printRows,
+  printWarning,
+  reportError,
+} from '../../output/output.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
 import { beforeCopies, checkExcluded, enabledBalancer, ongoingBeside } from './beside-balancer.ts';
 import { watchReassignments } from './watch-reassignments.ts';
@@ -28,6 +36,8 @@ import { watchReassignments } from './watch-reassignments.ts';
 export interface MoveOptions extends ClientOptions {
   readonly execute: boolean;
   readonly dryRun: boolean;
+  /** Only `reassign` can remove replicas. */
+  readonly yes?: boolean;
   readonly watch: boolean;
   readonly cancel: boolean;
   /** Bytes per second for each broker, with an optional unit. */
@@ -69,14 +79,38 @@ export async function moveReplicas(
   checkStuckPartitions(plan, drainedId);
   printPlan(plan, options);
   const { moves, directories = [] } = plan;
+  const reduced = moves.filter(isReduction);
+  await warnBelowMinIsr(admin, reduced);
   if (!options.execute) {
     if (moves.length + directories.length > 0) printMessage(planMessage(options));
     return;
+  }
+  if (reduced.length > 0) {
+    const lost = reduced.reduce((sum, { replicas, target }) => sum + replicas.length - target.length, 0);
+    const action = `remove ${formatCounted(lost, 'replica')} of ${formatCounted(reduced.length, 'partition')}`;
+    await confirm(options, () => ({ action }));
   }
   await startMoves(admin, plan, { throttle, brokers: state.brokers, onOutcomes: reportFailures });
   if (options.watch) await watch(moves);
   else if (moves.length > 0) printMessage('The reassignment has started. Run the command with --watch to follow it.');
   else if (drainedId !== undefined) await checkDrained(admin, drainedId);
+}
+
+function isReduction({ replicas, target }: PlannedMove): boolean {
+  return target.length < replicas.length;
+}
+
+async function warnBelowMinIsr(admin: Admin, reduced: readonly PlannedMove[]): Promise<void> {
+  if (reduced.length === 0) return;
+  const topics = [...new Set(reduced.map(({ topic }) => topic))];
+  const requests = topics.map((name) => ({ type: 'topic' as const, name, options: ['min.insync.replicas'] }));
+  for (const outcome of await admin.describeConfigs(requests).catch(recoverWith([]))) {
+    const minIsr = outcome.ok ? Number(outcome.entries[0]?.value) : 0;
+    const below = reduced.filter(({ topic, target }) => topic === outcome.name && target.length < minIsr).length;
+    if (below === 0) continue;
+    const partitions = `${formatCounted(below, 'partition')} of ${outcome.name}`;
+    printWarning(`this leaves ${partitions} with fewer replicas than min.insync.replicas=${minIsr}`);
+  }
 }
 
 /** A new plan would conflict with a reassignment in progress, so the command only watches that one, or fails. */
@@ -127,7 +161,7 @@ function printPlan({ moves }: RebalancePlan, { json }: MoveOptions): void {
     printMessage('nothing to move');
     return;
   }
-  const reduced = moves.filter(({ replicas, target }) => target.length < replicas.length).length;
+  const reduced = moves.filter(isReduction).length;
   if (reduced > 0) printMessage(`note: this leaves ${formatCounted(reduced, 'partition')} with fewer replicas`);
   const copied = moves.filter((move) => newReplicas(move).length > 0).length;
   const copying = `${formatCounted(copied, 'partition')} to copy to other brokers (${formatBytes(totalBytes)})`;
@@ -178,7 +212,7 @@ async function cancelReassignments(admin: Admin, options: MoveOptions): Promise<
     action: 'cancel these reassignments, and remove the throttle',
     targets: (await admin.ongoingReassignments()).map(({ topic, partition }) => ({ topic, partition })),
   });
-  if (!(await approve(options, makePlan))) return;
+  if (!(await approve(options, makePlan, 'never'))) return;
   const outcomes = await cancelMoves(admin);
   if (outcomes.length === 0 && !json) printMessage('no reassignment is in progress');
   else {

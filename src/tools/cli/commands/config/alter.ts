@@ -7,17 +7,18 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import { shownValue } from '../../../../server/config/hidden-values.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import type { SafetyOptions } from '../../input/approve.ts';
 import { configAssignment } from '../../input/arguments.ts';
 import { noteUnknownName } from '../../input/name-selection.ts';
 import { DRY_RUN_MESSAGE, printMessage, printRows, type Row, reportError } from '../../output/output.ts';
+import { confirmRetention } from './retention-change.ts';
 import { rejectUnknownConfigs } from './unknown-configs.ts';
 
-interface AlterConfigOptions extends ClientOptions {
+interface AlterConfigOptions extends ClientOptions, SafetyOptions {
   readonly set: readonly string[];
   readonly reset: readonly string[];
   readonly append: readonly string[];
   readonly subtract: readonly string[];
-  readonly dryRun: boolean;
 }
 
 type Change = 'set' | 'append' | 'subtract' | 'reset';
@@ -47,9 +48,9 @@ export async function alterConfig(
   // The empty name stands for the cluster-wide default of all brokers.
   const resource = { type, name: name ?? '' };
   await rejectUnknownConfigs(admin, resource, options.reset);
-  const [outcome] = await admin.alterConfigs([{ ...resource, set, append, subtract, remove: options.reset }], {
-    validateOnly: options.dryRun,
-  });
+  const configChange = { ...resource, set, append, subtract, remove: options.reset };
+  await confirmRetention(cluster, configChange, options);
+  const [outcome] = await admin.alterConfigs([configChange], { validateOnly: options.dryRun });
   if (!outcome!.ok) {
     reportError(outcome!.error);
     return;

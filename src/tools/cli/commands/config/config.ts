@@ -5,7 +5,7 @@ import { RESOURCE_TYPES, type ResourceType } from '../../../../client/admin/conf
 import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
-import { addChangeOptions } from '../safety-options.ts';
+import { addDestroyOptions } from '../safety-options.ts';
 import { addConfigurationOptions } from '../start/configuration-options.ts';
 
 const TYPES = Object.keys(RESOURCE_TYPES) as ResourceType[];
@@ -32,7 +32,7 @@ export function addConfigCommand(program: Command): void {
     )
     .action(lazy(async () => (await import('./describe.ts')).describeConfig));
 
-  addChangeOptions(addResourceArguments(config.command('alter')))
+  addDestroyOptions(addResourceArguments(config.command('alter')))
     .description('change dynamic configs, without a restart')
     .option('--set <key=value>', 'set a config (repeatable)', collect, [])
     .option('--reset <key>', 'reset a config to its default (repeatable)', collect, [])

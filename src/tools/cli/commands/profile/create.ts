@@ -8,6 +8,7 @@ import { type Profile, readProfiles, writeProfiles } from '../../connection/prof
 import { securityOfProfile } from '../../connection/target-cluster.ts';
 import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { readPassword } from '../../input/password-file.ts';
+import { printWarning } from '../../output/output.ts';
 import { printProfiles } from './list.ts';
 
 interface CreateProfileOptions extends SafetyOptions {
@@ -46,10 +47,21 @@ export async function createProfile(name: string, options: CreateProfileOptions)
     profiles: { ...profiles, [name]: profile },
   };
   const replaces = Object.hasOwn(profiles, name);
+  if (replaces) printWarning(replacementOf(name, profiles[name]!, profile));
   const plan = { action: `${replaces ? 'replace' : 'create'} the profile ${name}`, targets: [{ name, brokers }] };
   if (!(await approve(options, () => plan, replaces ? 'terminal' : 'never'))) return;
   writeProfiles(next);
   printProfiles(next, options, [name]);
+}
+
+function replacementOf(name: string, old: Profile, next: Profile): string {
+  const text = `this replaces the profile ${name} for ${old.brokers}`;
+  if (old.commandConfig !== undefined && old.commandConfig !== next.commandConfig) {
+    return `${text}, and drops its settings from ${old.commandConfig}`;
+  }
+  const dropped = Object.keys(old.security ?? {}).filter((key) => next.security?.[key] === undefined);
+  if (dropped.includes('sasl.username')) return `${text}, and drops its login as ${old.security!['sasl.username']}`;
+  return dropped.length === 0 ? text : `${text}, and drops its ${dropped.join(', ')}`;
 }
 
 export function checkProfileName(name: string): void {

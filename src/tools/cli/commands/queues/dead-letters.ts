@@ -7,7 +7,12 @@ import {
   otherQueuesIn,
   type WantedLetters,
 } from '../../../../client/admin/dead-letters.ts';
-import { type DeadLetterPosition, deadLetterTopicOf, redriveDeadLetters } from '../../../../client/admin/redrive.ts';
+import {
+  type DeadLetterPosition,
+  deadLetterTopicOf,
+  type RedriveRequest,
+  redriveDeadLetters,
+} from '../../../../client/admin/redrive.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
 import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
@@ -15,6 +20,7 @@ import { formatCounted } from '../../../../common/base/text/quantities.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import { approve, confirm, type Plan, type SafetyOptions } from '../../input/approve.ts';
 import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { reportUnavailable } from '../../output/outcomes.ts';
 import { printJson, printLine, printMessage, printRows } from '../../output/output.ts';
@@ -26,12 +32,13 @@ interface DeadLettersOptions extends ClientOptions {
   readonly topic?: string;
 }
 
-interface RedriveOptions extends ClientOptions {
+interface RedriveOptions extends ClientOptions, SafetyOptions {
   readonly id: readonly string[];
   readonly from?: string;
   readonly topic?: string;
 }
 
+const MAX_SHOWN_LETTERS = 20;
 const PLACE = /^(\d{1,9}):(\d{1,15})$/;
 
 export async function printDeadLetters(group: string, options: DeadLettersOptions): Promise<void> {
@@ -70,6 +77,12 @@ export async function redrive(group: string, options: RedriveOptions): Promise<v
   const topic = options.topic ?? (await deadLetterTopicOf(cluster, group, undefined));
   const records =
     options.id.length === 0 ? undefined : await placesOf(cluster, options.from ?? group, topic, options.id);
+  const makePlan = () => planOf(cluster, group, { topic, from: options.from, records });
+  if (options.dryRun) return void (await approve(options, makePlan));
+  // Like `queues retry`, it does not ask about jobs that the user has named.
+  if (records === undefined) {
+    await confirm(options, () => makePlan().then((plan) => (plan.targets?.length === 0 ? undefined : plan)));
+  }
   const result = await redriveDeadLetters(cluster, { group, topic, from: options.from, records });
   const { sent, skippedCount } = result;
   const skipped = result.skipped.map((each) => ({ id: idOf(each), ...each }));
@@ -83,6 +96,27 @@ export async function redrive(group: string, options: RedriveOptions): Promise<v
   throw new SluiceError('INVALID_RECORD', `${formatCounted(skippedCount, 'dead letter')} could not be sent`, {
     remedy: 'Remove the cause, and name each with --id. sluice queues dead-letters --all shows them.',
   });
+}
+
+async function planOf(
+  cluster: Cluster,
+  group: string,
+  { topic, from = group, records }: Pick<RedriveRequest, 'topic' | 'from' | 'records'>,
+): Promise<Plan> {
+  if (records !== undefined) {
+    const targets = records.map((place) => ({ id: idOf(place) }));
+    return { action: `send ${formatCounted(records.length, 'dead letter')} to ${group} again`, targets };
+  }
+  const list = await listDeadLetters(cluster, from, { topic, limit: MAX_LISTED_DEAD_LETTERS });
+  const isComplete = !list.hasMore && list.unavailable.length === 0;
+  const count = `${isComplete ? '' : 'at least '}${formatCounted(list.letters.length, 'dead letter')}`;
+  const shown = list.letters.length > MAX_SHOWN_LETTERS ? ` (the newest ${MAX_SHOWN_LETTERS} are shown)` : '';
+  const action = `send ${count} to ${group} again${shown}`;
+  const targets = list.letters
+    .slice(0, MAX_SHOWN_LETTERS)
+    .map((letter) => ({ id: idOf(letter), job: letter.jobId, reason: shorten(letter.reason) }));
+  // No targets would mean that there is nothing to send.
+  return targets.length === 0 && !isComplete ? { action } : { action, targets };
 }
 
 /** A queue that was restored under a new name would otherwise seem to have lost its dead letters. */

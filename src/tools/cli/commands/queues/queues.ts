@@ -37,7 +37,9 @@ export function addQueuesCommand(program: Command): void {
     .option('--topic <topic>', TOPIC_HELP)
     .action(lazy(async () => (await import('./dead-letters.ts')).printDeadLetters));
 
-  command('redrive <group>', 'send dead letters to their queue again; every group that reads the topic gets them')
+  addDestroyOptions(
+    command('redrive <group>', 'send dead letters to their queue again; every group that reads the topic gets them'),
+  )
     .option(
       '--id <id>',
       'only that of this job, or at this place such as 0:17, even if it was sent before (repeatable)',

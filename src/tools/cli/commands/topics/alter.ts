@@ -5,16 +5,17 @@ import type { Outcome } from '../../../../client/admin/outcome.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
+import type { SafetyOptions } from '../../input/approve.ts';
 import { configAssignment, wholeNumber } from '../../input/arguments.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
 import { DRY_RUN_MESSAGE, printMessage } from '../../output/output.ts';
+import { confirmRetention } from '../config/retention-change.ts';
 import { rejectUnknownConfigs } from '../config/unknown-configs.ts';
 
-interface AlterTopicOptions extends ClientOptions {
+interface AlterTopicOptions extends ClientOptions, SafetyOptions {
   readonly partitions?: string;
   readonly config: readonly string[];
   readonly reset: readonly string[];
-  readonly dryRun: boolean;
 }
 
 interface Change {
@@ -36,15 +37,17 @@ export async function alterTopic(name: string, options: AlterTopicOptions): Prom
   }
   await using cluster = await openCluster(options, 'sluice-topics');
   const admin = new Admin(cluster);
+  const count = partitions === undefined ? undefined : wholeNumber('--partitions', partitions, 1);
+  const configChange = { type: 'topic', name, set, remove: reset } as const;
+  await confirmRetention(cluster, configChange, options);
   const changes: Outcome<Change>[] = [];
-  if (partitions !== undefined) {
-    const count = wholeNumber('--partitions', partitions, 1);
+  if (count !== undefined) {
     const [outcome] = await admin.createPartitions([{ name, count }], { validateOnly });
     changes.push(outcomeOfChange(outcome!, { name, change: 'partitions', value: count }));
   }
   if (changesConfigs) {
     await rejectUnknownConfigs(admin, { type: 'topic', name }, reset);
-    const [outcome] = await admin.alterConfigs([{ type: 'topic', name, set, remove: reset }], { validateOnly });
+    const [outcome] = await admin.alterConfigs([configChange], { validateOnly });
     const configChanges: Change[] = [
       ...Object.entries(set).map(([key, value]) => ({ name, change: key, value })),
       ...reset.map((key) => ({ name, change: key, value: null })),

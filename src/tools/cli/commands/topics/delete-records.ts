@@ -12,6 +12,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, type Plan, type SafetyOptions } from '../../input/approve.ts';
 import { numberList } from '../../input/arguments.ts';
 import { readJsonFile } from '../../input/input-file.ts';
+import { missingDeleteRight } from '../../input/missing-rights.ts';
 import { type OffsetSpec, parseOffsetSpec, resolveOffsetRange } from '../../input/offset-range.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
 import { formatCounted } from '../../output/progress.ts';
@@ -51,7 +52,11 @@ async function planOf(cluster: Cluster, deletions: readonly DeleteRecordsRequest
     const records = range === undefined ? null : Math.max(0, Math.min(newStartOffset!, range.end) - range.start);
     return { topic, partition, startOffset: range?.start ?? null, newStartOffset, records };
   });
-  return { action: `delete the oldest records of ${formatCounted(deletions.length, 'partition')}`, targets };
+  const refusal = await missingDeleteRight(
+    cluster,
+    deletions.map(({ topic }) => topic),
+  );
+  return { action: `delete the oldest records of ${formatCounted(deletions.length, 'partition')}`, targets, refusal };
 }
 
 async function resolveOffsets(

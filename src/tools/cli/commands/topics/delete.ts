@@ -1,13 +1,16 @@
 /** `sluice topics delete` */
+
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
+import { SYSTEM_TOPICS } from '../../../../server/config/system-topics.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, type Plan, type SafetyOptions } from '../../input/approve.ts';
+import { missingDeleteRight } from '../../input/missing-rights.ts';
 import { NameSelection, PATTERN_HINT, type SelectionOptions } from '../../input/name-selection.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
-import { printMessage, reportError } from '../../output/output.ts';
+import { printMessage, printWarning, reportError } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
 import { readLogRanges } from './partitions.ts';
 
@@ -30,11 +33,20 @@ export async function deleteTopics(given: readonly string[], options: DeleteTopi
       options.ifExists ? undefined : UNKNOWN,
     );
   } else if (given.some((name) => name.includes('*'))) printMessage(`note: ${PATTERN_HINT}`);
+  for (const name of new Set(names)) {
+    const holds = SYSTEM_TOPICS.get(name)?.holds;
+    if (holds !== undefined) printWarning(`${name} holds ${holds} of the whole cluster, which are lost with it`);
+  }
   const makePlan = async (): Promise<Plan> => {
     const targets = await describeTargets(cluster, names, options);
     // The user agrees only to what the plan shows.
     names = targets.map(({ name }) => name);
-    return { action: `delete ${formatCounted(names.length, 'topic')} with all records`, targets };
+    const state = names.flatMap((name) => SYSTEM_TOPICS.get(name)?.holds ?? []);
+    const loss = state.length === 0 ? '' : `, and lose ${state.join(', ')} of the whole cluster`;
+    const missing = await missingDeleteRight(cluster, names);
+    // Brokers do not tell a client whether it has that right on the cluster.
+    const refusal = missing && `${missing} (unless you have Delete on the cluster)`;
+    return { action: `delete ${formatCounted(names.length, 'topic')} with all records${loss}`, targets, refusal };
   };
   if (!(await approve(options, makePlan, 'keyboard'))) return;
   const outcomes = names.length === 0 ? [] : await admin.deleteTopics(names);

@@ -29,7 +29,7 @@ function addWritingCommands(command: AddCommand): void {
     .option('--if-not-exists', 'skip topics that exist', false)
     .action(lazy(async () => (await import('./create.ts')).createTopics));
 
-  addChangeOptions(command('alter <topic>', 'change the configs of a topic or add partitions'))
+  addDestroyOptions(command('alter <topic>', 'change the configs of a topic or add partitions'))
     .option('-p, --partitions <count>', 'new number of partitions, higher than the current one')
     .option('--config <key=value>', 'topic config to set (repeatable)', collect, [])
     .option('--reset <key>', 'topic config to reset to its default (repeatable)', collect, [])

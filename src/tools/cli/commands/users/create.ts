@@ -7,6 +7,7 @@ import { systemRandom } from '../../../../common/base/random.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, type SafetyOptions } from '../../input/approve.ts';
+import { missingAlterRight } from '../../input/missing-rights.ts';
 import { readPassword } from '../../input/password-file.ts';
 import { printMessage, printRows } from '../../output/output.ts';
 import { scramMechanism } from './mechanism.ts';
@@ -30,7 +31,8 @@ export async function createUser(name: string, options: CreateUserOptions): Prom
   const replaces = existing?.includes(mechanism) !== false;
   const action = replaces ? `replace the password of the user ${name}` : `give the user ${name} a password`;
   const plan = { action: existing?.length === 0 ? `create the user ${name}` : action, targets: [{ name, mechanism }] };
-  if (!(await approve(options, () => plan, replaces && existing !== undefined ? 'terminal' : 'never'))) return;
+  const makePlan = async () => ({ ...plan, refusal: await missingAlterRight(cluster) });
+  if (!(await approve(options, makePlan, replaces && existing !== undefined ? 'terminal' : 'never'))) return;
   allOrThrow(await admin.createUsers([{ name, mechanism, password }]));
   const columns = given === undefined ? ['name', 'mechanism', 'password'] : ['name', 'mechanism'];
   printRows([{ name, mechanism, password: given === undefined ? password : null }], { json: options.json, columns });

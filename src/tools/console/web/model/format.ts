@@ -1,5 +1,7 @@
 /** How numbers, sizes and times look on every page. */
 
+import { DURATIONS, formatExactDuration } from '../../../../common/base/text/quantities.ts';
+
 /** Stands for a value that the cluster did not report. */
 export const UNKNOWN = '–';
 
@@ -50,13 +52,6 @@ export function formatMilliseconds(ms: OptionalNumber): string {
   return `${(ms > 0 && ms < 10 ? ONE_DECIMAL : WHOLE).format(ms)} ms`;
 }
 
-const DURATIONS: readonly (readonly [number, string, string])[] = [
-  [86_400, 'day', 'days'],
-  [3600, 'h', 'h'],
-  [60, 'min', 'min'],
-  [1, 's', 's'],
-];
-
 export function formatDuration(seconds: OptionalNumber): string {
   if (seconds === null || seconds === undefined) return UNKNOWN;
   const whole = Math.max(0, Math.round(seconds));
@@ -67,18 +62,7 @@ export function formatDuration(seconds: OptionalNumber): string {
   return '0 s';
 }
 
-/** Without rounding, for limits: 36 hours are `1 day 12 h`. */
-export function formatExactDuration(ms: number): string {
-  const parts: string[] = [];
-  let rest = ms;
-  for (const [seconds, one, many] of DURATIONS) {
-    const count = Math.floor(rest / (seconds * 1000));
-    if (count > 0) parts.push(plural(count, one, many));
-    rest %= seconds * 1000;
-  }
-  if (rest > 0 || parts.length === 0) parts.push(`${rest} ms`);
-  return parts.join(' ');
-}
+export { formatExactDuration };
 
 /** Producers may send a record without a timestamp, or with one that is too large for a date. */
 export function formatTimestamp(timestamp: number): string {
