@@ -80,6 +80,17 @@ test('requests the metadata of a topic again if it was removed from the cache or
     { metadataMaxAgeMs: 50 },
   ));
 
+test('requests a topic again if another call drops it from the cache right after the response', () =>
+  withBroker(async ({ broker, cluster }) => {
+    broker.topics = [{ name: 'orders', leaders: [1] }];
+    const fetchMetadata = cluster.fetchMetadata.bind(cluster);
+    cluster.fetchMetadata = async (...request) => {
+      cluster.fetchMetadata = fetchMetadata;
+      return fetchMetadata(...request).finally(() => cluster.forgetTopic('orders'));
+    };
+    assert.equal((await cluster.topic('orders')).partitions.length, 1);
+  }));
+
 test('requests an unknown topic several times before it fails', () =>
   withBroker(async ({ broker, cluster }) => {
     await assert.rejects(cluster.topic('nowhere'), failsWith('UNKNOWN_TOPIC_OR_PARTITION'));

@@ -155,8 +155,10 @@ export class Cluster implements AsyncDisposable {
     if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && !create && attempt >= MAX_TOPIC_REQUESTS) {
       throw permanentBrokerError(code, `topic ${name}`);
     }
-    const view = code === ErrorCode.NONE ? this.#cache.topic(name, 0) : undefined;
-    if (view === undefined) throw brokerError(code, `topic ${name}`);
+    if (code !== ErrorCode.NONE) throw brokerError(code, `topic ${name}`);
+    const view = this.#cache.topic(name, 0);
+    // Another call has dropped the topic from the cache since the response, because its leaders change.
+    if (view === undefined) throw brokerError(ErrorCode.LEADER_NOT_AVAILABLE, `topic ${name}`);
     return view;
   }
 
