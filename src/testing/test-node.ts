@@ -10,6 +10,7 @@ import type { RequestInterceptor } from '../server/broker/requests/dispatch.ts';
 import type { BrokerServices } from '../server/broker/services.ts';
 import { loadBrokerConfig } from '../server/config/load-broker-config.ts';
 import { type RunningNode, startNode } from '../server/node/node.ts';
+import { startWriteThread } from '../server/system/file-threads/worker-write-thread.ts';
 import { unsyncedDisk } from '../server/system/files/unsynced-disk.ts';
 import { type NodeClock, nodeClock } from './node-clock.ts';
 import { type ClusterLayout, nodeConfig } from './node-config.ts';
@@ -103,7 +104,7 @@ export class TestNode {
         http,
         firstProducerId: firstProducerId(),
         ...(layout.options.dataDir === undefined &&
-          process.platform !== 'win32' && { fileSystem: this.#temporaryDisk, hasRealDisk: true }),
+          process.platform !== 'win32' && { fileSystem: this.#temporaryDisk, hasRealDisk: true, startWriteThread }),
         onServices: (created) => {
           services = created;
         },
