@@ -117,7 +117,7 @@ export const OWN_STATE = {
   brokerConfig: [
     ['sluice.mirrors.*', 'mirror', 'JSON', '2df36557', 'neither', 'accepted', 'reported', 'reported', 'dropped'],
     ['sluice.schema.registry.highest.ids', 'registry', 'list', '2df36557', 'neither', 'repaired', 'repaired', 'accepted', 'dropped', INTERNAL],
-    ['sluice.balancer.running.copies', 'balancer', 'list', 'a6113bd7', 'neither', 'accepted', 'accepted', 'accepted', 'dropped', INTERNAL],
+    ['sluice.balancer.running.copies', 'balancer', 'list', 'a6113bd7', 'neither', 'accepted', 'repaired', 'repaired', 'dropped', INTERNAL],
   ],
   metadata: [
     ['sluice.queues', 'queues', 'feature', '2df36557', 'neither', 'repaired', 'never', 'never', 'dropped'],

@@ -74,7 +74,7 @@ describe('delayed delivery', () => {
       [key, headers.trace, headers['sluice-delayed-until'], headers['sluice-delayed-offset']],
       ['key', 't', String(nowMs + 500), '1'],
     );
-    assert.deepEqual(waiting(cluster), { count: 1, nextDueMs: weeks, problem: undefined });
+    assert.deepEqual(waiting(cluster), { count: 1, indexedTo: 6, nextDueMs: weeks, problem: undefined });
     cluster.clock.jumpWall(21 * DAY_MS);
     await pass(cluster, 1200);
     assert.deepEqual(values(cluster), ['plain', 'late', 'soon', 'weeks']);
