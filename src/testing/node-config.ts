@@ -21,18 +21,22 @@ const WITHOUT_DELAYS = {
   'group.share.assignment.interval.ms': '0',
   'group.streams.assignment.interval.ms': '0',
   'group.streams.initial.rebalance.delay.ms': '0',
+};
+
+/** With fewer partitions, the first group, transaction and queue start sooner. */
+const CLUSTER_DEFAULTS = {
+  ...WITHOUT_DELAYS,
   'group.consumer.heartbeat.interval.ms': '50',
   'group.consumer.min.heartbeat.interval.ms': '1',
   'group.share.heartbeat.interval.ms': '50',
   'group.share.min.heartbeat.interval.ms': '1',
-};
-
-/** With fewer partitions, the first group, transaction and queue start sooner. */
-const TEMPORARY_CONFIG = {
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
   'share.coordinator.state.topic.num.partitions': '1',
 };
+
+/** Clients see the intervals of heartbeats and the partitions, so programs that use `startBroker` may rely on them. */
+const TEMPORARY_BROKER_DEFAULTS = { ...WITHOUT_DELAYS, 'offsets.topic.num.partitions': '4' };
 
 export interface ClusterLayout {
   readonly options: AllOptions;
@@ -62,8 +66,7 @@ export function nodeConfig(layout: ClusterLayout, place: NodePlace): Properties 
     'log.dirs': place.directory,
     'group.initial.rebalance.delay.ms': '0',
     ...(clusterId !== undefined && {
-      ...withoutDelays(options.config ?? {}),
-      ...TEMPORARY_CONFIG,
+      ...testDefaults(options),
       'sluice.cluster.id': clusterId,
     }),
     ...security.nodeConfig(),
@@ -75,10 +78,11 @@ export function nodeConfig(layout: ClusterLayout, place: NodePlace): Properties 
 }
 
 /** An interval must lie between its minimum and maximum. If the test sets one of the three, the others have their usual values. */
-function withoutDelays(config: EmbeddedBrokerConfig): Properties {
+function testDefaults({ brokers, config = {} }: AllOptions): Properties {
+  const defaults = brokers === undefined ? TEMPORARY_BROKER_DEFAULTS : CLUSTER_DEFAULTS;
   const intervalOf = (name: string): string => name.replace(/\.(min|max)\./, '.');
   const given = new Set(Object.keys(textsOf(config)).map(intervalOf));
-  return Object.fromEntries(Object.entries(WITHOUT_DELAYS).filter(([name]) => !given.has(intervalOf(name))));
+  return Object.fromEntries(Object.entries(defaults).filter(([name]) => !given.has(intervalOf(name))));
 }
 
 function amongOthers({ options, security, controllerPort }: ClusterLayout, place: NodePlace, forClients: string) {

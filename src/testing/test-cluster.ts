@@ -108,7 +108,9 @@ export interface TestBroker {
  */
 export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   checkClusterOptions(options);
-  return testCluster(await RunningCluster.start({ ...options, host: options.host ?? LOOPBACK }));
+  return testCluster(
+    await RunningCluster.start({ ...options, brokers: options.brokers ?? 1, host: options.host ?? LOOPBACK }),
+  );
 }
 
 /** A plain object, so that programs can destructure it. */

@@ -138,7 +138,8 @@ export function testGroupTabs(context: Context): void {
       .describeConfigs([{ type: 'group', name: 'billing', options: [config] }]);
     assert.equal(group?.entries[0]?.value, '50000');
     await page.field('Only changed').check();
-    await page.page.getByText('1 config', { exact: true }).waitFor();
+    await page.button('consumer.heartbeat.interval.ms').waitFor({ state: 'detached' });
+    await page.button(config).waitFor();
   });
 }
 

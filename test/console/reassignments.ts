@@ -60,7 +60,7 @@ export function testReassignments(context: Context): void {
     source.release();
     await page.open(served, '/brokers/2/partitions');
     await page.button('Move').first().click();
-    assert.match(await page.apply('Move replicas'), /\[\{"topic":"moving","partition":0,"replicas":\[1\]\}\]/);
+    assert.match(await page.apply('Move replicas'), /reassign --topic moving:0 --replicas 1 --execute /);
     await untilReplicas(client, '1 2 2');
     const [end] = await client.admin().listOffsets([{ topic: TOPIC, partition: 0, at: 'latest' }]);
     assert.equal(end?.offset, BigInt(BATCHES));

@@ -81,7 +81,7 @@ export function testRetention(context: Context): void {
     await page.button('Create topic').click();
     await page.field('Name').fill('short-lived');
     await page.field('Keep for').fill('3 weeks or so');
-    await page.page.getByText('Enter a number, or a duration').waitFor();
+    await page.page.getByText('Enter a duration such as').waitFor();
     await page.field('Keep for').fill('30');
     await page.page.getByText('Add a unit: 30s, 30m, 30h, 30d.').waitFor();
     assert.ok(await page.page.locator('dialog button[type=submit]').isDisabled());

@@ -68,6 +68,11 @@ const SETTINGS: Readonly<Record<string, string>> = {
   'node.id': '1',
   // The first member of each group would wait for this delay.
   'group.initial.rebalance.delay.ms': '0',
+  // Kafka's defaults, which `startBroker` shortens.
+  'group.consumer.assignment.interval.ms': '1000',
+  'group.share.assignment.interval.ms': '1000',
+  'group.streams.assignment.interval.ms': '1000',
+  'group.streams.initial.rebalance.delay.ms': '3000',
 };
 const RESPONSE_TIMEOUT_MS = 10_000;
 const RETRY_TIMEOUT_MS = 10_000;
