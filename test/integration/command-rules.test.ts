@@ -67,6 +67,7 @@ describe('a command that changes something', () => {
     const title = asks === undefined ? 'does not ask' : 'asks at a terminal, but not in a script';
     it(`${line}: changes nothing with --dry-run, and ${title}`, async () => {
       await prepare?.(site);
+      await site.settle();
       const state = await site.state();
       const plan = await site.run(`${line.replace(' --execute', '')} --dry-run`);
       assert.equal(plan.code, 0, plan.stderr);

@@ -6,7 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '../../../src/client/public/client.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
-import { startCluster, type TestCluster } from '../../../src/testing/test-cluster.ts';
+import { LOOPBACK } from '../../../src/testing/node-config.ts';
+import { RunningCluster } from '../../../src/testing/running-cluster.ts';
+import { startCluster, type TestCluster, testCluster } from '../../../src/testing/test-cluster.ts';
 import { type CommandResult, type RunOptions, SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 
 const MAX_POLLS = 600;
@@ -19,14 +21,16 @@ export class Site {
   readonly other: TestCluster;
   readonly client: Client;
   readonly closing: AbortController = new AbortController();
+  readonly #running: RunningCluster;
   readonly #otherClient: Client;
   readonly #command: SluiceCommand;
 
-  private constructor(home: string, cluster: TestCluster, other: TestCluster) {
+  private constructor(home: string, running: RunningCluster, other: TestCluster) {
     this.home = home;
-    this.cluster = cluster;
+    this.#running = running;
+    this.cluster = testCluster(running);
     this.other = other;
-    this.client = cluster.client();
+    this.client = this.cluster.client();
     this.#otherClient = other.client();
     this.#command = new SluiceCommand({ cwd: home, configHome: join(home, 'config') });
   }
@@ -34,8 +38,9 @@ export class Site {
   static async start(): Promise<Site> {
     const home = makeTemporaryDirectory('sluice-rules');
     mkdirSync(join(home, 'bucket'));
-    const [cluster, other] = await Promise.all([
-      startCluster({
+    const [running, other] = await Promise.all([
+      RunningCluster.start({
+        host: LOOPBACK,
         brokers: 4,
         users: { admin: 'secret' },
         schemaRegistry: true,
@@ -49,7 +54,7 @@ export class Site {
       startCluster({ schemaRegistry: true, config: { 'log.dirs': `${home}/disks/a,${home}/disks/b` } }),
     ]);
     writeFileSync(join(home, 'order.avsc'), '{"type":"record","name":"Order","fields":[]}');
-    return new Site(home, cluster, other);
+    return new Site(home, running, other);
   }
 
   /** `HOME` is the folder, `OTHER` and `REGISTRY` are the addresses of the second broker, and `TOKEN` is the id of a token. */
@@ -77,7 +82,13 @@ export class Site {
   async output(line: string, options?: RunOptions): Promise<string> {
     const { code, stdout, stderr } = await this.run(line, options);
     assert.equal(code, 0, `${line}: ${stderr}`);
+    await this.settle();
     return stdout;
+  }
+
+  /** A command returns when the controller has its change. Some brokers learn of it later. */
+  settle(): Promise<void> {
+    return this.#running.settle();
   }
 
   /** Schemas and the schedules of queues are records, so the ends of the logs show their changes. */
