@@ -1,8 +1,10 @@
 /** Lists and deletes groups, and reads, commits and deletes their offsets. */
 
+import { SluiceError } from '../../common/base/errors.ts';
 import { exactOffsetOf } from '../../common/base/exact-values.ts';
 import type { BrokerId, LeaderEpoch, Offset, TopicPartition } from '../../common/base/units.ts';
 import { ZERO_UUID } from '../../common/base/uuid.ts';
+import { REDRIVE_SUFFIX } from '../../common/config-names/queues.ts';
 import { deleteGroups as deleteGroupsApi } from '../../common/protocol/apis/delete-groups.ts';
 import { describeShareGroupOffsets } from '../../common/protocol/apis/describe-share-group-offsets.ts';
 import { listGroups as listGroupsApi } from '../../common/protocol/apis/list-groups.ts';
@@ -264,7 +266,17 @@ export function deleteGroups(
         if (isRetriable(code)) throw brokerError(code, `group ${id}`);
         return code;
       });
+      if (errorCode === ErrorCode.NON_EMPTY_GROUP && id.endsWith(REDRIVE_SUFFIX)) {
+        return { id, ok: false, error: redriveGroupError(id) };
+      }
       return toOutcome({ id }, `group ${id}`, errorCode);
     }),
   );
+}
+
+function redriveGroupError(id: string): SluiceError {
+  return new SluiceError('NON_EMPTY_GROUP', `group ${id} records which dead letters were sent again, or has members`, {
+    remedy:
+      'Keep it, or the next redrive runs finished jobs again. It expires after its topic of dead letters is deleted.',
+  });
 }

@@ -249,6 +249,17 @@ describe('dead letters', { concurrency: true, timeout: 60_000 }, () => {
     });
   }
 
+  it('are not sent again after a script has deleted all empty groups', async () => {
+    await using queue = await openQueue('tidied');
+    await queue.fail(['a']);
+    await untilLetters('dlq.tidied', 1);
+    const admin = client.admin();
+    await admin.redriveDeadLetters({ group: 'tidied' });
+    const [refused] = await admin.deleteGroups(['tidied.redrive']);
+    assert.match(refused!.ok ? '' : refused!.error.message, /records which dead letters were sent again/);
+    assert.equal((await admin.redriveDeadLetters({ group: 'tidied' })).sent, 0);
+  });
+
   it('are not sent again by a call that another one has overtaken', async () => {
     await using queue = await openQueue('overtaken');
     await queue.fail(['a']);

@@ -10,7 +10,7 @@ import { metadataOf } from './classic/member.ts';
 import { CLASSIC_STATE_NAMES } from './classic/states.ts';
 import type { GroupContext, GroupResult } from './group-type.ts';
 import { isDeletedTopic } from './offsets/deleted-topics.ts';
-import { deleteGroupOffsets } from './offsets/expiry.ts';
+import { deleteGroupOffsets, isRedriveProgress } from './offsets/expiry.ts';
 
 export type ListedGroup = ListGroupsResponse['groups'][number];
 export type DescribedGroup = DescribeGroupsResponse['groups'][number];
@@ -82,7 +82,11 @@ function describeGroup(group: ClassicGroup): DescribedGroup {
 
 export function deleteGroup(shard: GroupContext, groupId: string): GroupResult<DeletedGroup> {
   const group = shard.groups.get(groupId);
-  const errorCode = group?.checkDelete() ?? ErrorCode.GROUP_ID_NOT_FOUND;
+  // It never has members, so a script that removes empty groups would take it for unused.
+  const isRedrive = [...(shard.offsets.topics(groupId)?.keys() ?? [])].some((topic) =>
+    isRedriveProgress(shard, groupId, topic),
+  );
+  const errorCode = isRedrive ? ErrorCode.NON_EMPTY_GROUP : (group?.checkDelete() ?? ErrorCode.GROUP_ID_NOT_FOUND);
   const reply = { groupId, errorCode };
   if (group === undefined || errorCode !== ErrorCode.NONE) return { records: [], reply };
   shard.rebalances.forget(groupId);

@@ -30,9 +30,7 @@ function expireGroupOffsets(context: GroupContext, group: Group, records: Coordi
   const offsetsRetentionMs = config().get('offsets.retention.minutes') * 60_000;
   let isWithoutOffsets = !offsets.hasPendingTransactions(groupId);
   for (const [topic, partitions] of offsets.topics(groupId) ?? []) {
-    // Without its progress, a redrive would send old dead letters again.
-    const isRedrive = groupId.endsWith(REDRIVE_SUFFIX) && takesDeadLetters(topicConfigsOf(context.image(), topic));
-    const inUse = isRedrive || group.isSubscribedTo(topic);
+    const inUse = isRedriveProgress(context, groupId, topic) || group.isSubscribedTo(topic);
     for (const [partition, committed] of partitions) {
       const retentionStart = group.retentionStart(committed.commitTimestamp);
       const canDelete =
@@ -44,6 +42,11 @@ function expireGroupOffsets(context: GroupContext, group: Group, records: Coordi
     }
   }
   return isWithoutOffsets;
+}
+
+/** Whether the group's offsets in the topic say which dead letters were sent again. Without them, a redrive repeats finished jobs. */
+export function isRedriveProgress(context: GroupContext, groupId: string, topic: string): boolean {
+  return groupId.endsWith(REDRIVE_SUFFIX) && takesDeadLetters(topicConfigsOf(context.image(), topic));
 }
 
 function isExpired(
