@@ -126,7 +126,7 @@ test('a schedule and an aborted record are no job, and retention does not change
   await cluster.waitForQueue('reports');
 });
 
-test('a wait names faults and disturbances, is in the report, and shows its caller if nobody awaits it', async () => {
+test('a wait names faults and disturbances, is in the report, and shows its caller if the test does not await it', async () => {
   await using cluster = await startCluster();
   cluster.disturb({ seed: 7 });
   const fault = cluster.addFault({ requests: 'Fetch' });

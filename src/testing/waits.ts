@@ -1,4 +1,4 @@
-/** The waits of a test. One that fails or never ends tells what it has seen, and where the test has called it. */
+/** The waits of a test. If a wait fails or never ends, it reports the last state and the line of its call. */
 
 import { SluiceError } from '../common/base/errors.ts';
 import { type UntilOptions, until } from './until.ts';

@@ -176,7 +176,7 @@ export class RecordDelivery<R> {
     for (const resolve of this.#waitingForProcessed.splice(0)) resolve();
   }
 
-  /** Like `takeRecord`, but the record is processed only when `handled` is told so. */
+  /** Like `takeRecord`, but the record counts as processed only after the handler has finished. */
   takeForHandler(maxWaiting: number): HandedOver<R> | undefined {
     const record = this.takeRecord();
     if (record === undefined) return undefined;

@@ -158,7 +158,7 @@ export class QueueHandles {
   #closeIdle(queues: readonly Shared[], max: number): void {
     for (const each of queues.filter(({ calls }) => calls === 0).slice(0, Math.max(0, queues.length + 1 - max))) {
       this.#shared.delete(each);
-      // It has nothing to send, and nobody waits for it.
+      // The queue has no open calls, so an error while it closes concerns no caller.
       this.#close(each.queue).catch(() => undefined);
     }
   }

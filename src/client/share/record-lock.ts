@@ -20,7 +20,7 @@ export class RecordLock {
   /** Counted from the response, so the lock has surely ended at the broker by then. */
   expiresAtMs: number;
   isRenewing = false;
-  /** Of a job. If it is cancelled, the caller is told after this time that it does not start. */
+  /** A job may start until this time. `cancel` waits for it before it reports that the job will not start. */
   startByMs = 0;
   hasStarted = false;
   /** Of the error that has ended the attempt. */

@@ -1,4 +1,4 @@
-/** Reports the replicas whose topics have lost a config that nobody can remove. A mark in the log remembers each of them. */
+/** Some topic configs cannot be removed, and each log stores a mark for them. Reports replicas that have the mark but not the config. */
 import { partitionName, type TopicPartition } from '../../common/base/units.ts';
 import type { Problem } from '../system/problem.ts';
 import type { TopicPolicy } from './config-policies.ts';
