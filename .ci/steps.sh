@@ -75,7 +75,7 @@ prepare() { # prepare SUITE... : downloads and builds their programs
 
 system_packages() { # system_packages PACKAGE... : installs these, and what the tests miss
   local wanted=("$@")
-  command -v kcat >/dev/null || wanted+=(kafkacat)
+  command -v kcat >/dev/null || wanted+=(kcat)
   command -v chromium >/dev/null || wanted+=(chromium)
   [ -x /usr/sbin/nginx ] || wanted+=(nginx)
   command -v openssl >/dev/null || wanted+=(openssl)
@@ -104,7 +104,9 @@ system_packages() { # system_packages PACKAGE... : installs these, and what the 
   if [ "$(id -u)" -eq 0 ]; then
     retry apt-get update -q && retry apt-get install -q -y --no-install-recommends "${wanted[@]}"
   else
-    retry sudo apt-get update -q && retry sudo apt-get install -q -y --no-install-recommends "${wanted[@]}"
+    # sudo drops the environment, and apt-get could then wait for an answer.
+    retry sudo apt-get update -q &&
+      retry sudo env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 apt-get install -q -y --no-install-recommends "${wanted[@]}"
   fi
 }
 

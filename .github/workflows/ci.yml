@@ -9,7 +9,8 @@ permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  # Of the runs that wait in one group, GitHub keeps only the newest, so each push to main has its own.
+  group: ci-${{ github.event_name == 'pull_request' && github.ref || github.sha }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -24,8 +25,8 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare-linux
-      # Object stores come from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
+        with:
+          cache-name: ci
       - run: .ci/run
 
   # What needs nothing but Node, on each system.
@@ -35,13 +36,15 @@ jobs:
       matrix:
         os: [ubuntu-24.04, macos-15, windows-2025]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 30
+    timeout-minutes: 60
     defaults:
       run:
         shell: bash
     steps:
       - uses: actions/checkout@v5
         with:
+          # Tests build released versions from the history.
+          fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
@@ -53,6 +56,9 @@ jobs:
       - name: Add the loopback addresses that tests connect from
         if: runner.os == 'macOS'
         run: for host in 2 9; do sudo ifconfig lo0 alias "127.0.0.$host" up; done
+      - name: Let a test attach strace to a running broker
+        if: runner.os == 'Linux'
+        run: sudo sysctl -w kernel.yama.ptrace_scope=0
       - if: runner.os != 'Windows'
         run: npm test -- unit golden integration released
       # The other suites stop brokers with signals and run recipes in a POSIX shell.

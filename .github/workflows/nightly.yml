@@ -24,6 +24,6 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare-linux
-      # Object stores and the programs for the tests of deploy/ come from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
+        with:
+          cache-name: nightly-${{ matrix.part }}
       - run: .ci/nightly ${{ matrix.part }}

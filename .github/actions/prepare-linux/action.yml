@@ -1,5 +1,10 @@
 name: Prepare Linux
-description: Gives the scripts in .ci the oldest supported Node, cached downloads and network namespaces.
+description: Gives the scripts in .ci the oldest supported Node, micromamba, cached downloads and network namespaces.
+
+inputs:
+  cache-name:
+    description: Only the first job that ends can save a cache under a key, so jobs with different downloads need different names.
+    required: true
 
 runs:
   using: composite
@@ -13,8 +18,16 @@ runs:
         path: |
           ~/.cache/sluice-test
           ~/.m2/repository
-        key: downloads-${{ github.workflow }}-${{ hashFiles('test/**/*pom.xml', 'test/**/go.sum', 'test/harness/**') }}
-        restore-keys: downloads-${{ github.workflow }}-
+        key: downloads-${{ inputs.cache-name }}-${{ hashFiles('test/**/*pom.xml', 'test/**/go.sum', 'test/**/package-lock.json', 'test/harness/**', 'test/deploy/tools.ts', 'scripts/kafka-definitions.ts') }}
+        restore-keys: downloads-${{ inputs.cache-name }}-
+    # Object stores and the programs for the tests of deploy/ come from conda-forge.
+    - uses: mamba-org/setup-micromamba@v2
+    # The runner has systemd, which would start the server of each package that the scripts install.
+    - run: printf '#!/bin/sh\nexit 101\n' | sudo tee /usr/sbin/policy-rc.d && sudo chmod +x /usr/sbin/policy-rc.d
+      shell: bash
     # Clusters run in namespaces of their own, which Ubuntu permits only to root by default.
     - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      shell: bash
+    # A test attaches strace to a running broker, which Ubuntu permits only to its parents by default.
+    - run: sudo sysctl -w kernel.yama.ptrace_scope=0
       shell: bash
