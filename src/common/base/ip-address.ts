@@ -1,5 +1,6 @@
 /** IP addresses: their bytes, their text forms in Node and Java, and who can reach them. */
 import { isIP, SocketAddress } from 'node:net';
+import { systemErrorCode } from './errors.ts';
 
 /** Returns 4 or 16 bytes, or none if the text is not an address. */
 export function addressBytes(address: string): Buffer {
@@ -46,6 +47,12 @@ const IPV6_LOOPBACK = addressBytes('::1');
 export function isLoopback(host: string): boolean {
   const bytes = plainAddressBytes(host.replace(/^\[(.*)\]$/, '$1'));
   return bytes.length === 4 ? bytes[0] === 127 : bytes.equals(IPV6_LOOPBACK) || host.toLowerCase() === 'localhost';
+}
+
+/** Whether the cause of a listener's error is that the machine has no IPv6. */
+export function isMissingFamily(error: unknown): boolean {
+  const code = systemErrorCode(error instanceof Error ? error.cause : undefined);
+  return code === 'EADDRNOTAVAIL' || code === 'EAFNOSUPPORT';
 }
 
 /** An address as Java's InetAddress.getHostAddress writes it: `::1` is `0:0:0:0:0:0:0:1`. Other text stays as it is. */

@@ -1,6 +1,7 @@
 import type { Clock } from '../../common/base/clock.ts';
 import { systemErrorCode } from '../../common/base/errors.ts';
 import type { FileSystem } from '../../common/base/files/file-system.ts';
+import { isMissingFamily } from '../../common/base/ip-address.ts';
 import type { Logger } from '../../common/base/logging/logger.ts';
 import { MemoryBudget } from '../../common/network/memory-budget.ts';
 import type { Transport } from '../../common/network/transport.ts';
@@ -221,11 +222,6 @@ function budgetBytes(config: BrokerConfig): number {
 function addressesOf(host: string): { readonly host: string; readonly also?: string } {
   if (host === 'localhost') return { host: '127.0.0.1', also: '::1' };
   return { host: host === '' ? '::' : host };
-}
-
-/** Returns true if the machine has no IPv6. */
-function isMissingFamily(error: unknown): boolean {
-  return ['EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(systemCode(error) ?? '');
 }
 
 function systemCode(error: unknown): string | undefined {

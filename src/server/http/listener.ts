@@ -1,11 +1,12 @@
 /** Opens an HTTP server with limits. It knows nothing of routes. */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import type { TlsOptions } from 'node:tls';
 import type { Clock } from '../../common/base/clock.ts';
 import { formatEndpoint } from '../../common/base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../common/base/errors.ts';
-import { isLoopback } from '../../common/base/ip-address.ts';
+import { isLoopback, isMissingFamily } from '../../common/base/ip-address.ts';
 import type { Logger } from '../../common/base/logging/logger.ts';
 import { HttpConnections } from './connections.ts';
 import { sendPlainText } from './responses.ts';
@@ -83,9 +84,9 @@ export async function openHttpServer(
       else sendPlainText(response, 500, 'The request failed. The log has the reason.');
     });
   });
-  const port = await listen(server, options, remedy);
+  const { host, port } = await listenWithFallback(server, options, remedy);
   return {
-    url: `${secure === undefined ? 'http' : 'https'}://${formatEndpoint({ host: options.host, port })}`,
+    url: `${secure === undefined ? 'http' : 'https'}://${formatEndpoint({ host, port })}`,
     port,
     certificateExpiry: secure?.certificateExpiry,
     close: async () => {
@@ -104,9 +105,19 @@ async function createSecureServer({ tls, readTls }: HttpServerOptions, dependenc
   return createTlsServer(TIMEOUTS, readTls ?? (() => readCertificate(tls!)), dependencies);
 }
 
-function listen(server: Server, { host, port }: Address, remedy: string): Promise<number> {
+/** `::` stands for all addresses of both families, so it must also work on a machine without IPv6. */
+function listenWithFallback(server: Server, address: Address, remedy: string): Promise<Address> {
+  return listen(server, address, remedy).catch((error: unknown) => {
+    if (address.host !== '::' || !isMissingFamily(error)) throw error;
+    return listen(server, { host: '0.0.0.0', port: address.port }, remedy);
+  });
+}
+
+function listen(server: Server, { host, port }: Address, remedy: string): Promise<Address> {
   return new Promise((resolve, reject) => {
+    const onListening = (): void => resolve({ host, port: (server.address() as AddressInfo).port });
     server.once('error', (error) => {
+      server.off('listening', onListening);
       const isInUse = systemErrorCode(error) === 'EADDRINUSE';
       const where = formatEndpoint({ host, port });
       reject(
@@ -119,9 +130,6 @@ function listen(server: Server, { host, port }: Address, remedy: string): Promis
         ),
       );
     });
-    server.listen({ host: host === 'localhost' ? '127.0.0.1' : host, port }, () => {
-      const address = server.address();
-      resolve(typeof address === 'object' && address !== null ? address.port : port);
-    });
+    server.listen({ host: host === 'localhost' ? '127.0.0.1' : host, port }, onListening);
   });
 }

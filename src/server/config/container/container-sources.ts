@@ -56,7 +56,7 @@ export function containerSources(sources: BrokerConfigSources, files: ContainerF
     settings.setDefault('sluice.cluster.id', clusterId, 'CLUSTER_ID');
   if (settings.get('log.dir') === undefined) settings.setDefault('log.dirs', dataDirectory(settings));
   if (settings.get('sluice.console.remote.enable')?.toLowerCase() === 'true')
-    settings.setDefault('sluice.http.listener', '0.0.0.0:8092');
+    settings.setDefault('sluice.http.listener', '[::]:8092');
   if (settings.problems.length > 0) {
     throw new SluiceError('INVALID_CONFIG', settings.problems.join('\n'), {
       remedy: 'Correct the variables named above (docs/containers.md).',

@@ -28,7 +28,7 @@ export const httpOptions = {
         allowed: 'host:port, or none',
       },
     },
-    'Address for the web console, metrics and health checks over HTTP, as host:port, or none. If unset, localhost with a port 1000 below that of the first listener.',
+    'Address for the web console, metrics and health checks over HTTP, as host:port, or none. [::] stands for all addresses of IPv4 and IPv6. If unset, localhost with a port 1000 below that of the first listener.',
   ),
   'sluice.http.ssl.keystore.location': string(
     { default: null, check: NOT_EMPTY },

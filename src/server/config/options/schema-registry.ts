@@ -18,7 +18,7 @@ export const schemaRegistryOptions = {
   ),
   'sluice.schema.registry.listener': string(
     { default: 'localhost:8081', check: { accepts: isAddress, allowed: 'host:port, or none' } },
-    'Address of the schema registry, or none. Without authentication, everybody who reaches it can change all schemas.',
+    'Address of the schema registry, or none. [::] stands for all addresses of IPv4 and IPv6. Without authentication, everybody who reaches it can change all schemas.',
   ),
   'sluice.schema.registry.advertised.url': string(
     { default: null, check: { accepts: isHttpUrl, allowed: 'an http or https URL without a user or parameters' } },

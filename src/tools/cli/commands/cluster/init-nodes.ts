@@ -93,7 +93,7 @@ export function nodeProperties(node: NewNode, nodes: readonly NewNode[], shared:
     .filter((each) => each.isController)
     .map((each) => `${each.id}@${formatEndpoint({ host: each.host, port: each.ports.CONTROLLER })}`);
   const replicas = Math.min(MAX_REPLICAS, nodes.length);
-  const httpHost = bound || (isIP(host) === 6 ? '::' : '0.0.0.0');
+  const httpHost = bound || '::';
   return `# Start this node in this folder: sluice start --config server.properties
 node.id=${id}
 process.roles=${isController ? 'broker,controller' : 'broker'}

@@ -1,3 +1,4 @@
+import { formatEndpoint } from '../../../../common/base/endpoint.ts';
 import type { Overview, Problem, Quorum, Voter } from '../../api/api-types.ts';
 import { LIVE_REFRESH_MS, useResource } from '../browser/resource.ts';
 import { HistoryChart, HistoryCharts } from '../components/history-chart.tsx';
@@ -134,7 +135,7 @@ const VOTER_COLUMNS: readonly Column<Voter>[] = [
     id: 'address',
     title: 'Address',
     from: 'tablet',
-    render: ({ host, port }) => host !== null && <Name>{`${host}:${port}`}</Name>,
+    render: ({ host, port }) => host !== null && <Name>{formatEndpoint({ host, port })}</Name>,
   },
   {
     id: 'end',

@@ -1,4 +1,5 @@
 /** Columns of the tables that show brokers. */
+import { formatEndpoint } from '../../../../../common/base/endpoint.ts';
 import type { Broker } from '../../../api/api-types.ts';
 import { Progress } from '../../components/messages.tsx';
 import { type Column, fieldColumn, numberColumn } from '../../components/table.tsx';
@@ -15,7 +16,7 @@ export const BROKER_COLUMNS: readonly Column<Broker>[] = [
     </>
   )),
   fieldColumn('host', 'Advertised address', { id: 'address', from: 'tablet' }, ({ host, port }) => (
-    <Name>{`${host}:${port}`}</Name>
+    <Name>{formatEndpoint({ host, port })}</Name>
   )),
   fieldColumn('rack', 'Rack', { width: '8rem', from: 'desktop' }, ({ rack }) => rack && <Name>{rack}</Name>),
   numberColumn('leaders', 'Leads', { width: '7rem', from: 'tablet' }, formatCount),

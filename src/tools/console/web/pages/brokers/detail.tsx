@@ -1,3 +1,4 @@
+import { formatEndpoint } from '../../../../../common/base/endpoint.ts';
 import type { BrokerDetails, BrokerDisk } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { type Fact, Facts, Figures, Page, Section } from '../../components/page.tsx';
@@ -71,7 +72,7 @@ function factsOf({ host, port, rack, isController, isFenced, isSilent }: BrokerD
         <Badge tone="good">Running</Badge>
       ),
     ],
-    ['Advertised address', <Name>{`${host}:${port}`}</Name>],
+    ['Advertised address', <Name>{formatEndpoint({ host, port })}</Name>],
     ['Rack', rack === null ? <span class="quiet">Not set</span> : <Name>{rack}</Name>],
     ['Controller', isController ? 'Yes' : 'No'],
   ];
