@@ -80,6 +80,8 @@ resources:
     cpu: 500m
     memory: 1Gi
 
+# With OnDelete, an upgrade restarts nothing, and a pod gets the new values when you delete it. This is for repairs.
+updateStrategy: RollingUpdate
 # How long a broker may take to hand over its partitions and write everything to disk.
 terminationGracePeriodSeconds: 120
 clusterDomain: cluster.local

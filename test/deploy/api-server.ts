@@ -1,8 +1,11 @@
-/** A real API server of Kubernetes with its etcd, and a shell in which `helm` and `kubectl` use it. Nothing runs pods. */
+/** The real API server and controllers of Kubernetes, and a shell in which `helm` and `kubectl` use them. Nothing runs pods. */
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdirSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { request as requestHttps } from 'node:https';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { eventually } from '../../src/common/base/until.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
@@ -12,25 +15,34 @@ import { endChild, endWithThisProcess, runSuccessfully } from '../harness/system
 import { requireToolchain } from '../harness/system/toolchain.ts';
 import { findTool } from './tools.ts';
 
+/** An object of the API server, which has checked its form. */
+export type Resource = ReturnType<typeof JSON.parse>;
+
 export interface ApiServer {
   /** The working directory of the shell. It has the repository's `deploy`. */
   readonly directory: string;
   /** Resolves with the output, and rejects if the command fails. */
   shell(command: string, input?: string): Promise<string>;
+  /** For what uses the API server until the test ends. */
+  beforeStop(close: () => Promise<void>): void;
+  /** Much cheaper than kubectl. The path is below the pods of the namespace. Undefined if the pod is gone. */
+  requestPods(method: string, path: string, body?: object): Promise<Resource>;
 }
 
 /** Undefined if a program is missing, which skips the test. */
 export async function startApiServer(t: TestContext): Promise<ApiServer | undefined> {
   const directory = makeTemporaryDirectory('sluice-kubernetes');
   const children: ReturnType<typeof spawn>[] = [];
+  const users: (() => Promise<void>)[] = [];
   t.after(async () => {
+    for (const close of users) await close();
     for (const child of children) await endChild(child, 0);
     rmSync(directory, { recursive: true, force: true });
   });
   const at = (name: string) => join(directory, name);
   mkdirSync(at('bin'));
   symlinkSync(join(projectRoot, 'deploy'), at('deploy'));
-  for (const name of ['etcd', 'kube-apiserver', 'kubectl', 'helm'] as const) {
+  for (const name of ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kubectl', 'helm'] as const) {
     const path = requireToolchain(t, await findTool(name));
     if (path === undefined) return undefined;
     symlinkSync(path, at(`bin/${name}`));
@@ -59,7 +71,7 @@ export async function startApiServer(t: TestContext): Promise<ApiServer | undefi
     '--service-account-key-file=accounts.key',
     '--service-account-signing-key-file=accounts.key',
     '--service-cluster-ip-range=10.96.0.0/24',
-    // These wait for controllers, which do not run.
+    // These wait for controllers that do not run.
     '--disable-admission-plugins=ServiceAccount,StorageObjectInUseProtection',
   ]);
   const cluster = { server: `https://127.0.0.1:${port}`, 'certificate-authority': at('serving/apiserver.crt') };
@@ -80,10 +92,27 @@ export async function startApiServer(t: TestContext): Promise<ApiServer | undefi
       throw new Error(readFileSync(at('kube-apiserver.log'), 'utf8').slice(-3000), { cause });
     },
   );
+  start('kube-controller-manager', [
+    '--kubeconfig=kubeconfig',
+    '--controllers=statefulset,garbagecollector,disruption',
+    '--leader-elect=false',
+    '--secure-port=0',
+  ]);
   await shell('kubectl label namespace default pod-security.kubernetes.io/enforce=restricted');
   await shell('kubectl create -f -', ['Issuer', 'Certificate'].map(definitionOf).join('\n'));
   await shell('kubectl wait --for=condition=Established crd --all');
-  return { directory, shell };
+  const ca = readFileSync(cluster['certificate-authority']);
+  const requestPods = async (method: string, path: string, body?: object) => {
+    const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const headers = { authorization: `Bearer ${token}`, 'content-type': type };
+    const request = requestHttps(`${cluster.server}/api/v1/namespaces/default/pods${path}`, { method, headers, ca });
+    const [response] = await once(request.end(JSON.stringify(body)), 'response');
+    const result: Resource = await json(response);
+    if (response.statusCode === 404) return undefined;
+    if (response.statusCode >= 300) throw new Error(`${method} ${path}: ${result.message}`);
+    return result;
+  };
+  return { directory, shell, requestPods, beforeStop: (close) => void users.push(close) };
 }
 
 /** Makes a kind of cert-manager known, without its schema. */

@@ -15,25 +15,12 @@ import { blocksOf } from './recipes.ts';
 const skip = !insideSandbox() && process.env['CI'] !== 'true' && 'the pods need namespaces';
 const SECURED = 'With TLS, logins and external access';
 
-it('the recipes of docs/kubernetes.md work', { skip }, async (t) => {
+it('the recipes of docs/kubernetes.md work in an IPv6 cluster', { skip }, async (t) => {
   assert.ok(insideSandbox());
   const api = await startApiServer(t);
   if (api === undefined) return;
-  const pods = new Pods(api, await createNetwork());
-  t.after(() => pods.close());
-  const follow = async (heading: string, beforeDrain?: () => Promise<void>): Promise<string> => {
-    let output = '';
-    for (const line of blocksOf('kubernetes.md', heading).join('\n').split('\n')) {
-      const [, pod, command] = /^kubectl exec (\S+) -- (.*)/.exec(line) ?? [];
-      const [, set] = /^kubectl rollout status (.*)/.exec(line) ?? [];
-      if (line.includes('cluster drain')) await beforeDrain?.();
-      if (pod !== undefined) output += await pods.exec(pod, command!);
-      else if (line.startsWith('helm ')) output += await pods.helm(line);
-      else output += await api.shell(set === undefined ? line : `kubectl get ${set}`);
-      if (line.startsWith('helm ')) await pods.rollOut();
-    }
-    return output;
-  };
+  const pods = new Pods(api, await createNetwork(), 6);
+  api.beforeStop(() => pods.close());
   const secret = async (key: string) =>
     atob(await api.shell(`kubectl get secret sluice-logins -o jsonpath={.data.${key}}`));
   const ca = () => readFileSync(join(api.directory, 'ca.crt'));
@@ -41,12 +28,13 @@ it('the recipes of docs/kubernetes.md work', { skip }, async (t) => {
     new Client({ brokers, tls: { ca: ca() }, sasl: { mechanism: 'SCRAM-SHA-256', username, password } });
 
   await t.test('a cluster starts from nothing, and is removed', async () => {
-    assert.match(await follow('Install'), /orders[\s\S]*data-trial-sluice-2" deleted/);
+    assert.match(await pods.follow('Install'), /orders[\s\S]*data-trial-sluice-2" deleted/);
+    await pods.untilAllAreGone();
   });
 
   await t.test('a secured cluster has logins, a console and metrics', async () => {
     writeFileSync(join(api.directory, 'values.yaml'), blocksOf('kubernetes.md', SECURED, 'yaml')[0]!);
-    await follow(SECURED);
+    await pods.follow(SECURED);
     await pods.exec('sluice-0', 'sluice doctor');
     assert.match(await pods.exec('sluice-0', 'sluice cluster describe'), /zone-0.*zone-1.*zone-2/s);
     await using stranger = connect('kafka-0.example.com:9092', 'admin', 'wrong');
@@ -88,10 +76,13 @@ it('the recipes of docs/kubernetes.md work', { skip }, async (t) => {
       for await (const { value } of consumer) received.push(value!);
     })();
     pods.started.length = 0;
-    pods.onRestarted = async (name) =>
+    pods.unsafeStops.length = 0;
+    pods.onReady = async (name) =>
       assert.doesNotMatch(await pods.exec(name, 'sluice topics describe --under-replicated'), /orders/);
-    await Promise.all([follow('Upgrades and restarts').finally(() => (isDone = true)), ...writing]);
+    await Promise.all([pods.follow('Upgrades and restarts').finally(() => (isDone = true)), ...writing]);
     assert.deepEqual(pods.started, ['sluice-2', 'sluice-1', 'sluice-0']);
+    assert.deepEqual(pods.unsafeStops, []);
+    pods.onReady = async () => undefined;
     assert.ok(sent.length > 2);
     await eventually(async () => assert.deepEqual([...new Set(received)].sort(), sent.toSorted()));
     await consumer.close();
@@ -100,8 +91,9 @@ it('the recipes of docs/kubernetes.md work', { skip }, async (t) => {
 
   await t.test('a fourth broker comes and goes, and no other restarts', async () => {
     pods.started.length = 0;
-    await follow('Scaling', async () => {
-      const tooEarly = pods.helm('helm upgrade sluice deploy/helm --reuse-values --set replicas=3');
+    await pods.follow('Scaling', async (line) => {
+      if (!line.includes('cluster drain')) return;
+      const tooEarly = pods.run('helm upgrade sluice deploy/helm --reuse-values --set replicas=3');
       await assert.rejects(tooEarly, /broker 3 still has \d+ replicas/);
       assert.equal(await api.shell('kubectl get statefulset sluice -o jsonpath={.spec.replicas}'), '4');
     });

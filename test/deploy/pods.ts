@@ -1,111 +1,234 @@
 /**
- * Runs the pods of a StatefulSet from the API server as processes, each with its own network and mounts. It stands in for the
- * controller of StatefulSets, the kubelet, DNS, load balancers and cert-manager. It needs a sandbox, whose mounts it changes.
+ * Runs the pods that Kubernetes' controllers create as processes, each with its own network and mounts. It stands in for the
+ * scheduler, the kubelet, DNS, load balancers and cert-manager. It needs a sandbox, whose mounts it changes.
  */
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, openSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { get as getHttp } from 'node:http';
+import { get as getHttps } from 'node:https';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../src/common/base/until.test-support.ts';
 import type { Host, Network } from '../harness/cluster/network.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { endChild, endWithThisProcess, runProgram, runSuccessfully } from '../harness/system/program.ts';
-import type { ApiServer } from './api-server.ts';
-
-/** An object of the API server, which has checked its form. */
-type Resource = ReturnType<typeof JSON.parse>;
+import type { ApiServer, Resource } from './api-server.ts';
+import { blocksOf } from './recipes.ts';
 
 const ZONE_FIELD = "metadata.labels['topology.kubernetes.io/zone']";
+const SYNC_PAUSE_MS = 300;
+const PROBE_PAUSE_MS = 1000;
+const RESTART_PAUSE_MS = 2000;
+const PROBE_TIMEOUT_MS = 10_000;
 
-interface Pod {
-  readonly name: string;
-  readonly spec: Resource;
-  readonly template: string;
+export interface Pod {
+  resource: Resource;
   /** Runs a command in the pod. */
-  readonly prefix: readonly string[];
-  readonly child: ChildProcess;
+  prefix: readonly string[];
+  child?: ChildProcess;
+  isReady: boolean;
+  /** While this is set, the container does not start again. A pod that replaces this one works. */
+  isBroken: boolean;
+  /** How often the container has ended by itself. */
+  failures: number;
+  /** What the startup probe printed last. */
+  probeOutput: string;
 }
 
 export class Pods {
   readonly #api: ApiServer;
   readonly #network: Network;
+  readonly #family: 4 | 6;
   readonly #hosts = new Map<string, Host>();
   readonly #balancers = new Map<string, Server>();
-  readonly #running = new Map<string, Pod>();
+  readonly #pods = new Map<string, Pod>();
+  readonly #knownUids = new Set<string>();
+  readonly #tasks: Promise<void>[] = [];
   #resources: Resource[] = [];
-  /** The names of the pods in the order of their starts. */
+  #isClosed = false;
+  /** The names of the brokers' pods in the order of their creation. */
   readonly started: string[] = [];
-  /** Runs when a restarted pod has become ready. */
-  onRestarted: (name: string) => Promise<void> = async () => undefined;
+  /** A line for each time that a ready pod was deleted while another pod was not ready. */
+  readonly unsafeStops: string[] = [];
+  /** Runs when a pod has passed its probes, before Kubernetes learns of it. */
+  onReady: (name: string) => Promise<void> = async () => undefined;
 
-  constructor(api: ApiServer, network: Network) {
+  /** `family` is that of the pods' addresses in DNS and in probes. */
+  constructor(api: ApiServer, network: Network, family: 4 | 6) {
     this.#api = api;
     this.#network = network;
+    this.#family = family;
     const program = `#!/bin/sh\nexec '${process.execPath}' '${MAIN}' "$@"\n`;
     writeFileSync(this.#at('bin/sluice'), program, { mode: 0o755 });
+    symlinkSync(process.execPath, this.#at('bin/node'));
+    this.#tasks.push(this.#watch());
   }
 
-  /** Resolves when the pods are as the StatefulSet says, and ready. */
-  async rollOut(): Promise<void> {
-    this.#resources = JSON.parse(
-      await this.#api.shell('kubectl get sts,svc,cm,secret,issuer,certificate -o json'),
-    ).items;
-    const [set] = this.#all('StatefulSet');
-    const names = Array.from({ length: set?.spec.replicas ?? 0 }, (_, id) => `${set.metadata.name}-${id}`);
-    for (const name of this.#running.keys()) if (!names.includes(name)) await this.#stop(name);
-    if (set === undefined) return;
-    const certificates = this.#all('Certificate').map(({ spec }) => spec);
-    for (const spec of [...certificates.filter(({ isCA }) => isCA), ...certificates]) await this.#issue(spec);
-    await this.#publishNames(set, names);
-    for (const name of names.filter((each) => !this.#running.has(each))) {
-      await this.#start(set, name);
-      if (set.spec.podManagementPolicy !== 'Parallel') await this.#untilReady(name);
-    }
-    for (const name of names) await this.#untilReady(name);
-    for (const name of names.toReversed()) {
-      if (this.#running.get(name)!.template === JSON.stringify(set.spec.template)) continue;
-      await this.#stop(name);
-      await this.#start(set, name);
-      await this.#untilReady(name);
-      await this.onRestarted(name);
-    }
+  get(name: string): Pod {
+    return this.#pods.get(name) ?? assert.fail(`no pod ${name}`);
   }
 
-  /** Runs a command of Helm, and meanwhile the pods of its hooks. An error includes their output. */
-  async helm(command: string): Promise<string> {
-    let hasEnded = false;
-    let log = '';
-    const result = this.#api.shell(command).finally(() => (hasEnded = true));
-    result.catch(() => undefined);
-    while (!hasEnded) {
-      const { items } = JSON.parse(await this.#api.shell('sleep 0.3; kubectl get pods -o json'));
-      for (const { metadata, spec, status } of items) {
-        if (metadata.annotations?.['helm.sh/hook'] && status.phase === 'Pending')
-          log += await this.#runHook(metadata.name, spec);
-      }
-    }
-    return result.catch((error: Error) => assert.fail(`${error.message}\n${log}`));
+  find(name: string): Pod | undefined {
+    return this.#pods.get(name);
   }
 
-  async #runHook(name: string, spec: Resource): Promise<string> {
-    if (!this.#hosts.has(name)) this.#hosts.set(name, await this.#network.addHost('hook'));
-    const [program, ...args] = [...this.#prefixOf(name, spec), ...spec.containers[0].command];
-    const { exitCode, stderr } = await runProgram(program, args);
-    const patch = JSON.stringify({ status: { phase: exitCode === 0 ? 'Succeeded' : 'Failed' } });
-    await this.#api.shell(`kubectl patch pod ${name} --subresource status --patch '${patch}'`);
-    return stderr.toString();
+  /** Runs the commands under a heading of docs/kubernetes.md, and returns their output. */
+  async follow(heading: string, beforeLine?: (line: string) => Promise<void>): Promise<string> {
+    let output = '';
+    for (const line of blocksOf('kubernetes.md', heading).join('\n').split('\n')) {
+      await beforeLine?.(line);
+      output += await this.run(line);
+    }
+    return output;
+  }
+
+  /** Runs a line in the shell, except `kubectl exec`, which needs a kubelet. An error includes the logs of the pods. */
+  run(line: string): Promise<string> {
+    const [, pod, command] = /^kubectl exec (\S+) -- (.*)/.exec(line) ?? [];
+    return (pod === undefined ? this.#api.shell(line) : this.exec(pod, command!)).catch((error: Error) =>
+      assert.fail([error.message, ...Array.from(this.#hosts.keys(), (name) => this.#logOf(name))].join('\n')),
+    );
   }
 
   async exec(name: string, command: string): Promise<string> {
-    const [program, ...args] = [...this.#running.get(name)!.prefix, 'sh', '-c', command];
+    const [program, ...args] = [...this.get(name).prefix, 'sh', '-c', command];
     return (await runSuccessfully(program!, args)).stdout.toString();
   }
 
+  untilAllAreGone(): Promise<unknown> {
+    return until(() => this.#pods.size === 0, 'all pods are gone');
+  }
+
   async close(): Promise<void> {
+    this.#isClosed = true;
     for (const balancer of this.#balancers.values()) balancer.close();
-    await Promise.all([...this.#running.values()].map(({ child }) => endChild(child, 0)));
+    await Promise.allSettled(this.#tasks);
+  }
+
+  async #watch(): Promise<void> {
+    for (; !this.#isClosed; await sleep(SYNC_PAUSE_MS)) {
+      const { items } = await this.#api.requestPods('GET', '');
+      for (const resource of items) {
+        const { name, uid } = resource.metadata;
+        const pod = this.#pods.get(name);
+        if (pod !== undefined && pod.resource.metadata.uid === uid) pod.resource = resource;
+        else if (!this.#knownUids.has(uid)) await this.#admit(resource);
+      }
+    }
+  }
+
+  async #admit(resource: Resource): Promise<void> {
+    const { name, uid } = resource.metadata;
+    this.#knownUids.add(uid);
+    // Without a node, a deleted pod would be gone at once.
+    if (!(await this.#api.requestPods('POST', `/${name}/binding`, { metadata: { name }, target: { name: 'node' } })))
+      return;
+    await this.#readResources();
+    const certificates = this.#all('Certificate').map(({ spec }) => spec);
+    for (const spec of [...certificates.filter(({ isCA }) => isCA), ...certificates]) await this.#issue(spec);
+    if (resource.spec.restartPolicy === 'Never') return this.#runHook(resource);
+    const [set] = this.#all('StatefulSet');
+    await this.#publishNames(
+      set,
+      Array.from({ length: set.spec.replicas }, (_, id) => `${set.metadata.name}-${id}`),
+    );
+    const pod = { resource, prefix: [], isReady: false, isBroken: false, failures: 0, probeOutput: '' };
+    this.#pods.set(name, pod);
+    this.started.push(name);
+    this.#tasks.push(this.#runPod(name, pod));
+  }
+
+  async #readResources(): Promise<void> {
+    const list = await this.#api.shell('kubectl get sts,svc,cm,secret,issuer,certificate -o json');
+    this.#resources = JSON.parse(list).items;
+  }
+
+  async #runHook(resource: Resource): Promise<void> {
+    const { name } = resource.metadata;
+    await this.#addHost(name);
+    const [program, ...args] = [...this.#prefixOf(resource), ...resource.spec.containers[0].command];
+    const { exitCode, stderr } = await runProgram(program, args);
+    writeFileSync(this.#at(`${name}.log`), stderr);
+    const status = { phase: exitCode === 0 ? 'Succeeded' : 'Failed' };
+    await this.#api.requestPods('PATCH', `/${name}/status`, { status });
+  }
+
+  async #runPod(name: string, pod: Pod): Promise<void> {
+    const isWanted = () => !this.#isClosed && pod.resource.metadata.deletionTimestamp === undefined;
+    while (isWanted()) {
+      if (!pod.isBroken) await this.#runContainer(name, pod, isWanted);
+      if (!isWanted()) break;
+      await this.#report(name, pod, false);
+      await sleep(RESTART_PAUSE_MS);
+      // The kubelet keeps the volumes of config maps up to date.
+      if (isWanted() && !pod.isBroken) await this.#readResources();
+    }
+    if (this.#isClosed) return void (pod.child && (await endChild(pod.child, 0)));
+    const down = [...this.#pods].filter(([, { isReady }]) => !isReady).map(([other]) => other);
+    if (pod.isReady && down.length > 0) this.unsafeStops.push(`${name} stopped while ${down} was not ready`);
+    const wasReady = pod.isReady;
+    pod.isReady = false;
+    await endChild(pod.child!, pod.resource.spec.terminationGracePeriodSeconds * 1000);
+    if (wasReady) assert.equal(pod.child!.exitCode, 0, this.#logOf(name));
+    this.#pods.delete(name);
+    await this.#api.requestPods('DELETE', `/${name}?gracePeriodSeconds=0`);
+  }
+
+  /** Resolves when the container has ended, or when the pod must stop. */
+  async #runContainer(name: string, pod: Pod, isWanted: () => boolean): Promise<void> {
+    const { spec } = pod.resource;
+    const [{ command, startupProbe, readinessProbe, livenessProbe }] = spec.containers;
+    pod.prefix = this.#prefixOf(pod.resource);
+    const log = openSync(this.#at(`${name}.log`), 'a');
+    const child = spawn(pod.prefix[0]!, [...pod.prefix.slice(1), ...command], { stdio: ['ignore', log, log] });
+    endWithThisProcess(child);
+    pod.child = child;
+    let hasStarted = startupProbe === undefined;
+    for (; isWanted(); await sleep(PROBE_PAUSE_MS)) {
+      if (child.exitCode !== null || child.signalCode !== null) return void pod.failures++;
+      hasStarted ||= await this.#passes(name, pod, startupProbe);
+      const isReady =
+        hasStarted && (await this.#passes(name, pod, readinessProbe)) && (await this.#passes(name, pod, livenessProbe));
+      if (isReady && !pod.isReady) await this.onReady(name);
+      if (isReady !== pod.isReady) await this.#report(name, pod, isReady);
+    }
+  }
+
+  async #report(name: string, pod: Pod, isReady: boolean): Promise<void> {
+    const condition = { type: 'Ready', status: isReady ? 'True' : 'False', lastTransitionTime: new Date() };
+    await this.#api.requestPods('PATCH', `/${name}/status`, { status: { phase: 'Running', conditions: [condition] } });
+    pod.isReady = isReady;
+  }
+
+  async #passes(name: string, pod: Pod, { exec, httpGet }: Resource): Promise<boolean> {
+    if (exec !== undefined) {
+      const { exitCode, stdout } = await runProgram(pod.prefix[0]!, [...pod.prefix.slice(1), ...exec.command]);
+      pod.probeOutput = stdout.toString();
+      return exitCode === 0;
+    }
+    const address = { host: this.#hosts.get(name)!.address, port: portOf(pod.resource.spec, httpGet.port) };
+    const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
+    // As the kubelet, it does not check the certificate.
+    const options = { ...address, path: httpGet.path, rejectUnauthorized: false, agent: false, signal };
+    return new Promise((resolve) => {
+      const get = httpGet.scheme === 'HTTPS' ? getHttps : getHttp;
+      get(options, (response) => resolve(response.resume().statusCode === 200)).on('error', () => resolve(false));
+    });
+  }
+
+  async #addHost(name: string): Promise<void> {
+    if (this.#hosts.has(name)) return;
+    const host = await this.#network.addHost(`pod${this.#hosts.size}`);
+    const address = this.#family === 4 ? host.address : `fd00:10::${this.#hosts.size + 2}`;
+    if (this.#family === 6) {
+      await this.#api.shell(`ip address replace fd00:10::1/64 dev ${this.#network.hub.name} nodad
+        ip -n ${host.name} address flush dev eth0; ip -n ${host.name} address add ${address}/64 dev eth0 nodad`);
+    }
+    writeFileSync(this.#at(`${name}.log`), '');
+    this.#hosts.set(name, { ...host, address });
   }
 
   #at(path: string): string {
@@ -144,7 +267,7 @@ export class Pods {
     assert.ok(spec.clusterIP === 'None' && spec.publishNotReadyAddresses, 'pods that are not ready have no names');
     const lines = ['127.0.0.1 localhost'];
     for (const name of names) {
-      if (!this.#hosts.has(name)) this.#hosts.set(name, await this.#network.addHost(name));
+      await this.#addHost(name);
       lines.push(`${this.#hosts.get(name)!.address} ${name}.${set.spec.serviceName}.default.svc.cluster.local`);
     }
     lines.push(`${this.#hosts.get(names[0]!)!.address} ${set.metadata.name}`);
@@ -160,43 +283,19 @@ export class Pods {
       this.#balancers.set(pod, balancer.listen(spec.ports[0].port, address));
     }
     const isMounted = existsSync(this.#at('hosts'));
-    writeFileSync(this.#at('hosts'), `${lines.join('\n')}\n`);
+    const text = `${lines.join('\n')}\n`;
+    if (!isMounted || readFileSync(this.#at('hosts'), 'utf8') !== text) writeFileSync(this.#at('hosts'), text);
     if (!isMounted) await this.#api.shell('mount --bind hosts /etc/hosts');
   }
 
-  async #start(set: Resource, name: string): Promise<void> {
-    const { metadata, spec } = set.spec.template;
-    const [claim] = set.spec.volumeClaimTemplates;
-    const claimName = `${claim.metadata.name}-${name}`;
-    const volume = { name: claim.metadata.name, persistentVolumeClaim: { claimName } };
-    const objects = [
-      {
-        kind: 'PersistentVolumeClaim',
-        metadata: { name: claimName, labels: set.spec.selector.matchLabels },
-        spec: claim.spec,
-      },
-      { kind: 'Pod', metadata: { ...metadata, name }, spec: { ...spec, volumes: [...spec.volumes, volume] } },
-    ];
-    // The API server applies the restricted standard of pod security.
-    await this.#api.shell(
-      'kubectl apply -f -',
-      objects.map((each) => JSON.stringify({ apiVersion: 'v1', ...each })).join('\n'),
-    );
-    const [container] = spec.containers;
-    const prefix = this.#prefixOf(name, spec);
-    const log = openSync(this.#at(`${name}.log`), 'a');
-    const child = spawn(prefix[0]!, [...prefix.slice(1), ...container.command], { stdio: ['ignore', log, log] });
-    endWithThisProcess(child);
-    this.#running.set(name, { name, spec, template: JSON.stringify(set.spec.template), prefix, child });
-    this.started.push(name);
-  }
-
-  #prefixOf(name: string, spec: Resource): string[] {
+  #prefixOf({ metadata, spec }: Resource): string[] {
+    const { name } = metadata;
     const [container] = spec.containers;
     const mounts = container.volumeMounts.map(({ name: volume, mountPath }: Resource) => {
       const source = this.#fillVolume(
         `${volume}-${name}`,
         spec.volumes.find((each: Resource) => each.name === volume),
+        metadata,
       );
       return `mkdir -p ${mountPath}; mount --bind ${source} ${mountPath}`;
     });
@@ -220,14 +319,18 @@ export class Pods {
     ];
   }
 
-  #fillVolume(name: string, { configMap, secret }: Resource = {}): string {
+  #fillVolume(name: string, volume: Resource, metadata: Resource): string {
     const directory = this.#at(`volumes/${name}`);
     mkdirSync(join(directory, 'lost+found'), { recursive: true });
-    const source = configMap
-      ? this.#named('ConfigMap', configMap.name)
-      : secret && this.#named('Secret', secret.secretName);
-    for (const [file, content] of Object.entries<string>(source?.data ?? {}))
-      writeFileSync(join(directory, file), content, secret ? 'base64' : 'utf8');
+    const write = (file: string, content: string | Buffer) => writeFileSync(join(directory, file), content);
+    for (const { configMap, secret, downwardAPI } of volume.projected?.sources ?? [volume]) {
+      for (const { path, fieldRef } of downwardAPI?.items ?? [])
+        write(path, metadata.annotations[/^metadata\.annotations\['(.*)'\]$/.exec(fieldRef.fieldPath)![1]!]);
+      if (configMap === undefined && secret === undefined) continue;
+      const { data } = configMap ? this.#named('ConfigMap', configMap.name) : this.#named('Secret', secret.secretName);
+      const items = (configMap ?? secret).items ?? Object.keys(data).map((key) => ({ key, path: key }));
+      for (const { key, path } of items) write(path, Buffer.from(data[key], secret ? 'base64' : 'utf8'));
+    }
     return directory;
   }
 
@@ -245,29 +348,6 @@ export class Pods {
         );
     }
     return Array.from(values, (pair) => pair.join('='));
-  }
-
-  async #stop(name: string): Promise<void> {
-    const { child, spec } = this.#running.get(name)!;
-    await endChild(child, spec.terminationGracePeriodSeconds * 1000);
-    assert.equal(child.exitCode, 0, this.#logOf(name));
-    this.#running.delete(name);
-    await this.#api.shell(`kubectl delete pod ${name}`);
-  }
-
-  async #untilReady(name: string): Promise<void> {
-    const { child, spec } = this.#running.get(name)!;
-    // As the kubelet, it does not check the certificate.
-    const passes = async ({ httpGet: { scheme, port, path } }: Resource) => {
-      const url = `${scheme}://${this.#hosts.get(name)!.address}:${portOf(spec, port)}${path}`;
-      return (await runProgram('curl', ['--fail', '--insecure', '--noproxy', '*', url])).exitCode === 0;
-    };
-    const isReady = () => {
-      assert.equal(child.exitCode, null, this.#logOf(name));
-      return passes(spec.containers[0].readinessProbe);
-    };
-    await until(isReady, () => this.#logOf(name), { pauseMs: 250 });
-    assert.ok(await passes(spec.containers[0].livenessProbe));
   }
 
   #logOf(name: string): string {

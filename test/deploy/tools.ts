@@ -6,6 +6,7 @@ import type { Available } from '../harness/system/toolchain.ts';
 const PACKAGES = {
   helm: 'kubernetes-helm=4.2.0',
   'kube-apiserver': 'kubernetes-server=1.34.3',
+  'kube-controller-manager': 'kubernetes-server=1.34.3',
   kubectl: 'kubernetes-client=1.34.3',
   etcd: 'etcd=3.4.16',
   'docker-compose': 'docker-compose=5.5.1',

@@ -12,7 +12,7 @@ controller.listener.names=CONTROLLER
 inter.broker.listener.name=INTERNAL
 listener.security.protocol.map=CLIENT:{{ $clients }},EXTERNAL:{{ $clients }},CONTROLLER:{{ $nodes }},INTERNAL:{{ $nodes }}
 log.dirs=/var/lib/kafka/data/log
-sluice.http.listener=0.0.0.0:8092
+sluice.http.listener=[::]:8092
 config.providers=env
 config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
 {{- if include "sluice.rackLabel" . }}
@@ -31,7 +31,7 @@ listener.name.external.ssl.keystore.location=/mnt/external-tls/tls-combined.pem
 {{- end }}
 {{- if .Values.schemaRegistry.enabled }}
 sluice.schema.registry.enable=true
-sluice.schema.registry.listener=0.0.0.0:8081
+sluice.schema.registry.listener=[::]:8081
 sluice.schema.registry.security.listener.name=CLIENT
 {{- end }}
 {{- if .Values.auth.enabled }}

@@ -40,3 +40,12 @@ controllers={{ .Values.controllers }},tls.enabled={{ .Values.tls.enabled }},auth
 {{- define "sluice.rackLabel" -}}
 {{ if (.Values.rack).enabled }}{{ .Values.rack.label | default "topology.kubernetes.io/zone" }}{{ end }}
 {{- end }}
+
+{{- define "sluice.updateStrategy" -}}
+{{ .Values.updateStrategy | default "RollingUpdate" }}
+{{- end }}
+
+{{/* Changes with each upgrade that can start a rollout. */}}
+{{- define "sluice.rolloutChecksum" -}}
+{{ print (include "sluice.updateStrategy" .) (include "sluice.pod" .) | sha256sum }}
+{{- end }}

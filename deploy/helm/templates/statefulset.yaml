@@ -1,7 +1,4 @@
 {{- $name := include "sluice.name" . }}
-{{- $scheme := .Values.tls.enabled | ternary "HTTPS" "HTTP" }}
-{{- $hasExternalCertificate := and .Values.external.enabled .Values.external.issuerRef }}
-{{- $rackLabel := include "sluice.rackLabel" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -9,137 +6,21 @@ metadata:
   labels: {{- include "sluice.labels" . | nindent 4 }}
   annotations:
     sluice/fixed-values: {{ include "sluice.fixedValues" . }}
+    sluice/rollout-checksum: {{ include "sluice.rolloutChecksum" . | quote }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-pods
-  # No pod is ready before the controllers have found each other, so none may wait for another. Updates still go one by one.
+  # No pod is ready before the controllers have found each other, so none may wait for another to start.
+  # A rollout then goes from the last pod to the first, and does not look at the pods that it has not reached.
+  # rollout-check.yaml does that before the first stop, and the startup probe before each further one.
   podManagementPolicy: Parallel
   updateStrategy:
-    type: RollingUpdate
+    type: {{ include "sluice.updateStrategy" . }}
   # Clients learn meanwhile that the broker is back.
   minReadySeconds: 5
   selector:
     matchLabels: {{- include "sluice.selector" . | nindent 6 }}
-  template:
-    metadata:
-      labels: {{- merge (include "sluice.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
-      annotations:
-        sluice/config-checksum: {{ include "sluice.serverProperties" . | sha256sum | quote }}
-        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
-    spec:
-      # A service named kafka would add variables such as KAFKA_PORT, which a broker reads as options.
-      enableServiceLinks: false
-      automountServiceAccountToken: false
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ quote . }}
-        {{- end }}
-      {{- end }}
-      {{- range $field := list "serviceAccountName" "nodeSelector" "tolerations" "priorityClassName" "topologySpreadConstraints" "affinity" }}
-      {{- with get $.Values $field }}
-      {{ $field }}: {{ toJson . }}
-      {{- end }}
-      {{- end }}
-      {{- if not .Values.affinity }}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: {{- include "sluice.selector" . | nindent 20 }}
-      {{- end }}
-      {{- if and $rackLabel (not .Values.topologySpreadConstraints) }}
-      topologySpreadConstraints:
-        - topologyKey: {{ $rackLabel }}
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "sluice.selector" . | nindent 14 }}
-      {{- end }}
-      containers:
-        - name: sluice
-          image: "{{ required "Set image.repository to where you have pushed the image." .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command:
-            - sh
-            - -ec
-            - | {{- include "sluice.startScript" . | nindent 14 }}
-          env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef: { fieldPath: metadata.name }
-            {{- if $rackLabel }}
-            - name: RACK
-              valueFrom:
-                fieldRef: { fieldPath: "metadata.labels['{{ $rackLabel }}']" }
-            {{- end }}
-            - name: SLUICE_BROKERS
-              value: $(POD_NAME).{{ include "sluice.podDomain" . }}:9092
-            - name: SLUICE_COMMAND_CONFIG
-              value: /mnt/config/admin.properties
-            {{- if .Values.auth.enabled }}
-            - name: ADMIN_PASSWORD
-              valueFrom:
-                secretKeyRef: { name: {{ quote .Values.auth.secretName }}, key: admin-password }
-            - name: METRICS_TOKEN
-              valueFrom:
-                secretKeyRef: { name: {{ quote .Values.auth.secretName }}, key: metrics-token }
-            {{- end }}
-            {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
-          ports:
-            - { name: client, containerPort: 9092 }
-            - { name: controller, containerPort: 9093 }
-            - { name: internal, containerPort: 9094 }
-            - { name: http, containerPort: 8092 }
-            {{- if .Values.schemaRegistry.enabled }}
-            - { name: registry, containerPort: 8081 }
-            {{- end }}
-            {{- if .Values.external.enabled }}
-            - { name: external, containerPort: 9095 }
-            {{- end }}
-          # Updates and the disruption budget wait for this probe, so the next broker stops only when this one has caught up.
-          readinessProbe:
-            httpGet: { path: /health/caught-up, port: http, scheme: {{ $scheme }} }
-            periodSeconds: 5
-            timeoutSeconds: 5
-          # The process responds during log recovery too. A restart does not help a broker that waits for others.
-          livenessProbe:
-            httpGet: { path: /health/live, port: http, scheme: {{ $scheme }} }
-            periodSeconds: 10
-            timeoutSeconds: 10
-            failureThreshold: 12
-          resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
-          volumeMounts:
-            - { name: data, mountPath: /var/lib/kafka/data }
-            - { name: config, mountPath: /mnt/config, readOnly: true }
-            {{- if .Values.tls.enabled }}
-            - { name: tls, mountPath: /mnt/tls, readOnly: true }
-            {{- end }}
-            {{- if $hasExternalCertificate }}
-            - { name: external-tls, mountPath: /mnt/external-tls, readOnly: true }
-            {{- end }}
-            {{- with .Values.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
-      volumes:
-        - name: config
-          configMap: { name: {{ $name }} }
-        {{- if .Values.tls.enabled }}
-        - name: tls
-          secret: { secretName: {{ $name }}-tls }
-        {{- end }}
-        {{- if $hasExternalCertificate }}
-        - name: external-tls
-          secret: { secretName: {{ $name }}-external-tls }
-        {{- end }}
-        {{- with .Values.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
+  template: {{- include "sluice.pod" . | nindent 4 }}
   volumeClaimTemplates:
     - metadata:
         name: data
