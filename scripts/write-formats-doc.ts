@@ -90,7 +90,7 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
       'sluice.restore.id':
         'A restore is running, and producers wait. Without it they can write. Backups leave out such a topic as a whole.',
       'sluice.mirror':
-        'The phase, the topic id at the source, stopped partitions, gaps, and the configs that clients have changed. Without it, producers can write.',
+        'The phase, the topic id at the source, stopped partitions, gaps, the starts of the source that will follow, and the configs that clients have changed. Without it, producers can write.',
       'sluice.mirror.origin':
         'The offsets of the switch, for its report and for the way back. It names its topic id, so a copy means nothing.',
       'sluice.attachment':

@@ -280,4 +280,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The mirror {{ $labels.mirror }} is more than 5 minutes behind, or cannot copy.
-          description: Run "sluice mirrors describe" with its name, which gives the lag and the reason for each partition.
+          description: Run "sluice doctor", which names the topics, the reason and the remedy.

@@ -156,7 +156,7 @@ export interface MirrorSwitch {
   readonly kind: 'promote' | 'failover';
   readonly step: 'planned' | 'draining' | 'stopping' | 'sealing' | 'opening' | 'done' | 'refused';
   readonly refusal: string | null;
-  /** Of a promotion: records that the source has deleted and this cluster still has, if there are any. */
+  /** Of a promotion: records that the source has deleted and this cluster still has. Of a failover: that the source still takes writes. */
   readonly notes?: readonly MirrorProblem[];
   readonly topics: readonly {
     readonly name: string;

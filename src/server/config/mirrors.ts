@@ -105,7 +105,9 @@ export interface MirroredTopic {
   readonly localConfigs?: readonly string[];
   /** Partitions that stay stopped until `resume`. */
   readonly stopped?: Readonly<Partial<Record<StopReason, readonly number[]>>>;
-  /** The latest ranges that the source deleted before they were copied. `to` is exclusive. */
+  /** By partition: where the source's logs began at that time. The records before them are deleted here a week later. */
+  readonly sourceStarts?: { readonly at: Timestamp; readonly offsets: readonly Offset[] };
+  /** The latest ranges that the source deleted before they were copied, until the log starts after them. `to` is exclusive. */
   readonly gaps?: readonly { readonly partition: number; readonly from: Offset; readonly to: Offset }[];
   readonly mayLackTombstones?: boolean;
 }
@@ -160,6 +162,11 @@ export function hasSecret({ tls, sasl, registry }: LoginSecrets): boolean {
 /** Only SluiceAlterMirror changes these. */
 export function isMirrorConfig(name: string): boolean {
   return name === MIRROR_CONFIG || name === ORIGIN_CONFIG || name.startsWith(MIRROR_KEY_PREFIX);
+}
+
+/** Kafka Streams gives these topics an unlimited retention, and deletes the records that it has processed. */
+export function isRepartitionTopic(name: string): boolean {
+  return name.endsWith('-repartition');
 }
 
 export function isRunning(change: Switch | null): boolean {

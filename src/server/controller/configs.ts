@@ -4,7 +4,13 @@ import { pushAll } from '../../common/base/collections/push-all.ts';
 import type { AlterConfigsRequest, AlterConfigsResponse } from '../../common/protocol/apis/alter-configs.ts';
 import type { IncrementalAlterConfigsRequest } from '../../common/protocol/apis/incremental-alter-configs.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
-import { type AlterResult, type AlterTarget, alterIncrementally, alterWholly } from '../config/alter.ts';
+import {
+  ALTER_OPERATION,
+  type AlterResult,
+  type AlterTarget,
+  alterIncrementally,
+  alterWholly,
+} from '../config/alter.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
@@ -47,12 +53,19 @@ export function incrementalAlterConfigs(
       current,
       resource.configs.map(({ name, configOperation, value }) => ({ name, operation: configOperation, value })),
     );
-    return isInternal ? result : ofClient(current, result);
+    const named = resource.configs
+      .filter(({ configOperation }) => configOperation === ALTER_OPERATION.SET)
+      .map(({ name }) => name);
+    return isInternal ? result : ofClient(current, result, named);
   });
 }
 
-function ofClient(current: ReadonlyMap<string, string>, result: AlterResult): AlterResult {
-  return result.ok ? { ...result, changes: withLocalConfigs(current, result.changes) } : result;
+function ofClient(
+  current: ReadonlyMap<string, string>,
+  result: AlterResult,
+  named: readonly string[] = [],
+): AlterResult {
+  return result.ok ? { ...result, changes: withLocalConfigs(current, result.changes, named) } : result;
 }
 
 export function alterConfigsErrorResponse(

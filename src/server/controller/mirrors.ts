@@ -118,16 +118,18 @@ function checkTopics(image: MetadataImage, { mirrorId, topics }: SluiceAlterMirr
 
 /**
  * Adds to a client's changes of a topic that its mirror must leave them alone. Otherwise a longer retention would end in silence.
+ * `named` are the configs that it sets one by one. They count also if they have that value already.
  * A config that is removed follows the source again.
  */
 export function withLocalConfigs(
   current: ReadonlyMap<string, string>,
   changes: readonly ConfigChange[],
+  named: readonly string[] = [],
 ): readonly ConfigChange[] {
   const state = parseStored<MirroredTopic>(current.get(MIRROR_CONFIG));
   if (state === undefined) return changes;
   const others = changes.filter(({ name }) => name !== MIRROR_CONFIG);
-  const names = new Set(state.localConfigs);
+  const names = new Set([...(state.localConfigs ?? []), ...named.filter((name) => !name.includes('.throttled.'))]);
   for (const { name, value } of others) {
     if (value === null) names.delete(name);
     else if (value !== current.get(name) && !name.includes('.throttled.')) names.add(name);

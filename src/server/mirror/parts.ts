@@ -62,6 +62,8 @@ export interface PartitionReport extends MirrorPartition {
   readonly isSettled: boolean;
   /** The records at the end were compared with the source, and nothing has called for another check since. */
   readonly isChecked: boolean;
+  /** Of both logs, while they are checked. What the source had then is committed here. */
+  readonly starts?: { readonly local: Offset; readonly source: Offset } | undefined;
   /** With the ids of the source. */
   readonly openTransactions: readonly { readonly producerId: number; readonly firstOffset: Offset }[];
   readonly copiedBytes: number;

@@ -64,13 +64,13 @@ export function attachedPolicy(): TopicPolicy {
   return { writeRefusal, refusesTrimming: true, fixedPartitions: READ_ONLY_REASON };
 }
 
-export function mirroredPolicy(value: string): TopicPolicy {
+export function mirroredPolicy(value: string, topic: string): TopicPolicy {
   const { mirror = 'NAME', mirrorId, phase, cutAt, savedEpochs } = parseStored<Partial<MirroredTopic>>(value) ?? {};
   const isTemporary = phase === 'sealing';
   const errorCode = isTemporary ? ErrorCode.NOT_ENOUGH_REPLICAS : ErrorCode.POLICY_VIOLATION;
   const message = isTemporary
     ? `the topic is leaving the mirror ${mirror}, and takes writes in a moment`
-    : `only the mirror ${mirror} writes to the topic. To end that, run: sluice mirrors promote ${mirror}`;
+    : `only the mirror ${mirror} writes to the topic. Write to its source. To see whether it can move here, run: sluice mirrors promote ${mirror} --topic ${topic} --dry-run`;
   const hasUnsavedRecords = phase === 'saving' || phase === 'cutting';
   return {
     writeRefusal: { errorCode, message, isTemporary },

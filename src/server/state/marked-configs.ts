@@ -8,7 +8,7 @@ const CAUSE = 'Apache Kafka drops sluice.* configs from its metadata, and so doe
 const MARKED = POLICY_CONFIGS.flatMap(({ name, policy, whenLost, isMarkedAtOnce }) => {
   if (whenLost === undefined) return [];
   const kind = { ...whenLost, severity: 'warning', remedy: `${whenLost.remedy} ${CAUSE}` } as const;
-  return { name, kind, isMarkedAtOnce, hold: policy!('true').retentionHolds![0]! };
+  return { name, kind, isMarkedAtOnce, hold: policy!('true', '').retentionHolds![0]! };
 });
 
 interface Replica extends TopicPartition {

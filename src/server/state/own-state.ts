@@ -33,7 +33,7 @@ export type StateRow = readonly [
 
 interface Rules {
   /** What the config adds to the policy of its topic. */
-  readonly policy?: (value: string) => TopicPolicy;
+  readonly policy?: (value: string, topic: string) => TopicPolicy;
   /** If `true`, it would stop the writer of a system topic, add other records to it, or take its records from the disks. */
   readonly isFeatureSwitch?: boolean;
   /** No person has set it, so a backup leaves it out without a note. */

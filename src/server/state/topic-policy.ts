@@ -25,7 +25,7 @@ export function topicPolicy(name: string, configs: Configs = new Map()): TopicPo
   for (const { name: config, policy: policyOf } of POLICY_CONFIGS) {
     const value = configs.get(config)?.trim();
     if (!value) continue;
-    const { retentionHolds = [], ...added } = policyOf!(value);
+    const { retentionHolds = [], ...added } = policyOf!(value, name);
     policy = { ...policy, ...added, retentionHolds: retentionHolds.concat(policy.retentionHolds ?? []) };
   }
   return policy;

@@ -28,8 +28,14 @@ export interface Problem {
   readonly failure: Failure;
   /** The subject for programs that read the log. A line has those of its first subject. */
   readonly fields?: LogFields;
-  /** What the remedy asks to run: the words after `sluice`, and the name of a group or the like. */
-  readonly command?: { readonly words: readonly string[]; readonly name: string };
+  /** What the remedy asks to run, the harmless one first. */
+  readonly commands?: readonly Command[];
+}
+
+/** The words after `sluice`, and the name of a group or the like. */
+export interface Command {
+  readonly words: readonly string[];
+  readonly name: string;
 }
 
 export function failureOf(error: unknown): Failure {

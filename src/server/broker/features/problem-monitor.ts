@@ -102,6 +102,13 @@ function reportOf(alike: readonly Problem[]): ReportedProblem {
     affects: named.map(({ subject }) => subject).join(', ') + more,
     reason: failure.message.slice(0, MAX_REASON_LENGTH),
     remedy: failure.remedy ?? kind.remedy,
-    commands: named.flatMap(({ command }) => (command ? [{ words: [...command.words], name: command.name }] : [])),
+    commands: commandsOf(named),
   };
+}
+
+/** Each once, and the first ones of all problems before their second ones. */
+function commandsOf(problems: readonly Problem[]): ReportedProblem['commands'] {
+  const ranked = problems.flatMap(({ commands = [] }) => commands.map((command, rank) => ({ command, rank })));
+  const sorted = ranked.sort((left, right) => left.rank - right.rank).map(({ command }) => command);
+  return [...new Map(sorted.map(({ words, name }) => [`${words} ${name}`, { words: [...words], name }])).values()];
 }

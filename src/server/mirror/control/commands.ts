@@ -22,6 +22,7 @@ import { type Call, readCall } from './call-bodies.ts';
 import type { Coordinator } from './coordinator.ts';
 import { failure, success } from './frames.ts';
 import { type Control, type Job, openJob } from './job.ts';
+import { liveSourceNotes } from './live-source.ts';
 import { mirroringBrokers } from './peers.ts';
 import { quietEnds } from './promotion.ts';
 import { byPartition, idsOf, Refusal, silentBroker, topicsOfSwitch, whyNoSwitch } from './switch-topics.ts';
@@ -112,7 +113,7 @@ export class Commands {
       case 'promote':
         return this.#withNotes(this.#find(body.name), await this.#switch(action, body));
       case 'failover':
-        return this.#switch(action, body);
+        return this.#withLiveSource(this.#find(body.name), await this.#switch(action, body));
       case 'delete':
         return this.#delete(withoutSwitch(this.#find(body.name)));
     }
@@ -312,6 +313,14 @@ export class Commands {
       return [{ subject: `mirror ${mirror.name}`, message, remedy: `Run sluice mirrors verify ${mirror.name}.` }];
     });
     return notes.length > 0 ? { ...view, notes } : view;
+  }
+
+  async #withLiveSource(mirror: MirrorDefinition, view: MirrorSwitch): Promise<MirrorSwitch> {
+    if (view.step !== 'done' && view.step !== 'planned') return view;
+    const topics = view.topics.flatMap(({ name }) => this.#control.store.topic(name) ?? []);
+    // A source that cannot be read is what a failover expects.
+    const notes = await this.#withJob(mirror, undefined, (job) => liveSourceNotes(job, topics)).catch(() => []);
+    return notes.length > 0 ? { ...view, notes: [...(view.notes ?? []), ...notes] } : view;
   }
 
   /** A client that still asks about its switch must not begin it again. */

@@ -24,7 +24,7 @@ const NOT_FOLLOWING: ProblemKind = {
   check: 'mirror-follow',
   severity: 'warning',
   summary: 'A mirror cannot copy some topics, groups, schemas or ACLs',
-  remedy: 'See the details: sluice mirrors describe NAME',
+  remedy: 'Brokers keep trying. The description of the mirror has the details.',
 };
 const SLOW_SWITCH: ProblemKind = {
   check: 'mirror-switch',
@@ -36,8 +36,7 @@ const LATE_WRITES: ProblemKind = {
   check: 'mirror-late-writes',
   severity: 'error',
   summary: 'The former source has records that this cluster lacks',
-  remedy:
-    'Move its producers here, and copy the records that you need. To end this check, run: sluice mirrors delete NAME',
+  remedy: 'Move its producers here, and copy the records that you need.',
 };
 const OTHER_BROKERS: ProblemKind = {
   check: 'mirror-brokers',
@@ -49,8 +48,7 @@ const FORGOTTEN_SWITCH: ProblemKind = {
   check: 'mirror-older-metadata',
   severity: 'error',
   summary: 'A mirror is paused, because the metadata is older than its last switch',
-  remedy:
-    'Open the topics that had switched with sluice mirrors failover NAME. If others remain, then resume the mirror.',
+  remedy: 'Fail over only the topics that had switched. If others remain, then resume the mirror.',
 };
 
 interface Task {
@@ -113,8 +111,8 @@ export class Coordinator {
 
   *problems(): Iterable<Problem> {
     for (const [name, run] of this.#runs) {
-      const command = { words: ['mirrors', 'describe'], name };
-      for (const problem of problemsOf(run)) yield { ...problem, fields: { mirror: name }, command };
+      const commands = [{ words: ['mirrors', 'describe'], name }];
+      for (const problem of problemsOf(run)) yield { ...problem, fields: { mirror: name }, commands };
     }
   }
 }
@@ -123,7 +121,10 @@ function problemsOf({ job: { mirror, image, clock }, beganMs, problems }: Run): 
   const why = mirror.isFinished ? undefined : whyNoMirrors(image());
   if (why !== undefined) return [{ kind: OTHER_BROKERS, subject: `mirror ${mirror.name}`, failure: { message: why } }];
   if (mirror.hasForgottenSwitch && !mirror.isFinished && !isRunning(mirror.switch)) {
-    const failure = { message: 'the metadata is from before its last promotion or failover' };
+    const failure = {
+      message: 'the metadata is from before its last promotion or failover',
+      remedy: `Open each topic that had switched: sluice mirrors failover ${mirror.name} --topic TOPIC. If others remain, then run: sluice mirrors resume ${mirror.name}`,
+    };
     return [{ kind: FORGOTTEN_SWITCH, subject: `mirror ${mirror.name}`, failure }];
   }
   const isSlow = clock.monotonicMs() - beganMs >= SLOW_STEP_MS;

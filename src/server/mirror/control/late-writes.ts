@@ -7,7 +7,7 @@ import type { FoundOffset } from '../../../client/offset-request.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
-import { nameOf, partitionsOf } from '../../backup/job.ts';
+import { matchesAny, nameOf, partitionsOf } from '../../backup/job.ts';
 import { MIRROR_CONFIG, type MirroredTopic, ORIGIN_CONFIG, parseStored } from '../../config/mirrors.ts';
 import { attemptEach, type Problems } from '../follow/problems.ts';
 import { isSameTopic, readSourceTopics } from '../follow/source-topics.ts';
@@ -32,7 +32,8 @@ export class LateWrites {
     // A registry that still runs at the source writes whenever it elects a leader.
     const switched = store
       .allTopics()
-      .filter(({ name, state, origin }) => name !== SCHEMAS_TOPIC && !state && origin?.mirrorId === mirror.id);
+      .filter(({ name, state, origin }) => name !== SCHEMAS_TOPIC && !state && origin?.mirrorId === mirror.id)
+      .filter(({ name }) => !matchesAny(mirror.exclude, name));
     try {
       if (switched.length > 0) await this.#look(switched);
     } catch (error) {
@@ -63,11 +64,19 @@ export class LateWrites {
       if (await this.#isCopiedBack(topic)) return [];
       if (!(await hasOnlyOwnWrites(this.#job, end, from, end.offset))) {
         const message = `the source has records from offset ${copiedTo} on, which were not copied before the switch`;
-        return [{ subject, message, remedy: null }];
+        return [{ subject, message, remedy: this.#remedyFor(topic) }];
       }
       this.#quietTo.set(subject, end.offset);
     }
     return [];
+  }
+
+  /** A mirror that still copies other topics cannot be deleted. */
+  #remedyFor({ name }: LocalTopic): string {
+    const { mirror } = this.#job;
+    const excluded = [...mirror.exclude, name].map((each) => `--exclude ${each.includes('*') ? `'${each}'` : each}`);
+    const command = mirror.isFinished ? `delete ${mirror.name}` : `alter ${mirror.name} ${excluded.join(' ')}`;
+    return `Move its producers here, and copy the records that you need. Then end this check: sluice mirrors ${command}`;
   }
 
   async #isCopiedBack({ name, id }: LocalTopic): Promise<boolean> {

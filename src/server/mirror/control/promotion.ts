@@ -106,7 +106,9 @@ async function checkedEnds(job: Job, change: Switch, topics: readonly LocalTopic
   const ends = await sourceEnds(job, topics, 'read_uncommitted');
   const open = (await sourceEnds(job, topics, 'read_committed')).find(({ offset }, at) => offset < ends[at]!.offset);
   if (open !== undefined)
-    throw new Refusal(`${nameOf(open)} has an open transaction at the source. Let its producer end it`);
+    throw new Refusal(
+      `${nameOf(open)} has an open transaction at the source. Let its producer end it. That of a killed producer ends after its transaction.timeout.ms`,
+    );
   return ends;
 }
 
@@ -151,7 +153,7 @@ function differenceOf(
   for (const { name, partitions, state } of topics) {
     const there = listed.get(name);
     if (there === undefined)
-      return `the source does not show ${name} any more. Delete the copy, or fail that topic over`;
+      return `the source does not show ${name} any more. To keep the copy, run: sluice mirrors failover ${mirror.name} --topic ${name}`;
     if (![ZERO_UUID, there.topicId].includes(state!.sourceTopicId)) return `the source has created ${name} again`;
     if (there.partitions.length !== partitions)
       return `${name} has ${partitions} partitions here, and ${there.partitions.length} at the source`;
@@ -217,5 +219,7 @@ function refuseProblems(problems: readonly MirrorProblem[]): void {
 }
 
 function refuseUnread(error: unknown): never {
-  throw new Refusal(`the source cannot be read: ${messageOf(error)}. If it is lost, use sluice mirrors failover`);
+  throw new Refusal(
+    `the source cannot be read: ${messageOf(error)}. Try again when it responds. A failover is only for a source that is lost`,
+  );
 }

@@ -98,7 +98,7 @@ export function descriptionOf(
     partitions: partitionViews(mirrored, reports),
     gaps: mirrored.flatMap(({ name: topic, state }) => state?.gaps?.map((gap) => ({ topic, ...gap })) ?? []),
     savedTails: mirrored.flatMap(({ name: topic, state }) =>
-      state?.savedIn ? [{ topic, savedIn: state.savedIn }] : [],
+      state?.savedIn && control.store.topic(state.savedIn) ? [{ topic, savedIn: state.savedIn }] : [],
     ),
     lastSwitch: mirror.switch && switchOf(control, mirror, mirror.switch, reports),
   };

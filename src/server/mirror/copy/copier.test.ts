@@ -47,7 +47,10 @@ class Site {
       login: () => ({}),
       topic: () => ({ id: 'local', state: this.state }),
       topicsOf: () => [],
-      changeTopics: async (_: unknown, [change]: TopicChange[]) => this.change(change!.state!),
+      changeTopics: async (_: unknown, [change]: TopicChange[]) => {
+        this.state = change!.state!;
+        this.change({});
+      },
     };
     const context = {
       clock,
@@ -261,6 +264,17 @@ describe('the copier', () => {
     await site.copy('b');
     assert.deepEqual([site.state.gaps, site.findings], [[{ partition: 0, from: 1, to: 9 }], ['mirror-gaps']]);
     assert.equal(site.partition.lastStableOffset, 10);
+  });
+
+  scenario('forgets a gap when its log starts after it', async (site, source) => {
+    await site.copy('a');
+    Object.assign(source, { start: 9, end: 9 });
+    await site.copy('b');
+    site.partition.log.upkeep.advanceStartOffset(8);
+    assert.deepEqual(site.findings, ['mirror-gaps']);
+    site.partition.log.upkeep.advanceStartOffset(9);
+    await site.copy('c');
+    assert.deepEqual([site.state.gaps, site.findings], [undefined, []]);
   });
 
   scenario('stops if compaction has removed a marker', async (site, source) => {

@@ -16,13 +16,25 @@ import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { emptyBatches, runsFrom } from '../../../common/records/batch-runs.ts';
 import { type LeaderLog, NO_BATCHES, usableBatches } from '../../backup/leader-log.ts';
-import { MAX_LISTED, type MirroredTopic, type StopReason } from '../../config/mirrors.ts';
+import { isRepartitionTopic, MAX_LISTED, type MirroredTopic, type StopReason } from '../../config/mirrors.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { originalProducerId } from '../../replication/restored-batches.ts';
 import { type Failure, failureOf, type Problem, type ProblemKind } from '../../system/problem.ts';
 import type { MirrorContext, PartitionReport } from '../parts.ts';
 import { type Continuation, checkEnd } from './check-end.ts';
-import { GAPS, LAGGING, STOPPED, STOPS, WAITING } from './findings.ts';
+import {
+  type Advice,
+  adviceFor,
+  type Cause,
+  describing,
+  GAPS,
+  gapAdvice,
+  LAGGING,
+  resuming,
+  STOPPED,
+  STOPS,
+  WAITING,
+} from './findings.ts';
 import { Lag, type SourceSample } from './lag.ts';
 import { abortOpenTransactions, appendRuns, openTransactions, readLocal } from './local-log.ts';
 import { PhaseWork } from './phase-work.ts';
@@ -86,7 +98,16 @@ export class PartitionCopy {
   /** Stands in for the time at which the copy was last complete, until that is known. */
   #assumedCompleteAt: Timestamp | undefined;
   #wantedStart: Offset = 0;
-  #retry: { failure: Failure; isFailed: boolean; sinceMs: number; count: number; retryAtMs: number } | undefined;
+  #retry:
+    | {
+        failure: Failure;
+        cause: Cause | undefined;
+        isFailed: boolean;
+        sinceMs: number;
+        count: number;
+        retryAtMs: number;
+      }
+    | undefined;
   #copiedBytes = 0;
   /** Appends above the high watermark, each with the bytes that were copied before it. */
   readonly #uncommitted: { readonly end: Offset; readonly bytesBefore: number }[] = [];
@@ -137,6 +158,11 @@ export class PartitionCopy {
 
   get #isChecked(): boolean {
     return this.#stage.name === 'checked';
+  }
+
+  /** What the source has deleted of it is processed, so nobody misses it. */
+  get #isPurged(): boolean {
+    return isRepartitionTopic(this.partition.topic) && this.partition.log.config.retentionMs < 0;
   }
 
   close(): void {
@@ -190,11 +216,11 @@ export class PartitionCopy {
     this.lag.forgetPending();
   }
 
-  fail(error: unknown, isFailed = error instanceof SluiceError && NEEDS_OPERATOR.has(error.code)): void {
+  fail(error: unknown, isFailed = error instanceof SluiceError && NEEDS_OPERATOR.has(error.code), cause?: Cause): void {
     const nowMs = this.#context.clock.monotonicMs();
     const { sinceMs = nowMs, count = 0 } = this.#retry ?? {};
     const retryAtMs = nowMs + backoffMs(RETRY, count + 1);
-    this.#retry = { failure: failureOf(error), isFailed, sinceMs, count: count + 1, retryAtMs };
+    this.#retry = { failure: failureOf(error), cause, isFailed, sinceMs, count: count + 1, retryAtMs };
     this.source = undefined;
     this.requireCheck();
   }
@@ -222,7 +248,8 @@ export class PartitionCopy {
       checkedEpoch: this.#checkedEpoch,
       batchEpoch: this.#lastBatch?.end === end ? this.#lastBatch.epoch : undefined,
       expiredBefore: config.deletePolicy && config.retentionMs >= 0 ? at - config.retentionMs : -Infinity,
-      wasUnwatched: !isEmpty && seen !== undefined && seen.start < end && at - seen.at >= MIN_UNWATCHED_MS,
+      wasUnwatched:
+        !isEmpty && !this.#isPurged && seen !== undefined && seen.start < end && at - seen.at >= MIN_UNWATCHED_MS,
       isAccepted: this.#acceptedEnd === end,
     });
     const isCurrent = (): boolean => generation === this.generation && partition.log.nextOffset === end;
@@ -269,7 +296,9 @@ export class PartitionCopy {
     if (response === undefined) {
       const { latest } = this.lag;
       this.#retry = undefined;
-      if (latest !== undefined) this.#noteSource({ at, start: latest.start, stable: latest.stable, end: latest.end });
+      // A measurement between two fetches has no start.
+      const start = this.#checkedSample?.start ?? -1;
+      if (latest !== undefined) this.#noteSource({ at, start, stable: latest.stable, end: latest.end });
       return;
     }
     if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, `${this.#name} at the source`);
@@ -350,6 +379,12 @@ export class PartitionCopy {
     if (this.#stage.name === 'halting' && !this.isBusy && this.#isRetryDue)
       this.#store(withStop(this.#stage.reason, partition.partition));
     if (!this.#isChecked || !this.usesSource || this.lag.complete === undefined) return;
+    const { startOffset } = partition;
+    const hasPassedGap = this.#state.gaps?.some(
+      (gap) => gap.partition === partition.partition && gap.to <= startOffset,
+    );
+    if (hasPassedGap && this.#mayAppend && !this.isBusy)
+      this.#store(withoutGapsBefore(partition.partition, startOffset));
     const { start, stable } = this.lag.complete;
     // A mirrored queue has no ledger, but the source deletes only what its ledger no longer needs.
     if (partition.log.config.queue !== undefined && start >= 0) partition.log.upkeep.retainFrom('jobs', start);
@@ -375,19 +410,18 @@ export class PartitionCopy {
       });
   }
 
-  #status(): { state: MirrorState; failure?: Failure | undefined } {
+  #status(): { state: MirrorState; failure?: Failure | undefined; cause?: Cause | undefined } {
     const { phase } = this.#state;
     if (phase === 'saving' || phase === 'cutting') return { state: 'aligning', failure: this.#work.failure };
     if (phase === 'sealing') return { state: 'switching', failure: this.#work.failure };
     const { name, reason, detail } = this.#stage;
     if (reason !== undefined) {
-      const { message, remedy } = STOPS[reason];
-      const failure = { message: detail === undefined ? message : `${message} (${detail})`, remedy };
+      const failure = { message: detail === undefined ? STOPS[reason] : `${STOPS[reason]} (${detail})` };
       // `resume` can end a stop only after it is stored.
-      return { state: name === 'halted' ? 'failed' : 'waiting', failure };
+      return { state: name === 'halted' ? 'failed' : 'waiting', failure, cause: reason };
     }
     const failure = this.#retry?.failure ?? this.#work.failure;
-    if (this.#retry?.isFailed === true) return { state: 'failed', failure };
+    if (this.#retry?.isFailed === true) return { state: 'failed', failure, cause: this.#retry.cause };
     if (phase === 'stopping') return { state: 'switching', failure };
     if (this.#isPaused) return { state: 'paused' };
     if (failure !== undefined) return { state: 'waiting', failure };
@@ -399,6 +433,7 @@ export class PartitionCopy {
     const { topic, topicId, partition, highWatermark } = this.partition;
     const { state, failure } = this.#status();
     const lag = state === 'failed' ? undefined : this.lag.measure(highWatermark, this.#context.clock.wallMs());
+    const source = Math.min(this.lag.complete?.start ?? -1, this.#checkedSample?.start ?? -1);
     return {
       topic,
       topicId,
@@ -415,6 +450,7 @@ export class PartitionCopy {
       switchId: this.#state.switchId ?? null,
       isSettled: this.#work.isSettled(this.#state),
       isChecked: this.#isChecked,
+      starts: state === 'mirroring' && source >= 0 ? { local: this.partition.startOffset, source } : undefined,
       openTransactions: openTransactions(this.partition).map(({ producerId, transactionStartOffset }) => ({
         producerId: originalProducerId(producerId),
         firstOffset: transactionStartOffset,
@@ -425,31 +461,42 @@ export class PartitionCopy {
   }
 
   *problems(): Generator<Problem> {
-    const { topic, partition, highWatermark, startOffset } = this.partition;
+    const { topic, partition, highWatermark, startOffset, log } = this.partition;
     const { mirror, gaps, mayLackTombstones } = this.#state;
-    const problem = (kind: ProblemKind, { message, remedy }: Failure, subject = this.#name): Problem => ({
+    const problem = (kind: ProblemKind, message: string, { remedy, commands }: Advice, subject = this.#name) => ({
       kind,
       subject,
       failure: { message: `mirror ${mirror}: ${message}`, remedy },
       fields: { mirror, topic, partition },
+      commands,
     });
-    const { state, failure } = this.#status();
+    const { state, failure, cause } = this.#status();
     const { lagSeconds } = this.lag.measure(highWatermark, this.#context.clock.wallMs());
     if (failure !== undefined) {
-      if (state === 'failed' || failure === this.#work.failure) yield problem(STOPPED, failure);
-      else if (this.hasWaitedLong) yield problem(WAITING, failure);
+      const isStopped = state === 'failed' || failure === this.#work.failure;
+      const advice = isStopped && cause ? adviceFor(cause, mirror, topic) : describing(mirror, failure.remedy);
+      if (isStopped || this.hasWaitedLong) yield problem(isStopped ? STOPPED : WAITING, failure.message, advice);
     } else if ((lagSeconds ?? 0) > MAX_LAG_SECONDS) {
-      const remedy = this.#isPaused ? `Run sluice mirrors resume ${mirror}.` : undefined;
-      yield problem(LAGGING, { message: `the copy is more than ${MAX_LAG_SECONDS} seconds behind`, remedy });
+      const advice = this.#isPaused ? resuming(mirror) : describing(mirror);
+      yield problem(LAGGING, `the copy is more than ${MAX_LAG_SECONDS} seconds behind`, advice);
     }
-    const gap = gaps?.findLast((each) => each.partition === partition && each.to >= startOffset);
-    if (gap !== undefined)
-      yield problem(GAPS, {
-        message: `the offsets ${gap.from} to ${gap.to - 1} are missing, and a truncation of the source before them cannot be ruled out`,
-      });
+    const copyAgain = () => adviceFor('tombstones', mirror, topic);
+    const gap = gaps?.findLast((each) => each.partition === partition && each.to > startOffset);
+    if (gap !== undefined && !this.#isPurged) {
+      const message = `the offsets ${gap.from} to ${gap.to - 1} are missing, and a truncation of the source before them cannot be ruled out`;
+      // A log that is only compacted refuses DeleteRecords.
+      yield problem(GAPS, message, log.config.deletePolicy ? gapAdvice(this.partition, gap.to) : copyAgain());
+    }
     if (mayLackTombstones === true && partition === 0)
-      yield problem(GAPS, { message: 'tombstones and transaction markers may be missing' }, topic);
+      yield problem(GAPS, 'tombstones and transaction markers may be missing', copyAgain(), topic);
   }
+}
+
+function withoutGapsBefore(partition: number, startOffset: Offset): StateChange {
+  return ({ gaps = [], ...state }) => {
+    const others = gaps.filter((gap) => gap.partition !== partition || gap.to > startOffset);
+    return others.length === 0 ? state : { ...state, gaps: others };
+  };
 }
 
 function withGap(gap: NonNullable<MirroredTopic['gaps']>[number]): StateChange {

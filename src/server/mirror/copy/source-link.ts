@@ -141,11 +141,16 @@ export class SourceLink implements LoopContext {
       copy.fail(
         new SluiceError('INCONSISTENT_TOPIC_ID', 'the source has deleted the topic and created it again'),
         true,
+        'recreated',
       );
     } else if (typeof topic === 'number' || leader === undefined) {
       // A broker that has just started may not know the topic yet.
       const message = typeof topic === 'number' ? 'the source has deleted the topic' : 'the source lacks the partition';
-      copy.fail(new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', message), copy.hasWaitedLong);
+      copy.fail(
+        new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', message),
+        copy.hasWaitedLong,
+        typeof topic === 'number' ? 'deleted' : 'recreated',
+      );
     } else if (leader < 0) {
       copy.fail(brokerError(ErrorCode.LEADER_NOT_AVAILABLE, 'the source'));
     } else {
@@ -202,7 +207,7 @@ export class SourceLink implements LoopContext {
       'INCONSISTENT_CLUSTER_ID',
       `${from} is another cluster: ${clusterId}, not ${sourceClusterId}`,
       {
-        remedy: `Correct the address with sluice mirrors alter ${name} --from. If the source is lost, run sluice mirrors failover ${name}.`,
+        remedy: `Correct the address: sluice mirrors alter ${name} --from HOST:PORT. A failover is only for a source that is lost.`,
       },
     );
   }

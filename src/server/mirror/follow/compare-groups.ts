@@ -19,6 +19,7 @@ import {
   isLocal,
   isShareGroup,
   mayHaveMembers,
+  SESSIONS_EXPIRE,
   titleOf,
 } from './group-scope.ts';
 import { attemptEach, type Problems } from './problems.ts';
@@ -40,7 +41,13 @@ export async function groupObstacles(scope: GroupScope): Promise<Problems> {
     const subject = titleOf(group);
     const topic = mayHaveMembers(group) ? await topicInUse(scope, group) : undefined;
     if (topic !== undefined)
-      return [{ subject, message: `its members still read ${topic} at the source`, remedy: 'Stop them first.' }];
+      return [
+        {
+          subject,
+          message: `its members still read ${topic} at the source`,
+          remedy: `Stop them first. ${SESSIONS_EXPIRE}`,
+        },
+      ];
     const isUsedHere = isLocal(job, group.id) || mayHaveMembers(local.groups.get(group.id));
     return isUsedHere ? whyBehind(scope, group) : whyInexact(scope, group);
   });

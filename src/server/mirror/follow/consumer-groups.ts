@@ -15,6 +15,9 @@ import { nameOf } from '../../backup/job.ts';
 import { type CopyResult, type GroupScope, mayHaveMembers } from './group-scope.ts';
 import type { WrittenPositions } from './written-positions.ts';
 
+/** A group has no members here, so an offset that does not change would expire, perhaps while the source is lost. */
+const RENEW_MS = 3_600_000;
+
 export interface Commit extends TopicPartition, Committed {
   readonly leaderEpoch: number;
   readonly metadata: string;
@@ -63,10 +66,13 @@ export async function copyCommits(
   const deleted = copiesAmong(scope, present, written).filter((each) => !kept.has(nameOf(each)));
   if (deleted.length > 0) allOrThrow(await deleteGroupOffsets(local, id, deleted, { signal }));
   // The last round commits everything, so that no offset expires right after the promotion.
-  const changed = isLast ? wanted : lacking(wanted, present);
+  const now = job.clock.wallMs();
+  const isRenewed = isLast || Math.abs(now - written.renewedAt) >= RENEW_MS;
+  const changed = isRenewed ? wanted : lacking(wanted, present);
   await written.replace(wanted, signal, async () => {
     if (changed.length > 0) allOrThrow(await commitGroupOffsets(local, id, changed, { signal }));
   });
+  if (isRenewed) written.renewedAt = now;
   if (isLast) await confirm(scope, id);
   return 'copied';
 }

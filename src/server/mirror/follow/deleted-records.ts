@@ -1,12 +1,14 @@
-/** A mirror never removes a record because its source has, since it may hold the only copy. It names such records instead. */
+/** Names the records that the source has deleted and the copy still has. It may hold the only copy of them. */
 
 import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
 import { listOffsetsAt } from '../../../client/list-offsets.ts';
 import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import { partitionName } from '../../../common/base/units.ts';
 import { MAX_PARALLEL, partitionsOf } from '../../backup/job.ts';
+import { isRepartitionTopic } from '../../config/mirrors.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
+import { followsStart, KEPT_DAYS } from './log-starts.ts';
 import type { Problems } from './problems.ts';
 import { isSameTopic, readSourceTopics } from './source-topics.ts';
 
@@ -14,8 +16,9 @@ const TIMEOUT_MS = 5000;
 
 export async function deletedAtSource(job: MirrorJob, topics: readonly LocalTopic[]): Promise<Problems> {
   const listed = await readSourceTopics(job);
-  const same = topics.filter(({ name, state, origin }) =>
-    isSameTopic(listed.get(name), (state ?? origin)!.sourceTopicId),
+  const same = topics.filter(
+    ({ name, state, origin }) =>
+      !isRepartitionTopic(name) && isSameTopic(listed.get(name), (state ?? origin)!.sourceTopicId),
   );
   const found = await inParallel(same, { limit: MAX_PARALLEL, signal: job.signal }, (topic) =>
     deletedIn(job, topic, Math.min(topic.partitions, listed.get(topic.name)!.partitions.length)),
@@ -23,7 +26,8 @@ export async function deletedAtSource(job: MirrorJob, topics: readonly LocalTopi
   return found.flat();
 }
 
-async function deletedIn(job: MirrorJob, { name, state, origin }: LocalTopic, count: number): Promise<MirrorProblem[]> {
+async function deletedIn(job: MirrorJob, topic: LocalTopic, count: number): Promise<MirrorProblem[]> {
+  const { name, state, origin } = topic;
   const settings = { signal: job.signal, timeoutMs: TIMEOUT_MS };
   const partitions = partitionsOf([{ name, partitions: count }]);
   const trimmed = (await listOffsetsAt(job.source, partitions, 'earliest', settings)).filter(
@@ -36,10 +40,14 @@ async function deletedIn(job: MirrorJob, { name, state, origin }: LocalTopic, co
     // After a switch, later offsets have the records of this cluster.
     const before = Math.min(offset, state === undefined ? (origin!.ends[partition] ?? 0) : ends[at]!.offset);
     if (kept[at]!.offset < 0 || kept[at]!.offset >= before) return [];
+    const remove = `sluice topics delete-records ${name} --partition ${partition} --before ${before}`;
+    const keep = `sluice config alter topic ${name} --set retention.ms=-1`;
     return {
       subject: partitionName(name, partition),
       message: `the source has deleted its records before offset ${before}; they can still be read here, and were not compared`,
-      remedy: `To delete them here too, run: sluice topics delete-records ${name} --partition ${partition} --before ${before}`,
+      remedy: followsStart(job, topic)
+        ? `The mirror deletes them ${KEPT_DAYS} to ${2 * KEPT_DAYS} days after the source. To keep them, run: ${keep}`
+        : `To delete them here too, run: ${remove}`,
     };
   });
 }

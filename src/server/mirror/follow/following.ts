@@ -8,6 +8,7 @@ import { followAcls } from './acls.ts';
 import { groupObstacles } from './compare-groups.ts';
 import { type GroupScope, groupScope } from './group-scope.ts';
 import { GroupCopier } from './groups.ts';
+import { followStarts, followsStart } from './log-starts.ts';
 import { Planner } from './plan.ts';
 import { attempt, type Problems } from './problems.ts';
 import { followSchemas, type OpenRegistry, releaseSchemas } from './schemas.ts';
@@ -57,13 +58,16 @@ export class Following {
     const ofTopics = await attempt(job, 'topics', () =>
       followTopics(job, source, this.#dependencies.defaultReplicas()),
     );
-    const scope = await groupScope(job, followedTopics(job, source));
+    const followed = followedTopics(job, source);
+    const reports = followed.some((topic) => followsStart(job, topic)) ? await job.reports() : [];
+    const scope = await groupScope(job, followed);
     const ofGroups = await attempt(job, 'groups', () => rounds.groups.copy(scope));
     if (job.clock.monotonicMs() >= rounds.settingsDueMs) {
       rounds.settingsProblems = await this.#followSettings(scope);
       rounds.settingsDueMs = job.clock.monotonicMs() + SETTINGS_INTERVAL_MS;
     }
-    return [...ofTopics, ...ofGroups, ...rounds.settingsProblems];
+    const ofStarts = await attempt(job, 'deleted records', () => followStarts(job, followed, reports));
+    return [...ofTopics, ...ofGroups, ...ofStarts, ...rounds.settingsProblems];
   }
 
   /** Groups that would lose or repeat records if these topics were promoted now. */
@@ -128,11 +132,15 @@ function scopeOf(job: MirrorJob, source: SourceTopics, names: readonly string[],
 }
 
 /** Throws while a leader changes, so that the step is repeated. */
-function whyIncomplete({ topics, ends }: GroupScope, topic: string): Problems {
+function whyIncomplete({ job, topics, ends }: GroupScope, topic: string): Problems {
   const count = topics.get(topic)?.partitions;
   if (count === undefined)
     return [
-      { subject: topic, message: 'the source has deleted, recreated or hidden it', remedy: 'Fail this topic over.' },
+      {
+        subject: topic,
+        message: 'the source has deleted, recreated or hidden it',
+        remedy: `To keep the copy, run: sluice mirrors failover ${job.mirror.name} --topic ${topic}`,
+      },
     ];
   for (let partition = 0; partition < count; partition++) {
     const key = nameOf({ topic, partition });

@@ -17,6 +17,10 @@ export interface GroupScope {
   readonly isLast: boolean;
 }
 
+/** Killed consumers, static members and Kafka Streams do not leave their group. */
+export const SESSIONS_EXPIRE =
+  'If they have stopped, wait until their sessions expire: 45 seconds, or their session.timeout.ms.';
+
 /** `local` if consumers of this cluster use the group. */
 export type CopyResult = 'copied' | 'local';
 

@@ -48,8 +48,12 @@ export class Planner {
     const { wanted, denied, failed } = await readConfigs(job, selected);
     const hidden = [...wanted].filter(([, { fallbacks }]) => Object.keys(fallbacks).length > 0).map(([name]) => name);
     this.#note(
-      'The source hides retention configs of these topics. Hidden limits are off here until you set them',
+      'The source hides retention configs of these topics. Until you set them here, the copies keep records for a week longer than the source',
       hidden,
+    );
+    this.#note(
+      'These topics are compacted or can delay records, so they stay on local disks',
+      [...wanted].filter(([, { isUntiered }]) => isUntiered).map(([name]) => name),
     );
     this.#note(
       'These topic configs are not copied',

@@ -31,7 +31,7 @@ export async function readSourceTopics({ source, signal, mirror, clock }: Mirror
   if (mirror.revision > 0 && (clusterId ?? '') !== mirror.sourceClusterId) {
     const message = `${mirror.from} is now cluster ${clusterId}, but the source is ${mirror.sourceClusterId}`;
     throw new SluiceError('INCONSISTENT_CLUSTER_ID', message, {
-      remedy: `Correct the address with sluice mirrors alter ${mirror.name} --from, or fail over.`,
+      remedy: `Correct the address: sluice mirrors alter ${mirror.name} --from HOST:PORT. A failover is only for a source that is lost.`,
     });
   }
   const found = new Map<string, TopicInfo>();

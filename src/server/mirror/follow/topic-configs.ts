@@ -1,12 +1,14 @@
 /** Which configs the copy of a topic gets. */
 import { alterConfigs, type ConfigChange, type ConfigEntry, describeConfigs } from '../../../client/admin/configs.ts';
 import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import { DELAYED_DELIVERY_CONFIG, QUEUE_CONFIG } from '../../../common/config-names/queues.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { inChunks } from '../../backup/job.ts';
 import { MIRROR_CONFIG, type MirroredTopic, parseStored } from '../../config/mirrors.ts';
 import { parseValue } from '../../config/option.ts';
 import { findTopicOption } from '../../config/topic-options.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
+import { is } from '../../state/config-policies.ts';
 import { configRules } from '../../state/own-state.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
@@ -22,8 +24,11 @@ export interface WantedConfigs {
   readonly unset: readonly string[];
   /** Unknown here, or with a value that is not allowed. */
   readonly skipped: readonly string[];
+  /** The mirror asks for tiered storage, which this topic cannot have. */
+  readonly isUntiered?: boolean;
 }
 
+const TIERING = 'remote.storage.enable';
 const KEEPS_EVERYTHING = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' };
 
 export function wantedConfigs(
@@ -47,8 +52,21 @@ export function wantedConfigs(
   // The topic may be compacted, and then the source ignores its retention.
   if (set['cleanup.policy'] === undefined) for (const name of Object.keys(KEEPS_EVERYTHING)) delete set[name];
   Object.assign(set, overrides);
+  const isUntiered = is(set[TIERING], 'true') && !canBeTiered(set);
+  if (isUntiered) delete set[TIERING];
+  for (const unit of ['ms', 'bytes']) {
+    // One value serves all topics of a mirror, and the local retention must not exceed the total one.
+    const [local, total] = [`local.retention.${unit}`, Number(set[`retention.${unit}`])];
+    if (total >= 0 && Number(set[local]) > total) set[local] = '-2';
+  }
   const fallbacks = Object.fromEntries(Object.entries(KEEPS_EVERYTHING).filter(([name]) => set[name] === undefined));
-  return { set, fallbacks, unset, skipped };
+  return { set, fallbacks, unset, skipped, ...(isUntiered && { isUntiered }) };
+}
+
+/** A queue without a value turns delayed delivery on with its first delayed job. */
+function canBeTiered(configs: Readonly<Record<string, string>>): boolean {
+  const mayDelay = is(configs[DELAYED_DELIVERY_CONFIG] ?? configs[QUEUE_CONFIG], 'true');
+  return !mayDelay && !configs['cleanup.policy']?.includes('compact');
 }
 
 export function configChange(name: string, wanted: WantedConfigs, own: ReadonlyMap<string, string>): ConfigChange[] {

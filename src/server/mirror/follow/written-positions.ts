@@ -1,13 +1,15 @@
 /** Tells the positions of a group that the mirror has written from those of consumers in this cluster. */
 
 import { SluiceError } from '../../../common/base/errors.ts';
-import type { TopicPartition } from '../../../common/base/units.ts';
+import type { Timestamp, TopicPartition } from '../../../common/base/units.ts';
 import { nameOf } from '../../backup/job.ts';
 
 /** Writes that have failed, and may still take effect. */
 const MAX_UNCONFIRMED = 8;
 
 export class WrittenPositions<Position extends TopicPartition> {
+  /** When all positions were last written, also the unchanged ones. */
+  renewedAt: Timestamp = 0;
   readonly #mayRewind: (topic: string) => boolean;
   /** What a partition can have if only the mirror has written since the last round. */
   readonly #expected = new Map<string, readonly Position[]>();

@@ -13,7 +13,7 @@ import { MAX_PARALLEL } from '../../backup/job.ts';
 import { endOfProgress, exportProgress, importProgress, progressBelow } from '../../backup/parts/share-progress.ts';
 import { listAllGroups } from '../../backup/save-settings.ts';
 import { isOfClient } from '../follow/consumer-groups.ts';
-import { groupsOf, isShareGroup } from '../follow/group-scope.ts';
+import { groupsOf, isShareGroup, SESSIONS_EXPIRE } from '../follow/group-scope.ts';
 import type { MirrorJob } from '../parts.ts';
 
 /** By topic, one of the groups whose members read it now. */
@@ -85,7 +85,7 @@ export async function rewindGroups(job: MirrorJob, cuts: ReadonlyMap<string, rea
     } catch (cause) {
       if (!(cause instanceof SluiceError)) throw cause;
       if (cause.code === 'GROUP_ID_NOT_FOUND') return;
-      const remedy = `If ${id} has members on this cluster, stop them.`;
+      const remedy = `If ${id} has members on this cluster, stop them. ${SESSIONS_EXPIRE}`;
       throw new SluiceError(cause.code, `group ${id} cannot go back to the cut: ${cause.message}`, { cause, remedy });
     }
   });

@@ -55,7 +55,7 @@ export class LostStates {
         if (isQueue(configsOf(this.#dependencies.image(), RESOURCE_TYPE.TOPIC, topic))) continue;
         const words = ['groups', 'reset-offsets', '--topic', `${topic}:${lost}`, '--to-earliest', '--execute'];
         const subject = `${topic}:${lost} of ${groupId}`;
-        found.push({ kind: LOST, subject, failure: FAILURE, command: { words, name: groupId } });
+        found.push({ kind: LOST, subject, failure: FAILURE, commands: [{ words, name: groupId }] });
       }
     }
     this.#found = found;

@@ -72,7 +72,7 @@ export async function checkNoMirrors(cluster: Cluster, findings: Findings): Prom
   for (const { name, state } of await listAnyMirrors(cluster)) {
     if (state === 'switched') continue;
     const message = `Apache Kafka would stop the mirror ${name}, and let producers write to its topics`;
-    const remedy = `Before a node returns to Kafka, run "sluice mirrors promote ${name}" or "failover", and delete the mirror.`;
+    const remedy = `Before a node returns to Kafka, stop the clients of the source, run "sluice mirrors promote ${name}", and delete the mirror.`;
     findings.error('migration-mirrors', message, remedy);
   }
 }

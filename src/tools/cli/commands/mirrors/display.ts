@@ -36,7 +36,7 @@ export function printSwitch({ kind, topics, refusal, notes = [] }: MirrorSwitch)
     );
     printLine('Records that it has deleted may still be here. If it responds, "sluice mirrors verify" lists them.');
   }
-  printProblems('note', notes);
+  printProblems(kind === 'failover' ? 'warning' : 'note', notes);
   const count = topics.reduce((sum, each) => sum + each.abortedCount, 0);
   if (count === 0) return;
   const aborted = topics.flatMap(({ name, aborted }) => aborted.map((each) => ({ topic: name, ...each })));

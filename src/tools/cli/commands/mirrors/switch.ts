@@ -2,12 +2,13 @@
 
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { MirrorSwitch } from '../../../../client/admin/mirror-types.ts';
+import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { confirm } from '../../input/approve.ts';
 import { duration } from '../../input/times.ts';
-import { DRY_RUN_MESSAGE, printJson, printMessage } from '../../output/output.ts';
+import { DRY_RUN_MESSAGE, printJson, printMessage, printWarning } from '../../output/output.ts';
 import { printSwitch } from './display.ts';
 
 interface SwitchOptions extends ClientOptions {
@@ -30,10 +31,16 @@ export async function switchTopics(kind: MirrorSwitch['kind'], name: string, opt
     kind === 'promote'
       ? admin.promoteMirror(name, { ...settings, dryRun })
       : admin.failOverMirror(name, { ...settings, dryRun });
-  const makePlan = async () => ({
-    action: `end the mirroring of ${topics.join(', ') || `all topics of ${name}`} for good${loss}`,
-    targets: (await run(true)).topics.map(({ name: topic, missingRecords }) => ({ topic, missingRecords })),
-  });
+  const makePlan = async () => {
+    const plan = await run(true);
+    if (kind === 'failover')
+      for (const note of plan.notes ?? [])
+        printWarning(visibleText(`${note.subject}: ${note.message}. ${note.remedy}`));
+    return {
+      action: `end the mirroring of ${topics.join(', ') || `all topics of ${name}`} for good${loss}`,
+      targets: plan.topics.map(({ name: topic, missingRecords }) => ({ topic, missingRecords })),
+    };
+  };
   if (!dryRun) await confirm(options, makePlan, 'always');
   const result = await run(dryRun);
   if (result.refusal !== null) process.exitCode = ExitCode.FAILED;

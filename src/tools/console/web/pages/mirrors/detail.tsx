@@ -21,19 +21,25 @@ export function MirrorPage({ params: { name = '' } }: { params: Query }) {
   );
 }
 
-function warningsOf({ name, problems, partitions, gaps, savedTails, lastSwitch }: MirrorDetails): string[] {
+function warningsOf({ name, problems, partitions, gaps }: MirrorDetails): string[] {
   const all = new Set([
-    ...(lastSwitch?.refusal ? [`The last switch was refused: ${lastSwitch.refusal}`] : []),
     ...problems.map(({ subject, message, remedy }) => `${subject}: ${message}${remedy ? `. ${remedy}` : ''}`),
     ...partitions.flatMap(({ topic, reason }) => (reason === null ? [] : [`${topic}: ${reason}`])),
     ...gaps.map(
       ({ topic, partition, first, last }) =>
         `${topic}-${partition}: the source deleted the offsets ${first} to ${last} before they were copied.`,
     ),
-    ...savedTails.map(({ topic, savedIn }) => `The records that were cut from ${topic} are in ${savedIn}.`),
   ]);
   const more = all.size > MAX_WARNINGS ? [`"sluice mirrors describe ${name}" shows more.`] : [];
   return [...all].slice(0, MAX_WARNINGS).concat(more);
+}
+
+/** What has happened, and needs no action. */
+function historyOf({ savedTails, lastSwitch }: MirrorDetails): string[] {
+  return [
+    ...(lastSwitch?.refusal ? [`The last switch was refused: ${lastSwitch.refusal}`] : []),
+    ...savedTails.map(({ topic, savedIn }) => `The records that were cut from ${topic} are in ${savedIn}.`),
+  ];
 }
 
 function Details({ mirror }: { mirror: MirrorDetails }) {
@@ -59,6 +65,9 @@ function Details({ mirror }: { mirror: MirrorDetails }) {
           ['Last switch', lastSwitch === null ? 'None' : `${lastSwitch.kind}, ${lastSwitch.step}`],
         ]}
       />
+      {historyOf(mirror).map((text) => (
+        <p key={text}>{text}</p>
+      ))}
       <Section title="Partitions">
         <Table
           label="Partitions"

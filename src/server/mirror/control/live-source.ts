@@ -1,0 +1,32 @@
+/** A failover does not stop its source. If that still has the topics, producers can write to both clusters. */
+
+import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
+import { someOf } from '../../backup/job.ts';
+import { isSameTopic, readSourceTopics } from '../follow/source-topics.ts';
+import type { LocalTopic, MirrorJob } from '../parts.ts';
+
+/** A lost source must not hold up the command. */
+const MAX_WAIT_MS = 2000;
+
+export async function liveSourceNotes(job: MirrorJob, topics: readonly LocalTopic[]): Promise<MirrorProblem[]> {
+  const listed = await withTimeout(job.clock, MAX_WAIT_MS, readSourceTopics(job));
+  const live = topics.filter(({ name, state, origin }) => {
+    const there = listed?.get(name);
+    if (name === SCHEMAS_TOPIC || !isSameTopic(there, (state ?? origin)!.sourceTopicId)) return false;
+    return there!.partitions.some(({ leader }) => leader >= 0);
+  });
+  if (live.length === 0) return [];
+  const names = someOf(live.map(({ name }) => name));
+  const isDone = live.every(({ state }) => state === undefined);
+  return [
+    {
+      subject: `source ${job.mirror.from}`,
+      message: `it is running and still takes writes to ${names}. After a failover, they never arrive here`,
+      remedy: isDone
+        ? 'Stop its producers now, or move them to this cluster.'
+        : 'A promotion loses nothing. If only some topics have failed, name them with --topic.',
+    },
+  ];
+}
