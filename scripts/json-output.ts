@@ -54,6 +54,7 @@ const DECODED_PART = {
 } as const;
 
 const MIRROR_PROBLEM = { subject: 'string', message: 'string', remedy: 'string?' } as const;
+const MIRROR_LEFTOVER = { ...MIRROR_PROBLEM, names: ['string'] } as const;
 const MIRROR_RANGE = { ...PARTITION, from: 'number', to: 'number' } as const;
 const MIRROR_PROGRESS = {
   state: 'string',
@@ -75,6 +76,7 @@ const MIRROR_SWITCH = value({
   step: 'string',
   refusal: 'string?',
   'notes?': [MIRROR_PROBLEM],
+  'leftBehind?': [MIRROR_LEFTOVER],
   topics: [
     {
       name: 'string',
@@ -793,6 +795,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     missingRights: [MIRROR_PROBLEM],
     conflicts: [MIRROR_PROBLEM],
     notes: ['string'],
+    'leftBehind?': [MIRROR_LEFTOVER],
     executed: 'boolean',
   }),
   'mirrors list': value([MIRROR]),
@@ -800,6 +803,8 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     ...MIRROR,
     topics: ['string'],
     exclude: ['string'],
+    'groups?': ['string'],
+    'configs?': 'json',
     acls: 'boolean',
     schemas: 'string',
     maxBytesPerSecond: 'number?',
@@ -810,6 +815,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     gaps: [MIRROR_RANGE],
     savedTails: [{ topic: 'string', savedIn: 'string' }],
     problems: [MIRROR_PROBLEM],
+    'leftBehind?': [MIRROR_LEFTOVER],
     lastSwitch: 'json',
   }),
   'mirrors alter': CHANGED_MIRROR,
@@ -819,6 +825,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     partitions: 'number',
     comparedBatches: 'number',
     differences: [MIRROR_PROBLEM],
+    'leftBehind?': [MIRROR_LEFTOVER],
     'notes?': [MIRROR_PROBLEM],
   }),
   'mirrors promote': MIRROR_SWITCH,

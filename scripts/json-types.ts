@@ -25,6 +25,7 @@ export const NAMED_TYPES: Readonly<Record<string, Fields>> = {
   Latency: objectAt('perf latency', 'latencyMs'),
   ChangedJobs: objectAt('queues retry'),
   ChangedMirror: objectAt('mirrors pause'),
+  MirrorLeftover: objectAt('mirrors verify', 'leftBehind?'),
   MirrorProblem: objectAt('mirrors verify', 'differences'),
   MirrorRange: objectAt('mirrors describe', 'gaps'),
   MirrorSwitch: objectAt('mirrors promote'),

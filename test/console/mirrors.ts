@@ -9,10 +9,11 @@ export function testMirrors(context: Context): void {
     const admin = served.client.admin();
     await page.open(served, '/mirrors');
     await page.page.getByText('There are no mirrors').waitFor();
-    await using source = await startBroker({ topics: { parcels: 1 } });
-    await admin.createMirror({ name: 'north', from: source.bootstrapServers, schemas: false });
+    await using source = await startBroker({ topics: { parcels: 1, drafts: 1 } });
+    await admin.createMirror({ name: 'north', from: source.bootstrapServers, schemas: false, exclude: ['drafts'] });
     await page.row('north').getByRole('link').click();
     await page.row('parcels').getByText('mirroring').waitFor();
+    await page.page.getByText('these are excluded: drafts').waitFor();
     await page.photograph('mirror');
     await admin.failOverMirror('north');
     await page.page.getByText('failover, done').waitFor();

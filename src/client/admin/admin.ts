@@ -68,7 +68,7 @@ import type {
   MirrorVerifyOptions,
   NewMirror,
 } from './mirror-types.ts';
-import { callMirrors, createMirror, switchMirror, verifyMirror } from './mirrors.ts';
+import { alterMirror, callMirrors, createMirror, planMirror, switchMirror, verifyMirror } from './mirrors.ts';
 import { allOrThrow, type Outcome } from './outcome.ts';
 import {
   type DeletedRecords,
@@ -463,7 +463,7 @@ export class Admin implements MirrorAdmin {
 
   /** What `createMirror` would copy, and what prevents it. */
   async planMirror(mirror: NewMirror, settings?: CallSettings): Promise<MirrorPlan> {
-    return callMirrors(this.#cluster, 'plan', checked('mirror', mirror, newMirror), check.callSettings(settings));
+    return planMirror(this.#cluster, checked('mirror', mirror, newMirror), check.callSettings(settings));
   }
 
   /** Starts to copy topics from another cluster. Rejects if the plan has missing rights or conflicts. */
@@ -483,7 +483,7 @@ export class Admin implements MirrorAdmin {
   async alterMirror(name: string, change: MirrorChange, settings?: CallSettings): Promise<void> {
     checked('name', name, text);
     checked('change', change, mirrorChange);
-    await callMirrors(this.#cluster, 'alter', { ...change, name }, check.callSettings(settings));
+    await alterMirror(this.#cluster, name, change, check.callSettings(settings));
   }
 
   async pauseMirror(name: string, settings?: CallSettings): Promise<void> {

@@ -49,6 +49,7 @@ export const newMirror = fields<NewMirror>(
   {
     ...changeable,
     topics: names,
+    groups: names,
     acls: flag,
     schemas: flag,
     configs: mapOf(text),
@@ -57,7 +58,10 @@ export const newMirror = fields<NewMirror>(
     replaceSchemas: flag,
   },
 );
-export const mirrorChange = fields<MirrorChange>({}, { ...changeable, from: text });
+export const mirrorChange = fields<MirrorChange>(
+  {},
+  { ...changeable, from: text, addTopics: names, addGroups: names, setConfigs: mapOf(text), resetConfigs: names },
+);
 export const verifySettings = settings<MirrorVerifyOptions & CallSettings>({
   signal: abortSignal,
   topics: names,

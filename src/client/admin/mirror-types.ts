@@ -46,6 +46,8 @@ export interface NewMirror {
   /** Patterns, in which `*` stands for any text. Default: all topics. */
   readonly topics?: readonly string[];
   readonly exclude?: readonly string[];
+  /** All groups that the source lists are copied. These are copied even if it does not list them. */
+  readonly groups?: readonly string[];
   /** Default false. */
   readonly acls?: boolean;
   /** Default true. */
@@ -68,6 +70,14 @@ export interface MirrorChange {
   readonly login?: MirrorLogin;
   readonly exclude?: readonly string[];
   readonly maxBytesPerSecond?: number | null;
+  /** Patterns. One that is among the excluded topics is removed there. */
+  readonly addTopics?: readonly string[];
+  /** Groups that the source does not list. */
+  readonly addGroups?: readonly string[];
+  /** Topic configs that replace those of the source. */
+  readonly setConfigs?: Readonly<Record<string, string>>;
+  /** These no longer replace those of the source. */
+  readonly resetConfigs?: readonly string[];
 }
 
 /** Something that a mirror cannot do. */
@@ -75,6 +85,12 @@ export interface MirrorProblem {
   readonly subject: string;
   readonly message: string;
   readonly remedy: string | null;
+}
+
+/** Something of the source that a mirror does not copy. Brokers of earlier versions report none. */
+export interface MirrorLeftover extends MirrorProblem {
+  /** Up to 5,000 topics, groups or configs. The message has the first ones. */
+  readonly names: readonly string[];
 }
 
 /** Offsets of a partition. `to` is exclusive. */
@@ -101,6 +117,7 @@ export interface MirrorPlan {
   readonly missingRights: readonly MirrorProblem[];
   readonly conflicts: readonly MirrorProblem[];
   readonly notes: readonly string[];
+  readonly leftBehind?: readonly MirrorLeftover[];
 }
 
 /** `waiting` ends by itself, and `failed` needs an operator. */
@@ -138,6 +155,9 @@ export interface MirrorSummary extends MirrorProgress {
 export interface MirrorDescription extends MirrorSummary {
   readonly topics: readonly string[];
   readonly exclude: readonly string[];
+  /** Those that were named. Brokers of earlier versions omit this and `configs`. */
+  readonly groups?: readonly string[];
+  readonly configs?: Readonly<Record<string, string>>;
   readonly acls: boolean;
   readonly schemas: MirrorPlan['schemas'];
   readonly maxBytesPerSecond: number | null;
@@ -147,6 +167,8 @@ export interface MirrorDescription extends MirrorSummary {
   readonly gaps: readonly MirrorRange[];
   readonly savedTails: readonly { readonly topic: string; readonly savedIn: string }[];
   readonly problems: readonly MirrorProblem[];
+  /** As found within the last minute, or when the source last responded. Missing until it has. */
+  readonly leftBehind?: readonly MirrorLeftover[];
   readonly lastSwitch: MirrorSwitch | null;
 }
 
@@ -158,6 +180,8 @@ export interface MirrorSwitch {
   readonly refusal: string | null;
   /** Of a promotion: records that the source has deleted and this cluster still has. Of a failover: that the source still takes writes. */
   readonly notes?: readonly MirrorProblem[];
+  /** Of a promotion. */
+  readonly leftBehind?: readonly MirrorLeftover[];
   readonly topics: readonly {
     readonly name: string;
     /** By partition: the first offset that was not copied. */
@@ -181,6 +205,7 @@ export interface MirrorVerification {
   readonly differences: readonly MirrorProblem[];
   /** Records that the source has deleted and this cluster still has, if there are any. */
   readonly notes?: readonly MirrorProblem[];
+  readonly leftBehind?: readonly MirrorLeftover[];
 }
 
 /** For `promoteMirror` and `failOverMirror`. */

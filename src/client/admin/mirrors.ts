@@ -8,6 +8,7 @@ import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import type {
   MirrorCalls,
+  MirrorChange,
   MirrorPlan,
   MirrorProblem,
   MirrorSummary,
@@ -62,8 +63,37 @@ export function listAnyMirrors(cluster: Cluster, settings: CallSettings = {}): P
   });
 }
 
-export function createMirror(cluster: Cluster, mirror: NewMirror, settings: CallSettings): Promise<MirrorPlan> {
+export async function planMirror(cluster: Cluster, mirror: NewMirror, settings: CallSettings): Promise<MirrorPlan> {
+  const plan = await callMirrors(cluster, 'plan', mirror, settings);
+  if (mirror.groups?.length && plan.leftBehind === undefined) throw tooOld('name the groups of a mirror');
+  return plan;
+}
+
+export async function createMirror(cluster: Cluster, mirror: NewMirror, settings: CallSettings): Promise<MirrorPlan> {
+  if (mirror.groups?.length) await planMirror(cluster, mirror, settings);
   return callMirrors(cluster, 'create', { ...mirror, id: newUuid(cluster.dependencies.random) }, settings);
+}
+
+export async function alterMirror(
+  cluster: Cluster,
+  name: string,
+  change: MirrorChange,
+  settings: CallSettings,
+): Promise<void> {
+  if (addsToMirror(change) && (await callMirrors(cluster, 'describe', { name }, settings)).groups === undefined)
+    throw tooOld('add topics, groups or configs to a mirror');
+  await callMirrors(cluster, 'alter', { ...change, name }, settings);
+}
+
+export function addsToMirror({ addTopics, addGroups, setConfigs, resetConfigs }: MirrorChange): boolean {
+  return [addTopics, addGroups, Object.keys(setConfigs ?? {}), resetConfigs].some((each) => each?.length);
+}
+
+/** An earlier coordinator would ignore the fields that it does not know, and report success. */
+function tooOld(action: string): SluiceError {
+  return new SluiceError('UNSUPPORTED_VERSION', `the broker that coordinates the mirrors is too old to ${action}`, {
+    remedy: 'Upgrade all brokers first.',
+  });
 }
 
 export async function verifyMirror(
@@ -73,6 +103,7 @@ export async function verifyMirror(
 ): Promise<MirrorVerification> {
   const total = { partitions: 0, comparedBatches: 0, differences: [] as MirrorProblem[] };
   let notes: MirrorVerification['notes'];
+  let leftBehind: MirrorVerification['leftBehind'];
   let cursor: string | null = null;
   do {
     const part: MirrorCalls['verify'][1] = await callMirrors(
@@ -84,10 +115,9 @@ export async function verifyMirror(
     total.partitions += part.partitions;
     total.comparedBatches += part.comparedBatches;
     total.differences = total.differences.concat(part.differences);
-    notes = part.notes;
-    cursor = part.cursor;
+    ({ notes, leftBehind, cursor } = part);
   } while (cursor !== null);
-  return { ...total, ...(notes && { notes }) };
+  return { ...total, ...(notes && { notes }), ...(leftBehind && { leftBehind }) };
 }
 
 /** The brokers continue a switch if the caller stops waiting. A dry run returns its refusal, and a real one rejects with it. */

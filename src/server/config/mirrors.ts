@@ -46,6 +46,8 @@ export interface MirrorDefinition {
   /** Patterns. Empty for all topics. */
   readonly topics: readonly string[];
   readonly exclude: readonly string[];
+  /** The source is asked for these even if it does not list them. */
+  readonly groups?: readonly string[];
   readonly acls: boolean;
   readonly schemas: 'topic' | 'registry' | 'none';
   readonly configs: Readonly<Record<string, string>>;

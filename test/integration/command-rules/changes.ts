@@ -167,6 +167,10 @@ export const CHANGES: readonly Change[] = [
 
   { line: createMirror('moved'), prepare: mirror('moved'), settle: mirrored('moved') },
   { line: 'mirrors alter moved --throttle 1MB' },
+  { line: 'mirrors alter moved --group nightly' },
+  { line: 'mirrors alter moved --topic added', prepare: mirror('added'), settle: mirrored('added') },
+  { line: 'mirrors alter moved --config retention.ms=-1', asks: /may delete records by retention.ms/ },
+  { line: 'mirrors alter moved --reset retention.ms', asks: /may delete records by retention.ms/ },
   { line: 'mirrors pause moved' },
   { line: 'mirrors resume moved' },
   { line: 'mirrors promote moved', asks: /moved.*End the mirroring/s, needsYes: true },

@@ -57,7 +57,7 @@ describe('a mirror', { concurrency: 2 }, () => {
     assert.deepEqual(await target.read('orders'), ['a']);
     await target.sluice('mirrors resume old-site');
     await target.untilValues('orders', ['a', 'b']);
-    const verified = await target.json<MirrorVerification>('mirrors verify old-site --full');
+    const { leftBehind: _, ...verified } = await target.json<MirrorVerification>('mirrors verify old-site --full');
     assert.deepEqual(verified, { partitions: 1, comparedBatches: 2, differences: [] });
 
     await source.stop();

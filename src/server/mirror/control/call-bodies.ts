@@ -9,7 +9,7 @@ export type Call = {
   [Action in keyof MirrorCalls]: { action: Action; body: MirrorCalls[Action][0] };
 }[keyof MirrorCalls];
 
-/** Two lists of patterns, those of a switch, the configs and a refusal must fit into one stored value. */
+/** The topics with the groups, the excluded topics, those of a switch, the configs and a refusal must fit into one stored value. */
 const MAX_FIELD_BYTES = 7000;
 
 type Rule = readonly [isValid: (value: unknown) => boolean, wanted: string];
@@ -27,6 +27,18 @@ const PATTERNS: Rule = [
   `names of topics without commas, in which * stands for any text, of at most ${MAX_FIELD_BYTES} bytes together`,
 ];
 
+const NAMES: Rule = [
+  (value) => Array.isArray(value) && value.every((each) => isText(each) && each !== '') && fits(value),
+  `names that are not empty, of at most ${MAX_FIELD_BYTES} bytes together`,
+];
+const CONFIGS: Rule = [
+  (value) =>
+    isObject(value) &&
+    Object.entries(value).every(([name, text]) => isText(text) && !isMirrorConfig(name)) &&
+    fits(value),
+  `topic configs as texts, of at most ${MAX_FIELD_BYTES} bytes together`,
+];
+
 const RULES: Readonly<Record<string, Rule>> = {
   name: matching(MIRROR_NAME, 'up to 64 letters, digits, _ and -, and begin with a letter or digit'),
   id: matching(/^[\w-]{1,64}$/, 'up to 64 letters, digits, _ and -'),
@@ -34,13 +46,12 @@ const RULES: Readonly<Record<string, Rule>> = {
   login: [(value) => isObject(value) && Object.values(value).every(isObject), 'an object with tls, sasl or registry'],
   topics: PATTERNS,
   exclude: PATTERNS,
-  configs: [
-    (value) =>
-      isObject(value) &&
-      Object.entries(value).every(([name, text]) => isText(text) && !isMirrorConfig(name)) &&
-      fits(value),
-    `topic configs as texts, of at most ${MAX_FIELD_BYTES} bytes together`,
-  ],
+  groups: NAMES,
+  configs: CONFIGS,
+  addTopics: PATTERNS,
+  addGroups: NAMES,
+  setConfigs: CONFIGS,
+  resetConfigs: NAMES,
   replicationFactor: COUNT,
   maxBytesPerSecond: [(value) => value === null || isPositive(value), COUNT[1]],
   timeoutMs: COUNT,
@@ -77,5 +88,23 @@ export function readCall(action: string, bytes: Buffer): Call {
     if (body[field] === undefined && !REQUIRED[action as keyof MirrorCalls].includes(field)) continue;
     if (!isValid(body[field])) throw new SluiceError('INVALID_REQUEST', `${field} must be ${wanted}`);
   }
+  checkSizes(body);
   return { action, body } as unknown as Call;
+}
+
+export function checkSizes({
+  topics,
+  groups,
+  configs,
+}: {
+  topics?: unknown;
+  groups?: unknown;
+  configs?: unknown;
+}): void {
+  if (!fits([topics ?? [], groups ?? []].flat()))
+    throw new SluiceError(
+      'INVALID_REQUEST',
+      `the topics and groups of a mirror have at most ${MAX_FIELD_BYTES} bytes together`,
+    );
+  if (!fits(configs ?? {})) throw new SluiceError('INVALID_REQUEST', `configs must be ${CONFIGS[1]}`);
 }

@@ -9,6 +9,7 @@ import type {
   MirrorSwitch,
   NewMirror,
 } from '../../../client/admin/mirror-types.ts';
+import { addsToMirror } from '../../../client/admin/mirrors.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import type { SluiceMirrorsRequest, SluiceMirrorsResponse } from '../../../common/protocol/apis/sluice-mirrors.ts';
@@ -17,7 +18,10 @@ import { hasSecret, isRunning, type MirrorDefinition, type Switch } from '../../
 import { mirrorNames, whyNoMirrors } from '../../metadata/mirrors.ts';
 import { failureOf } from '../../system/problem.ts';
 import { deletedAtSource } from '../follow/deleted-records.ts';
+import { findLeftBehind } from '../follow/left-behind.ts';
+import { selectsTopic } from '../follow/source-topics.ts';
 import { planWayBack } from '../reverse/way-back.ts';
+import { withAdditions } from './additions.ts';
 import { type Call, readCall } from './call-bodies.ts';
 import type { Coordinator } from './coordinator.ts';
 import { failure, success } from './frames.ts';
@@ -196,7 +200,8 @@ export class Commands {
       const plan = await following.plan(job);
       const back = draft.reverse ? await planWayBack(job, wanted) : { tails: [], conflicts: [], notes: [] };
       const notes = [...plan.notes, ...back.notes, ...(hasSecret(login) ? this.#loginNotes : [])];
-      return { ...plan, sourceClusterId, tails: back.tails, conflicts: [...plan.conflicts, ...back.conflicts], notes };
+      const conflicts = [...plan.conflicts, ...back.conflicts];
+      return { ...plan, sourceClusterId, tails: back.tails, conflicts, notes, leftBehind: await findLeftBehind(job) };
     });
   }
 
@@ -212,7 +217,7 @@ export class Commands {
   }
 
   async #alter(mirror: MirrorDefinition, change: MirrorChange): Promise<void> {
-    const { from = mirror.from, exclude = mirror.exclude, maxBytesPerSecond = mirror.maxBytesPerSecond } = change;
+    const { from = mirror.from, maxBytesPerSecond = mirror.maxBytesPerSecond } = change;
     // The brokers and the registry have addresses of their own, so the login for one stays if the other changes.
     const { registry: storedRegistry, ...stored } = this.#control.store.login(mirror.name);
     const { registry, ...given } = change.login ?? {};
@@ -233,7 +238,28 @@ export class Commands {
     if (schemas !== mirror.schemas) withoutSwitch(this.#findActive(mirror.name));
     if (schemas !== mirror.schemas || !isDeepStrictEqual(login.registry, storedRegistry))
       await this.#checkRegistry({ ...mirror, from, schemas }, login);
-    await this.#save(mirror, { from, exclude, maxBytesPerSecond, schemas }, change.login && login);
+    const selection = withAdditions(mirror, change);
+    if (addsToMirror(change)) await this.#checkAdditions({ ...mirror, ...selection, from }, change, login);
+    await this.#save(mirror, { ...selection, from, maxBytesPerSecond, schemas }, change.login && login);
+  }
+
+  /** As `create` would, but only for what is new. */
+  async #checkAdditions(next: MirrorDefinition, change: MirrorChange, login: MirrorLogin): Promise<void> {
+    const { store, image } = this.#control;
+    const mirror = withoutSwitch(this.#findActive(next.name));
+    const { addTopics: topics = [], addGroups: groups = [] } = change;
+    const existing = [...image().topics.byName.keys()].find((name) => {
+      const { state, origin } = store.topic(name)!;
+      return selectsTopic(next, name) && !selectsTopic(mirror, name) && (state ?? origin)?.mirrorId !== mirror.id;
+    });
+    // The way back would cut it without a question.
+    if (mirror.reverse && existing !== undefined)
+      throw refused(`${existing} exists here. Take it over with another mirror: sluice mirrors create NAME --reverse`);
+    const exclude = topics.length === 0 ? ['*'] : next.exclude;
+    const added = { ...next, revision: 0, topics, exclude, groups, schemas: 'none' as const, acls: false };
+    const plan = await this.#withJob(added, login, (job) => job.following.plan(job));
+    const problems = [...plan.missingRights, ...plan.conflicts];
+    if (problems.length > 0) throw refused(textOfProblems(problems));
   }
 
   async #checkRegistry(mirror: MirrorDefinition, login: MirrorLogin): Promise<void> {
@@ -304,15 +330,24 @@ export class Commands {
   async #withNotes(mirror: MirrorDefinition, view: MirrorSwitch): Promise<MirrorSwitch> {
     if (view.step !== 'done' && view.step !== 'planned') return view;
     const topics = view.topics.flatMap(({ name }) => this.#control.store.topic(name) ?? []);
-    const find = (job: Job) =>
-      withTimeout(job.clock, CONTACT_MS, deletedAtSource(job, topics), (): never => {
-        throw new SluiceError('REQUEST_TIMED_OUT', 'a broker does not respond in time');
-      });
-    const notes = await this.#withJob({ ...mirror, revision: 0 }, undefined, find).catch((error: unknown) => {
-      const message = `records that the source has deleted may still be here: ${failureOf(error).message}`;
-      return [{ subject: `mirror ${mirror.name}`, message, remedy: `Run sluice mirrors verify ${mirror.name}.` }];
+    const ask = <Result>(find: (job: Job) => Promise<Result>): Promise<Result> =>
+      this.#withJob({ ...mirror, revision: 0 }, undefined, (job) =>
+        withTimeout(job.clock, CONTACT_MS, find(job), (): never => {
+          throw new SluiceError('REQUEST_TIMED_OUT', 'a broker does not respond in time');
+        }),
+      );
+    const unknown = (what: string, error: unknown) => ({
+      subject: `mirror ${mirror.name}`,
+      message: `${what}: ${failureOf(error).message}`,
+      remedy: `Run sluice mirrors verify ${mirror.name}.`,
     });
-    return notes.length > 0 ? { ...view, notes } : view;
+    const [notes, leftBehind] = await Promise.all([
+      ask((job) => deletedAtSource(job, topics)).catch((error: unknown) => [
+        unknown('records that the source has deleted may still be here', error),
+      ]),
+      ask(findLeftBehind).catch((error: unknown) => [{ ...unknown('cannot be checked', error), names: [] }]),
+    ]);
+    return { ...view, ...(notes.length > 0 && { notes }), leftBehind };
   }
 
   async #withLiveSource(mirror: MirrorDefinition, view: MirrorSwitch): Promise<MirrorSwitch> {
@@ -336,7 +371,9 @@ export class Commands {
 
   async #rehearse(mirror: MirrorDefinition, change: Switch): Promise<string | undefined> {
     try {
-      await this.#withJob(mirror, undefined, (job) => quietEnds(job, change, topicsOfSwitch(job, mirror, change)));
+      await this.#withJob(mirror, undefined, (job) =>
+        quietEnds(job, change, topicsOfSwitch(job, mirror, change), { isRehearsal: true }),
+      );
       return undefined;
     } catch (error) {
       if (error instanceof Refusal) return error.message;
@@ -369,6 +406,7 @@ function draftOf(wanted: NewMirror, id: string): MirrorDefinition {
     sourceClusterId: '',
     topics,
     exclude,
+    groups: wanted.groups ?? [],
     acls,
     schemas: wanted.schemas === false ? 'none' : schemas,
     configs,

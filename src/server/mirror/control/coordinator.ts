@@ -1,15 +1,17 @@
 /** One broker does for all mirrors what the leaders of partitions do not do. Another one can continue at any moment. */
 
-import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import type { MirrorDescription, MirrorLeftover, MirrorProblem } from '../../../client/admin/mirror-types.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
 import type { BrokerId, Timestamp } from '../../../common/base/units.ts';
 import { isRunning, type MirrorDefinition } from '../../config/mirrors.ts';
 import { mirrorNames, whyNoMirrors } from '../../metadata/mirrors.ts';
 import { failureOf, type Problem, type ProblemKind } from '../../system/problem.ts';
+import { findLeftBehind } from '../follow/left-behind.ts';
 import type { LocalTopic } from '../parts.ts';
 import { advanceWayBack } from '../reverse/way-back.ts';
 import { type Control, type Job, openJob } from './job.ts';
+import { LateCommits } from './late-commits.ts';
 import { LateWrites } from './late-writes.ts';
 import { mirroringBrokers } from './peers.ts';
 import { continueTopics, runStep } from './switch.ts';
@@ -19,6 +21,7 @@ const RETRY_MS = 500;
 const RATE_MS = 1000;
 const SLOW_STEP_MS = 10_000;
 const LATE_WRITES_MS = 10_000;
+const LEFT_BEHIND_MS = 30_000;
 
 const NOT_FOLLOWING: ProblemKind = {
   check: 'mirror-follow',
@@ -37,6 +40,12 @@ const LATE_WRITES: ProblemKind = {
   severity: 'error',
   summary: 'The former source has records that this cluster lacks',
   remedy: 'Move its producers here, and copy the records that you need.',
+};
+const LATE_COMMITS: ProblemKind = {
+  check: 'mirror-late-commits',
+  severity: 'warning',
+  summary: 'A consumer has read on at the former source',
+  remedy: 'Stop it there. To end this check, run: sluice mirrors delete NAME',
 };
 const OTHER_BROKERS: ProblemKind = {
   check: 'mirror-brokers',
@@ -64,6 +73,8 @@ interface Run {
   /** Of the last round, by task. */
   readonly problems: Map<Task, readonly MirrorProblem[]>;
   followedAt: Timestamp | null;
+  /** As last found. Undefined until the source has responded. */
+  leftBehind: readonly MirrorLeftover[] | undefined;
 }
 
 export class Coordinator {
@@ -90,6 +101,7 @@ export class Coordinator {
         beganMs: clock.monotonicMs(),
         problems: new Map(),
         followedAt,
+        leftBehind: former?.job.mirror.id === mirror.id ? former.leftBehind : undefined,
       };
       this.#runs.set(name, run);
       // Nothing may ask the controller while it publishes an image.
@@ -99,14 +111,14 @@ export class Coordinator {
     }
   }
 
-  statusOf({ name }: MirrorDefinition): { followedAt: Timestamp | null; problems: MirrorProblem[] } {
+  statusOf({ name }: MirrorDefinition): Pick<MirrorDescription, 'followedAt' | 'problems' | 'leftBehind'> {
     const run = this.#runs.get(name);
     const problems = (run ? problemsOf(run) : []).map(({ kind, subject, failure }) => ({
       subject,
       message: failure.message,
       remedy: failure.remedy ?? (kind === NOT_FOLLOWING ? null : kind.remedy),
     }));
-    return { followedAt: run?.followedAt ?? null, problems };
+    return { followedAt: run?.followedAt ?? null, problems, ...(run?.leftBehind && { leftBehind: run.leftBehind }) };
   }
 
   *problems(): Iterable<Problem> {
@@ -150,6 +162,9 @@ function* tasksOf(run: Run): Generator<Task> {
   });
   const lateWrites = new LateWrites(job);
   if (!isSwitching) yield { kind: LATE_WRITES, pauseMs: () => LATE_WRITES_MS, work: () => lateWrites.find() };
+  const lateCommits = new LateCommits(job);
+  if (!isSwitching) yield { kind: LATE_COMMITS, pauseMs: () => LATE_WRITES_MS, work: () => lateCommits.find() };
+  if (!isSwitching && (!mirror.isPaused || mirror.isFinished)) yield every(LEFT_BEHIND_MS, () => updateLeftBehind(run));
   if (mirror.isFinished) return;
   if (!store.isOwn(mirror)) return yield every(RETRY_MS, () => store.save(mirror, {}));
   if (mirror.maxBytesPerSecond !== null) yield every(RATE_MS, rateSharing(job));
@@ -170,6 +185,15 @@ function* tasksOf(run: Run): Generator<Task> {
     pauseMs: () => (store.topicsOf(mirror).every(isMirroring) ? FOLLOW_MS : RETRY_MS),
     work: async () => (mayCopy() ? advanceWayBack(job) : []),
   };
+}
+
+/** The rounds report a source that is away, and a former source is expected to go away. */
+async function updateLeftBehind(run: Run): Promise<void> {
+  try {
+    run.leftBehind = await findLeftBehind(run.job);
+  } catch (error) {
+    if (!(error instanceof SluiceError)) throw error;
+  }
 }
 
 async function repeat({ job, problems }: Run, task: Task): Promise<void> {

@@ -61,28 +61,27 @@ export class LateWrites {
       const copiedTo = topic.origin!.ends[end.partition] ?? 0;
       const from = this.#quietTo.get(subject) ?? copiedTo;
       if (end.offset <= from) continue;
-      if (await this.#isCopiedBack(topic)) return [];
+      if (await isCopiedBack(this.#job, topic)) return [];
       if (!(await hasOnlyOwnWrites(this.#job, end, from, end.offset))) {
         const message = `the source has records from offset ${copiedTo} on, which were not copied before the switch`;
-        return [{ subject, message, remedy: this.#remedyFor(topic) }];
+        const remedy = `Move its producers here, and copy the records that you need. ${endOfCheck(this.#job, topic.name)}`;
+        return [{ subject, message, remedy }];
       }
       this.#quietTo.set(subject, end.offset);
     }
     return [];
   }
+}
 
-  /** A mirror that still copies other topics cannot be deleted. */
-  #remedyFor({ name }: LocalTopic): string {
-    const { mirror } = this.#job;
-    const excluded = [...mirror.exclude, name].map((each) => `--exclude ${each.includes('*') ? `'${each}'` : each}`);
-    const command = mirror.isFinished ? `delete ${mirror.name}` : `alter ${mirror.name} ${excluded.join(' ')}`;
-    return `Move its producers here, and copy the records that you need. Then end this check: sluice mirrors ${command}`;
-  }
+/** A mirror that still copies other topics cannot be deleted. */
+export function endOfCheck({ mirror }: Job, topic: string): string {
+  const excluded = [...mirror.exclude, topic].map((each) => `--exclude ${each.includes('*') ? `'${each}'` : each}`);
+  const command = mirror.isFinished ? `delete ${mirror.name}` : `alter ${mirror.name} ${excluded.join(' ')}`;
+  return `Then end this check: sluice mirrors ${command}`;
+}
 
-  async #isCopiedBack({ name, id }: LocalTopic): Promise<boolean> {
-    const { source, signal } = this.#job;
-    const resource = { type: 'topic', name, options: [MIRROR_CONFIG, ORIGIN_CONFIG] } as const;
-    const [found] = allOrThrow(await describeConfigs(source, [resource], { signal }));
-    return found!.entries.some(({ value }) => parseStored<MirroredTopic>(value)?.sourceTopicId === id);
-  }
+export async function isCopiedBack({ source, signal }: Job, { name, id }: LocalTopic): Promise<boolean> {
+  const resource = { type: 'topic', name, options: [MIRROR_CONFIG, ORIGIN_CONFIG] } as const;
+  const [found] = allOrThrow(await describeConfigs(source, [resource], { signal }));
+  return found!.entries.some(({ value }) => parseStored<MirroredTopic>(value)?.sourceTopicId === id);
 }

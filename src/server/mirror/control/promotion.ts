@@ -19,14 +19,17 @@ import type { Switch } from '../../config/mirrors.ts';
 import { resourceOfConfigKey } from '../../metadata/config-resource.ts';
 import { titleOf } from '../follow/group-scope.ts';
 import { attemptEach, hasCode, isDenied } from '../follow/problems.ts';
+import { movedGroups, readSourceCommits, type SourceCommits } from '../follow/source-commits.ts';
 import { selectsTopic } from '../follow/source-topics.ts';
 import type { LocalTopic, PartitionReport } from '../parts.ts';
 import type { Job } from './job.ts';
 import { isInSwitch, Refusal, reportsWhen, topicsOfSwitch } from './switch-topics.ts';
 import { textOfProblems } from './views.ts';
 
-/** How long the source must not grow. */
+/** How long the source must not grow, and its groups must not commit. */
 const QUIET_MS = 3000;
+/** For the next commit of a consumer that is no member of its group. */
+const MAX_COMMIT_WAIT_MS = 120_000;
 const SOURCE_TIMEOUT_MS = 15_000;
 /** An election in either cluster can make the last round fail. */
 const MAX_LAST_ROUNDS = 3;
@@ -41,14 +44,47 @@ export async function drain(job: Job, change: Switch): Promise<void> {
 }
 
 /** It changes nothing, so a dry run uses it too. */
-export async function quietEnds(job: Job, change: Switch, topics: readonly LocalTopic[]): Promise<FoundOffset[]> {
+export async function quietEnds(
+  job: Job,
+  change: Switch,
+  topics: readonly LocalTopic[],
+  { isRehearsal = false } = {},
+): Promise<FoundOffset[]> {
   const names = new Set(topics.map(({ name }) => name));
   for (const report of await job.reports()) if (names.has(report.topic)) refuseFailed(report);
   const before = await checkedEnds(job, change, topics);
-  await sleep(job.clock, QUIET_MS, { signals: [job.signal] });
-  const ends = await sourceEnds(job, topics, 'read_uncommitted');
-  for (const [at, end] of ends.entries()) await refuseGrowth(job, before[at]!.offset, end);
-  return ends;
+  const commits = await commitsOf(job, topics);
+  const { clock, signal } = job;
+  // A dry run has no time to wait.
+  const mayWaitMs = isRehearsal ? 0 : Math.min(MAX_COMMIT_WAIT_MS, (change.deadline - clock.wallMs()) / 2);
+  const untilMs = Math.min(lastCommitDueMs(job, commits, before), clock.monotonicMs() + mayWaitMs);
+  for (;;) {
+    await sleep(clock, QUIET_MS, { signals: [signal] });
+    const ends = await sourceEnds(job, topics, 'read_uncommitted');
+    for (const [at, end] of ends.entries()) await refuseGrowth(job, before[at]!.offset, end);
+    refuseProblems(
+      movedGroups(commits, await commitsOf(job, topics)).map((moved) => ({
+        subject: titleOf(moved),
+        message: `it has no members, but still commits offsets of ${nameOf(moved)} at the source`,
+        remedy: 'Stop its consumer first. Flink and Spark read in this way.',
+      })),
+    );
+    if (clock.monotonicMs() >= untilMs) return ends;
+  }
+}
+
+async function commitsOf(job: Job, topics: readonly LocalTopic[]): Promise<SourceCommits> {
+  const { commits, problems } = await readSourceCommits(job, topics);
+  refuseProblems(problems);
+  return commits;
+}
+
+/** A group at the end of its partitions can repeat nothing, so nobody waits for it. */
+function lastCommitDueMs(job: Job, commits: SourceCommits, ends: readonly FoundOffset[]): number {
+  const endOf = new Map(ends.map((end) => [nameOf(end), end.offset]));
+  return [...commits]
+    .filter(([, positions]) => positions.some((each) => each.offset < (endOf.get(nameOf(each)) ?? 0)))
+    .reduce((latest, [id]) => Math.max(latest, job.following.nextCommitDueMs(job, id)), -Infinity);
 }
 
 /** The topics are in the phase `stopping`. */

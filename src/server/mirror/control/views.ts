@@ -85,13 +85,15 @@ export function descriptionOf(
   control: Control,
   mirror: MirrorDefinition,
   reports: Reports,
-): Omit<MirrorDescription, 'followedAt' | 'problems'> {
-  const { topics, exclude, acls, schemas, maxBytesPerSecond } = mirror;
+): Omit<MirrorDescription, 'followedAt' | 'problems' | 'leftBehind'> {
+  const { topics, exclude, groups = [], configs, acls, schemas, maxBytesPerSecond } = mirror;
   const mirrored = control.store.topicsOf(mirror);
   return {
     ...summaryOf(control, mirror, reports),
     topics,
     exclude,
+    groups,
+    configs,
     acls,
     schemas,
     maxBytesPerSecond,

@@ -24,7 +24,7 @@ export interface Commit extends TopicPartition, Committed {
 }
 
 export async function readCommits(
-  { job, topics, isLast }: GroupScope,
+  { job, topics, isLast }: Omit<GroupScope, 'ends'>,
   cluster: Cluster,
   id: string,
 ): Promise<Commit[]> {
@@ -47,14 +47,20 @@ export function capped(commits: readonly Commit[], ends: GroupScope['ends']): Co
   });
 }
 
+interface GroupCopy {
+  /** At the source. */
+  readonly commits: readonly Commit[];
+  readonly written: WrittenPositions<Commit>;
+  readonly own: ListedGroup | undefined;
+}
+
 export async function copyCommits(
   scope: GroupScope,
   id: string,
-  { written, own }: { readonly written: WrittenPositions<Commit>; readonly own: ListedGroup | undefined },
+  { commits, written, own }: GroupCopy,
 ): Promise<CopyResult> {
   const { job, ends, isLast } = scope;
   const { local, signal } = job;
-  const commits = await readCommits(scope, job.source, id);
   const wanted = capped(commits, ends);
   if (wanted.length === 0 && own === undefined) return 'copied';
   // A group that only this cluster has needs no entry in the list of local groups.

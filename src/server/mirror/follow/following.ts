@@ -78,6 +78,11 @@ export class Following {
     return [...ofTopics, ...(await attempt(job, 'groups', () => groupObstacles(scope)))];
   }
 
+  /** If a consumer of the group still runs at the source without being a member, it commits by this monotonic time. */
+  nextCommitDueMs({ mirror }: MirrorJob, group: string): number {
+    return this.#rounds.get(mirror.name)?.groups.nextCommitDueMs(group) ?? -Infinity;
+  }
+
   /** The last round, which skips nothing and reads its writes back. Any problem refuses the promotion. */
   finish(job: MirrorJob, names: readonly string[]): Promise<Problems> {
     return job.oneRound.run(() => this.#lastRound(job, names));

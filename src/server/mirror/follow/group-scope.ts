@@ -35,8 +35,16 @@ export async function groupScope(job: MirrorJob, followed: readonly LocalTopic[]
   return { job, topics, ends, isLast };
 }
 
-/** The list may be incomplete if there are problems. */
+/** At the source also those that the mirror names, because some services list only groups with members. */
 export async function groupsOf(job: MirrorJob, cluster: Cluster) {
+  const { groups, problems } = await listedGroupsOf(job, cluster);
+  for (const id of cluster === job.source ? (job.mirror.groups ?? []) : [])
+    if (!groups.has(id)) groups.set(id, { id, type: 'classic', state: 'Empty', protocolType: '' });
+  return { groups, problems };
+}
+
+/** The list may be incomplete if there are problems. */
+export async function listedGroupsOf(job: MirrorJob, cluster: Cluster) {
   const subject = cluster === job.source ? 'the groups of the source' : 'the groups of this cluster';
   const { results, errors, uncoordinated } = await unlessAborted(listAvailableGroups(cluster), [job.signal]);
   const problems = errors.map((error) => problemOf(subject, error));

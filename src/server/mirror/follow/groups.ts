@@ -18,11 +18,13 @@ import {
 } from './group-scope.ts';
 import { attemptEach, hasCode, hashOf, isDenied, type Problems } from './problems.ts';
 import { copyGroupConfigs, copyProgress, followDeletedProgress, readProgress } from './share-groups.ts';
+import { CommitRhythm } from './source-commits.ts';
 import { WrittenPositions } from './written-positions.ts';
 
 interface Written {
   readonly commits: WrittenPositions<Commit>;
   readonly progress: WrittenPositions<ShareProgress>;
+  readonly rhythm: CommitRhythm;
 }
 
 /** Serves a mirror until another coordinator takes over. */
@@ -79,6 +81,10 @@ export class GroupCopier {
     return [...source.problems, ...local.problems, ...ofGroups, ...ofConfigs];
   }
 
+  nextCommitDueMs(id: string): number {
+    return this.#written.get(id)?.rhythm.dueMs ?? -Infinity;
+  }
+
   async #hasCopies(scope: GroupScope, group: ListedGroup): Promise<boolean> {
     if (mayHaveMembers(group) || isLocal(scope.job, group.id)) return false;
     const written = this.#written.get(group.id);
@@ -97,9 +103,15 @@ export class GroupCopier {
     const written = getOrCreate(this.#written, id, () => ({
       commits: new WrittenPositions<Commit>(this.#mayRewind),
       progress: new WrittenPositions<ShareProgress>(this.#mayRewind),
+      rhythm: new CommitRhythm(),
     }));
     try {
-      if (!isShareGroup(group)) return await copyCommits(scope, id, { written: written.commits, own });
+      if (!isShareGroup(group)) {
+        const commits = await readCommits(scope, scope.job.source, id);
+        // A promotion of some topics reads only their commits.
+        if (!scope.isLast) written.rhythm.observe(group, commits, scope.job.clock.monotonicMs());
+        return await copyCommits(scope, id, { commits, written: written.commits, own });
+      }
       const { progress } = await readProgress(scope, scope.job.source, id);
       const hasMembers = mayHaveMembers(own);
       if (own !== undefined && !hasMembers) await followDeletedProgress(scope, id, progress, written.progress);

@@ -55,17 +55,13 @@ export class Planner {
       'These topics are compacted or can delay records, so they stay on local disks',
       [...wanted].filter(([, { isUntiered }]) => isUntiered).map(([name]) => name),
     );
-    this.#note(
-      'These topic configs are not copied',
-      [...wanted.values()].flatMap(({ skipped }) => skipped),
-    );
     const created = missing.map(({ name }) => name).filter((name) => wanted.has(name));
     const refused = await attemptEach(job, created, String, async (name) => {
       const topic = newTopic(job, source.get(name)!, wanted.get(name)!, defaultReplicas);
       return failuresOf(await createTopics(job.local, [topic], { signal: job.signal, validateOnly: true }));
     });
     const ofSettings = created.some((name) => name !== SCHEMAS_TOPIC) ? [] : await this.#checkSettings();
-    const ofSchemas = await attempt(job, 'schemas', () => this.#checkSchemas(source, openRegistry));
+    const ofSchemas = await attempt(job, 'schemas', () => this.#checkSchemas(openRegistry));
     const ofAcls = await attempt(job, 'ACLs', () => this.#checkAcls());
     const topics = await this.#measure(selected);
     const groups = await this.#countGroups(new Set(selected.map(({ name }) => name)));
@@ -148,8 +144,6 @@ export class Planner {
     const hidden: string[] = [];
     const failures = await attempt(job, 'groups', async () => {
       const [source, local] = await Promise.all([groupsOf(job, job.source), groupsOf(job, job.local)]);
-      if (source.groups.size === 0)
-        this.#notes.push('The source shows no groups. If it has some, allow Describe on them.');
       const ofGroups = await attemptEach(job, [...source.groups.values()], titleOf, async (group) => {
         const { id } = group;
         try {
@@ -186,12 +180,8 @@ export class Planner {
     return copied.length;
   }
 
-  async #checkSchemas(source: SourceTopics, openRegistry: OpenRegistry): Promise<Problems> {
+  async #checkSchemas(openRegistry: OpenRegistry): Promise<Problems> {
     const { mirror, store, image } = this.#job;
-    if (mirror.schemas === 'topic' && !source.has(SCHEMAS_TOPIC))
-      this.#notes.push(
-        'The source shows no topic _schemas. If it has a schema registry, name it with --from-registry.',
-      );
     if (mirror.schemas !== 'registry') return [];
     const importing = mirrorNames(image())
       .flatMap((name) => store.definition(name) ?? [])

@@ -17,12 +17,16 @@ export type SourceTopics = ReadonlyMap<string, TopicInfo>;
 const OF_VENDORS =
   /^(__(amazon_msk|aiven|cluster_metadata|mirror_state|redpanda|strimzi|CruiseControl|KafkaCruiseControl)|_redpanda\.|_confluent(?!-ksql)[-_])/;
 
+export function isOfVendor(name: string): boolean {
+  return OF_VENDORS.test(name);
+}
+
 /** Topics take their schemas along. */
 export function selectsTopic(mirror: Pick<MirrorDefinition, 'topics' | 'exclude' | 'schemas'>, name: string): boolean {
   const { topics, exclude, schemas } = mirror;
   if (name === SCHEMAS_TOPIC) return schemas === 'topic' && !exclude.includes(name);
   if (SYSTEM_TOPICS.has(name) || matchesAny(exclude, name)) return false;
-  return OF_VENDORS.test(name) ? topics.includes(name) : topics.length === 0 || matchesAny(topics, name);
+  return isOfVendor(name) ? topics.includes(name) : topics.length === 0 || matchesAny(topics, name);
 }
 
 /** Without internal topics. Rejects if another cluster responds, unless the job is a plan. */

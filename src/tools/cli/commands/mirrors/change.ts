@@ -2,11 +2,12 @@
 
 import { Admin } from '../../../../client/admin/admin.ts';
 import type { MirrorChange } from '../../../../client/admin/mirror-types.ts';
+import { addsToMirror } from '../../../../client/admin/mirrors.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { approve, type SafetyOptions } from '../../input/approve.ts';
-import { byteCount } from '../../input/arguments.ts';
+import { type Asking, approve, type SafetyOptions } from '../../input/approve.ts';
+import { byteCount, configAssignment } from '../../input/arguments.ts';
 import { printJson, printMessage } from '../../output/output.ts';
 import { readSource, type SourceFlags } from './source-login.ts';
 
@@ -14,7 +15,14 @@ type ChangeOptions = ClientOptions & SafetyOptions;
 
 const DONE = { change: 'changed', pause: 'paused', resume: 'resumed', delete: 'deleted' } as const;
 
+/** The copies may then delete records that the source keeps, or has deleted already. */
+const DELETES_RECORDS = /^(retention\.(ms|bytes)|cleanup\.policy)$/;
+
 interface AlterOptions extends ChangeOptions, SourceFlags {
+  readonly topic: readonly string[];
+  readonly group: readonly string[];
+  readonly config: readonly string[];
+  readonly reset: readonly string[];
   readonly exclude: readonly string[];
   readonly throttle?: string;
 }
@@ -27,14 +35,26 @@ export async function alterMirror(name: string, options: AlterOptions): Promise<
       maxBytesPerSecond: throttle === 'none' ? null : byteCount('--throttle', throttle),
     }),
   };
+  const additions = {
+    addTopics: options.topic,
+    addGroups: options.group,
+    setConfigs: Object.fromEntries(options.config.map((each) => configAssignment('--config', each))),
+    resetConfigs: options.reset,
+  };
   const changesSource = (from ?? fromConfig ?? fromRegistry) !== undefined;
-  if (!changesSource && Object.keys(limits).length === 0)
+  if (!changesSource && Object.keys(limits).length === 0 && !addsToMirror(additions))
     throw new SluiceError(
       'INVALID_ARGUMENT',
-      'name a change: --from, --from-config, --from-registry, --exclude or --throttle',
+      'name a change: --topic, --group, --config, --reset, --from, --from-config, --from-registry, --exclude or --throttle',
     );
-  await change(name, options, 'change', async (admin) => {
-    await admin.alterMirror(name, { ...limits, ...(changesSource && (await sourceChange(admin, name, options))) });
+  const deleting = [...Object.keys(additions.setConfigs), ...options.reset].filter((key) => DELETES_RECORDS.test(key));
+  const run = async (admin: Admin) => {
+    const source = changesSource && (await sourceChange(admin, name, options));
+    await admin.alterMirror(name, { ...limits, ...additions, ...source });
+  };
+  await change(name, options, 'change', run, {
+    asking: deleting.length > 0 ? 'terminal' : 'never',
+    effect: deleting.length > 0 ? `, so that its copies may delete records by ${deleting.join(' and ')}` : '',
   });
   if (limits.exclude?.length)
     printMessage('Excluded topics that are mirrored already continue until you delete them here.');
@@ -64,14 +84,15 @@ async function change(
   options: ChangeOptions,
   verb: keyof typeof DONE,
   run: (admin: Admin) => Promise<void>,
+  { asking = 'keyboard', effect = '' }: { readonly asking?: Asking; readonly effect?: string } = {},
 ): Promise<void> {
   await using cluster = await openCluster(options, 'sluice-mirrors');
   const admin = new Admin(cluster);
   const makePlan = async () => {
     const { from, state, topicCount } = await admin.describeMirror(name);
-    return { action: `${verb} the mirror ${name}`, targets: [{ name, from, state, topics: topicCount }] };
+    return { action: `${verb} the mirror ${name}${effect}`, targets: [{ name, from, state, topics: topicCount }] };
   };
-  if (!(await approve(options, makePlan, 'keyboard'))) return;
+  if (!(await approve(options, makePlan, asking))) return;
   await run(admin);
   if (options.json) printJson({ name });
   else printMessage(`${DONE[verb]} mirror ${name}`);

@@ -10,12 +10,13 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { confirm } from '../../input/approve.ts';
 import { byteCount, configAssignment, wholeNumber } from '../../input/arguments.ts';
 import { DRY_RUN_MESSAGE, formatTable, printJson, printLine, printMessage } from '../../output/output.ts';
-import { printProblems, printRanges } from './display.ts';
+import { printLeftBehind, printProblems, printRanges } from './display.ts';
 import { readSource, type SourceFlags } from './source-login.ts';
 
 interface CreateOptions extends ClientOptions, SourceFlags {
   readonly topic: readonly string[];
   readonly exclude: readonly string[];
+  readonly group: readonly string[];
   readonly config: readonly string[];
   readonly replicationFactor?: string;
   readonly throttle?: string;
@@ -66,6 +67,7 @@ async function mirrorOf(name: string, options: CreateOptions): Promise<NewMirror
     ...(await readSource(options, { usesRegistry: schemas && !reverse })),
     topics,
     exclude,
+    groups: options.group,
     acls,
     schemas,
     reverse,
@@ -87,6 +89,7 @@ function printPlan({
   missingRights,
   conflicts,
   notes,
+  leftBehind,
 }: MirrorPlan): void {
   const rows = topics.map((each) => ({
     ...each,
@@ -100,6 +103,7 @@ function printPlan({
   printLine(`From cluster ${visibleText(sourceClusterId)}: ${counts}, ${SCHEMAS[schemas]}`);
   printRanges('Saved in other topics, and then cut:', tails);
   for (const note of notes) printLine(`note: ${visibleText(note)}`);
+  printLeftBehind(leftBehind);
   printProblems('missing right', missingRights);
   printProblems('conflict', conflicts);
 }

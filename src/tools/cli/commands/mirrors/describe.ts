@@ -1,7 +1,12 @@
 /** `sluice mirrors list`, `describe` and `verify` */
 
 import { Admin } from '../../../../client/admin/admin.ts';
-import type { MirrorProgress, MirrorSummary } from '../../../../client/admin/mirror-types.ts';
+import type {
+  MirrorDescription,
+  MirrorPartition,
+  MirrorProgress,
+  MirrorSummary,
+} from '../../../../client/admin/mirror-types.ts';
 import { formatBytes, formatCount, formatCounted } from '../../../../common/base/text/quantities.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
@@ -9,9 +14,12 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { NameSelection, type SelectionOptions } from '../../input/name-selection.ts';
 import { formatTable, printJson, printLine } from '../../output/output.ts';
-import { printProblems, printRanges, printSwitch } from './display.ts';
+import { printLeftBehind, printProblems, printRanges, printSwitch } from './display.ts';
 
 const PROGRESS = ['state', 'lagRecords', 'lagSeconds'];
+/** The copy of a busy partition is always a moment behind. */
+const MAX_HEALTHY_LAG_SECONDS = 5;
+const MAX_ROWS = 20;
 
 export async function listMirrors(names: readonly string[], options: ClientOptions & SelectionOptions): Promise<void> {
   const selection = new NameSelection('mirror', names, options);
@@ -25,26 +33,64 @@ export async function describeMirror(name: string, options: ClientOptions): Prom
   await using cluster = await openCluster(options, 'sluice-mirrors');
   const mirror = await new Admin(cluster).describeMirror(name);
   if (options.json) return printJson(mirror);
-  const { topics, exclude, maxBytesPerSecond, followedAt, lastSwitch } = mirror;
   printLine(formatSummaries([mirror]));
-  printLine(
-    visibleText(
-      `Topics:    ${topics.join(', ') || 'all'}${exclude.length > 0 ? `, except ${exclude.join(', ')}` : ''}`,
-    ),
-  );
-  printLine(`Schemas:   ${mirror.schemas}\nACLs:      ${mirror.acls ? 'copied' : 'not copied'}`);
-  printLine(`Throttle:  ${maxBytesPerSecond === null ? 'none' : `${formatBytes(maxBytesPerSecond)}/s`}`);
-  printLine(`Followed:  ${followedAt === null ? '-' : new Date(followedAt).toISOString()}\n`);
-  const rows = mirror.partitions.map((each) => ({ ...each, ...progressCells(each) }));
-  if (rows.length > 0)
-    printLine(formatTable(rows, ['topic', 'partition', 'endOffset', 'sourceEndOffset', ...PROGRESS, 'reason']));
+  printSettings(mirror);
+  printPartitions(mirror);
   printRanges('Deleted at the source before they were copied:', mirror.gaps);
   for (const { topic, savedIn } of mirror.savedTails)
     printLine(`The records that were cut from ${topic} are in ${savedIn}.`);
   printProblems('problem', mirror.problems);
+  printLeftBehind(mirror.leftBehind);
+  const { lastSwitch } = mirror;
   if (lastSwitch === null) return;
   printLine(`Last switch: ${lastSwitch.kind}, ${lastSwitch.step}`);
   printSwitch(lastSwitch);
+}
+
+function printSettings(mirror: MirrorDescription): void {
+  const { topics, exclude, groups = [], configs = {}, maxBytesPerSecond, followedAt } = mirror;
+  const copies = [...new Set(mirror.partitions.map(({ topic }) => topic))];
+  const more = copies.length > MAX_ROWS ? ` and ${formatCount(copies.length - MAX_ROWS)} more` : '';
+  const lines = {
+    Topics: `${topics.join(', ') || 'all'}${exclude.length > 0 ? `, except ${exclude.join(', ')}` : ''}`,
+    Copies: `${copies.slice(0, MAX_ROWS).join(', ')}${more}`,
+    Groups: groups.length === 0 ? '' : `those that the source lists, and ${groups.join(', ')}`,
+    Configs: Object.entries(configs)
+      .map(([key, value]) => `${key}=${value}`)
+      .join(', '),
+    Schemas: mirror.schemas,
+    ACLs: mirror.acls ? 'copied' : 'not copied',
+    Throttle: maxBytesPerSecond === null ? 'none' : `${formatBytes(maxBytesPerSecond)}/s`,
+    Followed: followedAt === null ? '-' : new Date(followedAt).toISOString(),
+  };
+  for (const [label, text] of Object.entries(lines))
+    if (text !== '') printLine(visibleText(`${label}:`.padEnd(11) + text));
+  printLine('');
+}
+
+/** Only those that need attention, the failed ones first and then by lag. */
+function printPartitions({ partitions }: MirrorDescription): void {
+  if (partitions.length === 0) return;
+  const isFailed = ({ state }: MirrorPartition): number => Number(state === 'failed');
+  const paused = partitions.filter(({ state }) => state === 'paused').length;
+  const unhealthy = partitions
+    .filter((each) => each.state !== 'paused' && !isUpToDate(each))
+    .sort((left, right) => isFailed(right) - isFailed(left) || (right.lagRecords ?? 0) - (left.lagRecords ?? 0));
+  const rows = unhealthy.slice(0, MAX_ROWS).map((each) => ({ ...each, ...progressCells(each) }));
+  if (rows.length > 0)
+    printLine(formatTable(rows, ['topic', 'partition', 'endOffset', 'sourceEndOffset', ...PROGRESS, 'reason']));
+  const counts = Object.entries({
+    'up to date': partitions.length - paused - unhealthy.length,
+    paused,
+    'behind or stopped': unhealthy.length,
+  }).flatMap(([label, count]) => (count === 0 ? [] : [`${formatCount(count)} ${label}`]));
+  printLine(`Partitions: ${counts.join(', ')}. --json lists all of them.`);
+}
+
+function isUpToDate({ state, reason, lagRecords, lagSeconds }: MirrorPartition): boolean {
+  return (
+    state === 'mirroring' && reason === null && (lagRecords === 0 || (lagSeconds ?? Infinity) < MAX_HEALTHY_LAG_SECONDS)
+  );
 }
 
 export async function verifyMirror(
@@ -57,6 +103,7 @@ export async function verifyMirror(
   if (differences.length > 0) process.exitCode = ExitCode.FAILED;
   if (options.json) return printJson(result);
   printProblems('note', result.notes ?? []);
+  printLeftBehind(result.leftBehind);
   printProblems('difference', differences);
   const found = `${formatCounted(differences.length, 'difference')} in ${formatCounted(partitions, 'partition')}`;
   printLine(`${found}; batches compared: ${formatCount(comparedBatches)}`);

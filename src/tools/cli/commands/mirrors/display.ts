@@ -1,5 +1,10 @@
 /** What several commands of mirrors print. Texts may come from the source. */
-import type { MirrorProblem, MirrorRange, MirrorSwitch } from '../../../../client/admin/mirror-types.ts';
+import type {
+  MirrorLeftover,
+  MirrorProblem,
+  MirrorRange,
+  MirrorSwitch,
+} from '../../../../client/admin/mirror-types.ts';
 import { formatCounted } from '../../../../common/base/text/quantities.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { formatTable, printLine } from '../../output/output.ts';
@@ -11,13 +16,17 @@ export function printProblems(label: string, problems: readonly MirrorProblem[])
   }
 }
 
+export function printLeftBehind(leftBehind: readonly MirrorLeftover[] = []): void {
+  printProblems('left behind', leftBehind);
+}
+
 export function printRanges(title: string, ranges: readonly MirrorRange[]): void {
   if (ranges.length === 0) return;
   const rows = ranges.map((each) => ({ ...each, firstOffset: each.from, lastOffset: each.to - 1 }));
   printLine(`${title}\n${formatTable(rows, ['topic', 'partition', 'firstOffset', 'lastOffset'])}`);
 }
 
-export function printSwitch({ kind, topics, refusal, notes = [] }: MirrorSwitch): void {
+export function printSwitch({ kind, topics, refusal, notes = [], leftBehind }: MirrorSwitch): void {
   if (refusal !== null) printLine(`refused: ${visibleText(refusal)}`);
   if (topics.length === 0) return;
   const rows = topics.map(({ name, ends, missingRecords, completeAt }) => ({
@@ -37,6 +46,7 @@ export function printSwitch({ kind, topics, refusal, notes = [] }: MirrorSwitch)
     printLine('Records that it has deleted may still be here. If it responds, "sluice mirrors verify" lists them.');
   }
   printProblems(kind === 'failover' ? 'warning' : 'note', notes);
+  printLeftBehind(leftBehind);
   const count = topics.reduce((sum, each) => sum + each.abortedCount, 0);
   if (count === 0) return;
   const aborted = topics.flatMap(({ name, aborted }) => aborted.map((each) => ({ topic: name, ...each })));

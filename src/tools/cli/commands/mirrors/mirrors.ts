@@ -19,6 +19,10 @@ const FROM_REGISTRY = [
   '--from-registry <url>',
   'copy schemas from this registry instead of the topic _schemas (default: schema.registry.url of --from-config). Its login is basic.auth.user.info there, or SLUICE_SOURCE_REGISTRY_USERNAME and SLUICE_SOURCE_REGISTRY_PASSWORD. Permanent deletions follow for up to 1,900 subjects, as soft ones unless the source uses the version again',
 ] as const;
+const GROUP = [
+  '--group <name>',
+  'copy this group even if the source does not list it; Azure Event Hubs lists no stopped groups (repeatable)',
+] as const;
 const SWITCHES = [
   ['promote', 'copy the rest and open the topics for writing; stop the clients of the source first'],
   ['failover', 'open the topics for writing without the source, and show what may be missing'],
@@ -43,6 +47,7 @@ export function addMirrorsCommand(program: Command): void {
     ),
   )
     .option('--exclude <pattern>', 'leave out these topics (repeatable)', collect, [])
+    .option(...GROUP, collect, [])
     .option(...FROM)
     .option(...FROM_CONFIG)
     .option(...FROM_REGISTRY)
@@ -69,10 +74,24 @@ export function addMirrorsCommand(program: Command): void {
   addRegexOption(add('list [mirrors...]', 'list the mirrors with their state and lag')).action(
     lazy(async () => (await import('./describe.ts')).listMirrors),
   );
-  add('describe <mirror>', 'show the lag of each partition, problems and the last switch').action(
+  add('describe <mirror>', 'show what needs attention: partitions, problems, and what is left behind').action(
     lazy(async () => (await import('./describe.ts')).describeMirror),
   );
-  addChangeOptions(add('alter <mirror>', 'change the address, the login, the excluded topics or the throttle'))
+  addDestroyOptions(add('alter <mirror>', 'add topics or groups, or change configs, the source or the throttle'))
+    .option('--topic <pattern>', 'copy these topics too (repeatable)', collect, [])
+    .option(...GROUP, collect, [])
+    .option(
+      '--config <key=value>',
+      'topic config that replaces that of the source, on all copies (repeatable)',
+      collect,
+      [],
+    )
+    .option(
+      '--reset <key>',
+      'undo a --config. Existing copies keep a config that does not follow the source, such as min.insync.replicas (repeatable)',
+      collect,
+      [],
+    )
     .option(...FROM)
     .option(...FROM_CONFIG)
     .option(...FROM_REGISTRY)

@@ -36,6 +36,8 @@ export async function switchTopics(kind: MirrorSwitch['kind'], name: string, opt
     if (kind === 'failover')
       for (const note of plan.notes ?? [])
         printWarning(visibleText(`${note.subject}: ${note.message}. ${note.remedy}`));
+    for (const { subject, message } of plan.leftBehind ?? [])
+      printMessage(visibleText(`left behind: ${subject}: ${message}`));
     return {
       action: `end the mirroring of ${topics.join(', ') || `all topics of ${name}`} for good${loss}`,
       targets: plan.topics.map(({ name: topic, missingRecords }) => ({ topic, missingRecords })),

@@ -43,7 +43,7 @@ function historyOf({ savedTails, lastSwitch }: MirrorDetails): string[] {
 }
 
 function Details({ mirror }: { mirror: MirrorDetails }) {
-  const { partitions, maxBytesPerSecond, lastSwitch } = mirror;
+  const { partitions, maxBytesPerSecond, lastSwitch, leftBehind = [] } = mirror;
   const warnings = warningsOf(mirror);
   return (
     <>
@@ -68,6 +68,15 @@ function Details({ mirror }: { mirror: MirrorDetails }) {
       {historyOf(mirror).map((text) => (
         <p key={text}>{text}</p>
       ))}
+      {leftBehind.length > 0 && (
+        <Section title="Left behind">
+          {leftBehind.map(({ subject, message, remedy }) => (
+            <p key={`${subject} ${message}`}>
+              <strong>{subject}:</strong> {message}. {remedy}
+            </p>
+          ))}
+        </Section>
+      )}
       <Section title="Partitions">
         <Table
           label="Partitions"

@@ -1,0 +1,40 @@
+/** Adds topics, groups and configs to the definition of a mirror. */
+
+import type { MirrorChange } from '../../../client/admin/mirror-types.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
+import { matchesAny } from '../../backup/job.ts';
+import type { MirrorDefinition } from '../../config/mirrors.ts';
+import { SYSTEM_TOPICS } from '../../config/system-topics.ts';
+import { isOfVendor } from '../follow/source-topics.ts';
+import { checkSizes } from './call-bodies.ts';
+
+type Selection = Pick<MirrorDefinition, 'topics' | 'exclude' | 'groups' | 'configs'>;
+
+const invalid = (why: string): SluiceError => new SluiceError('INVALID_REQUEST', why);
+
+/** The same change gives the same result if it is repeated. */
+export function withAdditions(mirror: Selection, change: MirrorChange): Selection {
+  const { addTopics = [], addGroups = [], setConfigs = {}, resetConfigs = [] } = change;
+  const exclude = (change.exclude ?? mirror.exclude).filter((pattern) => !addTopics.includes(pattern));
+  for (const name of addTopics) {
+    if (name === SCHEMAS_TOPIC) throw invalid(`${name} is not added as a topic. Copy schemas with --from-registry`);
+    if (SYSTEM_TOPICS.has(name)) throw invalid(`${name} belongs to one cluster, and cannot be mirrored`);
+    const pattern = exclude.find((each) => matchesAny([each], name));
+    if (pattern !== undefined) throw invalid(`${pattern} excludes ${name}. Replace the excluded topics with --exclude`);
+  }
+  // No pattern means all topics, and that must stay so.
+  const present = mirror.topics.length === 0 ? ['*'] : mirror.topics;
+  const added = addTopics.filter((name) => !present.includes(name) && (isOfVendor(name) || !matchesAny(present, name)));
+  const both = resetConfigs.find((name) => Object.hasOwn(setConfigs, name));
+  if (both !== undefined) throw invalid(`${both} cannot be both set and reset`);
+  const configs = Object.entries({ ...mirror.configs, ...setConfigs }).filter(([name]) => !resetConfigs.includes(name));
+  const next = {
+    topics: added.length === 0 ? mirror.topics : [...new Set([...present, ...added])],
+    exclude,
+    groups: [...new Set([...(mirror.groups ?? []), ...addGroups])],
+    configs: Object.fromEntries(configs),
+  };
+  checkSizes(next);
+  return next;
+}

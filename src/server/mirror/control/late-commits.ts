@@ -1,0 +1,57 @@
+/** A promotion cannot see a consumer that is no member of its group and rarely commits. Its later commits are reported. */
+
+import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import { matchesAny, nameOf } from '../../backup/job.ts';
+import { titleOf } from '../follow/group-scope.ts';
+import type { Problems } from '../follow/problems.ts';
+import { movedGroups, readSourceCommits, type SourceCommits } from '../follow/source-commits.ts';
+import { readSourceTopics } from '../follow/source-topics.ts';
+import type { LocalTopic } from '../parts.ts';
+import type { Job } from './job.ts';
+import { endOfCheck, isCopiedBack } from './late-writes.ts';
+
+export class LateCommits {
+  readonly #job: Job;
+  #last: SourceCommits | undefined;
+  /** By group. */
+  readonly #found = new Map<string, MirrorProblem>();
+
+  constructor(job: Job) {
+    this.#job = job;
+  }
+
+  /** A former source is expected to go away. What was found until then stays. */
+  async find(): Promise<Problems> {
+    const { store, mirror } = this.#job;
+    const promoted = store
+      .allTopics()
+      .filter(({ state, origin }) => !state && origin?.mirrorId === mirror.id && origin.kind === 'promote')
+      .filter(({ name }) => !matchesAny(mirror.exclude, name));
+    try {
+      if (promoted.length > 0) await this.#look(promoted);
+    } catch (error) {
+      if (!(error instanceof SluiceError)) throw error;
+    }
+    return [...this.#found.values()];
+  }
+
+  async #look(promoted: readonly LocalTopic[]): Promise<void> {
+    const job = this.#job;
+    // It rejects if another cluster has the address now.
+    await readSourceTopics(job);
+    const { commits, problems } = await readSourceCommits(job, promoted);
+    // A group that is missing in the first list would seem to have moved.
+    if (this.#last === undefined && problems.length > 0) return;
+    for (const moved of movedGroups(this.#last ?? commits, commits)) {
+      if (await isCopiedBack(job, promoted.find(({ name }) => name === moved.topic)!)) continue;
+      const message = `it has committed offset ${moved.offset} of ${nameOf(moved)} at the source after the promotion, so it may repeat records here`;
+      this.#found.set(moved.id, {
+        subject: titleOf(moved),
+        message,
+        remedy: `Stop its consumers there. ${endOfCheck(job, moved.topic)}`,
+      });
+    }
+    this.#last = new Map([...(this.#last ?? []), ...commits]);
+  }
+}

@@ -1,0 +1,145 @@
+/** What the source has and a mirror does not copy. None of it prevents a promotion, so the operator must see it before. */
+
+import { describeConfigs } from '../../../client/admin/configs.ts';
+import { allGroupOffsets } from '../../../client/admin/groups.ts';
+import type { MirrorLeftover } from '../../../client/admin/mirror-types.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
+import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
+import { inChunks, matchesAny, someOf } from '../../backup/job.ts';
+import { isMirrorConfig } from '../../config/mirrors.ts';
+import { SYSTEM_TOPICS } from '../../config/system-topics.ts';
+import { topicConfigsOf } from '../../metadata/image.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import type { MirrorJob } from '../parts.ts';
+import { listedGroupsOf, mayHaveMembers, titleOf } from './group-scope.ts';
+import { attempt, attemptEach, hasCode, MAX_PER_REQUEST, type Problems } from './problems.ts';
+import { isOfVendor, readSourceTopics, type SourceTopics, selectsTopic } from './source-topics.ts';
+import { wantedConfigs } from './topic-configs.ts';
+
+const MAX_NAMES = 5000;
+const OF_MSK_CONNECT = /^__amazon_msk_connect_/;
+
+/** Rejects if the source is away or another cluster. */
+export async function findLeftBehind(job: MirrorJob): Promise<MirrorLeftover[]> {
+  const source = await readSourceTopics(job);
+  const found = leftTopics(job, source);
+  const failures = await attempt(job, 'groups', async () => {
+    found.push(...(await leftGroups(job)));
+    return [];
+  });
+  const ofConfigs = await attempt(job, 'configs', async () => {
+    found.push(...(await leftConfigs(job, source)));
+    return [];
+  });
+  return [...found, ...leftSchemas(job, source), ...leftUsers(job), ...unknown([...failures, ...ofConfigs])];
+}
+
+function leftTopics(job: MirrorJob, source: SourceTopics): MirrorLeftover[] {
+  const { mirror, store } = job;
+  const names = [...source.keys()].filter((name) => {
+    if (name === SCHEMAS_TOPIC || SYSTEM_TOPICS.has(name) || selectsTopic(mirror, name)) return false;
+    // It was excluded after its copy began, or another mirror of this source has it.
+    const { state, origin } = store.topic(name) ?? {};
+    return (state ? store.definition(state.mirror) : origin)?.sourceClusterId !== mirror.sourceClusterId;
+  });
+  const kinds = [
+    ['hold the positions and configs of MSK Connect', (name) => OF_MSK_CONNECT.test(name)],
+    ['are excluded', (name) => matchesAny(mirror.exclude, name)],
+    ["look like a vendor's own", isOfVendor],
+    ['match no --topic', () => true],
+  ] satisfies [string, (name: string) => boolean][];
+  return kinds.flatMap((kind) => {
+    const own = names.filter((name) => kinds.find(([, fits]) => fits(name)) === kind);
+    const remedy = toCopy(job, `--topic ${own.length === 1 ? own[0] : 'NAME'}`);
+    return leftover('topics', `these ${kind[0]}`, own, remedy);
+  });
+}
+
+async function leftGroups(job: MirrorJob): Promise<MirrorLeftover[]> {
+  const { mirror, source, signal } = job;
+  const { groups, problems } = await listedGroupsOf(job, source);
+  const empty: string[] = [];
+  const unlisted = (mirror.groups ?? []).filter((id) => !groups.has(id)).map((id) => ({ id }));
+  const failures = await attemptEach(job, unlisted, titleOf, async ({ id }) => {
+    const offsets = await allGroupOffsets(source, id, { signal }).catch(recoverWith([], 'GROUP_ID_NOT_FOUND'));
+    if (!offsets.some(({ offset }) => offset >= 0)) empty.push(id);
+    return [];
+  });
+  const found = [
+    ...leftover(
+      'groups',
+      'these were named with --group, but have no offsets at the source',
+      empty,
+      'Check the names.',
+    ),
+    ...unknown([...problems, ...failures]),
+  ];
+  if (problems.length > 0 || ![...groups.values()].every(mayHaveMembers)) return found;
+  const message =
+    'the source lists no stopped group. It may hide them, as Azure Event Hubs does, or the login may lack Describe on them';
+  const remedy = mirror.isFinished
+    ? 'If a group is missing here, set its offsets with sluice groups reset-offsets.'
+    : toCopy(job, '--group NAME');
+  return [...found, { subject: 'groups', message, remedy, names: [] }];
+}
+
+/** Those that are set on a topic at the source, do not follow, and are not set here. */
+async function leftConfigs(job: MirrorJob, source: SourceTopics): Promise<MirrorLeftover[]> {
+  const { mirror, signal, image } = job;
+  const topics = [...source.keys()].filter((name) => name !== SCHEMAS_TOPIC && selectsTopic(mirror, name));
+  const left = new Set<string>();
+  for (const chunk of inChunks(topics, MAX_PER_REQUEST)) {
+    const resources = chunk.map((name) => ({ type: 'topic' as const, name }));
+    const outcomes = await describeConfigs(job.source, resources, { signal }).catch((error: unknown) => {
+      if (!hasCode(error, 'UNSUPPORTED_VERSION')) throw error;
+      return [];
+    });
+    await TurnBudget.of(job.clock).map('finding the configs that a mirror leaves', outcomes, (each) => {
+      if (!each.ok) return;
+      const { set, skipped } = wantedConfigs(each.name, each.entries, mirror.configs);
+      const local = topicConfigsOf(image(), each.name);
+      for (const { name, source } of each.entries) {
+        if (name in set || local.has(name) || isMirrorConfig(name) || name.includes('.throttled.')) continue;
+        if (source === 'topic' || skipped.includes(name)) left.add(name);
+      }
+    });
+  }
+  const remedy = 'If a topic needs one, run: sluice topics alter TOPIC --config KEY=VALUE';
+  return leftover('configs', 'topics have these at the source, but not here', [...left], remedy);
+}
+
+function leftSchemas({ mirror, store }: MirrorJob, source: SourceTopics): MirrorLeftover[] {
+  const isShown = source.has(SCHEMAS_TOPIC);
+  const isCopied = mirror.schemas === 'registry' || (isShown && selectsTopic(mirror, SCHEMAS_TOPIC));
+  if (isCopied || store.topic(SCHEMAS_TOPIC)?.state || (!isShown && mirror.schemas === 'none')) return [];
+  const message = isShown
+    ? `the source has the topic ${SCHEMAS_TOPIC}, which is not copied`
+    : `the source shows no topic ${SCHEMAS_TOPIC}, but may have a registry`;
+  const remedy = mirror.isFinished
+    ? 'To copy them, use sluice schemas import.'
+    : `To copy them, run: sluice mirrors alter ${mirror.name} --from-registry URL`;
+  return [{ subject: 'schemas', message, remedy, names: [] }];
+}
+
+/** A source that asks for no login has no users. */
+function leftUsers({ mirror, login }: MirrorJob): MirrorLeftover[] {
+  if (login.sasl === undefined && login.tls?.cert === undefined) return [];
+  const message = `a mirror copies no users${mirror.acls ? ' and quotas' : ' and quotas, and ACLs only with --acls'}`;
+  return [{ subject: 'users', message, remedy: 'Create them here before the clients move.', names: [] }];
+}
+
+function toCopy({ mirror }: MirrorJob, flag: string): string {
+  return mirror.isFinished
+    ? `To copy one, create another mirror with ${flag}`
+    : `To copy one, run: sluice mirrors alter ${mirror.name} ${flag}`;
+}
+
+function leftover(subject: string, what: string, all: readonly string[], remedy: string): MirrorLeftover[] {
+  if (all.length === 0) return [];
+  const names = all.toSorted();
+  return [{ subject, message: `${what}: ${someOf(names)}`, remedy, names: names.slice(0, MAX_NAMES) }];
+}
+
+function unknown(failures: Problems): MirrorLeftover[] {
+  return failures.map((each) => ({ ...each, message: `cannot be checked: ${each.message}`, names: [] }));
+}
