@@ -194,7 +194,7 @@ function differenceOf(
     if (there.partitions.length !== partitions)
       return `${name} has ${partitions} partitions here, and ${there.partitions.length} at the source`;
     if (store.topic(name)?.state?.mayLackTombstones)
-      return `${name} may lack tombstones. Delete the copy, so that it is copied again`;
+      return `${name} may lack tombstones. Back the copy up and delete it, so that it is copied again`;
   }
   // The mirror ends with its last topics.
   const isLast = topics.length === store.topicsOf(mirror).length;

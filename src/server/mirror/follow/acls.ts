@@ -29,7 +29,10 @@ export async function followAcls(job: MirrorJob): Promise<Problems> {
 export async function aclDifferences(job: MirrorJob): Promise<Problems> {
   if (!job.mirror.acls || job.mirror.isFinished) return [];
   const { source, added, removed } = await compareAcls(job);
-  const remedy = source.size === 0 ? 'The source shows no ACLs. Delete them here.' : 'They follow within a minute.';
+  const remedy =
+    source.size === 0
+      ? 'The source shows no ACLs. Only if that is intended, delete them here.'
+      : 'They follow within a minute.';
   return Object.entries({ 'missing here': added, 'deleted at the source': removed })
     .filter(([, acls]) => acls.size > 0)
     .map(([how, acls]) => ({ subject: 'ACLs', message: `${how}: ${someOf([...acls.values()].map(textOf))}`, remedy }));

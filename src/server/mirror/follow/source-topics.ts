@@ -70,6 +70,6 @@ export function partitionDifference({ name, partitions }: LocalTopic, source: So
   const remedy =
     count > partitions
       ? 'Wait until the mirror has added them.'
-      : 'Add partitions at the source, or delete the topic here, so that it is copied again.';
+      : 'Add partitions at the source, or back the topic up and delete it here, so that it is copied again.';
   return [{ subject: name, message, remedy }];
 }

@@ -33,7 +33,7 @@ const STEP_BYTES = 8 * 2 ** 20;
 const SAMPLE_BYTES = 2 ** 20;
 const SAMPLE_RECORDS = 100;
 const CURSOR = /^([\w.-]*):(\d{1,10})(?::(\d{1,16}):(\d{1,16}))?$/;
-const COPY_AGAIN = 'If the source is right, delete the topic here, so that it is copied again.';
+const COPY_AGAIN = 'If the source is right, back the topic up and delete it here, so that it is copied again.';
 
 export class Verification {
   readonly #job: MirrorJob;

@@ -14,6 +14,7 @@ import { describeAll } from '../../backup/save-settings.ts';
 import {
   MAX_MIRRORED_PARTITIONS,
   MIRROR_CONFIG,
+  type MirroredTopic,
   ORIGIN_CONFIG,
   parseStored,
   type TopicOrigin,
@@ -103,7 +104,8 @@ function checkRetention({ mirror }: MirrorJob, ours: Configs, theirs: Configs): 
 function originAtSource(job: MirrorJob, topic: LocalTopic, sourceTopicId: Uuid, configs: Configs): TopicOrigin {
   const exclude = `Or leave it out with --exclude ${topic.name}.`;
   if (configs.get(MIRROR_CONFIG)) {
-    throw conflict('the source still mirrors it', `Run "sluice mirrors promote" or "failover" there first. ${exclude}`);
+    const promote = `sluice mirrors promote ${parseStored<MirroredTopic>(configs.get(MIRROR_CONFIG))?.mirror} --topic ${topic.name}`;
+    throw conflict('the source still mirrors it', `Run "${promote}" there first. ${exclude}`);
   }
   const origin = parseStored<TopicOrigin>(configs.get(ORIGIN_CONFIG));
   const isCopy =

@@ -12,6 +12,7 @@ import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { MAX_PARALLEL, someOf } from '../../backup/job.ts';
 import { MAX_LISTED, type TopicPhase } from '../../config/mirrors.ts';
 import { conflict, copyAgain } from '../conflicts.ts';
+import { SESSIONS_EXPIRE } from '../follow/group-scope.ts';
 import { attempt } from '../follow/problems.ts';
 import { readSourceTopics } from '../follow/source-topics.ts';
 import { sortTopics } from '../follow/topics.ts';
@@ -107,7 +108,7 @@ async function newForks(job: MirrorJob, problems: MirrorProblem[]) {
     }
     const reader = readers.get(name);
     if (reader !== undefined)
-      throw conflict(`group ${reader} reads it on this cluster`, `Stop the members of ${reader}.`);
+      throw conflict(`group ${reader} reads it on this cluster`, `Stop the members of ${reader}. ${SESSIONS_EXPIRE}`);
     return { topic, ...(await findFork(job, topic)) };
   });
 }
