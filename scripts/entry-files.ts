@@ -29,10 +29,10 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     schemas/record-encoder schemas/registry-client schemas/registry-contents schemas/registry-errors
     schemas/registry-import schemas/registry-options schemas/registry-types schemas/schema-cache schemas/schema-diff
     schemas/schema-reads schemas/serdes`,
-  'server/backup': `automatic create job leader-log manifest open-backup-store point-in-time prune restore-partition
-    save-settings series store verify parts/share-progress restore/announce restore/backup-source restore/restore
-    restore/saved-batches restore/scope restore/settings tier/attach-tier tier/bucket-source tier/restore-tier
-    tier/stored-topics`,
+  'server/backup': `automatic create job leader-log loss-names manifest open-backup-store point-in-time prune
+    restore-partition save-settings series store verify parts/share-progress restore/announce restore/backup-source
+    restore/choose-source restore/restore restore/saved-batches restore/scope restore/settings tier/attach-tier
+    tier/bucket-source tier/newer-uploads tier/restore-tier tier/stored-topics`,
   'server/balancer': `balancer balancer-throttle local-load`,
   'server/broker': `* admission/admission audit/audit-log audit/audit-output audit/request-audit
     authentication/address-tickets authentication/first-users authentication/http-credentials

@@ -21,7 +21,7 @@ async function setUp(context: TestContext) {
     const sluice = (line: string, input = '') => command.output(line.split(' '), { input });
     const follow = async (heading: string, block = 0, fill = (line: string) => line): Promise<void> => {
       for (const line of blocksOf('recovery.md', heading)[block]!.split('\n')) {
-        await sluice(fill(line.replace(/^ *sluice /, '').replace('s3://bucket/prefix', site.url)));
+        await sluice(fill(line.replace(/^ *sluice /, '').replaceAll('s3://bucket/prefix', site.url)));
       }
     };
     const read = (topic: string) => sluice(`consume ${topic} -o start -e`);

@@ -4,26 +4,16 @@ import { listTopics } from '../../client/admin/topics.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
 import type { Timestamp } from '../../common/base/units.ts';
 import type { ObjectStore } from '../object-store/object-store.ts';
-import { hasRunningRestore } from '../storage/remote/store-notes.ts';
+import { hasRunningRestore, soleSinceMs } from '../storage/remote/store-notes.ts';
 import { ByteRate } from '../system/scheduling/byte-rate.ts';
 import { createBackup } from './create.ts';
 import type { ClusterJob } from './job.ts';
+import { areRelated, isOfClone, joinedStore, lineageOf, type TracedSeries, traceSeries } from './lineage.ts';
 import { lastBeforeLosses } from './losses.ts';
-import {
-  backupId,
-  isDamage,
-  listBackupIds,
-  type Manifest,
-  manifestName,
-  readManifest,
-  type SavedCredential,
-  timeOfBackup,
-  timeOfCut,
-  UNFINISHED_NAME,
-} from './manifest.ts';
+import { backupId, type SavedCredential, timeOfBackup, timeOfCut, UNFINISHED_NAME } from './manifest.ts';
 import { pruneBackups } from './prune.ts';
 import { isInternal, isSelected } from './select-topics.ts';
-import { folderNameOf, listSeries, openSeries, type Series } from './series.ts';
+import { folderNameOf, listSeries, openSeries } from './series.ts';
 
 export interface AutomaticOptions {
   readonly exclude: readonly string[];
@@ -32,6 +22,8 @@ export interface AutomaticOptions {
   readonly notes: readonly string[];
   /** The beginning of the series to use. Default: the series that this cluster has written last, or a new one. */
   readonly series: string | undefined;
+  /** Of this start of the broker, and then of its earlier ones. */
+  readonly incarnationIds?: readonly string[];
   readonly maxBytesPerSecond?: number;
 }
 
@@ -52,7 +44,7 @@ export async function backUpAutomatically(
   const selection = { ...options, topics: [] };
   // An empty cluster may wait for a restore from this store, and a second series would make its URL ambiguous.
   if (!topics.some((topic) => !isInternal(topic) && isSelected(topic.name, selection))) return onSaved(nowMs);
-  const found = options.series === undefined ? await findOwnSeries(job, tier, topics) : undefined;
+  const [found, ...earlier] = options.series === undefined ? await findOwnSeries(job, tier, topics, options) : [];
   if (found?.last?.cutAt !== undefined) await onSaved(found.last.cutAt, found.last.missing);
   const { store } = found ?? openSeries(tier, options.series ?? backupId(nowMs), cluster.clusterId ?? '', dependencies);
   const rate = new ByteRate(dependencies.clock, () => options.maxBytesPerSecond ?? Infinity);
@@ -62,39 +54,37 @@ export async function backUpAutomatically(
   );
   await onSaved(timeOfCut(manifest), manifest.missing);
   if (await hasRunningRestore(tier, dependencies.clock.wallMs(), signal)) return;
+  const stores = earlier.map((series) => series.store);
   const keep = async (ids: readonly string[]): Promise<string[]> => {
     const { retentionMs } = options;
     const kept = thinned(ids, retentionMs);
     const recent = ids.filter((id) => kept.includes(id) || timeOfBackup(id) > nowMs - retentionMs);
-    return [...kept, ...(await lastBeforeLosses(store, recent, kept))];
+    return [...kept, ...(await lastBeforeLosses(joinedStore([store, ...stores]), recent, kept))];
   };
-  await pruneBackups(store, { keep, dryRun: false });
+  await pruneBackups(store, { keep, earlier: stores, dryRun: false });
 }
 
-/** Disks can be formatted again with the same cluster id, but the ids of topics never come back. */
-async function findOwnSeries({ cluster }: ClusterJob, tier: ObjectStore, topics: readonly TopicInfo[]) {
-  const ids = new Set(topics.map(({ id }) => id));
-  let found: (Series & { last: Manifest | undefined }) | undefined;
-  for (const series of await listSeries(tier, cluster.dependencies)) {
-    if (series.clusterId !== folderNameOf(cluster.clusterId ?? '')) continue;
-    const backups = await listBackupIds(series.store);
-    const last = await firstReadable(series, [...backups.toReversed().map(manifestName), UNFINISHED_NAME]);
-    const saved = [...(last?.topics ?? []).map(({ id }) => id), ...(last?.internalTopicIds ?? [])];
-    const isOwn = backups.length === 0 || saved.some((id) => ids.has(id));
-    if (isOwn && (last?.id ?? '') >= (found?.last?.id ?? '')) found = { ...series, last };
+/** The series that this cluster has written last, and then those that it continues. */
+async function findOwnSeries(
+  { cluster, signal }: ClusterJob,
+  tier: ObjectStore,
+  topics: readonly TopicInfo[],
+  { incarnationIds = [] }: AutomaticOptions,
+): Promise<TracedSeries[]> {
+  const own = { clusterId: folderNameOf(cluster.clusterId ?? ''), topicIds: topics.map(({ id }) => id) };
+  const ownedAtMs = await soleSinceMs(tier, signal);
+  const all: TracedSeries[] = [];
+  let found: TracedSeries | undefined;
+  for (const each of await listSeries(tier, cluster.dependencies)) {
+    if (each.clusterId !== own.clusterId) continue;
+    const series = await traceSeries(each, [UNFINISHED_NAME]);
+    const lastId = series.last?.id ?? '';
+    // Without a later change of ownership, only this broker's disk has gone back, and the cluster is still the same.
+    if (isOfClone(series, incarnationIds) && timeOfBackup(lastId) < ownedAtMs) continue;
+    all.push(series);
+    if ((series.ids.length === 0 || areRelated(own, series)) && lastId >= (found?.last?.id ?? '')) found = series;
   }
-  return found;
-}
-
-async function firstReadable({ store }: Series, names: readonly string[]): Promise<Manifest | undefined> {
-  for (const name of names) {
-    try {
-      return await readManifest(store, name);
-    } catch (error) {
-      if (!isDamage(error)) throw error;
-    }
-  }
-  return undefined;
+  return found === undefined ? [] : lineageOf(found, all, ownedAtMs);
 }
 
 /**

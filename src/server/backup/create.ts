@@ -7,6 +7,8 @@ import { ClusterCopy } from './cluster-copy.ts';
 import { withUndoneCommits } from './cut/commits.ts';
 import { Cutter } from './cut/cut.ts';
 import { type Job, someOf } from './job.ts';
+import type { BackupLoss } from './loss-names.ts';
+import { LossReport } from './loss-report.ts';
 import {
   backupId,
   isDamage,
@@ -35,7 +37,9 @@ export interface CreateOptions extends Selection {
   readonly full: boolean;
   /** Compares the checksums of the files of earlier backups, and not only their sizes. */
   readonly verify: boolean;
-  /** Whether to write a backup that lacks something. */
+  /** What the backup may lack. */
+  readonly accept?: readonly string[];
+  /** Accepts every loss. */
   readonly allowIncomplete?: boolean;
   /** Whether partitions without a leader, and groups without a coordinator, keep the state of the last backup. */
   readonly allowOutages?: boolean;
@@ -43,6 +47,7 @@ export interface CreateOptions extends Selection {
   readonly credentials?: readonly SavedCredential[];
   /** What the caller leaves out. */
   readonly notes?: readonly string[];
+  readonly incarnationIds?: readonly string[];
 }
 
 export async function createBackup(
@@ -86,7 +91,8 @@ async function saveCluster(given: Job, options: CreateOptions) {
   await checkHiddenTopics(job, options, listed, settings.acls);
   const earlier = await earlierTopics(job, options.full ? [] : [last, unfinished], options);
   const internalTopicIds = listed.filter(isInternal).map((topic) => topic.id);
-  const base = { id, clusterId: cluster.clusterId, internalTopicIds, groups: [], notes: [], ...NO_SETTINGS };
+  const [{ clusterId }, { incarnationIds }] = [cluster, options];
+  const base = { id, clusterId, internalTopicIds, incarnationIds, groups: [], notes: [], ...NO_SETTINGS };
   const copy = new ClusterCopy(job, options, { earlier, last }, (topics) =>
     writeManifest(store, UNFINISHED_NAME, { ...base, topics }),
   );
@@ -104,27 +110,25 @@ async function saveCluster(given: Job, options: CreateOptions) {
 
 /** `report` returns the notes so far. It throws if something is missing, and the user has not accepted that. */
 function withReport(given: Job, options: CreateOptions) {
-  const [notes, missing] = [new Set(options.notes), new Set<string>()];
+  const [notes, losses] = [new Set(options.notes), new LossReport<BackupLoss>()];
   const outages = options.allowOutages ? new Set<string>() : undefined;
   const note = (text: string): void => {
     if (!notes.has(text)) given.note(text);
     notes.add(text);
   };
   const report = (): Pick<Manifest, 'notes' | 'missing'> => {
-    if (missing.size > 0 && !options.allowIncomplete) {
-      throw new SluiceError(
-        'BACKUP_FAILED',
-        `no backup was made, because it would be incomplete. ${someOf([...missing].map((text) => `(${text})`))}`,
-        {
-          remedy: 'Remove the cause (docs/backup.md lists the rights), or save the rest with --allow-incomplete.',
-        },
-      );
+    const refusal = losses.refusal(given, (name) => options.allowIncomplete || options.accept?.includes(name) === true);
+    if (refusal !== undefined) {
+      const { lines, remedy } = refusal;
+      throw new SluiceError('BACKUP_FAILED', `no backup was made, because it would be incomplete:${lines}`, { remedy });
     }
-    const all = [...missing, ...(outages ?? [])];
+    const all = [...losses.all.map(({ reason }) => reason), ...(outages ?? [])];
     for (const text of all) note(text);
     return { notes: [...notes], missing: all };
   };
-  return { job: { ...given, note, outages, missing: (text: string) => void missing.add(text) }, report };
+  const missing = (name: BackupLoss, text: string) =>
+    losses.add(name, text, 'Remove the cause. docs/backup.md lists the rights.');
+  return { job: { ...given, note, outages, missing }, report };
 }
 
 async function saveState(job: Job & SavingJob, copy: ClusterCopy, last: Manifest | undefined) {

@@ -1,6 +1,7 @@
 /** What all steps of a backup or restore share. */
 
 import type { Cluster } from '../../client/cluster.ts';
+import { shellCommand } from '../../common/base/text/shell-command.ts';
 import { partitionName, type TopicPartition } from '../../common/base/units.ts';
 import type { BackupStore } from './store.ts';
 
@@ -20,6 +21,15 @@ export interface ClusterJob extends ClusterAccess {
   /** Tells the user of something that is left out or changed. */
   note(text: string): void;
   readonly onProgress: ProgressListener;
+  /** The words that the user has typed after `sluice`. */
+  readonly commandLine?: readonly string[] | undefined;
+}
+
+/** The end of a sentence that advises the user to repeat the command with these flags. */
+export function commandWith({ commandLine }: ClusterJob, ...flags: string[]): string {
+  if (commandLine === undefined) return `add ${shellCommand(flags)}`;
+  const at = commandLine.includes('--') ? commandLine.indexOf('--') : commandLine.length;
+  return `run: ${shellCommand(['sluice', ...commandLine.toSpliced(at, 0, ...flags)])}`;
 }
 
 /** `done` and `total` have a unit that depends on the step. */

@@ -45,6 +45,8 @@ export interface Manifest {
   readonly missing?: readonly string[];
   /** They tell the cluster from a new one with the same id. */
   readonly internalTopicIds?: readonly Uuid[];
+  /** Of the broker that has made an automatic backup: its start, and then its earlier ones. They tell it from a clone. */
+  readonly incarnationIds?: readonly string[] | undefined;
 }
 
 export interface SavedTopic {
@@ -345,5 +347,11 @@ const MANIFEST = fields<Manifest>(
     acls: admin.acls,
     notes: listOf(text),
   },
-  { cutAt: number, parts: anObject, missing: listOf(text), internalTopicIds: listOf(text) },
+  {
+    cutAt: number,
+    parts: anObject,
+    missing: listOf(text),
+    internalTopicIds: listOf(text),
+    incarnationIds: listOf(text),
+  },
 );

@@ -2,13 +2,15 @@ import { pathToFileURL } from 'node:url';
 import { systemClock } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { systemRandom } from '../../common/base/random.ts';
+import type { ObjectStore } from '../object-store/object-store.ts';
 import { openObjectStore } from '../object-store/open-object-store.ts';
 import { parseStoreUrl } from '../object-store/store-url.ts';
 import { SERIES_FOLDER } from '../storage/remote/store-notes.ts';
 import { DirectoryStore } from '../system/files/directory-store.ts';
 import { BucketStore } from './bucket-store.ts';
+import { backupsByCluster, onlyCluster } from './lineage.ts';
 import { listBackupIds } from './manifest.ts';
-import { onlySeries } from './series.ts';
+import { listSeries } from './series.ts';
 import type { BackupStore } from './store.ts';
 
 const DEPENDENCIES = { clock: systemClock, random: systemRandom };
@@ -34,13 +36,33 @@ export function openBackupStore(place: string): BackupStore {
   return new BucketStore(openObjectStore(url, OPTIONS), DEPENDENCIES);
 }
 
-/** For reading. If `place` has no backups of its own but is the store of brokers, it finds their automatic backups. */
-export async function findBackupStore(place: string, wantedId?: string): Promise<BackupStore> {
+/**
+ * For reading. If `place` has no backups of its own but is the store of brokers, it finds their automatic backups.
+ * `note` is told of folders that the result leaves out.
+ */
+export async function findBackupStore(
+  place: string,
+  wantedId?: string,
+  note?: (text: string) => void,
+): Promise<BackupStore> {
   const store = openBackupStore(place);
   if ((await listBackupIds(store)).length > 0) return store;
   // A directory that does not exist is no store.
   if (store instanceof DirectoryStore && (await store.list(SERIES_FOLDER.slice(0, -1))).size === 0) return store;
-  return (await onlySeries(openObjectStore(urlOf(place), OPTIONS), wantedId)) ?? store;
+  const tier = openTier(place);
+  const clusters = await backupsByCluster(tier, await listSeries(tier));
+  const found = onlyCluster(tier, clusters, wantedId);
+  for (const { store: other, ids } of clusters.filter((each) => each.isSuperseded && each !== found)) {
+    note?.(
+      `${other.location} has the backups of a clone, or from before a rollback, until ${ids.at(-1)}. They keep the objects of deleted topics until you delete that folder.`,
+    );
+  }
+  return found?.store ?? store;
+}
+
+/** The place as a store of brokers. */
+export function openTier(place: string): ObjectStore {
+  return openObjectStore(urlOf(place), OPTIONS);
 }
 
 function urlOf(place: string): string {

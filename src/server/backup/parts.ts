@@ -1,12 +1,13 @@
 /** What features add to a backup. A part uses only requests, so it works from the command line and from a broker. */
 import type { Check } from '../../client/arguments.ts';
 import type { ClusterJob } from './job.ts';
+import type { BackupLoss } from './loss-names.ts';
 import type { Manifest, SavedTopic } from './manifest.ts';
 import type { RestorePart } from './restore/scope.ts';
 
 export interface SavingJob extends ClusterJob {
   /** Reports something that was asked for and cannot be saved. The backup then fails, unless the user accepts that. */
-  missing(text: string): void;
+  missing(name: BackupLoss, text: string): void;
   /** If present, whatever has no leader keeps the state of the last backup, and is reported here. Otherwise the backup waits. */
   readonly outages?: Set<string> | undefined;
 }

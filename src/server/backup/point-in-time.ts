@@ -8,6 +8,8 @@ import * as batch from '../../common/records/batch.ts';
 import { headerTimestamp } from '../../common/records/max-timestamp.ts';
 import { type Commit, CommitFinder, withUndoneCommits } from './cut/commits.ts';
 import { type Job, MAX_PARALLEL } from './job.ts';
+import type { RestoreLoss } from './loss-names.ts';
+import { type Loss, LossReport } from './loss-report.ts';
 import {
   type Manifest,
   manifestName,
@@ -38,6 +40,7 @@ interface LogAtTime {
   readonly commits: readonly Commit[] | undefined;
 }
 
+const OTHER_TIME = 'For an exact state, restore one backup: give --backup instead of --until.';
 /** Between the clocks of brokers and producers. */
 const MAX_CLOCK_SKEW_MS = 1000;
 /** A timestamp that is further beyond the cut of its backup says nothing about when the record was written. */
@@ -48,7 +51,11 @@ const MAX_DISORDER_MS = 5000;
 const MAX_COMMITS = 5_000_000;
 
 /** The result is restored like any manifest. */
-export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeOptions = {}): Promise<Manifest> {
+export async function manifestAt(
+  job: Reading,
+  timeMs: Timestamp,
+  options: TimeOptions = {},
+): Promise<Manifest & { readonly losses: readonly Loss<RestoreLoss>[] }> {
   const { before, after } = await backupsAround(job, timeMs, options.backup);
   const [earlier, later] = [before, after].map((each) => new Map(each?.topics.map((topic) => [topic.name, topic])));
   const topics = [...new Map([...later!, ...earlier!]).values()].filter(
@@ -61,7 +68,12 @@ export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeO
       remedy: 'Give a time after the oldest backup, or restore only the records with --no-groups.',
     });
   }
-  const cutting = { timeMs, latestMs: timeOfCut(after) + MAX_AHEAD_MS, commits: MAX_COMMITS, missing: [] };
+  const cutting = {
+    timeMs,
+    latestMs: timeOfCut(after) + MAX_AHEAD_MS,
+    commits: MAX_COMMITS,
+    losses: new LossReport<RestoreLoss>(),
+  };
   const logs: LogAtTime[][] = [];
   for (const topic of topics) logs.push(await cutTopic(job, earlier!.get(topic.name), later!.get(topic.name), cutting));
 
@@ -80,7 +92,7 @@ export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeO
   if (schemas !== undefined) cut.push(schemas);
   const base = before ?? after;
   job.note(`Settings and the progress of groups are those of backup ${base.id}.`);
-  const missing = [...(before?.missing ?? []), ...(after.missing ?? []), ...cutting.missing];
+  const missing = [...(before?.missing ?? []), ...(after.missing ?? [])];
   return {
     ...base,
     id: `${after.id}@${timeMs}`,
@@ -89,6 +101,7 @@ export async function manifestAt(job: Reading, timeMs: Timestamp, options: TimeO
     groups: withinSavedRecords(base.groups, cut),
     parts: before === undefined ? withoutJobProgress(after) : before.parts,
     missing,
+    losses: cutting.losses.all,
   };
 }
 
@@ -117,7 +130,7 @@ interface Cutting {
   /** How many more fit into memory. */
   commits: number;
   /** Collects what the backups lack of that time. */
-  readonly missing: string[];
+  readonly losses: LossReport<RestoreLoss>;
 }
 
 async function cutTopic(
@@ -134,8 +147,10 @@ async function cutTopic(
     const known = earlier?.partitions[partition];
     const log = await logAtTime(job, later, partition, known, cutting);
     if (log !== undefined) return log;
-    cutting.missing.push(
-      `${partitionName(later.name, partition)} ends with the backup before the time, because it has lost records since.`,
+    cutting.losses.add(
+      'unsaved-records',
+      `${partitionName(later.name, partition)} ends with the backup before the time, because it has lost records since`,
+      OTHER_TIME,
     );
     return { saved: known!, commits: undefined };
   });
@@ -186,12 +201,22 @@ async function logAtTime(
   }
   const ends = `${partitionName(topic.name, partition)} ends at offset ${endOffset}`;
   if (firstLaterMs > cutting.latestMs)
-    cutting.missing.push(`${ends}, whose timestamp is in the future. Later offsets may be from before the time.`);
+    cutting.losses.add(
+      'unordered-timestamps',
+      `${ends}, whose timestamp is in the future. Later offsets may be from before the time`,
+      OTHER_TIME,
+    );
   else if (earlierBatches > 0)
-    cutting.missing.push(`${ends}, but ${earlierBatches} later batches have timestamps from before the time.`);
+    cutting.losses.add(
+      'unordered-timestamps',
+      `${ends}, but ${earlierBatches} later batches have timestamps from before the time`,
+      OTHER_TIME,
+    );
   if (isCompacted && hasGaps && isOver)
-    cutting.missing.push(
-      `${partitionName(topic.name, partition)} was compacted before it was saved. Keys that changed after the time may be older or missing.`,
+    cutting.losses.add(
+      'compacted-keys',
+      `${partitionName(topic.name, partition)} was compacted before it was saved. Keys that changed after the time may be older or missing`,
+      OTHER_TIME,
     );
   return { saved: joined(known, later, from, endOffset), commits };
 }

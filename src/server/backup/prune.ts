@@ -4,9 +4,11 @@ import { assert } from '../../common/base/assert.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { TEMPORARY_SUFFIX } from '../system/files/directory-store.ts';
 import { foldedPath } from '../system/files/file-names.ts';
+import { joinedStore } from './lineage.ts';
 import {
   isDamage,
   isRecordFileName,
+  listBackupIds,
   manifestName,
   RECORDS_FOLDER,
   readManifest,
@@ -23,46 +25,72 @@ export interface Pruned {
   readonly bytes: number;
 }
 
+export interface PruneOptions {
+  readonly keep: number | ((ids: readonly string[]) => Promise<string[]>);
+  /** Stores with older backups of the same cluster. They count as one list with those of the store, and can become empty. */
+  readonly earlier?: readonly BackupStore[];
+  readonly dryRun: boolean;
+}
+
 /**
  * Keeps the newest `keep` backups, or those that it chooses, and the newest one that is complete and has topics. Removes nothing
- * if one of their manifests is damaged, or the newest lacks a file.
+ * if one of their manifests is damaged, or the newest lacks a file. The result counts only what leaves `store`.
  */
-export async function pruneBackups(
-  store: BackupStore,
-  {
-    keep,
-    dryRun,
-  }: { readonly keep: number | ((ids: readonly string[]) => Promise<string[]>); readonly dryRun: boolean },
-): Promise<Pruned> {
+export async function pruneBackups(store: BackupStore, { keep, earlier = [], dryRun }: PruneOptions): Promise<Pruned> {
   // The lock would create a directory whose name is mistyped.
   await requireBackupIds(store);
   await using _lock = await store.lock();
-  const ids = await requireBackupIds(store);
+  const all = joinedStore([store, ...earlier]);
+  const ids = await requireBackupIds(all);
   const listed = await store.list(RECORDS_FOLDER);
   await requireFiles(store, ids.at(-1)!, listed);
   const kept = new Set([
     ...(typeof keep === 'number' ? ids.slice(-keep) : await keep(ids)),
-    ...(await newestComplete(store, ids)),
+    ...(await newestComplete(all, ids)),
   ]);
+  assert(kept.has(ids.at(-1)!), 'the newest backup is never removed');
+  const { backups, files } = await findUnused(store, kept, listed, [UNFINISHED_NAME]);
+  if (!dryRun) {
+    // Manifests go first, so that an interruption leaves no backup without its files.
+    for (const name of [...backups.map(manifestName), ...files.keys()]) await store.remove(name);
+    for (const each of earlier) await pruneEarlier(each, kept);
+  }
+  return { backups, files: files.size, bytes: [...files.values()].reduce((sum, bytes) => sum + bytes, 0) };
+}
+
+async function pruneEarlier(store: BackupStore, kept: ReadonlySet<string>): Promise<void> {
+  const ids = await listBackupIds(store);
+  if (ids.every((id) => kept.has(id))) return;
+  await using _lock = await store.lock();
+  const { backups, files } = await findUnused(store, kept, await store.list(RECORDS_FOLDER), []);
+  const manifests = backups.map(manifestName);
+  // Only a manifest shows whose folder this is, so the very last one outlasts the files.
+  const last = ids.some((id) => kept.has(id)) ? [] : manifests.splice(-1);
+  for (const name of [...manifests, UNFINISHED_NAME, ...files.keys(), ...last]) await store.remove(name);
+}
+
+/** `checkpoints` are manifests that keep their files unless they are missing or damaged. */
+async function findUnused(
+  store: BackupStore,
+  kept: ReadonlySet<string>,
+  listed: ReadonlyMap<string, number>,
+  checkpoints: readonly string[],
+): Promise<{ backups: string[]; files: Map<string, number> }> {
+  const ids = await listBackupIds(store);
   // A file can be listed under the name of a topic that differs only in case.
   const used = new Set<string>();
-  for (const name of [...[...kept].map(manifestName), UNFINISHED_NAME]) {
+  for (const name of [...ids.filter((id) => kept.has(id)).map(manifestName), ...checkpoints]) {
     const manifest = await readManifest(store, name).catch((error: unknown) => {
-      if (name !== UNFINISHED_NAME || !isDamage(error)) throw error;
+      if (!checkpoints.includes(name) || !isDamage(error)) throw error;
     });
     for (const [file] of recordFilesOf(manifest?.topics ?? [])) used.add(foldedPath(file));
   }
-  const backups = ids.filter((id) => !kept.has(id));
   const files = [...listed].filter(
     ([name]) =>
       !used.has(foldedPath(name)) &&
       isRecordFileName(name.endsWith(TEMPORARY_SUFFIX) ? name.slice(0, -TEMPORARY_SUFFIX.length) : name),
   );
-  assert(kept.has(ids.at(-1)!), 'the newest backup is never removed');
-  // Manifests go first, so that an interruption leaves no backup without its files.
-  if (!dryRun)
-    for (const name of [...backups.map(manifestName), ...files.map(([file]) => file)]) await store.remove(name);
-  return { backups, files: files.length, bytes: files.reduce((sum, [, bytes]) => sum + bytes, 0) };
+  return { backups: ids.filter((id) => !kept.has(id)), files: new Map(files) };
 }
 
 async function newestComplete(store: BackupStore, ids: readonly string[]): Promise<string[]> {

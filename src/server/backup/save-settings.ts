@@ -58,7 +58,9 @@ async function unlessRefused<T>(job: SavingJob, what: string, read: () => Promis
     if (!(error instanceof SluiceError)) throw error;
     if (error.code === 'SECURITY_DISABLED') return [];
     if (error.code !== 'UNSUPPORTED_VERSION' && !error.code.endsWith('_AUTHORIZATION_FAILED')) throw error;
-    (error.code === 'UNSUPPORTED_VERSION' ? job.note : job.missing)(`${what} are not saved: ${error.message}`);
+    const text = `${what} are not saved: ${error.message}`;
+    if (error.code === 'UNSUPPORTED_VERSION') job.note(text);
+    else job.missing('hidden-settings', text);
     return [];
   }
 }
@@ -138,8 +140,10 @@ async function saveCredentials(
   if (response === undefined || response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
     const reason =
       response === undefined ? 'the brokers do not give out credentials' : 'only those in super.users get credentials';
+    const text = `Users are not saved, because ${reason}: ${someOf(users)}`;
     // Credentials are saved only on request, which is to use a super user.
-    (last?.credentials.length ? missing : note)(`Users are not saved, because ${reason}: ${someOf(users)}`);
+    if (last?.credentials.length) missing('hidden-users', text);
+    else note(text);
     return [];
   }
   if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, 'the users');

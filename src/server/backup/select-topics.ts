@@ -64,10 +64,12 @@ export async function checkSelection(
   const [hidden, deleted] = [gone.filter((name) => denied.has(name)), gone.filter((name) => !denied.has(name))];
   if (hidden.length > 0)
     job.missing(
+      'hidden-topics',
       `These topics are in backup ${last!.id}, but are now deleted or hidden from this user: ${someOf(hidden)}`,
     );
   if (deleted.length > 0) job.note(`These topics are in backup ${last!.id}, but are now deleted: ${someOf(deleted)}`);
-  if (denied.has(ANY_TOPIC)) job.missing('This user may not describe all topics, and --topic names none.');
+  if (denied.has(ANY_TOPIC))
+    job.missing('hidden-topics', 'This user may not describe all topics, and --topic names none.');
 }
 
 /** Brokers do not say whether a denied topic exists. But only a name or prefix in an ACL can differ from `ANY_TOPIC`. */
@@ -90,7 +92,10 @@ export async function checkHiddenTopics(
     hidden.push(...chunk.filter((pattern) => denied.has(exampleOf(pattern))));
   }
   if (hidden.length > 0)
-    job.missing(`ACLs hide these topics from this user, and --exclude does not name them: ${someOf(hidden)}`);
+    job.missing(
+      'hidden-topics',
+      `ACLs hide these topics from this user, and --exclude does not name them: ${someOf(hidden)}`,
+    );
 }
 
 async function deniedAmong({ cluster, signal }: Job, names: readonly string[]): Promise<Set<string | null>> {

@@ -1,6 +1,5 @@
-/** Where brokers keep automatic backups in their store. Each life of a cluster has a series: a folder that no other one changes. */
+/** Where brokers keep automatic backups in their store. A series is a folder that no other cluster changes. */
 import { type Clock, systemClock } from '../../common/base/clock.ts';
-import { SluiceError } from '../../common/base/errors.ts';
 import { type Random, systemRandom } from '../../common/base/random.ts';
 import { listFolders, type ObjectStore } from '../object-store/object-store.ts';
 import { type BackupNeed, SERIES_FOLDER } from '../storage/remote/store-notes.ts';
@@ -42,20 +41,6 @@ export async function listSeries(tier: ObjectStore, dependencies = SYSTEM): Prom
     if (match !== null) found.push(openSeries(tier, match[1]!, match[2]!, dependencies));
   }
   return found;
-}
-
-/** The only series with a backup, or with the backup `wantedId`. It never guesses: the newest may be that of an empty successor. */
-export async function onlySeries(tier: ObjectStore, wantedId?: string): Promise<BackupStore | undefined> {
-  const found: { store: BackupStore; newest: string }[] = [];
-  for (const { store } of await listSeries(tier)) {
-    const ids = await listBackupIds(store);
-    if (wantedId === undefined ? ids.length > 0 : ids.includes(wantedId)) found.push({ store, newest: ids.at(-1)! });
-  }
-  if (found.length <= 1) return found[0]?.store;
-  const choices = found.map(({ store, newest }) => `${store.location} (until ${newest})`);
-  throw new SluiceError('INVALID_ARGUMENT', `${tier.location} has the backups of ${found.length} clusters`, {
-    remedy: `Give one of these URLs instead: ${choices.join(', ')}`,
-  });
 }
 
 /** Manifests never change, so `known` keeps what they need from one call to the next. */

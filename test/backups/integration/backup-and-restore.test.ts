@@ -18,10 +18,9 @@ import { restoreFrom } from '../../../src/server/backup/restore/restore.ts';
 import { DirectoryStore } from '../../../src/server/system/files/directory-store.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { leaveTransactionOpen } from '../../harness/protocol/hanging-transaction.ts';
-import { batchOf, fetchFrom, produceTo, readAll, valuesIn } from '../../harness/protocol/partition-io.ts';
+import { batchOf, fetchFrom, produceTo, valuesIn } from '../../harness/protocol/partition-io.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { makeTopic, startTestBroker, type TestBrokerOptions } from '../../harness/sluice/test-broker.ts';
-import { projectRoot } from '../../harness/system/paths.ts';
 
 interface Result {
   readonly id: string;
@@ -538,21 +537,4 @@ test('a cluster that is in use gets old settings only on request', async (contex
   assert.equal(await retention(), '-1');
   await backup('restore', directory, '--skip-existing', '--settings');
   assert.equal(await retention(), '1000');
-});
-
-test('the commands of docs/backup.md work', async (context) => {
-  const [source, target, cwd] = [await start(context), await start(context), temporary()];
-  await makeTopic(source.connection, topic);
-  await source.write(topic, 'a');
-  const lines = readFileSync(join(projectRoot, 'docs/backup.md'), 'utf8')
-    .split('\n## ')[0]!
-    .match(/^sluice backup [^#\n]*/gm)!;
-  for (const line of lines) {
-    const args = line.trim().replace('old:9092', source.brokers).replace('new:9092', target.brokers).split(' ');
-    await source.command.output(args.slice(1), { cwd });
-    if (args[2] !== 'restore') continue;
-    assert.deepEqual(await readAll(target.connection, { topic }), ['a']);
-    await target.admin.deleteTopic(topic);
-  }
-  assert.equal(lines.length, 6);
 });

@@ -198,7 +198,7 @@ test('a first backup notices topics that ACLs hide by name or prefix', async (co
     { ...rule, resourceName: 'planned', permission: 'allow' },
     { ...rule, resourceName: 'logs.', patternType: 'prefixed', principal: 'User:other', permission: 'allow' },
   ]);
-  await assert.rejects(source.backUp(store), /ACLs hide these topics.*: logs\.\*, wages\)/);
+  await assert.rejects(source.backUp(store), /hidden-topics: ACLs hide these topics.*: logs\.\*, wages$/);
   const { manifest } = await source.backUp(store, { exclude: ['wages', 'logs.*'] });
   assert.deepEqual([manifest.topics.map(({ name }) => name), manifest.missing], [[topic], []]);
 });

@@ -320,13 +320,12 @@ describe('a restore', { concurrency: 2 }, () => {
     await source.write('orders', 'bad');
     await source.backUp();
     await source.send('clicks', 'newer');
-    const [dry, joined, renamed, offsets] = blocksOf('backup.md', 'Ways to restore')[0]!
+    const [joined, renamed, offsets] = blocksOf('backup.md', 'Ways to restore')[0]!
       .replaceAll(/^sluice |'| *#.*/gm, '')
       .replaceAll(' backups ', ` ${source.backups} `)
       .replace('s3://bucket/prefix', source.site.url)
       .replace(/\d{4}-\S+Z/, new Date(timeMs).toISOString())
       .split('\n');
-    await target.sluice(dry!);
     await target.sluice(joined!);
     await target.sluice(renamed!);
     assert.deepEqual([await target.read('clicks'), await target.read('orders-before')], [['saved', 'newer'], ['good']]);

@@ -96,13 +96,13 @@ export const BACKUP_ACTIONS: readonly Action[] = [
     },
   },
   {
-    name: 'the log of a tiered partition is lost, and the advice of tier restore is followed',
+    name: 'the log of a tiered partition is lost, and the advice of the restore is followed',
     needs: SINGLE,
     beginsStopped: true,
     async run(site, shop) {
       for (const path of site.logDirectories(1)) rmSync(join(path, 'clicks-0'), { recursive: true, force: true });
       await site.start();
-      const restore = `tier restore ${site.plan.store.url('shop')} --topic clicks --lost-records`;
+      const restore = `backup restore ${site.plan.store.url('shop')} --topic clicks --lost-records`;
       const [advice, name] = /--as ([\w-]+)/.exec((await site.attempt(restore)).stderr)!;
       await site.sluice(`${restore} ${advice}`);
       const copied = await shop.visit((visit) => read({ ...visit, reader: site.connect('admin') }, name!));

@@ -1,17 +1,74 @@
 /** Restores of a part of the shop, of an earlier time, and from two sources. */
 import assert from 'node:assert/strict';
+import { renameSync } from 'node:fs';
 import { avro } from 'sluice';
-import { eventually } from '../../../src/common/base/until.test-support.ts';
+import { eventually, until } from '../../../src/common/base/until.test-support.ts';
+import { blocksOf } from '../../deploy/recipes.ts';
 import { copyLedger } from '../shop.ts';
+import { copyDirectory } from '../site.ts';
 import { reports } from '../state/jobs.ts';
 import { emails, invoices } from '../state/queues.ts';
 import { assertRecords, read } from '../state/records.ts';
 import { SCHEMA_RECORDS } from '../state/schemas.ts';
 import { plainTopic, tieredTopic } from '../state/topics.ts';
-import type { Action } from './action.ts';
+import { openTransaction } from '../state/transactions.ts';
+import { type Action, remedyIn } from './action.ts';
 import { backUp, replaceCluster } from './backups.ts';
+import { followDoctor } from './buckets.ts';
+import { nextBackup } from './total-loss.ts';
 
 export const RESTORE_ACTIONS: readonly Action[] = [
+  {
+    name: 'the shop moves to bigger disks, and is restored from its bucket as the manual says',
+    beginsStopped: true,
+    async run(site, shop) {
+      const { root, store } = site.plan;
+      const url = store.url('shop');
+      const backUpOnce = async (): Promise<void> => {
+        await site.sluice('config alter broker --set sluice.backup.interval.ms=1000');
+        await nextBackup(site);
+        await site.sluice('config alter broker --set sluice.backup.interval.ms=0');
+        await until(async () => !(await eventually(() => store.keys())).some((key) => key.includes('/locks/')));
+      };
+      site.options = { ...site.options, 'sluice.backup.credentials.enable': 'true' };
+      await site.start();
+      await site.settle();
+      await backUpOnce();
+      await site.stop();
+      renameSync(root, shop.path('small-disks'));
+      copyDirectory(shop.path('small-disks'), root);
+      await site.start();
+      await site.settle();
+      await backUpOnce();
+      await site.refuses(`backup list ${url}`, /backups of 2 clusters/);
+      await followDoctor(site, 'tier take-ownership');
+      await site.sluice(`backup verify ${url}`);
+
+      await shop.trade([tieredTopic]);
+      const successor = await replaceCluster(shop);
+      const [ask, restore] = blocksOf('backup.md', 'Restoring').map((line) =>
+        line.replace(/^ *sluice /, '').replaceAll('s3://bucket/prefix', url),
+      );
+      await successor.sluice(remedyIn(await successor.sluice(ask!), /newer records of clicks .* run: sluice (.*)/));
+      await successor.sluice(restore!);
+      shop.notes(openTransaction).isOpen = false;
+    },
+  },
+  {
+    name: 'a restore names its loss, and the command that it prints accepts it',
+    async run(site, shop) {
+      await backUp(shop);
+      await site.sluice('topics delete stock --yes');
+      await site.spreadMetadata();
+      const restore = `backup restore ${shop.path('backups')} --topic stock`;
+      const { stderr } = await site.attempt(
+        `${restore} --as brief --config cleanup.policy=delete --config retention.ms=1`,
+      );
+      await site.sluice(remedyIn(stderr, /run: sluice (.* --accept expired-records)$/m));
+      await site.sluice('topics delete brief --yes');
+      await site.sluice(restore);
+    },
+  },
   {
     name: 'a backup is restored with the newer records of the bucket',
     async run(site, shop) {

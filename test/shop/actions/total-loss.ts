@@ -47,7 +47,7 @@ export const TOTAL_LOSS_ACTIONS: readonly Action[] = [
   },
 ];
 
-async function nextBackup({ plan }: Site): Promise<void> {
+export async function nextBackup({ plan }: Site): Promise<void> {
   const nowMs = Date.now();
   const isNew = (key: string) => timeOfBackup(/\/backups\/(.*)\.jsonl$/.exec(key)?.[1] ?? '') > nowMs;
   await until(async () => (await plan.store.keys()).some(isNew));

@@ -283,7 +283,7 @@ test('attach names the mistakes of a person', async (context) => {
 
   const [, lost, next] = objectsIn(root, /\/0\/.*rsm-manifest/);
   rmSync(lost!);
-  await refuses(/events-0 lacks the offsets.*--allow-gaps/s, 'attach', url);
+  await refuses(/events-0 lacks the offsets.*--accept missing-segments/s, 'attach', url);
   await sluice.output(['tier', 'attach', url, '--allow-gaps']);
   const start = Number(/(\d{20})-/.exec(next!)![1]);
   const kept = committed.filter((each) => !each.startsWith('0:') || Number(each.split(':')[1]) >= start);

@@ -34,7 +34,7 @@ async function remediesOf(node: TieredNode, check: string): Promise<string[]> {
 
 function recipe({ url }: TieredSite, heading: string): string[] {
   const lines = blocksOf('tiered-storage.md', heading).flatMap((block) => block.trim().split('\n'));
-  return lines.map((line) => line.replace(/^sluice | +#.*/g, '').replace('s3://bucket/prefix', url));
+  return lines.map((line) => line.replace(/^sluice | +#.*/g, '').replaceAll('s3://bucket/prefix', url));
 }
 
 async function assertKept(site: TieredSite, node: TieredNode, folder: string, segments: number): Promise<void> {

@@ -104,7 +104,7 @@ test('records from before a loss of all disks stay until they are old, and can b
   assert.deepEqual(await valuesOf(third, 'events'), ['new']);
 
   const other = await new TieredSite(context).start('data');
-  const args = /sluice (tier restore .*?)\. /.exec(remedy!)![1]!.split(' ');
+  const args = /sluice (backup restore .*?)\. /.exec(remedy!)![1]!.split(' ');
   await new SluiceCommand({ brokers: other.address }).output(args);
   assert.deepEqual(await valuesOf(other, 'events'), ['a', 'b', 'c']);
 

@@ -116,7 +116,7 @@ async function startOf(topic: string): Promise<number> {
 
 function recipe(heading: string, url = ''): string[][] {
   const lines = blocksOf('tiered-storage.md', heading).flatMap((block) => block.split('\n'));
-  return lines.map((line) => argumentsOf(line.replace('s3://bucket/prefix', url)));
+  return lines.map((line) => argumentsOf(line.replaceAll('s3://bucket/prefix', url)));
 }
 
 describe('removal from the store', { concurrency: true }, () => {
@@ -306,7 +306,7 @@ describe('an empty cluster', () => {
     const { path, objects, read, restore, refuses } = await start(context, 'gap');
     renameSync(path(6, '.rsm-manifest'), join(home, 'manifest'));
     rmSync(objects().find((each) => each.endsWith('.json'))!);
-    await refuses(/events-0 lacks the offsets 6 to 6; nothing was changed/);
+    await refuses(/nothing was changed.*missing-segments: events-0 lacks the offsets 6 to 6/s);
     assert.match((await restore('--allow-gaps')).notes.join(), /no configs of events/);
     assert.deepEqual(await read(), KEPT.toSpliced(1, 1));
   });

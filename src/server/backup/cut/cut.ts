@@ -74,7 +74,7 @@ export class Cutter {
         continue;
       for (const fault of faults) {
         if (isFinal) outages.add(fault);
-        else this.#job.missing(fault);
+        else this.#job.missing('inconsistent-cut', fault);
       }
       for (const warning of warnings) this.#job.note(`${warning} ${NO_HOLD}`);
       return cut;

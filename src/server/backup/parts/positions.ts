@@ -38,6 +38,7 @@ export async function planPositions<Position extends TopicPartition, Group exten
       if (topic === undefined) return [];
       if (topic.isOutsideBackup) {
         job.missing(
+          'offsets-of-other-records',
           `the saved offsets of groups in ${topic.savedName} are those of other records`,
           'Leave them out with --no-groups.',
         );
@@ -55,7 +56,11 @@ export async function planPositions<Position extends TopicPartition, Group exten
   });
   // Otherwise the restore itself has chosen the ends.
   if (ahead.length > 0 && scope.options.offsetsOnly)
-    job.missing(`the cluster lacks records that these groups had read: ${someOf(ahead)}`, 'Restore the records first.');
+    job.missing(
+      'offsets-beyond-end',
+      `the cluster lacks records that these groups had read: ${someOf(ahead)}`,
+      'Restore the records first.',
+    );
   if (scope.options.offsetsOnly) await checkSameRecords(job, scope.source, [...readEnds.values()]);
   if (groups.length > 0) await checkUnused(job, new Set(groups.map(({ id }) => id)), kind.isShared);
   return groups;
@@ -79,6 +84,7 @@ async function checkSkipped<Position extends TopicPartition>(
   });
   if (dropped.length === 0) return;
   job.missing(
+    'skipped-offsets',
     `--skip-existing leaves these groups without their offsets in topics that exist: ${someOf(dropped.sort())}`,
     'If those topics have the saved records, first run sluice backup restore with --offsets-only, and with --topic and --group for each of them.',
   );

@@ -90,7 +90,7 @@ async function save(job: SavingJob, { topics, last }: SavedScope): Promise<Saved
         return queuesIn(last).filter((queue) => queue.id === id);
       }
       if (error.code !== 'UNSUPPORTED_VERSION' && !error.code.endsWith('_AUTHORIZATION_FAILED')) throw error;
-      job.missing(`The progress of share group ${id} is not saved: ${error.message}`);
+      job.missing('hidden-queue-progress', `The progress of share group ${id} is not saved: ${error.message}`);
       return [];
     }
   });
@@ -170,6 +170,7 @@ async function takesProgress(job: PlanningJob, id: string): Promise<boolean> {
   } catch (error) {
     if (!(error instanceof SluiceError) || error.code !== 'UNSUPPORTED_VERSION') throw error;
     job.missing(
+      'refused-queue-progress',
       `the cluster cannot take the progress of share group ${id} (${error.message})`,
       'Restore into a cluster of this release that has share groups turned on.',
     );

@@ -24,6 +24,7 @@ export const unsavedQueuesPart: RestorePart = {
     if (offsetsOnly || allowIncomplete) lacking.push(...queues.splice(0));
     if (lacking.length > 0) {
       job.missing(
+        'unsaved-queue-progress',
         `backup ${manifest.id} lacks the progress of these share groups, which would repeat or skip records: ${someOf(lacking)}`,
         'Use a backup that this release has written.',
       );

@@ -26,6 +26,7 @@ export async function withSavedJobProgress(
   const ends = topic.backupFactsEnds;
   if (ends === undefined) {
     job.missing(
+      'newer-job-progress',
       `queue ${topic.savedName} has only the newest progress, so jobs can count as done without what their handlers wrote`,
       'For progress that fits the other topics, restore a backup that has the queue, without --tier.',
     );

@@ -2,6 +2,7 @@
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { createTopics, type NewTopic } from '../../../client/admin/topics.ts';
 import { brokerError } from '../../../client/errors.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import { sluiceRestoreRecords } from '../../../common/protocol/apis/sluice-restore-records.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
@@ -9,6 +10,8 @@ import * as batch from '../../../common/records/batch.ts';
 import { isTopicOption } from '../../config/topic-options.ts';
 import { RESTORE_ID_CONFIG } from '../../state/config-policies.ts';
 import { type ClusterJob, inChunks, someOf } from '../job.ts';
+import type { RestoreLoss } from '../loss-names.ts';
+import { LossReport } from '../loss-report.ts';
 import type { Configs, SavedTopic } from '../manifest.ts';
 import { BACKUP_PARTS } from '../parts/all.ts';
 import { consumerGroupsPart } from '../parts/consumer-groups.ts';
@@ -43,12 +46,12 @@ export interface Plan {
 export const MAX_TOPICS_PER_REQUEST = 20;
 
 export async function planRestore(given: ClusterJob, source: Source, options: RestoreOptions): Promise<Plan> {
-  const missing = new Map<string, string>();
-  const job: PlanningJob = { ...given, missing: (reason, remedy) => void missing.set(reason, remedy) };
+  const losses = new LossReport<RestoreLoss>();
+  const job: PlanningJob = { ...given, missing: losses.add };
   await checkBrokers(job);
   const { scope, continued } = await selectTopics(job, source, options);
   const selected = options.offsetsOnly ? [] : scope.topics;
-  checkGaps(job, selected, options);
+  checkGaps(job, selected);
   // Before the parts, which read records.
   await source.verify(selected);
   await checkSource(job, scope);
@@ -59,17 +62,18 @@ export async function planRestore(given: ClusterJob, source: Source, options: Re
   const added = parts.flatMap(({ topics = [] }) => topics);
   const topics = [...added.map((topic) => withChanges(job, topic, { ...options, configs: {}, resetConfigs: [] }))];
   for (const topic of selected) topics.push(withChanges(job, await withSavedJobProgress(job, scope, topic), options));
-  if (!options.allowExpired) checkRetention(topics, job.cluster.dependencies.clock.wallMs());
+  checkRetention(job, topics);
   const settings = await planSettings(job, scope);
   const newTopics = topics.filter(({ name }) => !continued.has(name)).map(newTopicOf);
   await checkNewTopics(job, newTopics);
-  if (missing.size > 0 && !options.allowIncomplete) {
-    throw cannotRestore(
-      `the restore would be incomplete: ${someOf([...missing.keys()])}`,
-      [...new Set(missing.values()), 'To restore the rest, add --allow-incomplete.'].join(' '),
-    );
+  const refusal = losses.refusal(job, (name) => isAccepted(name, options));
+  if (refusal !== undefined) {
+    const { lines, remedy } = refusal;
+    throw new SluiceError('CANNOT_RESTORE', `nothing was changed, because the restore would be incomplete:${lines}`, {
+      remedy,
+    });
   }
-  for (const reason of missing.keys()) job.note(`The restore is incomplete: ${reason}`);
+  for (const { name, reason } of losses.all) job.note(`The restore is incomplete: ${reason} (${name})`);
   for (const text of topics.flatMap(({ notes = [] }) => notes)) job.note(text);
   const continuedTopics = selected.map(({ name }) => name).filter((name) => continued.has(name));
   return { topics, newTopics, continuedTopics, settings, parts };
@@ -95,28 +99,47 @@ async function checkBrokers({ cluster, signal }: ClusterJob): Promise<void> {
   });
 }
 
-function checkGaps(job: ClusterJob, topics: readonly RestoredTopic[], options: RestoreOptions): void {
-  const gaps = topics.flatMap((topic) => topic.gaps ?? []);
-  if (gaps.length > 0 && !options.allowGaps && !options.allowIncomplete) {
-    const rest = topics[0]!.isAttached ? 'attach the records after the last gap' : 'restore the other records';
-    throw cannotRestore(someOf(gaps), `Put the objects back, or ${rest} with --allow-gaps.`);
+function isAccepted(
+  name: RestoreLoss,
+  { accept = [], allowExpired, allowGaps, allowIncomplete }: RestoreOptions,
+): boolean {
+  if (accept.includes(name) || (name === 'missing-segments' && allowGaps)) return true;
+  return name === 'expired-records' ? allowExpired : allowIncomplete === true;
+}
+
+function checkGaps(job: PlanningJob, topics: readonly RestoredTopic[]): void {
+  for (const { savedName, gaps = [], isAttached, hasDivergedTier } of topics) {
+    const rest = isAttached ? ' Otherwise only the records after the last gap are attached.' : '';
+    for (const gap of gaps) job.missing('missing-segments', gap, `Put the objects back.${rest}`);
+    if (!hasDivergedTier) continue;
+    job.missing(
+      'diverged-tier',
+      `the bucket has other records of ${savedName} than the backup, and only those of the backup can be restored`,
+      'Choose a newer backup with --backup, or leave out --tier.',
+    );
   }
-  for (const gap of gaps) job.note(gap);
 }
 
 async function checkSource(job: PlanningJob, scope: RestoreScope): Promise<void> {
   const { source, topics } = scope;
-  const { id, missing = [], parts = {} } = source.manifest;
-  for (const text of missing) job.missing(`backup ${id} is incomplete (${text})`, 'Choose another one with --backup.');
+  const { id, missing = [], parts = {}, losses = [] } = source.manifest;
+  for (const { name, reason, remedy } of losses) job.missing(name, reason, remedy);
+  for (const text of missing)
+    job.missing('incomplete-backup', `backup ${id} is incomplete (${text})`, 'Choose another one with --backup.');
   for (const name of Object.keys(parts).filter((each) => !BACKUP_PARTS.some((part) => part.name === each)))
-    job.missing(`backup ${id} has the unknown part ${name}`, 'Use the release that has written the backup.');
+    job.missing(
+      'unknown-part',
+      `backup ${id} has the unknown part ${name}`,
+      'Use the release that has written the backup.',
+    );
   // The original cluster still has the other partitions of the transactions.
   if (isOriginalCluster(job, scope)) return;
   for (const topic of topics) {
     if (!(await endsLaterTransaction(job, source, topic))) continue;
     job.missing(
+      'later-transactions',
       `${topic.savedName} has transactions from after backup ${id}, whose other partitions and offsets may be missing`,
-      'For whole transactions, restore the backup alone: sluice backup restore, without --tier.',
+      'For whole transactions, restore the backup alone, without --tier.',
     );
   }
 }
@@ -144,6 +167,7 @@ function withChanges(job: PlanningJob, topic: RestoredTopic, options: RestoreOpt
   const unknown = Object.keys(topic.configs).filter((name) => !isTopicOption(name) && isKept(name));
   if (unknown.length > 0)
     job.missing(
+      'unknown-topic-configs',
       `Sluice does not have these configs of topic ${topic.name}: ${someOf(unknown)}`,
       'Leave them out with --reset.',
     );
@@ -165,7 +189,8 @@ function newTopicOf({ name, partitions, replicationFactor, configs, isAttached, 
 }
 
 /** Records keep their timestamps, so they have aged in the backup. */
-function checkRetention(topics: readonly SavedTopic[], nowMs: number): void {
+function checkRetention(job: PlanningJob, topics: readonly SavedTopic[]): void {
+  const nowMs = job.cluster.dependencies.clock.wallMs();
   const expired = topics.filter(({ effectiveConfigs: configs, partitions }) => {
     const retentionMs = Number(configs['retention.ms'] ?? -1);
     if (retentionMs < 0 || configs['cleanup.policy']?.includes('delete') === false) return false;
@@ -174,9 +199,10 @@ function checkRetention(topics: readonly SavedTopic[], nowMs: number): void {
     );
   });
   if (expired.length === 0) return;
-  throw cannotRestore(
+  job.missing(
+    'expired-records',
     `retention would delete restored records of these topics at once: ${someOf(expired.map(({ name }) => name))}`,
-    'Keep them with --config retention.ms=-1 or a longer time, or let them expire with --allow-expired.',
+    'Keep them with --config retention.ms=-1 or a longer time.',
   );
 }
 

@@ -35,6 +35,7 @@ export async function checkSameRecords(job: PlanningJob, source: Source, ends: r
   if (unknown.length > 0) job.note(`No record could be compared with the backup in ${someOf(unknown.sort())}.`);
   if (different.length === 0) return;
   job.missing(
+    'offsets-of-other-records',
     `groups would skip records, because the cluster has other ones than the backup: ${someOf(different.sort())}`,
     'Leave these topics out with --exclude, or restore them with their offsets under another name with --as.',
   );

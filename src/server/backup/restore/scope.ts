@@ -2,7 +2,9 @@
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import type { OffsetRange } from '../../storage/remote/resolve-segments.ts';
-import type { ClusterJob } from '../job.ts';
+import { type ClusterJob, matchesAny } from '../job.ts';
+import type { RestoreLoss } from '../loss-names.ts';
+import type { Loss } from '../loss-report.ts';
 import type { Configs, Manifest, RecordFile, SavedPartition, SavedTopic } from '../manifest.ts';
 
 export interface RestoreOptions {
@@ -17,9 +19,13 @@ export interface RestoreOptions {
   readonly configs: Configs;
   readonly resetConfigs: readonly string[];
   readonly skipExisting: boolean;
+  /** The names of the losses that the user accepts. */
+  readonly accept?: readonly string[];
+  /** Accepts `expired-records`. */
   readonly allowExpired: boolean;
-  /** Accepts all that `PlanningJob.missing` reports, and gaps. */
+  /** Accepts every other loss. */
   readonly allowIncomplete?: boolean;
+  /** Accepts `missing-segments`, and does not look for `torn-transactions`. */
   readonly allowGaps?: boolean;
   readonly groups?: boolean;
   /** Empty for all groups. */
@@ -38,7 +44,11 @@ export interface RestoreOptions {
 
 /** A backup, the segments in a bucket, or both together. */
 export interface Source {
-  readonly manifest: Omit<Manifest, 'topics'> & { readonly topics: readonly SourceTopic[] };
+  readonly manifest: Omit<Manifest, 'topics'> & {
+    readonly topics: readonly SourceTopic[];
+    /** Of a point in time. */
+    readonly losses?: readonly Loss<RestoreLoss>[];
+  };
   /** The flags with which the command continues after a failure. */
   readonly flagsToContinue: string;
   /** Rejects if it finds damage in the files. */
@@ -59,6 +69,8 @@ export interface SourceTopic extends SavedTopic {
   readonly restoreId?: string;
   /** Records that the source lacks. */
   readonly gaps?: readonly string[];
+  /** The bucket has other records at the offsets of the backup, so its newer ones are left out. */
+  readonly hasDivergedTier?: boolean;
   readonly notes?: readonly string[];
   /** By partition. The records from there on come from the bucket, and the schemas and the cut of the backup do not cover them. */
   readonly backupEnds?: readonly Offset[] | undefined;
@@ -77,7 +89,7 @@ export interface RestoredTopic extends SourceTopic {
 
 export interface PlanningJob extends ClusterJob {
   /** Reports something that cannot be restored. The restore then changes nothing, unless the user accepts that. */
-  missing(reason: string, remedy: string): void;
+  missing(name: RestoreLoss, reason: string, remedy: string): void;
 }
 
 export interface RestoreScope {
@@ -107,6 +119,10 @@ export interface PartPlan {
   readonly groups?: readonly string[];
   beforeRecords?(): Promise<unknown>;
   afterRecords?(): Promise<unknown>;
+}
+
+export function isWanted({ topics, exclude = [] }: RestoreOptions, name: string, id: string): boolean {
+  return (topics.length === 0 || topics.includes(name) || topics.includes(id)) && !matchesAny(exclude, name);
 }
 
 export function toRestore({ manifest }: Source, topic: SourceTopic, name = topic.name): RestoredTopic {

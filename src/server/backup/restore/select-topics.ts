@@ -2,10 +2,11 @@
 import { listTopics } from '../../../client/admin/topics.ts';
 import { listOffsets } from '../../../client/list-offsets.ts';
 import { RESTORE_ID_CONFIG } from '../../state/config-policies.ts';
-import { type ClusterJob, matchesAny, someOf } from '../job.ts';
+import { type ClusterJob, someOf } from '../job.ts';
 import { describeAll } from '../save-settings.ts';
 import {
   cannotRestore,
+  isWanted,
   type RestoredTopic,
   type RestoreOptions,
   type RestoreScope,
@@ -49,10 +50,8 @@ export async function selectTopics(
   return { scope: { source, options, topics, skipped, existing, existingIds }, continued };
 }
 
-function chooseTopics(
-  source: Source,
-  { topics: wanted, exclude = [], name: newName }: RestoreOptions,
-): RestoredTopic[] {
+function chooseTopics(source: Source, options: RestoreOptions): RestoredTopic[] {
+  const { topics: wanted, name: newName } = options;
   const { id: backupId, topics } = source.manifest;
   const known = new Set(topics.flatMap(({ name, id }) => [name, id]));
   const unknown = wanted.filter((text) => !known.has(text));
@@ -62,9 +61,7 @@ function chooseTopics(
       'Check the names, or choose an older backup with --backup.',
     );
   }
-  const chosen = topics
-    .filter(({ name, id }) => wanted.length === 0 || wanted.includes(name) || wanted.includes(id))
-    .filter(({ name }) => !matchesAny(exclude, name));
+  const chosen = topics.filter(({ name, id }) => isWanted(options, name, id));
   if (newName !== undefined && chosen.length > 1) {
     const names = someOf(chosen.map(({ name }) => name));
     throw cannotRestore(`--as is one name for several topics: ${names}`, 'Choose one of them with --topic.');

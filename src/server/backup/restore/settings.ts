@@ -63,7 +63,11 @@ export async function acceptedConfigs(job: PlanningJob, saved: readonly SavedCon
       const refusal = await refusalOf({ ...set, [key]: value });
       if (refusal === undefined) set = { ...set, [key]: value };
       else
-        job.missing(`config ${key} cannot be restored (${refusal})`, 'Give the brokers the options of the old ones.');
+        job.missing(
+          'refused-configs',
+          `config ${key} cannot be restored (${refusal})`,
+          'Give the brokers the options of the old ones.',
+        );
     }
     if (Object.keys(set).length > 0) accepted.push({ type, name, set });
   }

@@ -29,12 +29,12 @@ export async function attachTier(
   job: ClusterJob,
   store: ObjectStore,
   options: BucketOptions,
-): Promise<RestoredTopic[]> {
+): Promise<readonly RestoredTopic[]> {
   const scanned = await scanBucket(job, store, options);
   await checkBrokers(job, store.location);
   const topics: SourceTopic[] = [];
   for (const topic of scanned.topics) topics.push(await readAttachable(job, store, topic));
-  const attached = await restoreFromBucket(job, store, scanned, topics, options);
+  const { topics: attached } = await restoreFromBucket(job, store, scanned, topics, options);
   for (const topic of options.dryRun ? [] : scanned.topics)
     if (attached.some(({ id }) => id === topic.topicId)) await tellOwner(job, store, topic);
   return attached;
@@ -104,7 +104,10 @@ async function readAttachable(job: ClusterJob, store: ObjectStore, topic: Stored
       const manifest = await loadManifest(store, last, signal);
       const transactions = await loadOpenTransactions(store, manifest, signal).catch((error: unknown) => {
         if (topic.problems.length === 0 || !isObjectNotFound(error)) throw error;
-        throw cannotRestore(someOf(topic.problems), 'Put the objects back, or use sluice tier restore --allow-gaps.');
+        throw cannotRestore(
+          someOf(topic.problems),
+          'Put the objects back, or copy the other records with sluice backup restore.',
+        );
       });
       if (transactions.length > 0) open.push(`${topic.topic}-${at}`);
     },
@@ -136,7 +139,7 @@ function attachmentOf(store: ObjectStore, stored: StoredTopic): string {
   if (value.length > MAX_CONFIG_LENGTH) {
     throw cannotRestore(
       `the offsets of the ${partitions.length} partitions of ${topic} do not fit into a topic config`,
-      'Copy the topic with sluice tier restore.',
+      'Copy the topic with sluice backup restore.',
     );
   }
   return value;

@@ -11,18 +11,13 @@ import { resolveSegments } from '../../storage/remote/resolve-segments.ts';
 import { endOf, type LogEnd } from '../../storage/remote/scan-partition.ts';
 import { type ClusterJob, MAX_PARALLEL, matchesAny, someOf } from '../job.ts';
 import type { Configs, SavedTopic } from '../manifest.ts';
-import { restoreFrom } from '../restore/restore.ts';
-import {
-  cannotRestore,
-  type RestoredTopic,
-  type RestoreOptions,
-  type Source,
-  type SourceTopic,
-} from '../restore/scope.ts';
+import { type Restored, restoreFrom } from '../restore/restore.ts';
+import { cannotRestore, isWanted, type RestoreOptions, type Source, type SourceTopic } from '../restore/scope.ts';
 import { restoreIdsOf } from '../restore/select-topics.ts';
 import { NO_SETTINGS } from '../save-settings.ts';
 import { findBackup } from './find-backup.ts';
 import { isSameLog, joinLogs } from './join-logs.ts';
+import { noteUnsavedTopics } from './newer-uploads.ts';
 import { readSegmentPart } from './read-segment.ts';
 import { listTopicNames, readStoredTopic, type StoredTopic, selectTopics, type TopicName } from './stored-topics.ts';
 import { wholeTransactionsPart } from './torn-transactions.ts';
@@ -32,6 +27,10 @@ export interface BucketOptions extends RestoreOptions {
   readonly lostRecords?: boolean;
   /** The id of the automatic backup to use, or false for none. Default: the newest that has the topics. */
   readonly backup?: string | false | undefined;
+}
+
+export interface RestoredFromBucket extends Restored {
+  readonly source: Source;
 }
 
 export interface ScannedTopic extends StoredTopic {
@@ -85,16 +84,8 @@ export async function withNewerRecords(
       `${store.location} has no topic of backup ${manifest.id}`,
       'Check the URL with sluice tier list.',
     );
-  const { topics: wanted, exclude = [] } = options;
-  const selected = stored.filter(
-    ({ topic, topicId }) =>
-      !matchesAny(exclude, topic) && (wanted.length === 0 || wanted.includes(topic) || wanted.includes(topicId)),
-  );
-  const others = selected
-    .filter(({ topicId, isDeleted }) => !saved.has(topicId) && !isDeleted)
-    .map(({ topic, topicId }) => `${topic} (${topicId})`);
-  if (others.length > 0)
-    job.note(`The backup lacks these topics of the bucket. sluice tier restore copies them: ${someOf(others)}`);
+  const selected = stored.filter(({ topic, topicId }) => isWanted(options, topic, topicId));
+  noteUnsavedTopics(job, store, manifest, selected);
   const scanned = await scanTopics(
     job,
     store,
@@ -108,12 +99,7 @@ export async function withNewerRecords(
       const old = saved.get(topic.topicId)!;
       if (await fits(store, topic, old, signal))
         return { ...joinTopic(topic, old, 'backup'), restoreId: restoreIdOf(topic, backup) };
-      return {
-        ...old,
-        gaps: [
-          `the bucket has other records of ${old.name} than the backup, and only those of the backup can be restored`,
-        ],
-      };
+      return { ...old, hasDivergedTier: true };
     },
   );
   return { ...sourceOf(store, topics, backup), flagsToContinue: backup.flagsToContinue };
@@ -146,12 +132,12 @@ export async function restoreFromBucket(
   { topics, backup }: Awaited<ReturnType<typeof scanBucket>>,
   prepared: readonly SourceTopic[],
   options: RestoreOptions,
-): Promise<RestoredTopic[]> {
+): Promise<RestoredFromBucket> {
   const source = sourceOf(store, prepared, backup, topics[0]!.description?.clusterId);
   const ids = prepared.map(({ id }) => id);
   const parts = [wholeTransactionsPart(store), ...(options.parts ?? [])];
   const restored = await restoreFrom(job, source, { ...options, parts, topics: ids, acls: false });
-  return restored.topics.filter(({ id }) => ids.includes(id));
+  return { ...restored, source, topics: restored.topics.filter(({ id }) => ids.includes(id)) };
 }
 
 /** `topics` replace those of the backup with the same names. */

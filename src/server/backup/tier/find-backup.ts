@@ -1,8 +1,9 @@
 /** Finds the automatic backup that has the schemas and groups of tiered topics. */
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import { type ClusterJob, someOf } from '../job.ts';
+import { backupsByCluster } from '../lineage.ts';
 import type { Manifest } from '../manifest.ts';
-import { listBackupIds, manifestName, readManifest } from '../manifest.ts';
+import { manifestName, readManifest } from '../manifest.ts';
 import { backupSource } from '../restore/backup-source.ts';
 import { cannotRestore, type Source } from '../restore/scope.ts';
 import { folderNameOf, listSeries, type Series } from '../series.ts';
@@ -19,7 +20,8 @@ export async function findBackup(
   const clusters = new Set(
     topics.flatMap(({ description }) => (description ? folderNameOf(description.clusterId) : [])),
   );
-  const series = (await listSeries(tier)).filter(({ clusterId }) => clusters.size === 0 || clusters.has(clusterId));
+  const listed = (await listSeries(tier)).filter(({ clusterId }) => clusters.size === 0 || clusters.has(clusterId));
+  const series = (await backupsByCluster(tier, listed)).filter((each) => wantedId !== undefined || !each.isSuperseded);
   if (series.length > 0 && clusters.size > 1) {
     throw cannotRestore(
       `the topics come from several clusters, which have different schemas and groups: ${someOf([...clusters])}`,
@@ -27,10 +29,10 @@ export async function findBackup(
     );
   }
   const found = new Map<Series['store'], Manifest>();
-  for (const { store } of series) {
+  for (const { store, ids: backupIds } of series) {
     // A backup without any of the topics counts only if it must be that of their cluster.
     let bestCount = clusters.size === 1 && series.length === 1 ? -1 : 0;
-    for (const id of (await listBackupIds(store)).reverse()) {
+    for (const id of backupIds.toReversed()) {
       if (bestCount === ids.size || (wantedId ?? id) !== id) continue;
       job.signal.throwIfAborted();
       const manifest = await readManifest(store, manifestName(id));

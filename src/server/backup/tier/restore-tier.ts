@@ -2,14 +2,20 @@
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import { type ClusterJob, someOf } from '../job.ts';
 import { announceRestore } from '../restore/announce.ts';
-import type { RestoredTopic, SourceTopic } from '../restore/scope.ts';
-import { type BucketOptions, restoreFromBucket, scanBucket, topicOfBucket } from './bucket-source.ts';
+import type { SourceTopic } from '../restore/scope.ts';
+import {
+  type BucketOptions,
+  type RestoredFromBucket,
+  restoreFromBucket,
+  scanBucket,
+  topicOfBucket,
+} from './bucket-source.ts';
 
 export async function restoreTier(
   job: ClusterJob,
   store: ObjectStore,
   options: BucketOptions,
-): Promise<RestoredTopic[]> {
+): Promise<RestoredFromBucket> {
   await using _note = announceRestore(job, options.dryRun ? undefined : store);
   const scanned = await scanBucket(job, store, options);
   const topics: SourceTopic[] = [];
@@ -21,7 +27,7 @@ export async function restoreTier(
     const others = backup.topics.filter(({ id }) => !topics.some((topic) => topic.id === id)).map(({ name }) => name);
     const rest = options.topics.length === 0 && others.length > 0 ? `, and these topics: ${someOf(others)}` : '.';
     job.note(
-      `The restore also uses backup ${backup.id}. Only sluice backup restore brings back its ACLs and other settings${rest}`,
+      `The restore also uses backup ${backup.id}. Only a restore of that whole backup brings back its ACLs and other settings${rest}`,
     );
   }
   return await restoreFromBucket(job, store, scanned, topics, options);

@@ -92,7 +92,7 @@ export function selectTopics(
 }
 
 /** It reads the notes first, because a leader deletes them after it has written the description. */
-async function endOfUploads(
+export async function endOfUploads(
   store: ObjectStore,
   name: TopicName & { partition: number },
   signal: AbortSignal,
@@ -100,6 +100,20 @@ async function endOfUploads(
   let end = 0;
   for await (const { endOffset } of listEndNotes(store, name, signal)) end = Math.max(end, endOffset);
   return Math.max(end, (await intactDescription(store, name, signal))?.endOffset ?? 0);
+}
+
+export async function listPartitions(
+  store: ObjectStore,
+  name: TopicName,
+  signal: AbortSignal,
+  count = MAX_PARTITIONS,
+): Promise<number[]> {
+  const numbers: number[] = [];
+  for await (const folder of listFolders(store, topicPrefix(name), signal)) {
+    const number = Number(/\/(0|[1-9]\d*)\/$/.exec(folder)?.[1]);
+    if (number < count) numbers.push(number);
+  }
+  return numbers;
 }
 
 /** With `ends`, it has only those partitions, and nothing that was uploaded after them. */
@@ -110,11 +124,7 @@ export async function readStoredTopic(
   ends?: readonly LogEnd[],
   { wantsLostLog = false } = {},
 ): Promise<StoredTopic> {
-  const numbers: number[] = [];
-  for await (const folder of listFolders(store, topicPrefix(name), signal)) {
-    const number = Number(/\/(0|[1-9]\d*)\/$/.exec(folder)?.[1]);
-    if (number < (ends?.length ?? MAX_PARTITIONS)) numbers.push(number);
-  }
+  const numbers = await listPartitions(store, name, signal, ends?.length);
   const found = new Map<number, { log: ResolvedLog; problems: readonly string[] }>();
   let description: PartitionDescription | undefined;
   const describedEnds = new Map<number, number | undefined>();

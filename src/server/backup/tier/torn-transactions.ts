@@ -52,8 +52,9 @@ async function checkTornTransactions(job: PlanningJob, store: ObjectStore, scope
     if (short === undefined) continue;
     const [longer, shorter] = [log, short].map(nameOf);
     job.missing(
+      'torn-transactions',
       `a transaction has committed in ${longer} after the last upload of ${shorter}, which may lack its part`,
-      'For whole transactions, use sluice backup restore.',
+      'For whole transactions, restore a backup that has these topics.',
     );
     return;
   }

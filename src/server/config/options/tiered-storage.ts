@@ -73,7 +73,7 @@ export const tieredStorageOptions = {
   ),
   'sluice.remote.storage.delete.delay.ms': long(
     { default: 86_400_000, min: 0 },
-    'How long the objects of a topic stay after its deletion or the end of its tiering, so that sluice tier restore can bring it back. 0 removes them at once.',
+    'How long the objects of a topic stay after its deletion or the end of its tiering, so that sluice backup restore can bring it back. 0 removes them at once.',
   ),
   'sluice.remote.storage.cache.bytes': long(
     { default: GIB, min: 2 ** 24 },

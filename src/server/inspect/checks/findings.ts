@@ -1,3 +1,5 @@
+import { shellCommand } from '../../../common/base/text/shell-command.ts';
+
 export type Severity = 'ok' | 'note' | 'warning' | 'error';
 
 /** The result of a check. Its fields are the JSON output of `sluice doctor`. */
@@ -88,7 +90,7 @@ export class Findings {
     const commands = advice.commands.map(({ words, name }) => {
       const options = [...words.slice(2), ...this.#connection];
       const rest = name === undefined ? options : name.startsWith('-') ? [...options, '--', name] : [name, ...options];
-      return ['sluice', ...words.slice(0, 2), ...rest].map(quote).join(' ');
+      return shellCommand(['sluice', ...words.slice(0, 2), ...rest]);
     });
     return { remedy: advice.remedy, ...(commands.length > 0 && { commands }) };
   }
@@ -99,8 +101,4 @@ export function withCommandsInRemedy(finding: Finding): Finding {
   const { remedy, commands } = finding;
   if (commands === undefined) return finding;
   return { ...finding, remedy: `${remedy} ${commands.map((command) => `\`${command}\``).join(', ')}` };
-}
-
-function quote(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -182,12 +182,12 @@ function checkObjects(
 function checkKept({ broker, url, foreignObject, lostLogs }: TieredBrokerDescription, findings: Findings): void {
   if (foreignObject !== null) {
     const message = `broker ${broker} removes nothing from ${url}, because ${foreignObject} is not from this cluster: a clone of the disks writes there too, the disks were rolled back, a leader had a wrong URL, or __remote_log_metadata has lost records`;
-    const remedy = `Stop the clone, or give it a copy of the objects at another URL. Restore what you need of the unknown segments with sluice tier restore (after a loss of the disks with --lost-records), because they will go. Then run "sluice tier take-ownership ${url}", which writes the empty object ${SOLE_CLUSTER_MARKER} there. Do the same for the copy, while its cluster runs.`;
+    const remedy = `Stop the clone, or give it a copy of the objects at another URL. Restore what you need of the unknown segments with sluice backup restore --tier (after a loss of the disks with --lost-records), because they will go. Then run "sluice tier take-ownership ${url}", which writes the empty object ${SOLE_CLUSTER_MARKER} there. Do the same for the copy, while its cluster runs.`;
     findings.error('tier-shared', visibleText(message), remedy, broker);
   }
   if (lostLogs.length > 0) {
     const message = `${formatPartitions(lostLogs)} began again at offset 0 after a loss of all replicas, and only the store has the earlier records`;
-    const remedy = `Copy them to another cluster with: sluice tier restore ${url} --topic ${lostLogs[0]!.topic} --lost-records. They stay until retention.ms has passed, or the topic is deleted.`;
+    const remedy = `Copy them to another cluster with: sluice backup restore ${url} --topic ${lostLogs[0]!.topic} --lost-records. They stay until retention.ms has passed, or the topic is deleted.`;
     findings.warning('tier-lost', visibleText(message), visibleText(remedy), broker);
   }
 }

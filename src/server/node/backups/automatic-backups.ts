@@ -50,8 +50,9 @@ export function createAutomaticBackups(
         const { backupId } = await import('../../backup/manifest.ts');
         // Nothing tells a clone from its original, so both leave the backups from before alone.
         series = (await tier.isShared()) ? (series ?? backupId(tier.movedAtMs() ?? clock.wallMs())) : undefined;
+        const { incarnationIds } = tier.context.identity();
         await pool.run(
-          { ...(await orderOf(node, image())), series, hasObjects: tier.hasObjects() },
+          { ...(await orderOf(node, image())), series, incarnationIds, hasObjects: tier.hasObjects() },
           { signal, respond },
         );
       } catch (error) {

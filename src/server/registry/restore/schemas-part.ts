@@ -107,6 +107,7 @@ async function planMerge(
   if (registry === undefined) {
     if (names === '') return {};
     job.missing(
+      'no-registry',
       `the cluster lacks schemas of ${names}, and serves no registry that could import them`,
       `Start the brokers with sluice.schema.registry.enable=true. ${WITHOUT}`,
     );
@@ -163,6 +164,7 @@ async function checkUnknownIds(
   if (doubtful.length > 0) job.note(`Records ${reason}: ${someOf(doubtful)}. Keep the registry that has these ids.`);
   if (lacking.length === 0) return;
   job.missing(
+    'unsaved-schemas',
     `records ${reason}: ${someOf(lacking)}`,
     `If a backup has the schemas, use sluice backup restore with --tier. ${WITHOUT}`,
   );

@@ -2,6 +2,7 @@
 
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
+import { SOLE_CLUSTER_MARKER } from '../../config/remote-log-topic.ts';
 import { listObjects, type ObjectStore } from '../../object-store/object-store.ts';
 
 /** The manifests of automatic backups name the segments that they need. */
@@ -26,6 +27,13 @@ export async function hasRunningRestore(store: ObjectStore, nowMs: Timestamp, si
   for await (const { modifiedMs } of listObjects(store, RESTORES_FOLDER, signal))
     if (nowMs - modifiedMs < RESTORE_EXPIRY_MS) return true;
   return false;
+}
+
+/** When a person has declared that only one cluster uses the store, by the store's clock. Older objects prove nothing. */
+export async function soleSinceMs(store: ObjectStore, signal?: AbortSignal): Promise<number> {
+  // A list has the time as exactly as that of the other objects.
+  const { objects } = await store.list(SOLE_CLUSTER_MARKER, { signal });
+  return objects.find(({ key }) => key === SOLE_CLUSTER_MARKER)?.modifiedMs ?? Number.NEGATIVE_INFINITY;
 }
 
 /** Says that another cluster has attached the topic. */

@@ -8,10 +8,9 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import { listObjects } from '../../object-store/object-store.ts';
 import { partitionPrefix, topicPrefix } from '../../storage/remote/object-names.ts';
 import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
-import { ATTACHMENTS_FOLDER, PURGES_FOLDER, purgeKey } from '../../storage/remote/store-notes.ts';
+import { ATTACHMENTS_FOLDER, PURGES_FOLDER, purgeKey, soleSinceMs } from '../../storage/remote/store-notes.ts';
 import type { Problem } from '../../system/problem.ts';
 import { UNKNOWN_TOPIC } from '../tier-problems.ts';
-import { soleSinceMs } from './kept-objects.ts';
 import { type RemovalContext, withCatalog } from './removal-context.ts';
 
 const MAX_SEEN_DELETIONS = 10_000;

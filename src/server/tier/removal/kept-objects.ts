@@ -1,6 +1,6 @@
 import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
-import { SOLE_CLUSTER_MARKER } from '../../config/remote-log-topic.ts';
 import type { ObjectInfo, ObjectStore } from '../../object-store/object-store.ts';
+import { soleSinceMs } from '../../storage/remote/store-notes.ts';
 import type { Problem } from '../../system/problem.ts';
 import { LOST, SHARED } from '../tier-problems.ts';
 
@@ -45,11 +45,4 @@ export class KeptObjects {
     const sinceMs = await soleSinceMs(this.#store, signal);
     if (this.#foreign.modifiedMs <= sinceMs) this.#foreign = undefined;
   }
-}
-
-/** When a person has declared that only one cluster uses the store, by the store's clock. Older objects prove nothing. */
-export async function soleSinceMs(store: ObjectStore, signal: AbortSignal): Promise<number> {
-  // A list has the time as exactly as that of the other objects.
-  const { objects } = await store.list(SOLE_CLUSTER_MARKER, { signal });
-  return objects.find(({ key }) => key === SOLE_CLUSTER_MARKER)?.modifiedMs ?? Number.NEGATIVE_INFINITY;
 }

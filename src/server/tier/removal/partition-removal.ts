@@ -17,6 +17,7 @@ import {
 } from '../../storage/remote/partition-description.ts';
 import { type RemoteSegment, RemoteSegmentState } from '../../storage/remote/remote-segment.ts';
 import { deleteSegmentObjects, hasSegmentObjects } from '../../storage/remote/segment-objects.ts';
+import { soleSinceMs } from '../../storage/remote/store-notes.ts';
 import type { PartitionCatalog } from '../catalog/catalog.ts';
 import { sharedEndOffset } from '../catalog/lineage.ts';
 import { requireAnyCopy } from '../check-store.ts';
@@ -32,7 +33,6 @@ import {
   retainedStart,
   type TieredLog,
 } from './decisions.ts';
-import { soleSinceMs } from './kept-objects.ts';
 import { unlessDamaged } from './read-twice.ts';
 import {
   firstOf,

@@ -14,8 +14,8 @@ import {
   type PartitionDescription,
 } from '../../storage/remote/partition-description.ts';
 import type { RemoteSegment, RemoteSegmentName, TopicIdPartition } from '../../storage/remote/remote-segment.ts';
+import { soleSinceMs } from '../../storage/remote/store-notes.ts';
 import type { PartitionCatalog } from '../catalog/catalog.ts';
-import { soleSinceMs } from './kept-objects.ts';
 import { readTwice } from './read-twice.ts';
 import type { RemovalContext } from './removal-context.ts';
 

@@ -1,11 +1,12 @@
 /** `sluice backup` */
 
 import { type Command, Option } from 'commander';
+import { BACKUP_LOSSES } from '../../../../server/backup/loss-names.ts';
 import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
 import { addDestroyOptions, yesOption } from '../safety-options.ts';
-import { addCopyFlags } from './restore-flags.ts';
+import { addAcceptFlags, addCopyFlags } from './restore-flags.ts';
 
 export function addBackupCommand(program: Command): void {
   const backup = program.command('backup').description('back up a running cluster, and restore it');
@@ -15,17 +16,25 @@ export function addBackupCommand(program: Command): void {
       .argument('<directory>', 'directory or s3://bucket/prefix with the backups of one cluster')
       .description(description);
 
-  addClientOptions(command('create', 'save topics, records, group offsets, configs, users, ACLs and quotas'))
+  const create = command('create', 'save topics, records, group offsets, configs, users, ACLs and quotas');
+  addAcceptFlags(addClientOptions(create), BACKUP_LOSSES, 'accept every loss')
     .option('--topic <name>', 'only this topic and its group offsets (repeatable)', collect, [])
     .option('--exclude <name>', 'leave out this topic, or all with a prefix that ends with * (repeatable)', collect, [])
-    .option('--allow-incomplete', 'save the rest if rights are missing or no consistent cut is found', false)
     .option('--full', 'copy all records, and not only the new ones', false)
     .option('--verify', 'read the files of the last backup, and copy damaged ones again', false)
     .action(lazy(async () => (await import('./transfer.ts')).create));
 
-  addCopyFlags(addClientOptions(command('restore', 'restore a backup, with all records at their offsets')))
+  addCopyFlags(
+    addClientOptions(
+      command('restore', 'restore a backup or the tiered topics of a bucket, with all records at their offsets'),
+    ),
+  )
     .addOption(yesOption())
-    .option('--until <time>', 'only the records up to this time (ISO 8601 or epoch milliseconds)')
+    .addOption(
+      new Option('--until <time>', 'only the records up to this time (ISO 8601 or epoch milliseconds)').conflicts(
+        'lostRecords',
+      ),
+    )
     .addOption(
       new Option('--tier <url>', 'add the newer records that this store of tiered topics has').conflicts('until'),
     )
@@ -33,6 +42,7 @@ export function addBackupCommand(program: Command): void {
       new Option('--offsets-only', 'only set groups and queues back, in topics that exist').conflicts([
         'tier',
         'skipExisting',
+        'lostRecords',
       ]),
     )
     .option('--no-acls', 'restore no ACLs')
@@ -40,7 +50,7 @@ export function addBackupCommand(program: Command): void {
     .option('--no-settings', 'restore only topics and group offsets')
     .addHelpText(
       'after',
-      '\nThe command overwrites no records. If it is interrupted, run it again. See docs/backup.md.',
+      '\nWith --dry-run, it says what the place has and what it would take. It overwrites no records.\nIf it is interrupted, run it again. See docs/backup.md.',
     )
     .action(lazy(async () => (await import('./restore.ts')).restore));
 

@@ -1,18 +1,21 @@
 /** `sluice backup restore` */
 
 import { systemClock } from '../../../../common/base/clock.ts';
+import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { SCHEMAS_TOPIC } from '../../../../common/config-names/system-topics.ts';
-import { type Job, matchesAny } from '../../../../server/backup/job.ts';
-import { type Manifest, manifestName, readManifest, requireBackupIds } from '../../../../server/backup/manifest.ts';
-import { findBackupStore } from '../../../../server/backup/open-backup-store.ts';
+import type { Job } from '../../../../server/backup/job.ts';
+import { manifestName, readManifest } from '../../../../server/backup/manifest.ts';
 import { manifestAt } from '../../../../server/backup/point-in-time.ts';
 import { announceRestore } from '../../../../server/backup/restore/announce.ts';
 import { backupSource } from '../../../../server/backup/restore/backup-source.ts';
+import { type Choice, chooseSource } from '../../../../server/backup/restore/choose-source.ts';
 import { restoreFrom } from '../../../../server/backup/restore/restore.ts';
-import type { RestoreOptions } from '../../../../server/backup/restore/scope.ts';
+import { isWanted, type RestoreOptions } from '../../../../server/backup/restore/scope.ts';
 import { withNewerRecords } from '../../../../server/backup/tier/bucket-source.ts';
+import { noteNewerUploads } from '../../../../server/backup/tier/newer-uploads.ts';
+import { restoreTier } from '../../../../server/backup/tier/restore-tier.ts';
 import { withoutExpired } from '../../../../server/backup/verify.ts';
-import { openObjectStore } from '../../../../server/object-store/open-object-store.ts';
+import type { ObjectStore } from '../../../../server/object-store/object-store.ts';
 import { schemasPart } from '../../../../server/registry/restore/schemas-part.ts';
 import { RESTORE_ID_CONFIG } from '../../../../server/state/config-policies.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
@@ -20,6 +23,7 @@ import { confirm } from '../../input/approve.ts';
 import { configAssignment, invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { pointInTime } from '../../input/times.ts';
 import { DRY_RUN_MESSAGE, printMessage } from '../../output/output.ts';
+import { formatCounted } from '../../output/progress.ts';
 import { transfer } from './transfer.ts';
 
 /** Those of `addRestoreFlags`, and optionally those of `addCopyFlags`. */
@@ -30,11 +34,13 @@ export interface RestoreFlags {
   readonly replicationFactor?: string;
   readonly skipExisting: boolean;
   readonly schemas: boolean;
+  readonly accept: readonly string[];
   readonly allowIncomplete: boolean;
   readonly dryRun: boolean;
   readonly config?: readonly string[];
   readonly reset?: readonly string[];
   readonly allowExpired?: boolean;
+  readonly lostRecords?: boolean;
   readonly groups?: boolean;
   readonly group?: readonly string[];
 }
@@ -49,37 +55,57 @@ interface RestoreCommandOptions extends ClientOptions, RestoreFlags {
   readonly settings?: boolean;
 }
 
-export async function restore(directory: string, flags: RestoreCommandOptions): Promise<void> {
+export async function restore(place: string, flags: RestoreCommandOptions): Promise<void> {
   const options = restoreOptionsOf(flags);
   const untilMs = flags.until === undefined ? undefined : pointInTime('--until', flags.until, systemClock.wallMs());
-  const store = await findBackupStore(directory, flags.backup);
-  const id = (await requireBackupIds(store, flags.backup)).at(-1)!;
-  // Only these options replace something that the cluster has.
-  const replaced = flags.offsetsOnly
-    ? 'the offsets of groups and queues'
-    : flags.settings && 'users, quotas and configs';
-  if (replaced && !flags.dryRun) await confirm(flags, () => ({ action: `set ${replaced} back to backup ${id}` }));
-  const tier = flags.tier === undefined ? undefined : openObjectStore(flags.tier, {});
-  await transfer(store, flags, async (job) => {
-    await using _note = announceRestore(job, flags.dryRun ? undefined : (store.tier ?? tier));
-    const backup = await (untilMs === undefined
-      ? withoutExpired(job, await readManifest(store, manifestName(id)))
-      : backupAt(job, untilMs, options));
-    for (const text of backup.notes) job.note(`From the backup: ${text}`);
-    const saved = backupSource(job, backup);
-    const source = tier === undefined ? saved : await withNewerRecords(job, saved, tier, options);
-    const { topics, settings, parts, copiedBytes } = await restoreFrom(job, source, options);
-    const groups = parts.flatMap((part) => part.groups ?? []).map((group) => ({ id: group, offsets: [] }));
-    return { manifest: { ...backup, ...settings, topics, groups, parts: {} }, copiedBytes };
-  }).finally(() => tier?.close());
+  const choice = await chooseSource(place, { ...options, untilMs });
+  const { store, id, tier } = choice;
+  try {
+    // Only these options replace something that the cluster has.
+    const replaced = flags.offsetsOnly
+      ? 'the offsets of groups and queues'
+      : flags.settings && 'users, quotas and configs';
+    if (replaced && id !== undefined && !flags.dryRun)
+      await confirm(flags, () => ({ action: `set ${replaced} back to backup ${id}` }));
+    if (!flags.json) printMessage(visibleText(describeChoice(place, choice, untilMs)));
+    await transfer(store, flags, async (job) => {
+      const { source, topics, settings, parts, copiedBytes } = await (id === undefined
+        ? restoreTier(job, tier!, options)
+        : restoreBackup(job, { id, tier, untilMs }, options));
+      const groups = parts.flatMap((part) => part.groups ?? []).map((group) => ({ id: group, offsets: [] }));
+      return { manifest: { ...source.manifest, ...settings, topics, groups, parts: {} }, copiedBytes };
+    });
+  } finally {
+    tier?.close();
+  }
   if (flags.dryRun && !flags.json) printMessage(DRY_RUN_MESSAGE);
 }
 
-function backupAt(job: Job, timeMs: number, options: RestoreOptions & { backup?: string }): Promise<Manifest> {
-  const { topics, exclude = [], backup, groups } = options;
-  const isWanted = (name: string, id: string) =>
-    (topics.length === 0 || topics.includes(name) || topics.includes(id)) && !matchesAny(exclude, name);
-  return manifestAt(job, timeMs, { backup, groups, topics: isWanted });
+function describeChoice(place: string, { ids, id, tier }: Choice, untilMs: number | undefined): string {
+  const range = ids.length === 1 ? '' : `, from ${ids[0]} to ${ids.at(-1)}`;
+  const has = ids.length === 0 ? '' : `${place} has ${formatCounted(ids.length, 'backup')}${range}. `;
+  if (id === undefined) return `${has}The restore takes tiered topics from their segments in ${tier!.location}.`;
+  if (untilMs !== undefined) return `${has}The restore takes the records up to ${new Date(untilMs).toISOString()}.`;
+  return `${has}The restore takes backup ${id}${tier ? `, and the newer records in ${tier.location}` : ''}.`;
+}
+
+async function restoreBackup(
+  job: Job,
+  { id, tier, untilMs }: { id: string; tier: ObjectStore | undefined; untilMs: number | undefined },
+  options: RestoreOptions & { readonly backup?: string },
+) {
+  const { store } = job;
+  await using _note = announceRestore(job, options.dryRun ? undefined : (store.tier ?? tier));
+  const { backup: wantedId, groups } = options;
+  const backup = await (untilMs === undefined
+    ? withoutExpired(job, await readManifest(store, manifestName(id)))
+    : manifestAt(job, untilMs, { backup: wantedId, groups, topics: (...topic) => isWanted(options, ...topic) }));
+  for (const text of backup.notes) job.note(`From the backup: ${text}`);
+  if (tier === undefined && untilMs === undefined && !options.offsetsOnly)
+    await noteNewerUploads(job, backup, store.tier, options);
+  const saved = backupSource(job, backup);
+  const source = tier === undefined ? saved : await withNewerRecords(job, saved, tier, options);
+  return { ...(await restoreFrom(job, source, options)), source };
 }
 
 export function restoreOptionsOf<Flags extends RestoreFlags>(

@@ -21,7 +21,7 @@ interface PruneOptions extends SafetyOptions {
 }
 
 export async function list(directory: string, { json }: JsonOptions): Promise<void> {
-  const store = await findBackupStore(directory);
+  const store = await findBackupStore(directory, undefined, new BackupDisplay({ json }).note);
   const summaries = [];
   for (const id of await requireBackupIds(store)) {
     try {

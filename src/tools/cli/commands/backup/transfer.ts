@@ -12,9 +12,14 @@ import { formatBytes } from '../../output/progress.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { BackupDisplay, SUMMARY_COLUMNS, summaryOf } from './display.ts';
 
-interface CreateCommandOptions extends ClientOptions {
+export interface JobOptions extends ClientOptions {
+  readonly commandLine?: readonly string[];
+}
+
+interface CreateCommandOptions extends JobOptions {
   readonly topic: readonly string[];
   readonly exclude: readonly string[];
+  readonly accept: readonly string[];
   readonly allowIncomplete: boolean;
   readonly full: boolean;
   readonly verify: boolean;
@@ -28,7 +33,7 @@ export function create(directory: string, options: CreateCommandOptions): Promis
 
 export async function transfer(
   store: BackupStore,
-  options: ClientOptions,
+  options: JobOptions,
   run: (job: Job) => Promise<{ readonly manifest: Manifest; readonly copiedBytes: number }>,
 ): Promise<void> {
   const { result, notes } = await runJob(options, (job) => run({ ...job, store }));
@@ -43,7 +48,7 @@ export async function transfer(
 
 /** Connects, shows progress and notes, and stops at a signal. */
 export async function runJob<Result>(
-  options: ClientOptions,
+  options: JobOptions,
   run: (job: ClusterJob) => Promise<Result>,
 ): Promise<{ result: Result; notes: readonly string[] }> {
   await using cluster = await openCluster(options, 'sluice-backup');
@@ -51,7 +56,7 @@ export async function runJob<Result>(
   const stop = new AbortController();
   const removeHandlers = onStopSignal(() => stop.abort());
   const { note, notes, onProgress } = display;
-  const result = await run({ cluster, signal: stop.signal, note, onProgress })
+  const result = await run({ cluster, signal: stop.signal, note, onProgress, commandLine: options.commandLine })
     .catch((error: unknown) => {
       if (!stop.signal.aborted) throw error;
       throw new SluiceError('INTERRUPTED', 'interrupted before the end', {

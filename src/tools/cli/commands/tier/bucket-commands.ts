@@ -20,14 +20,13 @@ export function addBucketCommands(tier: Command): void {
     .action(lazy(async () => (await import('./bucket.ts')).list));
 
   addCopyFlags(
-    addClientOptions(command('restore', 'copy topics from a bucket into a cluster, with all records at their offsets')),
+    addClientOptions(command('restore', 'like backup restore, but only the tiered topics, up to their last uploads')),
   )
-    .option('--lost-records', 'for a partition that has begun again at offset 0, take the earlier records', false)
     .option('--no-backup', 'use only the segments, and no automatic backup')
-    .option('--allow-gaps', 'also if segments are missing', false)
+    .option('--allow-gaps', 'accept missing-segments and torn-transactions', false)
     .addHelpText(
       'after',
-      '\nThe command only reads the bucket. If it is interrupted, run it again. See docs/tiered-storage.md.',
+      '\nThe command only reads the bucket. If it is interrupted, run it again. See docs/backup.md.',
     )
     .action(lazy(async () => (await import('./bucket.ts')).restore));
 

@@ -18,7 +18,6 @@ export interface ListOptions extends JsonOptions {
 export interface RestoreOptions extends ClientOptions, ListOptions, RestoreFlags {
   readonly allowGaps: boolean;
   readonly backup?: string | false;
-  readonly lostRecords?: boolean;
 }
 
 export async function list(url: string, options: ListOptions): Promise<void> {
@@ -41,14 +40,14 @@ export async function list(url: string, options: ListOptions): Promise<void> {
 }
 
 export function restore(url: string, options: RestoreOptions): Promise<void> {
-  return run(restoreTier, url, options);
+  return run(async (...args) => (await restoreTier(...args)).topics, url, options);
 }
 
 export function attach(url: string, options: RestoreOptions): Promise<void> {
   return run(attachTier, url, options);
 }
 
-async function run(action: typeof restoreTier, url: string, options: RestoreOptions): Promise<void> {
+async function run(action: typeof attachTier, url: string, options: RestoreOptions): Promise<void> {
   const parsed = restoreOptionsOf(options);
   const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
   const { result, notes } = await runJob(options, (job) => action(job, store, parsed)).finally(() => store.close());

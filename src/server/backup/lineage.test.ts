@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { lineageOf, type Trace } from './lineage.ts';
+import { backupId } from './manifest.ts';
+
+const OWNED_AT = 100;
+
+function series(from: number, to: number, starts = '', changes: Partial<Trace> = {}): Trace {
+  const [beganAt, ids] = [backupId(from), [backupId(from), backupId(to)]];
+  return { beganAt, ids, clusterId: 'shop', topicIds: ['orders'], incarnationIds: [...starts], ...changes };
+}
+
+/** The positions of the series that belong to the last one. */
+function lineage(all: readonly Trace[], ownedAtMs = OWNED_AT): number[] {
+  return lineageOf(all.at(-1)!, all, ownedAtMs).map((each) => all.indexOf(each));
+}
+
+test('a series continues those from before each move, also those without incarnation ids', () => {
+  assert.deepEqual(lineage([series(1, 9), series(10, 19, 'ba'), series(20, 29, 'cba')]), [2, 1, 0]);
+});
+
+test('a series continues none until somebody takes ownership after its beginning', () => {
+  const all = [series(1, 9, 'a'), series(10, 19, 'ba')];
+  for (const ownedAtMs of [Number.NEGATIVE_INFINITY, 9]) assert.deepEqual(lineage(all, ownedAtMs), [1]);
+});
+
+test('another broker can continue a series', () => {
+  assert.deepEqual(lineage([series(1, 9, 'a'), series(10, 19, 'yx')]), [1, 0]);
+});
+
+test('the series of a clone is left out, whether it ran beside the original or while that was stopped', () => {
+  assert.deepEqual(lineage([series(1, 9), series(10, 25), series(20, 29)]), [2, 0]);
+  assert.deepEqual(lineage([series(1, 9, 'a'), series(10, 19, 'ba'), series(20, 29, 'ca')]), [2, 0]);
+});
+
+test('a restored cluster does not continue the original, even with the same cluster id', () => {
+  assert.deepEqual(lineage([series(1, 9), series(10, 19, '', { topicIds: ['restored'] })]), [1]);
+  assert.deepEqual(lineage([series(1, 9), series(10, 19, '', { clusterId: 'other' })]), [1]);
+});

@@ -1,0 +1,34 @@
+/** Collects what a backup or restore would lack, and words the refusal if the user has not accepted it. */
+import { type ClusterJob, commandWith, someOf } from './job.ts';
+
+export interface Loss<Name extends string> {
+  readonly name: Name;
+  readonly reason: string;
+  /** How to avoid it. */
+  readonly remedy: string;
+}
+
+export class LossReport<Name extends string> {
+  readonly #losses = new Map<string, Loss<Name>>();
+
+  readonly add = (name: Name, reason: string, remedy: string): void => {
+    this.#losses.set(reason, { name, reason, remedy });
+  };
+
+  get all(): Loss<Name>[] {
+    return [...this.#losses.values()];
+  }
+
+  /** `lines` has one line for each kind of loss, and `remedy` ends with the command that accepts just those. */
+  refusal(job: ClusterJob, isAccepted: (name: Name) => boolean): { lines: string; remedy: string } | undefined {
+    const refused = this.all.filter(({ name }) => !isAccepted(name));
+    if (refused.length === 0) return undefined;
+    const names = [...new Set(refused.map(({ name }) => name))];
+    const reasonsOf = (name: Name) => refused.filter((loss) => loss.name === name).map(({ reason }) => reason);
+    const accept = `To accept ${names.length === 1 ? 'this loss' : 'these losses'}, ${commandWith(job, '--accept', names.join())}`;
+    return {
+      lines: names.map((name) => `\n  ${name}: ${someOf(reasonsOf(name))}`).join(''),
+      remedy: [...new Set(refused.map(({ remedy }) => remedy)), accept].join('\n'),
+    };
+  }
+}

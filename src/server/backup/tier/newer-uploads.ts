@@ -1,0 +1,77 @@
+/** Tells the user what the store has beyond a backup. It reads two small objects for each partition, and no segment. */
+import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
+import { shellCommand } from '../../../common/base/text/shell-command.ts';
+import type { ObjectStore } from '../../object-store/object-store.ts';
+import { type ClusterJob, commandWith, MAX_PARALLEL, someOf } from '../job.ts';
+import type { Manifest, SavedTopic } from '../manifest.ts';
+import { isWanted, type RestoreOptions } from '../restore/scope.ts';
+import { endOfUploads, listPartitions, listTopicNames, type TopicName } from './stored-topics.ts';
+
+/** For a restore of the backup alone. Only an automatic backup knows its `tier`. */
+export async function noteNewerUploads(
+  job: ClusterJob,
+  manifest: Manifest,
+  tier: ObjectStore | undefined,
+  options: RestoreOptions,
+): Promise<void> {
+  if (tier === undefined) {
+    const tiered = manifest.topics.filter(
+      ({ name, id, configs }) => isWanted(options, name, id) && /true/i.test(configs['remote.storage.enable'] ?? ''),
+    );
+    if (tiered.length === 0) return;
+    job.note(
+      `The brokers' store may have newer records of ${someOf(tiered.map(({ name }) => name))}. Only a restore with --tier and their sluice.remote.storage.url takes them.`,
+    );
+    return;
+  }
+  const saved = new Map(manifest.topics.map((topic) => [topic.id, topic]));
+  const stored = (await listTopicNames(tier, job.signal)).filter((each) => isWanted(options, each.topic, each.topicId));
+  noteUnsavedTopics(job, tier, manifest, stored);
+  const newer = new Map<string, number>();
+  for (const name of stored.filter(({ topicId }) => saved.has(topicId))) {
+    const count = await newerOffsets(job, tier, name, saved.get(name.topicId)!);
+    if (count > 0) newer.set(name.topic, count);
+  }
+  const [first] = newer.keys();
+  if (first === undefined) return;
+  const names = someOf(Array.from(newer, ([topic, count]) => `${topic} (${count} offset${count === 1 ? '' : 's'})`));
+  const flags = ['--tier', tier.location];
+  // After a real restore, the names are taken.
+  const copy = [...flags, '--backup', manifest.id, `--topic=${first}`, `--as=${first}-newer`, '--no-groups'];
+  const advice = options.dryRun
+    ? `To take them too, ${commandWith(job, ...flags)}`
+    : `Each topic can be restored with them under another name, as in: ${restoreCommand(tier, copy)}`;
+  job.note(`The restore leaves out newer records of ${names}. ${advice}`);
+}
+
+function restoreCommand({ location }: ObjectStore, flags: readonly string[]): string {
+  return shellCommand(['sluice', 'backup', 'restore', location, ...flags]);
+}
+
+export function noteUnsavedTopics(
+  job: ClusterJob,
+  tier: ObjectStore,
+  { topics }: { readonly topics: readonly SavedTopic[] },
+  stored: readonly TopicName[],
+): void {
+  const saved = new Set(topics.map(({ id }) => id));
+  const others = stored.filter(({ topicId, isDeleted }) => !saved.has(topicId) && !isDeleted);
+  if (others.length === 0) return;
+  const names = someOf(others.map(({ topic, topicId }) => `${topic} (${topicId})`));
+  const command = restoreCommand(tier, [`--topic=${others[0]!.topicId}`]);
+  job.note(`The backup lacks these topics of the bucket: ${names}. Restore each by its id, as in: ${command}`);
+}
+
+async function newerOffsets(
+  { signal }: ClusterJob,
+  tier: ObjectStore,
+  name: TopicName,
+  { partitions }: SavedTopic,
+): Promise<number> {
+  const numbers = await listPartitions(tier, name, signal);
+  const counts = await inParallel(numbers, { limit: MAX_PARALLEL, signal }, async (partition, stop) => {
+    const uploadedTo = await endOfUploads(tier, { ...name, partition }, stop);
+    return Math.max(0, uploadedTo - (partitions[partition]?.endOffset ?? 0));
+  });
+  return counts.reduce((sum, count) => sum + count, 0);
+}

@@ -1,0 +1,205 @@
+/** What docs/backup.md teaches, word for word and with its output, and the backups of a cluster that has moved. */
+import assert from 'node:assert/strict';
+import { cpSync, readFileSync, renameSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, it, type TestContext } from 'node:test';
+import { eventually, until } from '../../../src/common/base/until.test-support.ts';
+import { BACKUP_LOSSES, RESTORE_LOSSES } from '../../../src/server/backup/loss-names.ts';
+import { blocksOf } from '../../deploy/recipes.ts';
+import { TieredSite } from '../../harness/object-store/tiered-node.ts';
+import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
+import { argumentsOf } from '../../harness/sluice/suggestions.ts';
+import { projectRoot } from '../../harness/system/paths.ts';
+
+const URL_IN_MANUAL = 's3://bucket/prefix';
+const CONFIG = {
+  'offsets.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
+  'sluice.backup.interval.ms': '0',
+  // One period has all backups, so only the newest three stay.
+  'sluice.backup.retention.ms': String(2 ** 50),
+};
+
+async function start(site: TieredSite, name = 'data', config: Record<string, string> = {}) {
+  const node = await site.start(name, { config: { ...CONFIG, ...config } });
+  const command = new SluiceCommand({ brokers: node.address });
+  const attempt = (line: string) => command.run(argumentsOf(line));
+  const sluice = async (line: string): Promise<string> => {
+    const { code, stdout, stderr } = await attempt(line);
+    assert.equal(code, 0, `${line}: ${stderr}`);
+    return stderr + stdout;
+  };
+  const setInterval = (ms: number) => sluice(`sluice config alter broker --set sluice.backup.interval.ms=${ms}`);
+  return {
+    ...node,
+    attempt,
+    sluice,
+    read: (topic: string) => command.output(['consume', topic, '-o', 'start', '-e']),
+    /** Makes automatic backups until `isDone`, by default until there is a new one. */
+    async backUp(isDone?: () => boolean): Promise<void> {
+      const before = manifestsOf(site);
+      await setInterval(1);
+      const hasNew = () => manifestsOf(site).some((path) => !before.includes(path));
+      await eventually(async () => assert.ok((isDone ?? hasNew)()), { timeoutMs: 30_000, pauseMs: 20 });
+      await setInterval(0);
+      await eventually(async () => assert.ok(!site.paths('sluice-backups').some((path) => path.includes('/locks/'))));
+    },
+  };
+}
+
+function manifestsOf(site: TieredSite): string[] {
+  return site.paths('sluice-backups').filter((path) => path.endsWith('Z.jsonl'));
+}
+
+/** A cluster with the tiered topic `clicks`, the plain topic `orders` and its group, and an empty cluster. */
+async function startPair(context: TestContext) {
+  const site = new TieredSite(context);
+  const [source, target] = await Promise.all([start(site), start(new TieredSite(context))]);
+  await source.create('clicks', 'a');
+  await source.admin.createTopic({ name: 'orders', partitions: 1 });
+  await source.client.producer().send({ topic: 'orders', value: 'b' });
+  await source.admin.commitGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 1n }]);
+  return { site, source, target };
+}
+
+/** The restart ends a backup that has just begun, which could save later records. */
+async function startBackedUp(context: TestContext) {
+  const { site, source, target } = await startPair(context);
+  await source.backUp();
+  await source.stop();
+  return { site, source: await start(site), target };
+}
+
+/** A slow machine makes more backups, and the manual leaves out notes about other things. */
+function assertAsInManual(printed: string, expected: string, site: TieredSite): void {
+  const linesOf = (text: string) =>
+    text
+      .replaceAll(site.url, URL_IN_MANUAL)
+      .replaceAll(/\d{8}T[\d.]{10}Z/g, 'ID')
+      .replace(/\d+ backups, from ID to ID/, '1 backup')
+      .split('\n')
+      .map((line) => line.trim().replaceAll(/ +/g, ' '));
+  for (const line of linesOf(expected)) assert.ok(linesOf(printed).includes(line), `${line} is not in:\n${printed}`);
+}
+
+function commandIn(printed: string): string {
+  return /: (sluice .*)$/m.exec(printed)?.[1] ?? assert.fail(printed);
+}
+
+describe('the manual', () => {
+  it('makes a backup', async (context) => {
+    const { site, source, target } = await startPair(context);
+    const command = new SluiceCommand({ brokers: source.address, cwd: site.home });
+    let printed = '';
+    for (const line of blocksOf('backup.md', 'Make a backup')[0]!.split('\n'))
+      printed = await command.output(argumentsOf(line));
+    assertAsInManual(printed, blocksOf('backup.md', 'Make a backup', 'text')[0]!, site);
+    // The flag takes no value, so the directory may follow it.
+    const restored = await target.sluice(`sluice backup restore --allow-incomplete ${site.home}/backups`);
+    assert.match(restored, /may have newer records of clicks\./);
+    assert.equal(await target.read('orders'), 'b\n');
+  });
+
+  it('asks what a bucket has, and restores it with the newer records', async (context) => {
+    const { site, source, target } = await startBackedUp(context);
+    await source.send('clicks', 'newer');
+    await source.stop();
+    const outputs = blocksOf('backup.md', 'Restoring', 'text');
+    for (const [at, line] of blocksOf('backup.md', 'Restoring').entries())
+      assertAsInManual(await target.sluice(line.replaceAll(URL_IN_MANUAL, site.url)), outputs[at]!, site);
+    assert.deepEqual([await target.read('clicks'), await target.read('orders')], ['a\nnewer\n', 'b\n']);
+  });
+
+  it('accepts the loss that it names, and no other', async (context) => {
+    const { site, source, target } = await startBackedUp(context);
+    await using producer = source.client.producer({ transactionalId: 'shop' });
+    await producer.transaction(({ send }) => send({ topic: 'clicks', value: 'later' }));
+    await until(() => source.logOf('clicks').localStartOffset === 3);
+    const { stderr } = await target.attempt(`sluice backup restore ${site.url} --tier ${site.url}`);
+    assertAsInManual(stderr, blocksOf('backup.md', 'Losses', 'text')[0]!, site);
+    const accepting = commandIn(stderr);
+    const other = await target.attempt(`${accepting} --config retention.ms=1 --exclude 'no such*'`);
+    assert.deepEqual(other.stderr.match(/^ {2}[a-z-]+:/gm), ['  expired-records:']);
+    await target.sluice(`${commandIn(other.stderr)} --dry-run`);
+    assert.match((await target.attempt(`${accepting},typo`)).stderr, /--accept.*typo.*missing-segments/s);
+    assert.match(await target.sluice(accepting), /incomplete: clicks .*\(later-transactions\)/);
+    assert.equal(await target.read('clicks'), 'a\nlater\n');
+  });
+
+  it('explains the name of each loss', () => {
+    const page = readFileSync(join(projectRoot, 'docs/backup.md'), 'utf8');
+    const explained = page
+      .split('## Names of losses')[1]!
+      .split('\n## ')[0]!
+      .match(/(?<=^\| `)[a-z-]+(?=` \|)/gm);
+    assert.deepEqual(explained, [...RESTORE_LOSSES, ...BACKUP_LOSSES]);
+  });
+});
+
+describe('backup restore', { concurrency: 2 }, () => {
+  it('takes the segments of a bucket without backups', async (context) => {
+    const { site, target } = await startPair(context);
+    assert.match(await target.sluice(`sluice backup restore ${site.url}`), /takes tiered topics from their segments/);
+    assert.equal(await target.read('clicks'), 'a\n');
+  });
+
+  it('names what it has left in the bucket, with commands that restore it', async (context) => {
+    const { site, source, target } = await startBackedUp(context);
+    await source.send('clicks', 'newer');
+    await source.create('views', 'unsaved');
+    const printed = await target.sluice(`sluice backup restore ${site.url}`);
+    for (const line of printed.match(/^.*: sluice .*/gm)!) await target.sluice(commandIn(line));
+    const values = await Promise.all(['clicks', 'clicks-newer', 'views'].map(target.read));
+    assert.deepEqual(values, ['a\n', 'a\nnewer\n', 'unsaved\n']);
+  });
+});
+
+describe('automatic backups', { concurrency: 2 }, () => {
+  /** Resolves with the manifests of the original, whose disk is then at `original`, and the running copy. */
+  async function copyDisk(context: TestContext) {
+    const { site, source, target } = await startPair(context);
+    await source.backUp();
+    await source.stop();
+    const before = manifestsOf(site);
+    renameSync(source.dataDirectory, join(site.home, 'original'));
+    cpSync(join(site.home, 'original'), source.dataDirectory, { recursive: true });
+    const copy = await start(site);
+    await copy.client.producer().send({ topic: 'orders', value: 'copy' });
+    await copy.backUp();
+    assert.match((await target.attempt(`sluice backup list ${site.url}`)).stderr, /backups of 2 clusters/);
+    return { site, copy, target, before };
+  }
+
+  it('stay one list after a move, and the old folder goes with its last backup', async (context) => {
+    const { site, copy, target, before } = await copyDisk(context);
+    await copy.sluice(`sluice tier take-ownership ${site.url} --yes`);
+    const listed = JSON.parse(await target.sluice(`sluice backup list ${site.url} --json`)) as { id: string }[];
+    assert.ok(before[0]!.includes(listed[0]!.id) && listed.length > before.length);
+    await target.sluice(`sluice backup verify ${site.url}`);
+    await target.sluice(`sluice backup restore ${site.url} --backup ${listed[0]!.id} --topic orders --as old`);
+    assert.equal(await target.read('old'), 'b\n');
+
+    const folder = before[0]!.split('/backups/')[0]!;
+    await copy.backUp(() => site.paths(folder).every((path) => statSync(join(site.bucket, path)).isDirectory()));
+    await copy.stop();
+    await target.sluice(`sluice backup restore ${site.url} --topic orders`);
+    assert.equal(await target.read('orders'), 'b\ncopy\n');
+  });
+
+  it('of a clone stay when the original takes ownership', async (context) => {
+    const { site, copy, target, before } = await copyDisk(context);
+    await copy.stop();
+    const ofClone = manifestsOf(site).filter((path) => !before.includes(path));
+    const original = await start(site, 'original');
+    await original.backUp();
+    await original.sluice(`sluice tier take-ownership ${site.url} --yes`);
+    await original.backUp(() => !manifestsOf(site).some((path) => before.includes(path)));
+    await original.stop();
+    const listed = await target.sluice(`sluice backup list ${site.url}`);
+    assert.ok(listed.includes(`${ofClone[0]!.split('/backups/')[0]} has the backups of a clone`), listed);
+    const restore = `sluice backup restore ${site.url} --topic orders`;
+    await target.sluice(restore);
+    await target.sluice(`${restore} --as cloned --backup ${/([^/]*)\.jsonl/.exec(ofClone.at(-1)!)![1]}`);
+    assert.deepEqual([await target.read('orders'), await target.read('cloned')], ['b\n', 'b\ncopy\n']);
+  });
+});
