@@ -115,7 +115,7 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
       'Options that an operator sets are in [configuration](../configuration.md). Backups copy those, and Kafka drops them.',
     rows: {
       'sluice.mirrors.*':
-        'For each mirror: the definition, the login, and hashes of local groups, copied ACLs and copied subjects. `private-log` says that the metadata log has had a login. Without the definition, nothing is copied, and the topics stay read-only.',
+        'For each mirror: the definition with the groups that it names, the login, and hashes of local groups, copied ACLs and copied subjects. `private-log` says that the metadata log has had a login. Without the definition, nothing is copied, and the topics stay read-only.',
       'sluice.schema.registry.highest.ids': 'New schema ids are higher, also if `_schemas` is lost.',
       'sluice.balancer.running.copies': 'The reassignments that the balancer has started, and may cancel.',
     },

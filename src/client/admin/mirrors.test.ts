@@ -46,3 +46,12 @@ test('a verification follows the cursor and adds the parts up', async (context) 
     [null, 'next'],
   );
 });
+
+test('additions are not sent to an earlier coordinator, which would ignore them', async (context) => {
+  const { admin, requests } = await start(context, { name: 'old' }, { notes: [] }, null);
+  await assert.rejects(admin.alterMirror('old', { addTopics: ['orders'] }), { code: 'UNSUPPORTED_VERSION' });
+  const mirror = { name: 'new', from: 'kafka:9092', groups: ['nightly'] };
+  await assert.rejects(admin.createMirror(mirror), { code: 'UNSUPPORTED_VERSION' });
+  await admin.alterMirror('old', { addTopics: [], exclude: ['drafts'] });
+  assert.deepEqual(requests, [{ name: 'old' }, mirror, { name: 'old', addTopics: [], exclude: ['drafts'] }]);
+});

@@ -32,6 +32,8 @@ export interface ConnectWorkerOptions {
   readonly bootstrap: string;
   /** For the settings and the log. */
   readonly directory: string;
+  /** More settings of the worker. */
+  readonly settings?: Readonly<Record<string, string>>;
 }
 
 export class ConnectWorker {
@@ -43,11 +45,11 @@ export class ConnectWorker {
     return new ConnectWorker(options, `http://127.0.0.1:${port}`);
   }
 
-  private constructor({ classPath, bootstrap, directory }: ConnectWorkerOptions, url: string) {
+  private constructor({ classPath, bootstrap, directory, settings: more }: ConnectWorkerOptions, url: string) {
     this.#url = url;
     mkdirSync(directory, { recursive: true });
     const settings = join(directory, 'worker.properties');
-    writeFileSync(settings, propertiesFile(workerSettings(bootstrap, url)));
+    writeFileSync(settings, propertiesFile({ ...workerSettings(bootstrap, url), ...more }));
     this.#process = new JavaProcess({
       classPath,
       mainClass: 'org.apache.kafka.connect.cli.ConnectDistributed',

@@ -5,11 +5,12 @@ import { delimiter, join } from 'node:path';
 import { KAFKA_VERSION } from '../../harness/kafka/kafka-jars.ts';
 import { mavenClassPath } from '../../harness/kafka/maven-jars.ts';
 import { projectRoot } from '../../harness/system/paths.ts';
-import { endWithThisProcess } from '../../harness/system/program.ts';
+import { endChild, endWithThisProcess } from '../../harness/system/program.ts';
 import { type Available, compileJava } from '../../harness/system/toolchain.ts';
 
 const SOURCES = join(projectRoot, 'test', 'ecosystem', 'streams');
 const JVM_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xshare:auto', '-Xmx256m'];
+const STOP_GRACE_MS = 60_000;
 const LOGGING = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn';
 
 /** The class path of the application, or the reason why it is not available. */
@@ -70,6 +71,11 @@ export class WordCountInstance {
   /** What all runs have logged. */
   get output(): string {
     return readFileSync(join(this.#options.directory, 'output.log'), 'utf8');
+  }
+
+  /** Lets it commit and close. */
+  async stop(): Promise<void> {
+    if (this.#process !== undefined) await endChild(this.#process, STOP_GRACE_MS);
   }
 
   /** Sends SIGKILL, and resolves when the process has ended. */

@@ -55,7 +55,7 @@ export async function createNetwork(): Promise<Network> {
   return network;
 }
 
-async function loopbackNetwork(): Promise<Network> {
+export async function loopbackNetwork(): Promise<Network> {
   // All clusters use the same ports. No other process gets this number, so clusters side by side have their own addresses.
   const unique = await unusedPort();
   const subnet = `127.${unique >> 8}.${unique & 0xff}`;

@@ -8,7 +8,7 @@ import { ClusterSecurity } from './cluster-security.ts';
 import { buildFaultyMachine, createFaultyMachine } from './faulty-machine.ts';
 import { startKafkaSystem } from './kafka-system.ts';
 import { type Layout, PLAIN_LAYOUT } from './layouts.ts';
-import { createNetwork, type Host } from './network.ts';
+import { createNetwork, type Host, loopbackNetwork } from './network.ts';
 import { CONTROLLERS, isBroker, REGISTRY_PORT } from './node-properties.ts';
 import { createCluster } from './origins.ts';
 import { SluiceSystem, startSluiceSystem } from './sluice-system.ts';
@@ -37,6 +37,8 @@ export type ClusterOptions = ClusterSetup & {
   readonly brokers?: number;
   /** Puts each data directory on a disk of this size, if the machine permits it. */
   readonly diskBytes?: number;
+  /** Also in a sandbox, where the networks of two clusters do not reach each other. */
+  readonly onLoopback?: boolean;
   /** Allows disk and clock faults, if the machine has a C compiler. */
   readonly faultyMachines?: boolean;
   readonly settings?: Readonly<Record<string, string>>;
@@ -54,7 +56,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
   const home = mkdtempSync(join(tmpdir(), 'sluice-cluster-'));
   const removeHome = (): void => rmSync(home, { recursive: true, force: true, maxRetries: 3 });
   process.once('exit', removeHome);
-  const network = await createNetwork();
+  const network = await (options.onLoopback ? loopbackNetwork() : createNetwork());
   const library = options.faultyMachines === true ? await buildFaultyMachine(home) : undefined;
   const layout = layoutOf(options);
   const brokers = layout.nodes === 'single' ? 1 : (options.brokers ?? 3);

@@ -61,7 +61,7 @@ function startKafka(): Promise<Source> {
   });
 }
 
-async function startSecured(options: ClusterOptions): Promise<Source> {
+export async function startSecured(options: ClusterOptions): Promise<Source> {
   const cluster = await startCluster(options);
   const user = cluster.security!.clientSecurity('sluice');
   await allowOnlyMirroring(cluster.bootstrap, user.username);

@@ -1,6 +1,6 @@
 /**
  * Runs the `sh` blocks of docs/mirroring.md word for word, in their order; only the ports differ. `# prints:` shows lines of the
- * output. Between blocks it waits for the mirrors, as a reader would.
+ * output. Between blocks it waits for the mirrors, as a reader would. test/ecosystem/cut-over.test.ts runs the cut-over and the trial.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -16,10 +16,13 @@ import { isAboutMirrors, METRICS } from '../../../src/server/node/http/metrics/c
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { startBroker } from '../../../src/testing/embedded.ts';
 import { readSource } from '../../../src/tools/cli/commands/mirrors/source-login.ts';
+import { blocksIn } from '../../harness/security/security-guide.ts';
 import { builtPath, projectRoot } from '../../harness/system/paths.ts';
 
 const LIMIT = { timeout: 150_000 };
-const blocks = blocksOf('mirroring.md', 'sh');
+const blocks = ['Move a topic', 'The way back', 'If the source is lost'].flatMap((heading) =>
+  blocksIn('docs/mirroring.md', heading),
+);
 
 function blocksOf(page: string, language: string): string[] {
   const text = readFileSync(join(projectRoot, 'docs', page), 'utf8');

@@ -85,4 +85,43 @@ describe('the cut-over', { concurrency: true }, () => {
     const isReported = async () => assert.match(await target.sluice('mirrors describe old'), /flink: it has committed/);
     await commitUntil(site.eventually(isReported, 40_000));
   });
+
+  test('a promotion waits for the next commit of a group that commits rarely', async (context) => {
+    const { site, source, target } = await startPair(context);
+    await source.create('orders', [...'abcdefgh']);
+    await target.sluice(`mirrors create old --from ${source.address}`);
+    for (const offset of [1, 2, 3, 4]) {
+      // An interval of two rounds.
+      if (offset === 4) await setTimeout(6000);
+      await source.commit('flink', 'orders', offset);
+      await site.eventually(async () => assert.deepEqual(await target.offsets('flink'), [`orders:${offset}`]));
+    }
+    const refusal = assert.rejects(target.admin.promoteMirror('old'), /group flink: .* still commits/);
+    // Longer than a promotion watches other groups.
+    await setTimeout(5000);
+    await source.commit('flink', 'orders', 5);
+    await refusal;
+  });
+
+  test('groups that the source does not list are copied by their names', async (context) => {
+    const { site, source, target } = await startPair(context);
+    await source.create('orders', ['one', 'two', 'three']);
+    for (const group of ['nightly', 'weekly', 'unnamed']) await source.commit(group, 'orders', 2);
+    const { groups } = source.services;
+    const list = groups.listGroups.bind(groups);
+    context.mock.method(groups, 'listGroups', async (filter: Parameters<typeof list>[0]) => ({
+      ...(await list(filter)),
+      groups: [],
+    }));
+    assert.match(
+      await target.sluice(`mirrors create old --from ${source.address} --group nightly`),
+      /lists no stopped/,
+    );
+    await target.sluice('mirrors alter old --group weekly');
+    await site.eventually(async () => assert.deepEqual(await target.offsets('weekly'), ['orders:2']));
+    await source.commit('nightly', 'orders', 3);
+    assert.match(await target.sluice('mirrors promote old --yes'), /lists no stopped group/);
+    assert.deepEqual(await target.offsets('nightly'), ['orders:3']);
+    assert.deepEqual(await target.offsets('unnamed'), []);
+  });
 });

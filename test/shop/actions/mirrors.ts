@@ -30,6 +30,14 @@ export const MIRROR_ACTIONS: readonly Action[] = [
       assert.match(await away.sluice('mirrors describe away'), /paused/);
       await away.sluice('mirrors alter away --throttle 50000000');
       await away.sluice('mirrors resume away');
+      await away.sluice('mirrors alter away --config segment.jitter.ms=7 --group unlisted');
+      await eventually(async () => assert.match(await away.sluice('topics describe orders'), /jitter.ms +7/), PATIENCE);
+      assert.match(await away.sluice('mirrors verify away'), /no offsets at the source: unlisted/);
+      await away.sluice('mirrors alter away --reset segment.jitter.ms');
+      await eventually(
+        async () => assert.doesNotMatch(await away.sluice('topics describe orders'), /jitter/),
+        PATIENCE,
+      );
       await promote(shop, away, 'away');
       assert.deepEqual(await shop.check(), {});
       await followBack(shop, home);
@@ -94,7 +102,8 @@ async function mirrorToNewSite(shop: Shop): Promise<Site> {
   });
   if (isSecured) succeeded(await admin.createUsers(USERS));
   succeeded(await admin.alterConfigs(CONFIGS.filter(({ type }) => type !== 'topic')));
-  await away.sluice(`mirrors create away ${sourceFlags(shop)}`);
+  assert.match(await away.sluice(`mirrors create away ${sourceFlags(shop)} --exclude orders`), /excluded: orders/);
+  await away.sluice('mirrors alter away --topic orders');
   await caughtUp(away, 'away');
   succeeded(await admin.alterConfigs([{ type: 'topic', name: 'clicks', set: TIERED_CONFIGS }]));
   return away;

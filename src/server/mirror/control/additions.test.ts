@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { selectsTopic } from '../follow/source-topics.ts';
+import { withAdditions } from './additions.ts';
+
+const ALL = { topics: [], exclude: [], configs: {} };
+
+test("a mirror of all topics keeps them when a vendor's topic is added, also twice", () => {
+  const change = { addTopics: ['__amazon_msk_canary', 'orders'], addGroups: ['nightly'] };
+  const once = withAdditions(ALL, change);
+  assert.deepEqual(withAdditions(once, change), once);
+  const names = ['__amazon_msk_canary', 'other', '_confluent-metrics'];
+  assert.deepEqual(
+    names.map((name) => selectsTopic({ ...once, schemas: 'none' }, name)),
+    [true, true, false],
+  );
+});
+
+test('additions that would not fit into the stored definition are refused', () => {
+  const names = (prefix: string) => Array.from({ length: 400 }, (_, at) => `${prefix}-${at}`);
+  const large = withAdditions({ ...ALL, topics: ['orders'] }, { addTopics: names('topic') });
+  assert.throws(() => withAdditions(large, { addGroups: names('group') }), /at most 7000 bytes together/);
+});
