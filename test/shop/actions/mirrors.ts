@@ -30,12 +30,12 @@ export const MIRROR_ACTIONS: readonly Action[] = [
       assert.match(await away.sluice('mirrors describe away'), /paused/);
       await away.sluice('mirrors alter away --throttle 50000000');
       await away.sluice('mirrors resume away');
-      await away.sluice('mirrors alter away --config segment.jitter.ms=7 --group unlisted');
-      await eventually(async () => assert.match(await away.sluice('topics describe orders'), /jitter.ms +7/), PATIENCE);
+      await away.sluice('mirrors alter away --config max.message.bytes=7654321 --group unlisted');
+      await eventually(async () => assert.match(await away.sluice('topics describe orders'), /7654321/), PATIENCE);
       assert.match(await away.sluice('mirrors verify away'), /no offsets at the source: unlisted/);
-      await away.sluice('mirrors alter away --reset segment.jitter.ms');
+      await away.sluice('mirrors alter away --reset max.message.bytes');
       await eventually(
-        async () => assert.doesNotMatch(await away.sluice('topics describe orders'), /jitter/),
+        async () => assert.doesNotMatch(await away.sluice('topics describe orders'), /7654321/),
         PATIENCE,
       );
       await promote(shop, away, 'away');

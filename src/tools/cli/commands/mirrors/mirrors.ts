@@ -88,7 +88,7 @@ export function addMirrorsCommand(program: Command): void {
     )
     .option(
       '--reset <key>',
-      'undo a --config. Existing copies keep a config that does not follow the source, such as min.insync.replicas (repeatable)',
+      'undo a --config. Existing copies keep the configs of files, such as segment.ms, and those that do not follow, such as min.insync.replicas (repeatable)',
       collect,
       [],
     )
