@@ -85,6 +85,7 @@ function printPartitions({ partitions }: MirrorDescription): void {
     'behind or stopped': unhealthy.length,
   }).flatMap(([label, count]) => (count === 0 ? [] : [`${formatCount(count)} ${label}`]));
   printLine(`Partitions: ${counts.join(', ')}. --json lists all of them.`);
+  if (unhealthy.some(isFailed)) printLine('"sluice doctor" prints the commands for the failed ones.');
 }
 
 function isUpToDate({ state, reason, lagRecords, lagSeconds }: MirrorPartition): boolean {
