@@ -14,7 +14,7 @@ import { startBrokers } from '../commands/start/start-brokers.ts';
 import { portNumber } from '../input/arguments.ts';
 import { printLine, printMessage } from '../output/output.ts';
 import { choice, Flags, usageError } from './flags.ts';
-import { saveVariables } from './saved-variables.ts';
+import { EMBEDDED_ZOOKEEPER_PORT, localZooKeeperPort, saveVariables } from './saved-variables.ts';
 
 export const CONTAINER_START = { container: true, set: [], logLevel: 'info', json: false } as const;
 const ZOOKEEPER_WAIT_MS = 30_000;
@@ -62,20 +62,23 @@ export function kafkaStorage([command = '', ...args]: readonly string[]): void {
 export async function zookeeperServerStart(args: readonly string[]): Promise<void> {
   const [path] = new Flags(args, '', 1).operands;
   if (path === undefined) throw usageError('give the configuration file');
-  const port = localZooKeeperPort();
   const given = parseProperties(readConfigFile(path).text).findLast(({ name }) => name === 'clientPort');
-  if (port === undefined || port !== Number(given?.value))
+  const port = portNumber(given?.value ?? '2181');
+  const { KAFKA_ZOOKEEPER_CONNECT, KAFKA_LISTENERS } = process.env;
+  // Testcontainers for Python sets KAFKA_ZOOKEEPER_CONNECT only after this command. The listeners show that a broker follows.
+  const isForOwnBroker = KAFKA_ZOOKEEPER_CONNECT ? localZooKeeperPort(process.env) === port : Boolean(KAFKA_LISTENERS);
+  if (!isForOwnBroker)
     throw usageError(
-      'the image has no ZooKeeper; this command works only if KAFKA_ZOOKEEPER_CONNECT is localhost with its clientPort',
+      'the image has no ZooKeeper; this command works only beside a broker whose KAFKA_ZOOKEEPER_CONNECT is localhost with its clientPort',
     );
-  saveVariables('zookeeper-server-start', { KAFKA_ZOOKEEPER_CONNECT: null });
+  saveVariables('zookeeper-server-start', { [EMBEDDED_ZOOKEEPER_PORT]: String(port) });
   await once(createServer((socket) => socket.destroy()).listen(port), 'listening');
   printMessage(`The image has no ZooKeeper: the broker stores its metadata itself, and port ${port} serves nothing.`);
 }
 
 /** Scripts run `zookeeper-server-start` in the background. It has saved its variables when its port is open. */
 async function waitForLocalZooKeeper(): Promise<void> {
-  const port = localZooKeeperPort();
+  const port = localZooKeeperPort(process.env);
   if (port === undefined) return;
   for (let waitedMs = 0; waitedMs < ZOOKEEPER_WAIT_MS; waitedMs += POLL_MS) {
     const socket = connect(port, 'localhost');
@@ -87,9 +90,4 @@ async function waitForLocalZooKeeper(): Promise<void> {
     if (isOpen) return;
     await sleep(systemClock, POLL_MS);
   }
-}
-
-function localZooKeeperPort(): number | undefined {
-  const port = /^(?:localhost|127\.0\.0\.1):(\d+)$/.exec(process.env['KAFKA_ZOOKEEPER_CONNECT'] ?? '')?.[1];
-  return port === undefined ? undefined : portNumber(port);
 }

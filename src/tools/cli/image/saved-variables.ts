@@ -5,9 +5,13 @@
 import { dirname, join } from 'node:path';
 import type { Environment } from '../../../server/config/config-providers.ts';
 import { disk } from '../../../server/system/files/disk.ts';
+import { portNumber } from '../input/arguments.ts';
 
 const TOOLS = ['launch', 'kafka-storage', 'zookeeper-server-start', 'redpanda'] as const;
 type Tool = (typeof TOOLS)[number];
+
+/** What `zookeeper-server-start` saves. A broker that would connect to this port runs without ZooKeeper. */
+export const EMBEDDED_ZOOKEEPER_PORT = 'EMBEDDED_ZOOKEEPER_PORT';
 
 export function containerPath(path: string): string {
   return join(process.env['SLUICE_CONTAINER_ROOT'] || '/', path);
@@ -25,7 +29,14 @@ export function containerEnvironment(): Environment {
     const saved: Record<string, string | null> = JSON.parse(disk.readFile(path).toString());
     for (const [name, value] of Object.entries(saved)) environment[name] = value ?? undefined;
   }
+  if (localZooKeeperPort(environment) === Number(environment[EMBEDDED_ZOOKEEPER_PORT]))
+    environment['KAFKA_ZOOKEEPER_CONNECT'] = undefined;
   return environment;
+}
+
+export function localZooKeeperPort(environment: Environment): number | undefined {
+  const port = /^(?:localhost|127\.0\.0\.1):(\d+)$/.exec(environment['KAFKA_ZOOKEEPER_CONNECT'] ?? '')?.[1];
+  return port === undefined ? undefined : portNumber(port);
 }
 
 function fileOf(tool: Tool): string {
