@@ -19,15 +19,14 @@ FROM node:26-slim
 # The health checks of many compose files call nc.
 # libisal2 computes checksums four times as fast.
 RUN apt-get update \
- && apt-get install -y --no-install-recommends libisal2 netcat-openbsd \
+ && apt-get install -y --no-install-recommends libisal2 netcat-openbsd tini \
  && rm -rf /var/lib/apt/lists/*
 COPY deploy/install-tools.sh /opt/install-tools.sh
 # Testcontainers edits the scripts of Confluent's launcher as the user of the image.
 RUN sh /opt/install-tools.sh / && chown -R 1000:0 /etc/confluent/docker && chmod 775 /etc/confluent/docker
 COPY --from=build /opt/sluice /opt/sluice
 # A new volume gets the owner of its directory. Group 0 is for platforms that choose the user themselves.
-RUN ln -s /opt/sluice/dist/bundle/cli/main.js /usr/local/bin/sluice \
- && install -d -o 1000 -g 0 -m 775 /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/kafka /bitnami/kafka/data \
+RUN install -d -o 1000 -g 0 -m 775 /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/kafka /bitnami/kafka/data \
  && install -d -o 1000 -g 0 -m 775 /var/lib/redpanda /var/lib/redpanda/data /var/lib/sluice-image \
  && install -d /etc/kafka/secrets /mnt/shared/config
 # The same user as in apache/kafka and confluentinc/cp-kafka, so that their volumes stay writable.
@@ -36,5 +35,6 @@ WORKDIR /var/lib/kafka
 VOLUME /var/lib/kafka/data
 EXPOSE 9092 8092 8081
 HEALTHCHECK --interval=10s --timeout=10s --start-period=120s CMD ["sluice", "wait", "--container", "--timeout", "5s"]
-ENTRYPOINT []
+# The kernel drops a signal for the first process of a container unless it has a handler, which a starting Node or a shell has not.
+ENTRYPOINT ["tini", "-s", "--"]
 CMD ["sluice", "start", "--container"]

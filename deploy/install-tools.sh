@@ -1,5 +1,6 @@
 #!/bin/sh
-# A step of the Dockerfile: puts the commands of src/tools/cli/image at the paths that other images have, below the given root.
+# A step of the Dockerfile: installs `sluice`, and the commands of src/tools/cli/image at the paths that other images
+# have, below the given root.
 set -eu
 cd "$1"
 
@@ -8,7 +9,11 @@ script() {
   printf '#!/bin/bash\nset -e\n%s\n' "$2" > "$1"
   chmod 775 "$1"
 }
-tool() { script "$1" "exec sluice __image $2 \"\$@\""; }
+# For containers that replace the entry point of the image, and so its tini.
+program() { script "$1" "[ \$\$ != 1 ] || exec tini -- \"\$0\" \"\$@\"; $2"; }
+tool() { program "$1" "exec sluice __image $2 \"\$@\""; }
+
+program usr/local/bin/sluice 'exec node /opt/sluice/dist/bundle/cli/main.js "$@"'
 
 for name in kafka-acls kafka-broker-api-versions kafka-cluster kafka-configs kafka-console-consumer kafka-console-producer \
   kafka-storage kafka-topics zookeeper-server-start; do
@@ -26,4 +31,6 @@ for path in etc/kafka/docker/run etc/confluent/docker/launch opt/bitnami/scripts
 script etc/confluent/docker/configure ''
 script etc/confluent/docker/ensure ''
 script etc/confluent/docker/bash-config ''
-script etc/confluent/docker/run '/etc/confluent/docker/configure; /etc/confluent/docker/ensure; exec /etc/confluent/docker/launch "$@"'
+# Without the trap, bash goes on after a SIGINT that has not ended its child.
+program etc/confluent/docker/run 'trap "exit 130" INT
+/etc/confluent/docker/configure; /etc/confluent/docker/ensure; exec /etc/confluent/docker/launch "$@"'
