@@ -1,11 +1,13 @@
 /** The kinds of environment that public compose files give to the images of Kafka, with their leftovers and mistakes. */
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { it } from 'node:test';
+import type { TestContext } from 'node:test';
 import { findZooKeeper } from '../harness/kafka/zookeeper.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
-import { runContainers, skip, type Variables } from './containers.ts';
+import { endChild, endWithThisProcess } from '../harness/system/program.ts';
+import { exitCodeOf, flagsOf, HOST_ADDRESS, itWithEngine, type Variables } from './engine.ts';
 
 interface Environment {
   readonly title: string;
@@ -27,8 +29,8 @@ const AS_ALICE = {
 };
 const WITH_CERTIFICATE = {
   SECURITY_PROTOCOL: 'SSL',
-  SSL_TRUSTSTORE_LOCATION: 'secrets/ca.crt',
-  SSL_KEYSTORE_LOCATION: 'secrets/node.p12',
+  SSL_TRUSTSTORE_LOCATION: '/etc/kafka/secrets/ca.crt',
+  SSL_KEYSTORE_LOCATION: '/etc/kafka/secrets/node.p12',
   SSL_KEYSTORE_PASSWORD: 'secret',
 };
 const KRAFT = `
@@ -64,7 +66,7 @@ const ENVIRONMENTS: readonly Environment[] = [
       KAFKA_LISTENERS=PLAINTEXT://kafka1:29092,CONTROLLER://kafka1:9093,PLAINTEXT_HOST://0.0.0.0:9092
       KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka1:29092,PLAINTEXT_HOST://localhost:9092
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT
-      KAFKA_LOG_DIRS=$ROOT/tmp/kraft-combined-logs
+      KAFKA_LOG_DIRS=/tmp/kraft-combined-logs
       KAFKA_HEAP_OPTS=-Xmx512m`,
   },
   {
@@ -72,7 +74,7 @@ const ENVIRONMENTS: readonly Environment[] = [
     address: 'localhost:9092',
     text: `
       KAFKA_BROKER_ID=1
-      KAFKA_ZOOKEEPER_CONNECT=host:2181
+      KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181
       KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka1:29092,PLAINTEXT_HOST://localhost:9092
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT
       KAFKA_METRIC_REPORTERS=io.confluent.metrics.reporter.ConfluentMetricsReporter
@@ -101,7 +103,7 @@ const ENVIRONMENTS: readonly Environment[] = [
     address: 'localhost:9094',
     client: WITH_CERTIFICATE,
     text: `${STORES}
-      KAFKA_ZOOKEEPER_CONNECT=host:2181
+      KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181
       KAFKA_ADVERTISED_LISTENERS=SSL://localhost:9094
       KAFKA_SECURITY_PROTOCOL=SSL
       KAFKA_SECURITY_INTER_BROKER_PROTOCOL=SSL`,
@@ -119,7 +121,7 @@ const ENVIRONMENTS: readonly Environment[] = [
       KAFKA_SECURITY_INTER_BROKER_PROTOCOL=SASL_SSL
       KAFKA_SASL_ENABLED_MECHANISMS=PLAIN
       KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN
-      KAFKA_OPTS=-Djava.security.auth.login.config=$ROOT/etc/kafka/secrets/jaas.conf
+      KAFKA_OPTS=-Djava.security.auth.login.config=/etc/kafka/secrets/jaas.conf
       KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=HTTPS
       KAFKA_SSL_PRINCIPAL_MAPPING_RULES=RULE:^CN=(.*)$/$1/,DEFAULT
       KAFKA_AUTHORIZER_CLASS_NAME=org.apache.kafka.metadata.authorizer.StandardAuthorizer
@@ -201,21 +203,21 @@ const ENVIRONMENTS: readonly Environment[] = [
       KAFKA_CFG_INTER_BROKER_LISTENER_NAME=SASL_PLAINTEXT
       KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN
       KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN
-      KAFKA_OPTS=-Djava.security.auth.login.config=$ROOT/etc/kafka/secrets/jaas.conf
+      KAFKA_OPTS=-Djava.security.auth.login.config=/etc/kafka/secrets/jaas.conf
       ALLOW_PLAINTEXT_LISTENER=yes`,
   },
   {
     title: "Bitnami's image with ZooKeeper and nothing else",
     address: 'kafka1:9092',
     text: `
-      KAFKA_CFG_ZOOKEEPER_CONNECT=host:2181
+      KAFKA_CFG_ZOOKEEPER_CONNECT=zookeeper:2181
       ALLOW_PLAINTEXT_LISTENER=yes`,
   },
   {
     title: 'the options of Kafka 2, beside listeners',
     address: 'localhost:9092',
     text: `
-      KAFKA_ZOOKEEPER_CONNECT=host:2181
+      KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181
       KAFKA_LISTENERS=PLAINTEXT://0.0.0.0:9092
       KAFKA_ADVERTISED_HOST_NAME=kafka1
       KAFKA_MESSAGE_MAX_BYTES=2000000
@@ -228,7 +230,7 @@ function variablesOf({ text, count = 1 }: Environment, id: number): Variables {
   return { ...Object.fromEntries(Array.from(lines, ([, ...pair]) => pair)), KAFKA_CREATE_TOPICS: `orders:3:${count}` };
 }
 
-function mountSecrets(directory: string, names: readonly string[]): void {
+function writeSecrets(directory: string, names: readonly string[]): void {
   const secrets = join(directory, 'secrets');
   mkdirSync(secrets);
   const authority = new TestAuthority(secrets);
@@ -238,35 +240,55 @@ function mountSecrets(directory: string, names: readonly string[]): void {
     authority.path('jaas.conf'),
     `KafkaServer {\n  ${PLAIN} username="alice" password="one" user_alice="one";\n};\n`,
   );
-  for (const name of names) cpSync(secrets, join(directory, name, 'etc/kafka/secrets'), { recursive: true });
 }
 
-async function zooKeeperLine(): Promise<string> {
+function writeComposeFile(directory: string, names: readonly string[], environment: Environment): void {
+  const serviceOf = (id: number) => ({
+    image: 'sluice',
+    hostname: names[id - 1],
+    environment: variablesOf(environment, id),
+    volumes: ['./secrets:/etc/kafka/secrets:ro'],
+    extra_hosts: [`zookeeper:${HOST_ADDRESS}`],
+    stop_grace_period: '2m',
+  });
+  const services = Object.fromEntries(names.map((name, index) => [name, serviceOf(index + 1)]));
+  // Compose reads `$$` as a dollar sign.
+  writeFileSync(join(directory, 'compose.yaml'), JSON.stringify({ services }).split('$').join('$$'));
+}
+
+async function startZooKeeper(context: TestContext, directory: string): Promise<void> {
   const { value: classPath, reason } = await findZooKeeper();
   assert.ok(classPath !== undefined, reason);
-  const flags = '-XX:TieredStopAtLevel=1 -Dzookeeper.admin.enableServer=false';
-  return `java ${flags} -cp '${classPath}' org.apache.zookeeper.server.ZooKeeperServerMain 2181 zookeeper &> zookeeper.log &`;
+  const flags = ['-XX:TieredStopAtLevel=1', '-Dzookeeper.admin.enableServer=false', '-cp', classPath];
+  const main = ['org.apache.zookeeper.server.ZooKeeperServerMain', '2181', join(directory, 'zookeeper')];
+  const child = spawn('java', [...flags, ...main], { stdio: 'ignore' });
+  endWithThisProcess(child);
+  context.after(() => endChild(child, 0));
 }
 
 for (const environment of ENVIRONMENTS) {
   const { title, text, count = 1, address, client = {} } = environment;
-  it(`serves a group of consumers in the environment of ${title}`, { skip }, async () => {
+  itWithEngine(`serves a group of consumers in the environment of ${title}`, async ({ run, directory }, context) => {
     const names = Array.from({ length: count }, (_, index) => `kafka${index + 1}`);
-    const login = Object.entries(client).map(([name, value]) => `SLUICE_${name}='${value}'`);
-    const sluice = (command: string): string => `inside kafka1 env ${login.join(' ')} sluice ${command} -b ${address}`;
-    const output = runContainers({
-      services: Object.fromEntries(names.map((name, index) => [name, variablesOf(environment, index + 1)])),
-      mount: (directory) => mountSecrets(directory, names),
-      before: text.includes('ZOOKEEPER') ? [await zooKeeperLine()] : [],
-      lines: [
-        sluice(`wait --min-brokers ${count} --topic orders`),
-        `echo one | ${sluice('produce orders')} & first=$!`,
-        `echo two | ${sluice('produce orders')}; wait $first`,
-        sluice('consume orders --group billing --from-beginning --max 2'),
-        `inside kafka1 sluice topics list -b ${address} --timeout 1s >&2 && echo open || echo closed`,
-      ],
-    });
-    const expected = [login.length === 0 ? 'open' : 'closed', 'one', 'two'];
+    writeSecrets(directory, names);
+    writeComposeFile(directory, names, environment);
+    if (text.includes('ZOOKEEPER')) await startZooKeeper(context, directory);
+    const login = Object.fromEntries(Object.entries(client).map(([name, value]) => [`SLUICE_${name}`, value]));
+    const sluice = (command: string, variables = login): string =>
+      `docker compose exec ${flagsOf(variables)} kafka1 sluice ${command} -b ${address}`;
+    const output = await run([
+      'chmod -R a+rX secrets; docker compose up --wait',
+      sluice(`wait --min-brokers ${count} --topic orders`),
+      `echo one | ${sluice('produce orders')} & first=$!`,
+      `echo two | ${sluice('produce orders')}; wait $first`,
+      sluice('consume orders --group billing --from-beginning --max 2'),
+      `${sluice('topics list --timeout 1s', {})} >&2 && echo open || echo closed`,
+    ]);
+    const expected = [environment.client === undefined ? 'open' : 'closed', 'one', 'two'];
     assert.deepEqual(output.match(/^(one|two|open|closed)$/gm)?.sort(), expected.sort());
+    assert.equal(
+      await run(`docker compose stop; for id in $(docker ps --all --quiet); do ${exitCodeOf('$id')}; done`),
+      '0\n'.repeat(count),
+    );
   });
 }

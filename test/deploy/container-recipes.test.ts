@@ -1,70 +1,79 @@
-/** Runs the recipes for containers and for tests, with their own ports. */
+/** Runs the recipes of docs/containers.md for one node word for word. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { it } from 'node:test';
 import { projectRoot } from '../harness/system/paths.ts';
-import { requireToolchain } from '../harness/system/toolchain.ts';
-import { readProjectFile, runContainers, skip, type Variables } from './containers.ts';
-import { findTool } from './tools.ts';
+import { type Engine, exitCodeOf, itWithEngine, untilHealthy } from './engine.ts';
+import { blocksOf } from './recipes.ts';
 
-function variablesIn(path: string): Variables {
-  const matches = readProjectFile(path).matchAll(/^ +(KAFKA_\w+): "?(.*?)"?$/gm);
-  return Object.fromEntries(Array.from(matches, ([, ...pair]) => pair));
+const [BUILD_AND_RUN, COMPOSE_UP] = blocksOf('containers.md', 'Containers');
+const PRODUCE = 'echo hello | sluice produce greetings';
+const CONSUME = 'sluice consume greetings --from-beginning --max 1';
+
+async function statusOfConsole({ run }: Engine, flags = ''): Promise<string> {
+  return run(`curl -s -o /dev/null -w '%{http_code}' ${flags} localhost:8092/api/topics`);
 }
 
-/** An engine forwards a published port to the address of the container, and leaves the request as it is. */
-function askConsole(host: string, header = ''): string {
-  return `curl -s -w '\\n${host}${header && ' forwarded'}: %{http_code}\\n' -H 'Host: ${host}:8092' ${header} sluice:8092/api/topics`;
+async function assertPublishedOnlyOnLoopback({ run }: Engine): Promise<void> {
+  assert.match(await run('docker port $(docker ps --quiet)'), /^(\d+\/tcp -> 127\.0\.0\.1:\d+\n)+$/);
 }
 
-it('docker compose accepts the files, which publish their ports to this machine only', async (t) => {
-  const compose = requireToolchain(t, await findTool('docker-compose'));
-  if (compose === undefined) return;
-  const serviceIn = (input: string, name: string) => {
-    const args = ['--project-directory', join(projectRoot, 'deploy'), '-f', '-', 'config', '--format', 'json'];
-    return JSON.parse(execFileSync(compose, args, { input, encoding: 'utf8' })).services[name];
-  };
-  const own = serviceIn(readProjectFile('deploy/compose.yaml'), 'sluice');
-  const example = serviceIn(/```yaml\n(.*?)```/s.exec(readProjectFile('docs/containers.md'))![1]!, 'kafka');
-  assert.ok(existsSync(join(own.build.context, own.build.dockerfile)));
-  assert.deepEqual(own.environment, variablesIn('deploy/compose.yaml'));
-  assert.equal(example.image, own.image);
-  for (const port of [...own.ports, ...example.ports]) assert.equal(port.host_ip, '127.0.0.1');
+itWithEngine('docker build and docker run give a broker that keeps its records in the volume', async (engine) => {
+  const { run, clone } = engine;
+  await run([BUILD_AND_RUN!, untilHealthy('sluice'), PRODUCE], { workingDirectory: clone });
+  await assertPublishedOnlyOnLoopback(engine);
+  assert.equal(
+    await run("docker exec sluice sh -c 'id -u; nc -z localhost 8092 && echo own console'"),
+    '1000\nown console\n',
+  );
+  const address = "$(docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' sluice)";
+  assert.equal(await run(`curl -s ${address}:8092 || echo $?`), '7\n');
+
+  assert.equal(await run(`docker stop sluice >&2; ${exitCodeOf('sluice')}; docker rm sluice >&2`), '0\n');
+  await run([BUILD_AND_RUN!.split('\n').at(-1)!, untilHealthy('sluice')]);
+  assert.equal(await run(CONSUME), 'hello\n');
 });
 
-it('without variables, the image serves clients at its port, and its console only itself', { skip }, () => {
-  const lines = [
-    ': < /dev/tcp/sluice/9092',
-    'echo hello | inside sluice sluice produce greetings',
-    'inside sluice sluice consume greetings --from-beginning --max 1',
-    'curl -s sluice:8092 || echo "console: $?"',
-  ];
-  assert.match(runContainers({ services: { sluice: {} }, lines }), /^hello\nconsole: 7$/m);
+itWithEngine('deploy/compose.yaml serves the host and other services, and keeps its records', async (engine) => {
+  const inClone = (lines: string | string[]) => engine.run(lines, { workingDirectory: engine.clone });
+  await inClone([COMPOSE_UP!, PRODUCE]);
+  await assertPublishedOnlyOnLoopback(engine);
+  assert.equal(await statusOfConsole(engine), '200');
+  assert.equal(await statusOfConsole(engine, "-H 'Host: rebound.example:8092'"), '403');
+  assert.equal(await statusOfConsole(engine, "-H 'X-Forwarded-For: 192.0.2.2'"), '403');
+  const schema = `-H 'Content-Type: application/json' -d '{"schema": "\\"string\\""}'`;
+  await engine.run(`curl -sSf ${schema} localhost:8081/subjects/names/versions`);
+
+  await inClone(['docker compose -f deploy/compose.yaml down', COMPOSE_UP!]);
+  await engine.run('docker run -d --name other --network sluice_default sluice sleep infinity');
+  const other = 'docker exec other';
+  assert.equal(await engine.run(`${other} ${CONSUME} -b sluice:19092`), 'hello\n');
+  const subjects = "fetch('http://sluice:8081/subjects').then((response) => response.text())";
+  assert.match(await engine.run(`${other} node -e "${subjects}.then(console.log)"`), /^\["names"\]/);
 });
 
-it('deploy/compose.yaml serves both listeners, and the console to browsers of the host', { skip }, () => {
-  const lines = [
-    'echo hello | sluice produce greetings -b sluice:19092',
-    'inside sluice sluice consume greetings --from-beginning --max 1',
-    askConsole('localhost'),
-    askConsole('rebound.example'),
-    askConsole('localhost', "-H 'X-Forwarded-For: 192.0.2.2'"),
-  ];
-  const output = runContainers({ services: { sluice: variablesIn('deploy/compose.yaml') }, lines });
-  for (const line of ['hello', 'localhost: 200', 'rebound.example: 403', 'localhost forwarded: 403'])
-    assert.ok(output.split('\n').includes(line), output);
+itWithEngine('an open HTTP listener alone does not open the console', async ({ run }) => {
+  const flags = '-p 127.0.0.1:8092:8092 -e KAFKA_SLUICE_HTTP_LISTENER=0.0.0.0:8092';
+  await run([`docker run -d --name sluice ${flags} sluice`, untilHealthy('sluice')]);
+  assert.match(await run('curl -s localhost:8092/api/topics'), /LOCAL_ONLY/);
 });
 
-it('an open HTTP listener alone does not open the console', { skip }, () => {
-  const services = { sluice: { KAFKA_SLUICE_HTTP_LISTENER: '0.0.0.0:8092' } };
-  assert.match(runContainers({ services, lines: [askConsole('localhost')] }), /LOCAL_ONLY/);
+itWithEngine('the broker runs with a read-only root and as any user in group 0', async ({ run }) => {
+  const flags = '-p 127.0.0.1:9092:9092 --read-only --user 12345:0 --cap-drop ALL --init --stop-timeout 120';
+  await run([`docker run -d --name sluice ${flags} sluice`, untilHealthy('sluice'), PRODUCE]);
+  assert.equal(await run(CONSUME), 'hello\n');
+  assert.equal(await run(`docker stop sluice >&2; ${exitCodeOf('sluice')}`), '0\n');
 });
 
-it("the compose file in docs/containers.md creates its topics, and health checks with Kafka's scripts work", {
-  skip,
-}, () => {
+itWithEngine("the compose file that replaces Kafka creates its topics, and Kafka's scripts work", async (engine) => {
+  const { run, directory } = engine;
+  writeFileSync(
+    join(directory, 'compose.yaml'),
+    blocksOf('containers.md', 'Replace Kafka in a compose file', 'yaml')[0]!,
+  );
+  await run(['docker compose up --wait', 'sluice wait --topic prices']);
+  await assertPublishedOnlyOnLoopback(engine);
+  assert.match(await run('sluice topics describe prices'), /compact/);
   const checks = {
     'kafka-topics.sh --list --bootstrap-server kafka:19092': 0,
     'kafka-broker-api-versions.sh --bootstrap-server=localhost:9092': 0,
@@ -73,19 +82,13 @@ it("the compose file in docs/containers.md creates its topics, and health checks
     'kafka-topics.sh --bootstrap-server localhost:9092 --create --topic a': 0,
     'kafka-topics.sh --list --bootstrap-server': 2,
   };
-  const lines = [
-    'sluice topics describe prices -b kafka:19092',
-    ...Object.keys(checks).map((check) => `inside kafka ${check} >&2 && echo exit 0 || echo exit $?`),
-  ];
-  const output = runContainers({ services: { kafka: variablesIn('docs/containers.md') }, lines });
-  assert.match(output, /compact/);
-  assert.deepEqual(output.match(/(?<=^exit )\d+/gm)?.map(Number), Object.values(checks));
+  for (const [check, exitCode] of Object.entries(checks))
+    assert.equal(await run(`docker compose exec kafka ${check} >&2 && echo 0 || echo $?`), `${exitCode}\n`, check);
 });
 
-it('the steps for GitHub Actions in docs/deployment.md start and stop a broker', { skip }, () => {
-  const steps = readProjectFile('docs/deployment.md').matchAll(/^ +(?:- )?run: (sluice .*)$/gm);
-  assert.match(
-    runContainers({ lines: Array.from(steps, ([, step]) => step!) }),
-    /is ready[\s\S]*orders[\s\S]*has stopped/,
-  );
+itWithEngine('the steps for GitHub Actions in docs/deployment.md start and stop a broker', async (engine) => {
+  const page = readFileSync(join(projectRoot, 'docs', 'deployment.md'), 'utf8');
+  const steps = Array.from(page.matchAll(/^ +(?:- )?run: (sluice .*)$/gm), ([, step]) => step!);
+  const output = await engine.run(steps, { environment: { HOME: engine.directory } });
+  assert.match(output, /is ready[\s\S]*orders[\s\S]*has stopped/);
 });

@@ -5,7 +5,7 @@ import { projectRoot } from '../harness/system/paths.ts';
 
 /** The blocks in one language between this heading and the next. */
 export function blocksOf(page: string, heading: string, language = 'sh'): string[] {
-  const sections = readFileSync(join(projectRoot, 'docs', page), 'utf8').split(/^##+ /m);
+  const sections = readFileSync(join(projectRoot, 'docs', page), 'utf8').split(/^# |\n##+ /);
   const section = sections.find((each) => each.startsWith(`${heading}\n`));
   if (section === undefined) throw new Error(`${page} has no heading ${heading}`);
   return Array.from(section.matchAll(new RegExp(`\`\`\`${language}\n(.*?)\n *\`\`\``, 'gs')), ([, block]) => block!);

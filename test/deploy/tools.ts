@@ -9,6 +9,7 @@ const PACKAGES = {
   'kube-controller-manager': 'kubernetes-server=1.34.3',
   kubectl: 'kubernetes-client=1.34.3',
   etcd: 'etcd=3.4.16',
+  docker: 'docker-cli=29.5.2',
   'docker-compose': 'docker-compose=5.5.1',
   prometheus: 'prometheus=2.34.0',
 } as const;

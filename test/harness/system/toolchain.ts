@@ -101,7 +101,7 @@ export async function findPytest(): Promise<Available<Record<string, string>>> {
   };
 }
 
-function installPythonPackage(python: string, requirement: string, modules: string): Promise<void> {
+export function installPythonPackage(python: string, requirement: string, modules: string): Promise<void> {
   return buildOnce(modules, (temporaryDirectory) =>
     runSuccessfully(python, ['-m', 'pip', 'install', '-q', '--target', temporaryDirectory, requirement], {
       timeoutMs: BUILD_TIMEOUT_MS,
