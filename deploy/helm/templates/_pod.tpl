@@ -49,7 +49,8 @@ spec:
     - name: sluice
       image: "{{ required "Set image.repository to where you have pushed the image." .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
       imagePullPolicy: {{ .Values.image.pullPolicy }}
-      command:
+      # With `command`, the image's entry point would not run, which passes on signals.
+      args:
         - sh
         - -ec
         - | {{- include "sluice.startScript" . | nindent 10 }}

@@ -25,6 +25,7 @@ This is no hook, because a hook needs a working image and room for a pod.
 {{- end }}
 {{- end }}
 {{- if and $isAnyReady $down }}
-{{- fail (printf "Not ready: %s. This upgrade would stop another pod. Try again when all are ready. If the upgrade is the repair, add --set updateStrategy=OnDelete, run `kubectl -n %s delete pod %s`, and then upgrade with --set updateStrategy=RollingUpdate." (join ", " $down) .Release.Namespace (join " " $down)) }}
+{{- /* The others may only wait for the first. To delete them too could take the majority away. */}}
+{{- fail (printf "Not ready: %s. This upgrade would stop another pod. Try again when all are ready. If the upgrade is the repair, add --set updateStrategy=OnDelete, run `kubectl -n %s delete pod %s`, and then upgrade with --set updateStrategy=RollingUpdate." (join ", " $down) .Release.Namespace (first $down)) }}
 {{- end }}
 {{- end }}
