@@ -1,42 +1,38 @@
-/** Follows docs/kubernetes.md. Each command goes to the real Helm and kubectl, except those that need a kubelet. */
+/** Follows docs/kubernetes.md. Each command goes to the real Helm and kubectl. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { Client, string } from 'sluice';
-import { eventually } from '../../src/common/base/until.test-support.ts';
-import { createNetwork } from '../harness/cluster/network.ts';
+import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { consoleAt } from '../harness/console/console-client.ts';
-import { insideSandbox } from '../harness/system/sandbox.ts';
-import { startApiServer } from './api-server.ts';
-import { Pods } from './pods.ts';
+import { startKubernetes } from './kubernetes-cluster.ts';
 import { blocksOf } from './recipes.ts';
 
-const skip = !insideSandbox() && process.env['CI'] !== 'true' && 'the pods need namespaces';
+/** Four brokers and a hook must fit on a node with two cores. */
+const SMALL = 'resources: { requests: { cpu: 100m } }';
 const SECURED = 'With TLS, logins and external access';
 
-it('the recipes of docs/kubernetes.md work in an IPv6 cluster', { skip }, async (t) => {
-  assert.ok(insideSandbox());
-  const api = await startApiServer(t);
-  if (api === undefined) return;
-  const pods = new Pods(api, await createNetwork(), 6);
-  api.beforeStop(() => pods.close());
+it('the recipes of docs/kubernetes.md work in an IPv6 cluster', async (t) => {
+  const cluster = await startKubernetes(t, 6);
+  if (cluster === undefined) return;
+  const sluice = (command: string) => cluster.run(`kubectl exec sluice-0 -- sluice ${command}`);
   const secret = async (key: string) =>
-    atob(await api.shell(`kubectl get secret sluice-logins -o jsonpath={.data.${key}}`));
-  const ca = () => readFileSync(join(api.directory, 'ca.crt'));
+    atob(await cluster.run(`kubectl get secret sluice-logins -o jsonpath={.data.${key}}`));
+  const ca = () => readFileSync(join(cluster.directory, 'ca.crt'));
   const connect = (brokers: string, username: string, password: string) =>
     new Client({ brokers, tls: { ca: ca() }, sasl: { mechanism: 'SCRAM-SHA-256', username, password } });
 
   await t.test('a cluster starts from nothing, and is removed', async () => {
-    assert.match(await pods.follow('Install'), /orders[\s\S]*data-trial-sluice-2" deleted/);
-    await pods.untilAllAreGone();
+    assert.match(await cluster.follow('Install'), /orders[\s\S]*data-trial-sluice-2" deleted/);
+    await cluster.run('kubectl wait --for=delete pods --all --timeout=4m');
   });
 
   await t.test('a secured cluster has logins, a console and metrics', async () => {
-    writeFileSync(join(api.directory, 'values.yaml'), blocksOf('kubernetes.md', SECURED, 'yaml')[0]!);
-    await pods.follow(SECURED);
-    await pods.exec('sluice-0', 'sluice doctor');
-    assert.match(await pods.exec('sluice-0', 'sluice cluster describe'), /zone-0.*zone-1.*zone-2/s);
+    writeFileSync(join(cluster.directory, 'values.yaml'), `${blocksOf('kubernetes.md', SECURED, 'yaml')[0]}\n${SMALL}`);
+    await cluster.follow(SECURED);
+    await sluice('doctor');
+    assert.match(await sluice('cluster describe'), /zone-0.*zone-1.*zone-2/s);
     await using stranger = connect('kafka-0.example.com:9092', 'admin', 'wrong');
     await assert.rejects(stranger.admin().listTopics(), /password|authentication/i);
     const page = consoleAt('https://sluice:8092', { ca: ca() });
@@ -75,14 +71,20 @@ it('the recipes of docs/kubernetes.md work in an IPv6 cluster', { skip }, async 
     const reading = (async () => {
       for await (const { value } of consumer) received.push(value!);
     })();
-    pods.started.length = 0;
-    pods.unsafeStops.length = 0;
-    pods.onReady = async (name) =>
-      assert.doesNotMatch(await pods.exec(name, 'sluice topics describe --under-replicated'), /orders/);
-    await Promise.all([pods.follow('Upgrades and restarts').finally(() => (isDone = true)), ...writing]);
-    assert.deepEqual(pods.started, ['sluice-2', 'sluice-1', 'sluice-0']);
-    assert.deepEqual(pods.unsafeStops, []);
-    pods.onReady = async () => undefined;
+    cluster.created.length = 0;
+    cluster.unsafeStops.length = 0;
+    const inSync: Promise<boolean>[] = [];
+    const isInSync = async (id: number) => {
+      const [topic] = await inside.admin().describeTopics(['orders']);
+      return topic!.ok && topic!.partitions.every(({ inSync: ids }) => ids.some((each) => each === id));
+    };
+    cluster.onReady = (name) => void inSync.push(isInSync(Number(name.at(-1))).catch((error) => error));
+    await Promise.all([cluster.follow('Upgrades and restarts').finally(() => (isDone = true)), ...writing]);
+    assert.deepEqual(cluster.created, ['sluice-2', 'sluice-1', 'sluice-0']);
+    assert.deepEqual(cluster.unsafeStops, []);
+    await until(() => inSync.length === 3);
+    cluster.onReady = () => undefined;
+    assert.deepEqual(await Promise.all(inSync), [true, true, true]);
     assert.ok(sent.length > 2);
     await eventually(async () => assert.deepEqual([...new Set(received)].sort(), sent.toSorted()));
     await consumer.close();
@@ -90,21 +92,21 @@ it('the recipes of docs/kubernetes.md work in an IPv6 cluster', { skip }, async 
   });
 
   await t.test('a fourth broker comes and goes, and no other restarts', async () => {
-    pods.started.length = 0;
-    await pods.follow('Scaling', async (line) => {
+    cluster.created.length = 0;
+    await cluster.follow('Scaling', async (line) => {
       if (!line.includes('cluster drain')) return;
-      const tooEarly = pods.run('helm upgrade sluice deploy/helm --reuse-values --set replicas=3');
+      const tooEarly = cluster.run('helm upgrade sluice deploy/helm --reuse-values --set replicas=3');
       await assert.rejects(tooEarly, /broker 3 still has \d+ replicas/);
-      assert.equal(await api.shell('kubectl get statefulset sluice -o jsonpath={.spec.replicas}'), '4');
+      assert.equal(await cluster.run('kubectl get statefulset sluice -o jsonpath={.spec.replicas}'), '4');
     });
-    assert.deepEqual(pods.started, ['sluice-3']);
-    await pods.exec('sluice-0', 'sluice doctor');
+    assert.deepEqual(cluster.created, ['sluice-3']);
+    await sluice('doctor');
   });
 
   await t.test('an upgrade that would split the cluster is refused', async () => {
     for (const change of ['controllers=1', 'auth.enabled=false,external.enabled=false'])
       await assert.rejects(
-        api.shell(`helm upgrade sluice deploy/helm --reuse-values --set ${change}`),
+        cluster.run(`helm upgrade sluice deploy/helm --reuse-values --set ${change}`),
         /cannot change/,
       );
   });
@@ -125,6 +127,6 @@ it('the recipes of docs/kubernetes.md work in an IPv6 cluster', { skip }, async 
     };
     const command =
       'helm template other deploy/helm -f values.yaml -f - | kubectl create --dry-run=server -o json -f -';
-    assert.match(await api.shell(command, JSON.stringify(values)), /"nodePort": 30092/);
+    assert.match(await cluster.run(command, JSON.stringify(values)), /"nodePort": 30092/);
   });
 });

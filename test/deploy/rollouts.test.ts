@@ -1,65 +1,46 @@
-/** Upgrades of the chart that meet a fault, with real brokers under Kubernetes' own controller of StatefulSets. */
+/** Upgrades of the chart that meet a fault. */
 import assert from 'node:assert/strict';
-import { it } from 'node:test';
+import { it, type TestContext } from 'node:test';
 import { until } from '../../src/common/base/until.test-support.ts';
-import { createNetwork } from '../harness/cluster/network.ts';
 import { projectRoot } from '../harness/system/paths.ts';
-import { insideSandbox } from '../harness/system/sandbox.ts';
-import { startApiServer } from './api-server.ts';
-import { Pods } from './pods.ts';
+import type { Resource } from './api-server.ts';
+import { isReady, REPOSITORY, startKubernetes } from './kubernetes-cluster.ts';
 
-const skip = !insideSandbox() && process.env['CI'] !== 'true' && 'the pods need namespaces';
 const RELEASE_WITH_CHART = '2df36557';
-const BAD_CONFIG = `--set-json 'config={"log.retention.hours":"never"}'`;
 const ROLLOUT = 'kubectl rollout status statefulset/sluice';
+const POD_TIMEOUT_MS = 180_000;
+const retention = (hours: number | string) => `--set-json 'config={"log.retention.hours":"${hours}"}'`;
+const hasFailed = (pod: Resource) => pod?.status.containerStatuses?.[0].lastState.terminated?.exitCode > 0;
 
-it('a rollout stops no pod while another is down', { skip }, async (t) => {
-  assert.ok(insideSandbox());
-  const api = await startApiServer(t);
-  if (api === undefined) return;
-  const pods = new Pods(api, await createNetwork(), 4);
-  api.beforeStop(() => pods.close());
-  const upgrade = (flags: string) => pods.run(`helm upgrade sluice deploy/helm --reuse-values ${flags}`);
-  const retention = (hours: number) => `--set-json 'config={"log.retention.hours":${hours}}'`;
-  const untilPod = (id: number, isDone: (pod: ReturnType<Pods['get']>) => boolean) =>
-    until(() => [pods.find(`sluice-${id}`)].some((pod) => pod !== undefined && isDone(pod)), `sluice-${id}: ${isDone}`);
-  const write = (id: number) => pods.exec(`sluice-${id}`, 'echo lamp | sluice produce orders');
-  const breakPod = (id: number) => {
-    pods.get(`sluice-${id}`).isBroken = true;
-    pods.get(`sluice-${id}`).child!.kill('SIGKILL');
-    return untilPod(id, ({ isReady }) => !isReady);
-  };
-  /** The pods that were created since the last call. */
-  const assertStarted = (...ids: number[]) => {
-    assert.deepEqual(
-      pods.started.splice(0),
-      ids.map((id) => `sluice-${id}`),
-    );
-    assert.deepEqual(pods.unsafeStops, []);
-  };
+it('a rollout stops no pod while another is down', async (t) => {
+  const cluster = await start(t);
+  if (cluster === undefined) return;
+  const { run, upgrade, write, untilPod, breakPod, mendPod, assertCreated } = cluster;
 
   await t.test('a bad config stops one pod of a released chart, and the next upgrade repairs it', async () => {
-    await pods.run(`git -C '${projectRoot}' archive --prefix released/ ${RELEASE_WITH_CHART}:deploy/helm | tar -x`);
-    await pods.run(`helm install sluice ./released --set image.repository=sluice && ${ROLLOUT}`);
-    await pods.exec('sluice-0', 'sluice topics create orders --partitions 3');
+    await run(`git -C '${projectRoot}' archive --prefix released/ ${RELEASE_WITH_CHART}:deploy/helm | tar -x`);
+    await run(
+      `helm install sluice ./released --set image.repository=${REPOSITORY},resources.requests.cpu=100m; ${ROLLOUT}`,
+    );
+    await run('kubectl exec sluice-0 -- sluice topics create orders --partitions 3');
     await write(0);
-    pods.started.length = 0;
-    await upgrade(BAD_CONFIG);
-    await untilPod(2, ({ failures }) => failures > 0);
-    await restartContainer(0);
+    cluster.forgetCreated();
+    await upgrade(retention('never'));
+    await untilPod(2, hasFailed);
+    await breakPod(0);
+    await mendPod(0);
     await write(0);
-    await upgrade(retention(1));
-    await pods.run(ROLLOUT);
-    assertStarted(2, 2, 1, 0);
+    await upgrade(`${retention(1)}; ${ROLLOUT}`);
+    assertCreated(2, 2, 1, 0);
   });
 
   await t.test('a broker that restarts during a failed rollout keeps its options', async () => {
-    await upgrade(BAD_CONFIG);
-    await untilPod(2, ({ failures }) => failures > 0);
-    await restartContainer(0);
-    await upgrade(retention(1));
-    await pods.run(ROLLOUT);
-    assertStarted(2, 2);
+    await upgrade(retention('never'));
+    await untilPod(2, hasFailed);
+    await breakPod(0);
+    await mendPod(0);
+    await upgrade(`${retention(1)}; ${ROLLOUT}`);
+    assertCreated(2, 2);
   });
 
   await t.test('an upgrade is refused while a pod is down, and the recipe repairs that pod first', async () => {
@@ -68,29 +49,60 @@ it('a rollout stops no pod while another is down', { skip }, async (t) => {
     // This one restarts nothing.
     await upgrade('');
     await write(1);
-    await pods.follow('Repair a pod');
-    assertStarted(0, 2, 1);
+    await cluster.follow('Repair a pod');
+    assertCreated(0, 2, 1);
   });
 
   await t.test('a rollout waits for a controller that fails meanwhile, also with a broker that is none', async () => {
-    await upgrade('--set replicas=4');
-    await pods.run(ROLLOUT);
+    await upgrade(`--set replicas=4; ${ROLLOUT}`);
     await upgrade(retention(3));
-    await until(() => pods.started.includes('sluice-2'));
+    await untilPod(2, (pod) => !isReady(pod));
     await breakPod(0);
-    await untilPod(2, ({ probeOutput }) => probeOutput.includes('until broker 0 is ready'));
+    const isWaiting = async () => (await run('kubectl describe pods')).includes('until broker 0 is ready');
+    await until(isWaiting, 'sluice-2 waits', { pauseMs: 2000, timeoutMs: POD_TIMEOUT_MS });
     await write(2);
-    await assert.rejects(upgrade(retention(4)), /Not ready: sluice-0/);
-    assertStarted(3, 3, 2);
-    pods.get('sluice-0').isBroken = false;
-    await pods.run(ROLLOUT);
-    assertStarted(1, 0);
-    assert.equal(await pods.exec('sluice-0', 'sluice consume orders --from-beginning --exit | grep -c lamp'), '4\n');
+    await assert.rejects(upgrade(retention(4)), /Not ready: sluice-0, sluice-2\. .*delete pod sluice-0`/);
+    assertCreated(3, 3, 2);
+    await mendPod(0);
+    await run(ROLLOUT);
+    assertCreated(1, 0);
+    assert.equal(
+      await run('kubectl exec sluice-0 -- sluice consume orders --from-beginning --exit'),
+      'lamp\n'.repeat(4),
+    );
   });
-
-  async function restartContainer(id: number): Promise<void> {
-    await breakPod(id);
-    pods.get(`sluice-${id}`).isBroken = false;
-    await untilPod(id, ({ isReady }) => isReady);
-  }
 });
+
+async function start(t: TestContext) {
+  const cluster = await startKubernetes(t, 4);
+  if (cluster === undefined) return undefined;
+  const run = (lines: string) => cluster.run(lines);
+  const untilPod = (id: number, isDone: (pod: Resource) => boolean) =>
+    until(() => isDone(cluster.pod(`sluice-${id}`)), `sluice-${id}: ${isDone}`, { timeoutMs: POD_TIMEOUT_MS });
+  const setImage = (id: number, image: string) => run(`kubectl set image pod/sluice-${id} sluice=${image}`);
+  return {
+    run,
+    untilPod,
+    follow: (heading: string) => cluster.follow(heading),
+    upgrade: (flags: string) => run(`helm upgrade sluice deploy/helm --reuse-values ${flags}`),
+    write: (id: number) => run(`echo lamp | kubectl exec -i sluice-${id} -- sluice produce orders`),
+    /** The kubelet stops the container and cannot start another. A pod that replaces this one works. */
+    breakPod: async (id: number) => {
+      await setImage(id, 'localhost/missing');
+      await untilPod(id, (pod) => pod.status.containerStatuses[0].state.waiting !== undefined && !isReady(pod));
+    },
+    mendPod: async (id: number) => {
+      await setImage(id, `${REPOSITORY}:0.1.0`);
+      await untilPod(id, isReady);
+    },
+    forgetCreated: () => cluster.created.splice(0),
+    /** The pods that were created since the last call. */
+    assertCreated: (...ids: number[]) => {
+      assert.deepEqual(
+        cluster.created.splice(0),
+        ids.map((id) => `sluice-${id}`),
+      );
+      assert.deepEqual(cluster.unsafeStops, []);
+    },
+  };
+}
