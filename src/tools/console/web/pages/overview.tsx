@@ -135,7 +135,7 @@ const VOTER_COLUMNS: readonly Column<Voter>[] = [
     id: 'address',
     title: 'Address',
     from: 'tablet',
-    render: ({ host, port }) => host !== null && <Name>{formatEndpoint({ host, port })}</Name>,
+    render: ({ host, port }) => host !== null && port !== null && <Name>{formatEndpoint({ host, port })}</Name>,
   },
   {
     id: 'end',
