@@ -13,7 +13,7 @@ WORKDIR /opt/sluice
 RUN tar -xzf /source/sluice-*.tgz --strip-components=1 \
  && cp /source/package-lock.json . \
  && cp /source/dist/bundle/cli/*.cache dist/bundle/cli/ \
- && npm ci --omit=dev --ignore-scripts
+ && npm ci --omit=dev --ignore-scripts --prefer-offline
 
 FROM node:26-slim
 # The health checks of many compose files call nc.
