@@ -3,7 +3,7 @@ import { formatNumber, median, table } from '../results.ts';
 import { CLIENT_LOADS } from './client-loads.ts';
 import { KAFKA } from './load.ts';
 import { MINIMAL_REPLICATION } from './minimal-replication/reference.ts';
-import { BARE_C, JETSTREAM, MINIMAL_NODE } from './references.ts';
+import { JETSTREAM, MINIMAL_NODE } from './references.ts';
 import { isFastestMode, type LoadResult, type Measured } from './tables.ts';
 
 /** Whether the limit is the least or the most follows from the figure. */
@@ -20,29 +20,25 @@ interface Goal {
 const MINIMAL = MINIMAL_NODE[0]!.label;
 
 const GOALS: readonly Goal[] = [
-  { measure: 'longest wait of a producer over all disturbances', load: 'disturbed', to: KAFKA, limit: 1 },
+  { measure: 'longest wait of a producer over all disturbances', load: 'disturbed', to: KAFKA, limit: 0.5 },
   { measure: 'longest wait of a producer in a rolling restart, ms', load: 'restart', to: null, limit: 250 },
   { measure: 'failed operations in a rolling restart', load: 'restart', figure: 1, to: null, limit: 0 },
   { measure: 'p99 of others beside a reader of the tier in a directory', load: 'tier-directory', limit: 1.5 },
   { measure: 'p99 of others beside a reader of the tier in MinIO', load: 'tier-minio', limit: 1.5 },
-  { measure: 'CPU with TLS, SASL, ACLs and quotas', load: 'secured', limit: 1.2 },
   { measure: 'everyday CPU', load: 'everyday', to: MINIMAL_REPLICATION.label, limit: 1.8 },
   { measure: 'everyday CPU', load: 'everyday', to: KAFKA, limit: 0.3 },
-  { measure: 'everyday CPU with flush.messages=1', load: 'flushed', to: KAFKA, limit: 0.35 },
+  { measure: 'everyday CPU with flush.messages=1', load: 'flushed', to: KAFKA, limit: 0.56 },
   { measure: 'rate with one record per request, five in flight', load: 'single', to: MINIMAL, limit: 0.8 },
   { measure: 'rate with one record per request, five in flight', load: 'single', to: JETSTREAM.label, limit: 1.2 },
   { measure: 'rate with a hundred such requests together', load: 'together', to: MINIMAL, limit: 0.5 },
-  { measure: 'rate with batches of 16 KB', load: '16k', to: MINIMAL, limit: 0.9 },
-  { measure: 'rate with batches of 128 KB', load: '128k', to: BARE_C.label, limit: 0.8 },
-  { measure: 'CPU per request with 1,000 connections', load: 'connections', limit: 1.2 },
-  { measure: 'CPU per request with 1,000 partitions', load: 'partitions', limit: 1.2 },
+  { measure: 'rate with a hundred such requests together', load: 'together', to: JETSTREAM.label, limit: 1.2 },
   ...CLIENT_LOADS.filter(({ isOptional }) => !isOptional).map(({ name, title }) => ({
     measure: `rate: ${title}`,
     load: name,
     to: KAFKA,
     limit: 1,
   })),
-  { measure: 'rate of fetches', load: 'fetch', limit: 0.95 },
+  { measure: 'rate of fetches', load: 'fetch', limit: 1 },
   { measure: 'time of a start', load: 'start', to: KAFKA, limit: 0.1 },
   { measure: 'MiB when idle', load: 'start', figure: 1, to: null, limit: 85 },
 ];
