@@ -19,6 +19,7 @@ const MISTAKES: readonly (readonly [object, RegExp])[] = [
   [{ external: { ...OPEN, type: 'NodePort', sourceRanges: ['10.0.0.0/8'] } }, /only with the type LoadBalancer/],
   [{ config: { 'log.dirs': '/data' } }, /sets log\.dirs itself/],
   [{ rack: { enabled: true }, config: { 'broker.rack': 'a' } }, /sets broker\.rack itself/],
+  [{ config: { 'log.retention.ms': 2 ** 63 } }, /log\.retention\.ms\. Put it in quotes/],
   [{ config: { log: { retention: { hours: 1 } } } }, /config/],
 ];
 
@@ -31,7 +32,12 @@ it('the chart passes the linter, writes options as they are meant, and refuses m
     return (await runSuccessfully(helm, args, { input })).stdout.toString();
   };
   await run(['lint', '--strict'], { tls: { enabled: true }, external: OPEN });
-  const config = { 'log.retention.bytes': 107374182400, 'auto.create.topics.enable': false, 'min.insync.replicas': 1 };
+  const config = {
+    'log.retention.ms': '9223372036854775807',
+    'log.retention.bytes': 107374182400,
+    'auto.create.topics.enable': false,
+    'min.insync.replicas': 1,
+  };
   const rendered = await run(['template'], { config });
   for (const pair of Object.entries(config)) assert.ok(rendered.includes(` ${pair.join('=')}\n`), rendered);
   assert.doesNotMatch(rendered, /8081/);

@@ -33,6 +33,11 @@
 {{- fail (printf "The chart sets %s itself. Remove it from config." .) }}
 {{- end }}
 {{- end }}
+{{- range $option, $value := .config }}
+{{- if and (kindIs "float64" $value) (or (ge $value 9007199254740992.0) (le $value -9007199254740992.0)) }}
+{{- fail (printf "Helm rounds numbers as large as that of %s. Put it in quotes." $option) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- $installed := dig "metadata" "annotations" "sluice/fixed-values" "" (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
 {{- if and $installed (ne $installed (include "sluice.fixedValues" .)) }}
