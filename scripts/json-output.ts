@@ -815,6 +815,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     gaps: [MIRROR_RANGE],
     savedTails: [{ topic: 'string', savedIn: 'string' }],
     problems: [MIRROR_PROBLEM],
+    'notes?': [MIRROR_PROBLEM],
     'leftBehind?': [MIRROR_LEFTOVER],
     lastSwitch: 'json',
   }),

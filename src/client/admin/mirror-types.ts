@@ -167,6 +167,8 @@ export interface MirrorDescription extends MirrorSummary {
   readonly gaps: readonly MirrorRange[];
   readonly savedTails: readonly { readonly topic: string; readonly savedIn: string }[];
   readonly problems: readonly MirrorProblem[];
+  /** Groups that are further here than at the source, if there are any. */
+  readonly notes?: readonly MirrorProblem[];
   /** As found within the last minute, or when the source last responded. Missing until it has. */
   readonly leftBehind?: readonly MirrorLeftover[];
   readonly lastSwitch: MirrorSwitch | null;
@@ -178,7 +180,10 @@ export interface MirrorSwitch {
   readonly kind: 'promote' | 'failover';
   readonly step: 'planned' | 'draining' | 'stopping' | 'sealing' | 'opening' | 'done' | 'refused';
   readonly refusal: string | null;
-  /** Of a promotion: records that the source has deleted and this cluster still has. Of a failover: that the source still takes writes. */
+  /**
+   * Groups that are further here than at the source. Of a promotion, also records that the source has deleted and this cluster
+   * still has. Of a failover, also that the source still takes writes.
+   */
   readonly notes?: readonly MirrorProblem[];
   /** Of a promotion. */
   readonly leftBehind?: readonly MirrorLeftover[];
@@ -203,7 +208,7 @@ export interface MirrorVerification {
   readonly partitions: number;
   readonly comparedBatches: number;
   readonly differences: readonly MirrorProblem[];
-  /** Records that the source has deleted and this cluster still has, if there are any. */
+  /** Groups that are further here than at the source, and records that only the source has deleted, if there are any. */
   readonly notes?: readonly MirrorProblem[];
   readonly leftBehind?: readonly MirrorLeftover[];
 }
@@ -250,7 +255,11 @@ export interface MirrorCalls {
   create: [NewMirror & WithId, MirrorPlan];
   list: [null, MirrorSummary[]];
   describe: [Named, MirrorDescription];
-  alter: [Named & MirrorChange, null];
+  /** The notes are about names that may be mistyped. Brokers of earlier versions respond with null. */
+  alter: [
+    Named & MirrorChange & { readonly forgetsEmptyGroups?: boolean },
+    { readonly notes: readonly string[] } | null,
+  ];
   pause: [Named, null];
   resume: [Named, null];
   /** The client repeats it with the cursor until that is null, and adds the results up. */

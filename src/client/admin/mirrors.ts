@@ -74,15 +74,16 @@ export async function createMirror(cluster: Cluster, mirror: NewMirror, settings
   return callMirrors(cluster, 'create', { ...mirror, id: newUuid(cluster.dependencies.random) }, settings);
 }
 
+/** Returns notes about names that may be mistyped. */
 export async function alterMirror(
   cluster: Cluster,
   name: string,
-  change: MirrorChange,
+  change: Omit<MirrorCalls['alter'][0], 'name'>,
   settings: CallSettings,
-): Promise<void> {
+): Promise<readonly string[]> {
   if (addsToMirror(change) && (await callMirrors(cluster, 'describe', { name }, settings)).groups === undefined)
     throw tooOld('add topics, groups or configs to a mirror');
-  await callMirrors(cluster, 'alter', { ...change, name }, settings);
+  return (await callMirrors(cluster, 'alter', { ...change, name }, settings))?.notes ?? [];
 }
 
 export function addsToMirror({ addTopics, addGroups, setConfigs, resetConfigs }: MirrorChange): boolean {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import type { MirrorDescription } from '../../../src/client/admin/mirror-types.ts';
+import { followAdvice, mirrorFindings } from '../../harness/mirror/advice.ts';
 import { startPair } from '../../harness/mirror/mirror-site.ts';
 
 const POSITIONS = '__amazon_msk_connect_offsets_shop';
@@ -48,6 +49,7 @@ describe('the cut-over', { concurrency: true }, () => {
     const promoted = await target.sluice('mirrors promote old --yes');
     assert.match(promoted, /excluded: tmp-1\n.*create another mirror with --topic tmp-1\n/);
     assert.doesNotMatch(promoted, /MSK Connect/);
+    assert.match(promoted, /run: sluice schemas import --from URL\n/);
     assert.match(await target.sluice('mirrors describe old'), /excluded: tmp-1\n/);
     await target.refuses('mirrors alter old --topic _confluent-metrics', /have switched already/);
   });
@@ -66,6 +68,100 @@ describe('the cut-over', { concurrency: true }, () => {
       assert.doesNotMatch(output, /^orders/m);
     });
     assert.equal((await target.json<MirrorDescription>('mirrors describe old')).partitions.length, 4);
+    const findings = await mirrorFindings(target.command);
+    assert.equal(findings.find(({ check }) => check === 'mirrors')?.severity, 'warning');
+    const { stderr } = await target.command.run('mirrors failover old --topic drafts --yes'.split(' '));
+    assert.match(stderr, /Start only their clients.*still mirrored stay read-only/s);
+  });
+
+  test('alter warns of mistyped names, and a mistyped group can be removed', async (context) => {
+    const { source, target } = await startPair(context);
+    for (const topic of ['orders', 'payments', 'drafts']) await source.create(topic, ['one']);
+    await source.commit('nightly', 'orders', 1);
+    await target.sluice(`mirrors create old --from ${source.address} --topic orders --config retention.ms=-1`);
+    const alter = async (...flags: string[]) => {
+      const { code, stderr } = await target.command.run(['mirrors', 'alter', 'old', ...flags]);
+      assert.equal(code, 0, stderr);
+      return stderr;
+    };
+    const warnings = await alter(
+      ...'--topic paymnets --group nigthly --exclude drafst --reset retentoin.ms'.split(' '),
+    );
+    for (const name of ['payments', 'nightly', 'drafts', 'retention.ms'])
+      assert.ok(warnings.includes(`(did you mean ${name}?)`), warnings);
+    assert.match(warnings, /sluice mirrors alter old --group ''/);
+    assert.doesNotMatch(await alter('--topic', 'payments', '--group', 'nightly'), /warning/);
+    await alter('--group', '');
+    assert.deepEqual((await target.admin.describeMirror('old')).groups, ['nightly']);
+  });
+
+  test('a group that is further here is named, and can be set back after the promotion', async (context) => {
+    const { site, source, target } = await startPair(context);
+    await source.create('orders', [...'abcd']);
+    await source.commit('app', 'orders', 1);
+    await target.sluice(`mirrors create old --from ${source.address}`);
+    await site.eventually(async () => assert.deepEqual(await target.offsets('app'), ['orders:1']));
+    await target.sluice('consume orders --group app --max 2');
+    const named =
+      /group app: .* orders-0 \(3 here, 1 at the source\).*reset-offsets app --topic orders:0 --to-offset 1 /s;
+    assert.match(await target.sluice('mirrors promote old --dry-run'), named);
+    await site.eventually(async () => assert.match(await target.sluice('mirrors describe old'), named));
+    assert.match(await target.sluice('mirrors verify old'), named);
+    assert.ok((await mirrorFindings(target.command)).some(({ message }) => message.includes('3 here, 1 at')));
+    const output = await followAdvice(target.command, 'sluice mirrors promote old');
+    assert.match(output.split('[y/N]')[0]!, named);
+    await followAdvice(target.command, /set it back: (.*)/.exec(output)![1]!);
+    assert.deepEqual(await target.offsets('app'), ['orders:1']);
+  });
+
+  test('a failover without a source names a group that was further here, with a command for all partitions', async (context) => {
+    const { site, source, target } = await startPair(context);
+    await source.admin.createTopic({ name: 'orders', partitions: 2 });
+    for (const partition of [0, 1]) await source.write('orders', ['a', 'b'], partition);
+    await source.commit('app', 'orders', 1);
+    await target.sluice(`mirrors create old --from ${source.address}`);
+    await site.eventually(async () => assert.deepEqual(await target.offsets('app'), ['orders:1']));
+    const ends = [0, 1].map((partition) => ({ topic: 'orders', partition, offset: 2n }));
+    await target.admin.commitGroupOffsets('app', ends);
+    await site.eventually(async () => assert.ok((await target.admin.describeMirror('old')).notes));
+    await source.stop();
+    const [, rows, words] = /printf '%s\\n' (.*) \| sluice (.*)/.exec(
+      await target.sluice('mirrors failover old --yes'),
+    )!;
+    await target.command.run(words!.split(' '), { input: rows!.replaceAll(' ', '\n') });
+    assert.deepEqual((await target.offsets('app')).sort(), ['orders:0', 'orders:1']);
+  });
+
+  test('a group that is further here prevents a promotion if the source has used it last', async (context) => {
+    const { site, source, target } = await startPair(context);
+    const groups = ['moved', 'right', 'tried'];
+    await source.create('orders', [...'abcdef']);
+    for (const group of groups) await source.commit(group, 'orders', 1);
+    await target.sluice(`mirrors create old --from ${source.address}`);
+    for (const group of groups) {
+      await site.eventually(async () => assert.deepEqual(await target.offsets(group), ['orders:1']));
+      await target.commit(group, 'orders', 4);
+    }
+    const untilNoted = (text: string) =>
+      site.eventually(async () => {
+        const { notes = [] } = await target.admin.describeMirror('old');
+        assert.equal(notes.filter(({ message }) => message.includes(text)).length, groups.length);
+      });
+    await untilNoted('4 here, 1 at the source');
+    for (const group of groups) await source.commit(group, 'orders', 2);
+    await untilNoted('4 here, 2 at the source');
+    await target.commit('moved', 'orders', 5);
+    await target.refuses('mirrors promote old --yes', /last used at the source.*4 here, 2 at the source/);
+    const refusal = (await target.admin.promoteMirror('old', { dryRun: true })).refusal!;
+    assert.doesNotMatch(refusal, /moved/);
+    for (const advice of [
+      /sluice groups reset-offsets tried .*? --execute/,
+      /sluice groups reset-offsets right [^;]*? -b [^)]*/,
+    ])
+      await followAdvice(target.command, advice.exec(refusal)![0]);
+    assert.match(await target.sluice('mirrors promote old --yes'), /group moved: .*5 here, 2 at the source/);
+    const offsets = await Promise.all(groups.map((group) => target.offsets(group)));
+    assert.deepEqual(offsets.flat(), ['orders:5', 'orders:4', 'orders:2']);
   });
 
   test('a group without members prevents a promotion while it commits, and is reported afterwards', async (context) => {

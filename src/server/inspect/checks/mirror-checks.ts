@@ -1,5 +1,5 @@
-/** Shows the lag of each mirror. The brokers report what fails, as problems of the feature. */
-import { listAnyMirrors } from '../../../client/admin/mirrors.ts';
+/** Shows the state and lag of each mirror. The brokers report why it has stopped, but only after some seconds. */
+import { callMirrors, listAnyMirrors } from '../../../client/admin/mirrors.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import type { Findings } from './findings.ts';
@@ -14,8 +14,11 @@ export async function checkMirrors(cluster: Cluster, findings: Findings): Promis
     const seconds = lagSeconds === null ? '' : ` and ${formatCounted(Math.round(lagSeconds), 'second')}`;
     const lag = lagRecords === null ? 'unknown' : `${formatCounted(lagRecords, 'record')}${seconds}`;
     const message = `mirror ${name} ${state === 'failed' ? 'has' : 'is'} ${state}; its lag is ${lag}`;
+    const remedy = `Run "sluice mirrors ${state === 'paused' ? 'resume' : 'describe'} ${name}".`;
     if (state === 'mirroring') findings.ok('mirrors', message);
-    else
-      findings.note('mirrors', message, `Run "sluice mirrors ${state === 'paused' ? 'resume' : 'describe'} ${name}".`);
+    else if (state === 'waiting' || state === 'failed') findings.warning('mirrors', message, remedy);
+    else findings.note('mirrors', message, remedy);
+    for (const note of (await callMirrors(cluster, 'describe', { name }, {})).notes ?? [])
+      findings.note('mirrors', `mirror ${name}: ${note.subject}: ${note.message}`, note.remedy);
   }
 }

@@ -6,7 +6,9 @@ import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { matchesAny } from '../../backup/job.ts';
 import type { MirrorDefinition } from '../../config/mirrors.ts';
 import { SYSTEM_TOPICS } from '../../config/system-topics.ts';
-import { isOfVendor } from '../follow/source-topics.ts';
+import { isOfVendor, readSourceTopics } from '../follow/source-topics.ts';
+import { findEmptyGroups, forgetAdvice, noteOf, unknownTopics } from '../follow/unknown-names.ts';
+import type { MirrorJob } from '../parts.ts';
 import { checkSizes } from './call-bodies.ts';
 
 type Selection = Pick<MirrorDefinition, 'topics' | 'exclude' | 'groups' | 'configs'>;
@@ -37,4 +39,20 @@ export function withAdditions(mirror: Selection, change: MirrorChange): Selectio
   };
   checkSizes(next);
   return next;
+}
+
+/** Names that may be mistyped. The job has the mirror as it was before the change. */
+export async function notesOfChange(job: MirrorJob, change: MirrorChange): Promise<string[]> {
+  const { mirror, store } = job;
+  const { addTopics: topics = [], addGroups = [], resetConfigs = [] } = change;
+  const exclude = (change.exclude ?? []).filter((each) => !mirror.exclude.includes(each) && !store.topic(each));
+  const configs = Object.keys(mirror.configs);
+  const unset = resetConfigs.filter((name) => !configs.includes(name));
+  const notes = noteOf('The mirror did not set these configs', unset, configs);
+  if (topics.length + exclude.length > 0)
+    notes.push(...unknownTopics({ topics, exclude }, [...(await readSourceTopics(job)).keys()]));
+  if (addGroups.length === 0) return notes;
+  const { groups, empty } = await findEmptyGroups(job, addGroups);
+  const ofGroups = noteOf('The source has no offsets of these groups yet', empty, [...groups.keys()]);
+  return [...notes, ...ofGroups.map((note) => `${note}. ${forgetAdvice(mirror)}`)];
 }

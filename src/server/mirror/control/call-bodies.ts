@@ -60,6 +60,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   schemas: FLAG,
   reverse: FLAG,
   replaceSchemas: FLAG,
+  forgetsEmptyGroups: FLAG,
   dryRun: FLAG,
   full: FLAG,
 };

@@ -18,10 +18,12 @@ import { hasSecret, isRunning, type MirrorDefinition, type Switch } from '../../
 import { mirrorNames, whyNoMirrors } from '../../metadata/mirrors.ts';
 import { failureOf } from '../../system/problem.ts';
 import { deletedAtSource } from '../follow/deleted-records.ts';
+import { groupsAhead } from '../follow/groups-ahead.ts';
 import { findLeftBehind } from '../follow/left-behind.ts';
 import { selectsTopic } from '../follow/source-topics.ts';
+import { findEmptyGroups } from '../follow/unknown-names.ts';
 import { planWayBack } from '../reverse/way-back.ts';
-import { withAdditions } from './additions.ts';
+import { notesOfChange, withAdditions } from './additions.ts';
 import { type Call, readCall } from './call-bodies.ts';
 import type { Coordinator } from './coordinator.ts';
 import { failure, success } from './frames.ts';
@@ -34,6 +36,8 @@ import { descriptionOf, summaryOf, switchOf, textOfProblems } from './views.ts';
 
 const DEFAULT_SWITCH_MS = 300_000;
 const CONTACT_MS = 8000;
+/** A lost source must not hold up a change that does not need it. */
+const CHECK_NAMES_MS = 3000;
 const MAX_CONNECT_RETRIES = 2;
 const MAX_JOB_MS = 25_000;
 /** Of commands that connect to a source at the same time. */
@@ -216,7 +220,7 @@ export class Commands {
     return plan;
   }
 
-  async #alter(mirror: MirrorDefinition, change: MirrorChange): Promise<void> {
+  async #alter(mirror: MirrorDefinition, change: MirrorCalls['alter'][0]): Promise<MirrorCalls['alter'][1]> {
     const { from = mirror.from, maxBytesPerSecond = mirror.maxBytesPerSecond } = change;
     // The brokers and the registry have addresses of their own, so the login for one stays if the other changes.
     const { registry: storedRegistry, ...stored } = this.#control.store.login(mirror.name);
@@ -238,9 +242,22 @@ export class Commands {
     if (schemas !== mirror.schemas) withoutSwitch(this.#findActive(mirror.name));
     if (schemas !== mirror.schemas || !isDeepStrictEqual(login.registry, storedRegistry))
       await this.#checkRegistry({ ...mirror, from, schemas }, login);
-    const selection = withAdditions(mirror, change);
+    const groups = change.forgetsEmptyGroups
+      ? await this.#groupsWithOffsets({ ...mirror, from }, login)
+      : mirror.groups;
+    const selection = withAdditions({ ...mirror, groups: groups ?? [] }, change);
     if (addsToMirror(change)) await this.#checkAdditions({ ...mirror, ...selection, from }, change, login);
     await this.#save(mirror, { ...selection, from, maxBytesPerSecond, schemas }, change.login && login);
+    const notes = await this.#withJob({ ...mirror, from, revision: 0 }, login, (job) =>
+      withTimeout(job.clock, CHECK_NAMES_MS, notesOfChange(job, change)),
+    ).catch(() => undefined);
+    return { notes: notes ?? ['The source does not respond, so the names were not checked'] };
+  }
+
+  async #groupsWithOffsets(mirror: MirrorDefinition, login: MirrorLogin): Promise<readonly string[]> {
+    const { groups = [] } = withoutSwitch(this.#findActive(mirror.name));
+    const { empty } = await this.#withJob(mirror, login, (job) => findEmptyGroups(job, groups));
+    return groups.filter((id) => !empty.includes(id));
   }
 
   /** As `create` would, but only for what is new. */
@@ -341,12 +358,16 @@ export class Commands {
       message: `${what}: ${failureOf(error).message}`,
       remedy: `Run sluice mirrors verify ${mirror.name}.`,
     });
-    const [notes, leftBehind] = await Promise.all([
+    const [ahead, deleted, leftBehind] = await Promise.all([
+      ask((job) => groupsAhead(job, topics)).catch((error: unknown) => [
+        unknown('groups may be further here than at the source', error),
+      ]),
       ask((job) => deletedAtSource(job, topics)).catch((error: unknown) => [
         unknown('records that the source has deleted may still be here', error),
       ]),
       ask(findLeftBehind).catch((error: unknown) => [{ ...unknown('cannot be checked', error), names: [] }]),
     ]);
+    const notes = [...ahead, ...deleted];
     return { ...view, ...(notes.length > 0 && { notes }), leftBehind };
   }
 
@@ -354,7 +375,8 @@ export class Commands {
     if (view.step !== 'done' && view.step !== 'planned') return view;
     const topics = view.topics.flatMap(({ name }) => this.#control.store.topic(name) ?? []);
     // A source that cannot be read is what a failover expects.
-    const notes = await this.#withJob(mirror, undefined, (job) => liveSourceNotes(job, topics)).catch(() => []);
+    const ofSource = await this.#withJob(mirror, undefined, (job) => liveSourceNotes(job, topics)).catch(() => []);
+    const notes = [...ofSource, ...this.#control.following.notesOf(mirror)];
     return notes.length > 0 ? { ...view, notes: [...(view.notes ?? []), ...notes] } : view;
   }
 

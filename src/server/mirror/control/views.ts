@@ -88,8 +88,10 @@ export function descriptionOf(
 ): Omit<MirrorDescription, 'followedAt' | 'problems' | 'leftBehind'> {
   const { topics, exclude, groups = [], configs, acls, schemas, maxBytesPerSecond } = mirror;
   const mirrored = control.store.topicsOf(mirror);
+  const notes = mirror.isFinished ? [] : control.following.notesOf(mirror);
   return {
     ...summaryOf(control, mirror, reports),
+    ...(notes.length > 0 && { notes }),
     topics,
     exclude,
     groups,

@@ -37,6 +37,8 @@ const SETTINGS_INTERVAL_MS = 30_000;
 export class Following {
   readonly #dependencies: Dependencies;
   readonly #rounds = new Map<string, Rounds>();
+  /** Of the mirror that has ended last. Its failover cannot ask the source. */
+  #finalNotes: { readonly id: string; readonly notes: Problems } | undefined;
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies;
@@ -75,7 +77,18 @@ export class Following {
     const source = await readSourceTopics(job);
     const scope = await scopeOf(job, source, names, false);
     const ofTopics = [...scope.topics.values()].flatMap((topic) => partitionDifference(topic, source));
-    return [...ofTopics, ...(await attempt(job, 'groups', () => groupObstacles(scope)))];
+    const ofGroups = await attempt(job, 'groups', async () => [
+      ...(await groupObstacles(scope)),
+      ...((await this.#rounds.get(job.mirror.name)?.groups.refusals(scope)) ?? []),
+    ]);
+    return [...ofTopics, ...ofGroups];
+  }
+
+  /** The groups that were further here than at the source in the last round. */
+  notesOf({ name, id }: MirrorJob['mirror']): Problems {
+    const rounds = this.#rounds.get(name);
+    if (rounds?.term.startsWith(`${id} `)) return rounds.groups.notes;
+    return this.#finalNotes?.id === id ? this.#finalNotes.notes : [];
   }
 
   /** If a consumer of the group still runs at the source without being a member, it commits by this monotonic time. */
@@ -98,6 +111,7 @@ export class Following {
 
   /** Before the last topics open: lets the registry take schemas again. It needs no source, and can be repeated. */
   release(job: MirrorJob): Promise<void> {
+    this.#finalNotes = { id: job.mirror.id, notes: this.notesOf(job.mirror) };
     this.#rounds.delete(job.mirror.name);
     return releaseSchemas(job, this.#dependencies.openRegistry);
   }

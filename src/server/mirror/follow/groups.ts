@@ -16,6 +16,7 @@ import {
   mayHaveMembers,
   titleOf,
 } from './group-scope.ts';
+import { LastUse, noteIfAhead, readPositions, refusalIfAhead } from './groups-ahead.ts';
 import { attemptEach, hasCode, hashOf, isDenied, type Problems } from './problems.ts';
 import { copyGroupConfigs, copyProgress, followDeletedProgress, readProgress } from './share-groups.ts';
 import { CommitRhythm } from './source-commits.ts';
@@ -32,6 +33,9 @@ export class GroupCopier {
   readonly #written = new Map<string, Written>();
   /** By hash, whether a group is local, until the metadata has that. No group is copied before. */
   readonly #unstored = new Map<string, boolean>();
+  /** Of the groups that no longer follow. */
+  readonly #uses = new Map<string, LastUse>();
+  #notes: Problems = [];
   readonly #mayRewind: (topic: string) => boolean;
 
   constructor({ mirror, store }: MirrorJob) {
@@ -45,16 +49,29 @@ export class GroupCopier {
 
   async copy(scope: GroupScope): Promise<Problems> {
     const { job, topics, isLast } = scope;
-    if (topics.size === 0) return [];
+    if (topics.size === 0) {
+      this.#notes = [];
+      return [];
+    }
     await this.#storeLocalGroups(job);
     const [source, local] = await Promise.all([groupsOf(job, job.source), groupsOf(job, job.local)]);
     const all = new Map([...local.groups, ...source.groups]);
     for (const id of this.#written.keys()) if (!all.has(id)) this.#written.delete(id);
+    for (const id of this.#uses.keys()) if (!local.groups.has(id)) this.#uses.delete(id);
+    const notes: Problems[] = [];
+    const watch = async (own: ListedGroup | undefined): Promise<void> => {
+      // A promotion of some topics reads only their commits.
+      if (own === undefined || isLast) return;
+      const positions = await readPositions(scope, own);
+      getOrCreate(this.#uses, own.id, () => new LastUse()).observe(positions, mayHaveMembers(own));
+      notes.push(noteIfAhead(scope, own, positions));
+    };
     // The group of a queue has its name, and has configs before its first worker starts.
     const configured = new Set([...topics.keys()].filter((name) => isQueue(topicConfigsOf(job.image(), name))));
     const ofGroups = await attemptEach(job, [...all.values()], titleOf, async (group) => {
       const own = local.groups.get(group.id);
       try {
+        if (isLocal(job, group.id)) await watch(own);
         // A list lacks a group without any sign if its coordinator changes at that moment, so the source is asked for it.
         if (!isLast && !source.groups.has(group.id) && !(await this.#hasCopies(scope, group))) return [];
         if (isLocal(job, group.id)) {
@@ -65,12 +82,14 @@ export class GroupCopier {
         if ((await this.#copyGroup(scope, group, own, configured)) === 'local') {
           this.#unstored.set(hashOf(group.id), true);
           job.logger.info('A group is used in this cluster, and no longer follows the source', { group: group.id });
+          await watch(own);
         }
       } catch (error) {
         if (source.groups.has(group.id) || !(isDenied(error) || hasCode(error, 'UNSUPPORTED_VERSION'))) throw error;
       }
       return [];
     });
+    if (!isLast) this.#notes = notes.flat();
     await this.#storeLocalGroups(job);
     const ofConfigs = await attemptEach(
       job,
@@ -79,6 +98,19 @@ export class GroupCopier {
       (id) => copyGroupConfigs(scope, id, isLocal(job, id)),
     );
     return [...source.problems, ...local.problems, ...ofGroups, ...ofConfigs];
+  }
+
+  /** The groups that were further here than at the source in the last round. */
+  get notes(): Problems {
+    return this.#notes;
+  }
+
+  /** Those of them that the source has used last. */
+  async refusals(scope: GroupScope): Promise<Problems> {
+    if (this.#uses.size === 0) return [];
+    const { groups } = await groupsOf(scope.job, scope.job.local);
+    const watched = [...this.#uses].flatMap(([id, use]) => (groups.has(id) ? [{ id, use }] : []));
+    return attemptEach(scope.job, watched, titleOf, ({ id, use }) => refusalIfAhead(scope, groups.get(id)!, use));
   }
 
   nextCommitDueMs(id: string): number {

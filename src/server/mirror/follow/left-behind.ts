@@ -1,9 +1,7 @@
 /** What the source has and a mirror does not copy. None of it prevents a promotion, so the operator must see it before. */
 
 import { describeConfigs } from '../../../client/admin/configs.ts';
-import { allGroupOffsets } from '../../../client/admin/groups.ts';
 import type { MirrorLeftover } from '../../../client/admin/mirror-types.ts';
-import { recoverWith } from '../../../common/base/errors.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { inChunks, matchesAny, someOf } from '../../backup/job.ts';
 import { isMirrorConfig } from '../../config/mirrors.ts';
@@ -11,10 +9,11 @@ import { SYSTEM_TOPICS } from '../../config/system-topics.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { MirrorJob } from '../parts.ts';
-import { listedGroupsOf, mayHaveMembers, titleOf } from './group-scope.ts';
-import { attempt, attemptEach, hasCode, MAX_PER_REQUEST, type Problems } from './problems.ts';
+import { mayHaveMembers } from './group-scope.ts';
+import { attempt, hasCode, MAX_PER_REQUEST, type Problems } from './problems.ts';
 import { isOfVendor, readSourceTopics, type SourceTopics, selectsTopic } from './source-topics.ts';
 import { wantedConfigs } from './topic-configs.ts';
+import { findEmptyGroups, forgetAdvice, withSuggestions } from './unknown-names.ts';
 
 const MAX_NAMES = 5000;
 const OF_MSK_CONNECT = /^__amazon_msk_connect_/;
@@ -56,29 +55,20 @@ function leftTopics(job: MirrorJob, source: SourceTopics): MirrorLeftover[] {
 }
 
 async function leftGroups(job: MirrorJob): Promise<MirrorLeftover[]> {
-  const { mirror, source, signal } = job;
-  const { groups, problems } = await listedGroupsOf(job, source);
-  const empty: string[] = [];
-  const unlisted = (mirror.groups ?? []).filter((id) => !groups.has(id)).map((id) => ({ id }));
-  const failures = await attemptEach(job, unlisted, titleOf, async ({ id }) => {
-    const offsets = await allGroupOffsets(source, id, { signal }).catch(recoverWith([], 'GROUP_ID_NOT_FOUND'));
-    if (!offsets.some(({ offset }) => offset >= 0)) empty.push(id);
-    return [];
-  });
-  const found = [
-    ...leftover(
-      'groups',
-      'these were named with --group, but have no offsets at the source',
-      empty,
-      'Check the names.',
-    ),
-    ...unknown([...problems, ...failures]),
-  ];
+  const { mirror } = job;
+  const { groups, empty, problems, failures } = await findEmptyGroups(job, mirror.groups ?? []);
+  const ofEmpty = {
+    subject: 'groups',
+    message: `these were named with --group, but have no offsets at the source: ${withSuggestions(empty, [...groups.keys()])}`,
+    remedy: mirror.isFinished ? 'Check the names.' : `Check the names. ${forgetAdvice(mirror)}`,
+    names: empty.toSorted(),
+  };
+  const found = [...(empty.length > 0 ? [ofEmpty] : []), ...unknown([...problems, ...failures])];
   if (problems.length > 0 || ![...groups.values()].every(mayHaveMembers)) return found;
   const message =
     'the source lists no stopped group. It may hide them, as Azure Event Hubs does, or the login may lack Describe on them';
   const remedy = mirror.isFinished
-    ? 'If a group is missing here, set its offsets with sluice groups reset-offsets.'
+    ? 'If a group is missing here, run: sluice groups reset-offsets GROUP --topic TOPIC:PARTITION --to-offset OFFSET --execute'
     : toCopy(job, '--group NAME');
   return [...found, { subject: 'groups', message, remedy, names: [] }];
 }
@@ -116,7 +106,7 @@ function leftSchemas({ mirror, store }: MirrorJob, source: SourceTopics): Mirror
     ? `the source has the topic ${SCHEMAS_TOPIC}, which is not copied`
     : `the source shows no topic ${SCHEMAS_TOPIC}, but may have a registry`;
   const remedy = mirror.isFinished
-    ? 'To copy them, use sluice schemas import.'
+    ? 'To copy them, run: sluice schemas import --from URL'
     : `To copy them, run: sluice mirrors alter ${mirror.name} --from-registry URL`;
   return [{ subject: 'schemas', message, remedy, names: [] }];
 }

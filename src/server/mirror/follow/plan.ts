@@ -24,6 +24,7 @@ import { readGroupConfigs, readProgress } from './share-groups.ts';
 import { readSourceTopics, type SourceTopics } from './source-topics.ts';
 import { missingRight, readConfigs } from './topic-configs.ts';
 import { newTopic, sortTopics } from './topics.ts';
+import { unknownTopics } from './unknown-names.ts';
 
 const SAMPLE_BYTES = 64 * 1024;
 const SAMPLE_RECORDS = 100;
@@ -97,7 +98,7 @@ export class Planner {
     const { source, signal, mirror } = this.#job;
     const names = [...visible.keys()];
     const unmatched = mirror.topics.filter((pattern) => !names.some((name) => matchesAny([pattern], name)));
-    this.#note('The source shows no topics for these patterns yet', unmatched);
+    this.#notes.push(...unknownTopics(mirror, names));
     const exact = unmatched.filter((pattern) => !pattern.includes('*'));
     if (exact.length === 0) return;
     for (const { name, errorCode } of (await source.retrying(signal, () => source.fetchMetadata(exact))).topics)

@@ -11,6 +11,7 @@ import { aclDifferences } from './acls.ts';
 import { groupDifferences } from './compare-groups.ts';
 import { deletedAtSource } from './deleted-records.ts';
 import { groupScope } from './group-scope.ts';
+import { groupsAhead } from './groups-ahead.ts';
 import { findLeftBehind } from './left-behind.ts';
 import { attempt, type Problems } from './problems.ts';
 import { type OpenRegistry, planSchemas, schemaConflicts } from './schemas.ts';
@@ -82,7 +83,11 @@ export class Verification {
     found.push(await attempt(job, 'schemas', () => this.#schemas(openRegistry)));
     found.push(await attempt(job, 'ACLs', () => aclDifferences(job)));
     const aligned = topics.filter((topic) => !isAligning(topic));
-    const notes = await attempt(job, 'deleted records', () => deletedAtSource(job, aligned));
+    const followed = followedTopics(job, source).filter(({ name }) => this.#isWanted(name));
+    const notes = [
+      ...(await attempt(job, 'groups', () => groupsAhead(job, followed))),
+      ...(await attempt(job, 'deleted records', () => deletedAtSource(job, aligned))),
+    ];
     return { ...result(null), ...(notes.length > 0 && { notes }), leftBehind: await findLeftBehind(job) };
   }
 

@@ -37,7 +37,7 @@ export async function planWayBack(job: MirrorJob, { replaceSchemas }: { readonly
   const groups = await groupsOnlyHere(job, new Set(cut.map(({ topic }) => topic.name)));
   if (groups.length > 0)
     notes.push(
-      `The source has no offsets of these groups. They go back to the cut, and may repeat records: ${groups.join(', ')}`,
+      `The source has no offsets of these groups. Their offsets are set back to the last record that both clusters have, so they may repeat records: ${groups.join(', ')}`,
     );
   return { tails: cut.flatMap(({ tails }) => tails), conflicts, notes };
 }
@@ -62,7 +62,8 @@ function notesOn(forks: readonly (Fork & { readonly topic: LocalTopic })[]): str
     ),
   );
   const notes = {
-    'Records that only this cluster has move to TOPIC.unmirrored-ID, and groups go back to the cut': names(() => true),
+    'Records that only this cluster has move to TOPIC.unmirrored-ID, and groups are set back to the last record that both clusters have':
+      names(() => true),
     'Some partitions are saved and copied again as a whole. The source lacks only these offsets': whole,
     [`Transactions that the failover has aborted become aborted here too. Up to ${MAX_LISTED} of a topic are saved whole`]:
       names(({ origin }) => (origin?.abortedCount ?? 0) > 0),

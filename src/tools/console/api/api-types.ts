@@ -793,6 +793,7 @@ export interface MirrorDetails extends MirrorSummary {
   readonly gaps: readonly (TopicPartition & { readonly first: string; readonly last: string })[];
   readonly savedTails: readonly { readonly topic: string; readonly savedIn: string }[];
   readonly problems: readonly { readonly subject: string; readonly message: string; readonly remedy: string | null }[];
+  readonly notes?: MirrorDetails['problems'];
   readonly leftBehind?: MirrorDetails['problems'];
   readonly lastSwitch: { readonly kind: string; readonly step: string; readonly refusal: string | null } | null;
 }

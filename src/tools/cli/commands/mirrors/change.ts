@@ -1,14 +1,18 @@
 /** `sluice mirrors alter`, `pause`, `resume` and `delete` */
 
 import { Admin } from '../../../../client/admin/admin.ts';
+import { mirrorChange } from '../../../../client/admin/mirror-arguments.ts';
 import type { MirrorChange } from '../../../../client/admin/mirror-types.ts';
-import { addsToMirror } from '../../../../client/admin/mirrors.ts';
+import { addsToMirror, alterMirror as sendChange } from '../../../../client/admin/mirrors.ts';
+import { checked } from '../../../../client/arguments.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
+import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { type Asking, approve, type SafetyOptions } from '../../input/approve.ts';
 import { byteCount, configAssignment } from '../../input/arguments.ts';
-import { printJson, printMessage } from '../../output/output.ts';
+import { printJson, printMessage, printWarning } from '../../output/output.ts';
 import { readSource, type SourceFlags } from './source-login.ts';
 
 type ChangeOptions = ClientOptions & SafetyOptions;
@@ -37,20 +41,24 @@ export async function alterMirror(name: string, options: AlterOptions): Promise<
   };
   const additions = {
     addTopics: options.topic,
-    addGroups: options.group,
+    addGroups: options.group.filter((id) => id !== ''),
     setConfigs: Object.fromEntries(options.config.map((each) => configAssignment('--config', each))),
     resetConfigs: options.reset,
   };
   const changesSource = (from ?? fromConfig ?? fromRegistry) !== undefined;
-  if (!changesSource && Object.keys(limits).length === 0 && !addsToMirror(additions))
+  const forgetsEmptyGroups = options.group.includes('');
+  if (!changesSource && !forgetsEmptyGroups && Object.keys(limits).length === 0 && !addsToMirror(additions))
     throw new SluiceError(
       'INVALID_ARGUMENT',
       'name a change: --topic, --group, --config, --reset, --from, --from-config, --from-registry, --exclude or --throttle',
     );
   const deleting = [...Object.keys(additions.setConfigs), ...options.reset].filter((key) => DELETES_RECORDS.test(key));
-  const run = async (admin: Admin) => {
+  const run = async (admin: Admin, cluster: Cluster) => {
     const source = changesSource && (await sourceChange(admin, name, options));
-    await admin.alterMirror(name, { ...limits, ...additions, ...source });
+    const wanted = { ...limits, ...additions, ...source };
+    checked('change', wanted, mirrorChange);
+    for (const note of await sendChange(cluster, name, { ...wanted, forgetsEmptyGroups }, {}))
+      printWarning(visibleText(note));
   };
   await change(name, options, 'change', run, {
     asking: deleting.length > 0 ? 'terminal' : 'never',
@@ -83,7 +91,7 @@ async function change(
   name: string,
   options: ChangeOptions,
   verb: keyof typeof DONE,
-  run: (admin: Admin) => Promise<void>,
+  run: (admin: Admin, cluster: Cluster) => Promise<void>,
   { asking = 'keyboard', effect = '' }: { readonly asking?: Asking; readonly effect?: string } = {},
 ): Promise<void> {
   await using cluster = await openCluster(options, 'sluice-mirrors');
@@ -93,7 +101,7 @@ async function change(
     return { action: `${verb} the mirror ${name}${effect}`, targets: [{ name, from, state, topics: topicCount }] };
   };
   if (!(await approve(options, makePlan, asking))) return;
-  await run(admin);
+  await run(admin, cluster);
   if (options.json) printJson({ name });
   else printMessage(`${DONE[verb]} mirror ${name}`);
 }

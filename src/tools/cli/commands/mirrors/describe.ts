@@ -40,6 +40,7 @@ export async function describeMirror(name: string, options: ClientOptions): Prom
   for (const { topic, savedIn } of mirror.savedTails)
     printLine(`The records that were cut from ${topic} are in ${savedIn}.`);
   printProblems('problem', mirror.problems);
+  printProblems('note', mirror.notes ?? []);
   printLeftBehind(mirror.leftBehind);
   const { lastSwitch } = mirror;
   if (lastSwitch === null) return;

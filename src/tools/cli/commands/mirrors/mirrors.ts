@@ -79,7 +79,12 @@ export function addMirrorsCommand(program: Command): void {
   );
   addDestroyOptions(add('alter <mirror>', 'add topics or groups, or change configs, the source or the throttle'))
     .option('--topic <pattern>', 'copy these topics too (repeatable)', collect, [])
-    .option(...GROUP, collect, [])
+    .option(
+      GROUP[0],
+      "copy this group even if the source does not list it; '' removes the named groups that have no offsets there (repeatable)",
+      collect,
+      [],
+    )
     .option(
       '--config <key=value>',
       'topic config that replaces that of the source, on all copies (repeatable)',

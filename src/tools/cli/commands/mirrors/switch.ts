@@ -20,6 +20,8 @@ interface SwitchOptions extends ClientOptions {
 
 const DONE =
   'The topics take writes now. Start the clients with the address of this cluster. The source does not refuse them.';
+const PARTLY_DONE =
+  'These topics take writes now. Start only their clients with the address of this cluster. The source does not refuse them.\nTopics that are still mirrored stay read-only.';
 
 export async function switchTopics(kind: MirrorSwitch['kind'], name: string, options: SwitchOptions): Promise<void> {
   const { topic: topics, dryRun } = options;
@@ -33,13 +35,13 @@ export async function switchTopics(kind: MirrorSwitch['kind'], name: string, opt
       : admin.failOverMirror(name, { ...settings, dryRun });
   const makePlan = async () => {
     const plan = await run(true);
-    if (kind === 'failover')
-      for (const note of plan.notes ?? [])
-        printWarning(visibleText(`${note.subject}: ${note.message}. ${note.remedy}`));
+    for (const { subject, message, remedy } of plan.notes ?? [])
+      printWarning(visibleText(`${subject}: ${message}${remedy === null ? '' : `. ${remedy}`}`));
     for (const { subject, message } of plan.leftBehind ?? [])
       printMessage(visibleText(`left behind: ${subject}: ${message}`));
     return {
       action: `end the mirroring of ${topics.join(', ') || `all topics of ${name}`} for good${loss}`,
+      refusal: plan.refusal === null ? undefined : visibleText(plan.refusal),
       targets: plan.topics.map(({ name: topic, missingRecords }) => ({ topic, missingRecords })),
     };
   };
@@ -48,5 +50,5 @@ export async function switchTopics(kind: MirrorSwitch['kind'], name: string, opt
   if (result.refusal !== null) process.exitCode = ExitCode.FAILED;
   if (options.json) return printJson(result);
   printSwitch(result);
-  if (result.refusal === null) printMessage(dryRun ? DRY_RUN_MESSAGE : DONE);
+  if (result.refusal === null) printMessage(dryRun ? DRY_RUN_MESSAGE : topics.length > 0 ? PARTLY_DONE : DONE);
 }

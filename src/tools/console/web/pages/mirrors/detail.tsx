@@ -21,9 +21,11 @@ export function MirrorPage({ params: { name = '' } }: { params: Query }) {
   );
 }
 
-function warningsOf({ name, problems, partitions, gaps }: MirrorDetails): string[] {
+function warningsOf({ name, problems, notes = [], partitions, gaps }: MirrorDetails): string[] {
   const all = new Set([
-    ...problems.map(({ subject, message, remedy }) => `${subject}: ${message}${remedy ? `. ${remedy}` : ''}`),
+    ...[...problems, ...notes].map(
+      ({ subject, message, remedy }) => `${subject}: ${message}${remedy ? `. ${remedy}` : ''}`,
+    ),
     ...partitions.flatMap(({ topic, reason }) => (reason === null ? [] : [`${topic}: ${reason}`])),
     ...gaps.map(
       ({ topic, partition, first, last }) =>

@@ -1,0 +1,153 @@
+/**
+ * A group that is further here than at the source skips records if somebody only tried the copy with it, and is right if its
+ * consumers have moved first. So it is always named, and it prevents a promotion only if the source has used it last.
+ */
+
+import type { ListedGroup } from '../../../client/admin/groups.ts';
+import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
+import { shellCommand } from '../../../common/base/text/shell-command.ts';
+import type { Offset, TopicPartition } from '../../../common/base/units.ts';
+import { isQueue } from '../../../common/config-names/queues.ts';
+import { nameOf, someOf } from '../../backup/job.ts';
+import { topicConfigsOf } from '../../metadata/image.ts';
+import type { LocalTopic, MirrorJob } from '../parts.ts';
+import { positionsOf } from './compare-groups.ts';
+import { type GroupScope, groupsOf, isLocal, isShareGroup, mayHaveMembers, titleOf } from './group-scope.ts';
+import { attemptEach, hasCode, isDenied, type Problems } from './problems.ts';
+
+type Position = TopicPartition & { readonly offset: Offset };
+
+export interface Positions {
+  readonly here: readonly Position[];
+  readonly there: readonly Position[];
+}
+
+/** A partition in which the group is further here. */
+interface Lead extends TopicPartition {
+  readonly here: Offset;
+  readonly there: Offset | undefined;
+}
+
+/** Learns from the rounds which cluster has used a group last, by topic. A new coordinator begins without that knowledge. */
+export class LastUse {
+  #seen: Positions | undefined;
+  readonly #atSource = new Set<string>();
+
+  /** `here` was read first. If both clusters have moved since the last round, the order is unknown. */
+  observe(now: Positions, hasMembers: boolean): void {
+    const seen = this.#seen ?? now;
+    for (const topic of movedTopics(seen.there, now.there)) this.#atSource.add(topic);
+    for (const topic of movedTopics(seen.here, now.here)) this.#atSource.delete(topic);
+    if (hasMembers) this.#atSource.clear();
+    this.#seen = now;
+  }
+
+  /** The topics that the source has used last, unless `here` shows a use since the last round. */
+  atSource(here: readonly Position[]): ReadonlySet<string> {
+    const moved = movedTopics(this.#seen?.here ?? [], here);
+    return new Set([...this.#atSource].filter((topic) => !moved.has(topic)));
+  }
+}
+
+function movedTopics(before: readonly Position[], after: readonly Position[]): Set<string> {
+  const former = new Map(before.map((each) => [nameOf(each), each.offset]));
+  return new Set(after.filter((each) => former.get(nameOf(each)) !== each.offset).map(({ topic }) => topic));
+}
+
+export async function readPositions(scope: GroupScope, group: ListedGroup): Promise<Positions> {
+  const { local, source, image } = scope.job;
+  // A queue keeps its state in its log.
+  const counts = ({ topic, offset }: Position): boolean =>
+    offset >= 0 && !(isShareGroup(group) && isQueue(topicConfigsOf(image(), topic)));
+  const here = (await positionsOf(scope, local, group)).filter(counts);
+  return { here, there: here.length === 0 ? [] : (await positionsOf(scope, source, group)).filter(counts) };
+}
+
+/** For `verify` and promotions. After a promotion, the other groups are ahead because their consumers have started. */
+export async function groupsAhead(job: MirrorJob, topics: readonly LocalTopic[]): Promise<Problems> {
+  const byName = new Map(topics.map((topic) => [topic.name, topic]));
+  const scope = { job, topics: byName, ends: new Map(), isLast: false };
+  const { groups, problems } = await groupsOf(job, job.local);
+  const isMirrored = topics.some(({ state }) => state !== undefined);
+  const candidates = [...groups.values()].filter(({ id }) => isMirrored || isLocal(job, id));
+  const notes = await attemptEach(job, candidates, titleOf, async (group) => {
+    try {
+      return noteIfAhead(scope, group, await readPositions(scope, group));
+    } catch (error) {
+      // The source need not know a group of this cluster.
+      if (isDenied(error) || hasCode(error, 'UNSUPPORTED_VERSION')) return [];
+      throw error;
+    }
+  });
+  return [...problems, ...notes];
+}
+
+export function noteIfAhead(scope: GroupScope, group: ListedGroup, positions: Positions): Problems {
+  const leads = leadsOf(positions);
+  if (leads.length === 0) return [];
+  const undo = undoHere(scope, group, leads);
+  const remedy = `If its consumers have moved here, nothing is needed. If it was only tried here, ${undo}`;
+  return [{ subject: titleOf(group), message: `it ${textOf(leads)}`, remedy }];
+}
+
+/** A share group moves without workers when records expire, so its last use is unknown. */
+export async function refusalIfAhead(scope: GroupScope, own: ListedGroup, use: LastUse): Promise<MirrorProblem[]> {
+  if (mayHaveMembers(own) || isShareGroup(own)) return [];
+  const positions = await readPositions(scope, own);
+  const topics = use.atSource(positions.here);
+  const leads = leadsOf(positions).filter(({ topic }) => topics.has(topic));
+  if (leads.length === 0) return [];
+  const rows = leads.map((each) => ({ ...each, offset: each.here }));
+  const keep = resetCommand(own, rows, '-b', scope.job.mirror.from);
+  return [
+    {
+      subject: titleOf(own),
+      message: `it was last used at the source, but ${textOf(leads)}`,
+      remedy: `If it was only tried here, ${undoHere(scope, own, leads)} ; if the offsets here are right, run with your login at the source: ${keep}`,
+    },
+  ];
+}
+
+/** A topic without any position at the source was never read there by this group. */
+function leadsOf({ here, there }: Positions): Lead[] {
+  const offsets = new Map(there.map((each) => [nameOf(each), each.offset]));
+  const topics = new Set(there.map(({ topic }) => topic));
+  return here
+    .map(({ topic, partition, offset }) => ({
+      topic,
+      partition,
+      here: offset,
+      there: offsets.get(nameOf({ topic, partition })),
+    }))
+    .filter((each) => topics.has(each.topic) && each.here > (each.there ?? 0));
+}
+
+function textOf(leads: readonly Lead[]): string {
+  const places = leads.map((each) => `${nameOf(each)} (${each.here} here, ${each.there ?? 'none'} at the source)`);
+  return `is further here, and skips the records between its offsets of ${someOf(places)}`;
+}
+
+/** Deleting the group would drop its other offsets too, and nothing would restore them if the source is lost. */
+function undoHere({ job }: GroupScope, group: ListedGroup, leads: readonly Lead[]): string {
+  // Its position counts finished records and is no offset, and it cannot be reset in a mirrored topic.
+  if (isShareGroup(group)) {
+    const flags = ['--topic', 'TOPIC:PARTITION', '--to-offset', 'OFFSET', '--execute'];
+    return leads.some(({ topic }) => job.store.topic(topic)?.state)
+      ? `and the source still runs, let it follow again: ${groupCommand('delete', group)}`
+      : `set it back to its start offsets at the source: ${groupCommand('reset-offsets', group, ...flags)}`;
+  }
+  const rows = leads.map((each) => ({ ...each, offset: each.there ?? 0 }));
+  return `set it back: ${resetCommand(group, rows)}`;
+}
+
+function resetCommand(group: ListedGroup, rows: readonly Position[], ...flags: string[]): string {
+  const { topic, partition, offset } = rows[0]!;
+  const reset = (...how: string[]): string => groupCommand('reset-offsets', group, ...how, '--execute', ...flags);
+  if (rows.length === 1) return reset('--topic', `${topic}:${partition}`, '--to-offset', String(offset));
+  const lines = rows.map((each) => `${each.topic},${each.partition},${each.offset}`);
+  return `${shellCommand(['printf', String.raw`%s\n`, ...lines])} | ${reset('--from-file', '-')}`;
+}
+
+function groupCommand(verb: string, { id }: ListedGroup, ...flags: string[]): string {
+  return shellCommand(['sluice', 'groups', verb, ...(id.startsWith('-') ? [...flags, '--', id] : [id, ...flags])]);
+}
