@@ -31,8 +31,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     schemas/schema-reads schemas/serdes`,
   'server/backup': `automatic create job leader-log loss-names manifest open-backup-store point-in-time prune
     restore-partition save-settings series store verify parts/share-progress restore/announce restore/backup-source
-    restore/choose-source restore/restore restore/saved-batches restore/scope restore/settings tier/attach-tier
-    tier/bucket-source tier/newer-uploads tier/restore-tier tier/stored-topics`,
+    restore/choose-source restore/other-backups restore/restore restore/saved-batches restore/scope restore/settings
+    restore/shared-store tier/attach-tier tier/bucket-source tier/newer-uploads tier/restore-tier tier/stored-topics`,
   'server/balancer': `balancer balancer-throttle local-load`,
   'server/broker': `* admission/admission audit/audit-log audit/audit-output audit/request-audit
     authentication/address-tickets authentication/first-users authentication/http-credentials
@@ -99,9 +99,9 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     record-work/batch-preparer record-work/record-cost record-work/record-threads recovery/clean-shutdown
     recovery/incarnations remote/downloads remote/end-notes remote/manifest remote/object-names
     remote/partition-description remote/range-cache remote/remote-log remote/remote-segment remote/resolve-segments
-    remote/scan-partition remote/segment-objects remote/segment-source remote/store-notes remote/stored-segment
-    remote/transfer-threads segment/batch-cursor segment/binary-search segment/offset-index segment/time-index
-    verify/verify`,
+    remote/restore-command remote/scan-partition remote/segment-objects remote/segment-source remote/store-notes
+    remote/stored-segment remote/transfer-threads segment/batch-cursor segment/binary-search segment/offset-index
+    segment/time-index verify/verify`,
   'server/system': `* file-threads/file-call file-threads/worker-file-threads file-threads/worker-write-thread
     file-threads/write-thread files/* process/* scheduling/* workers/*`,
   'server/tier': `missing-store tier tier-figures catalog/catalog catalog/check-records

@@ -772,7 +772,12 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     ],
   }),
   'backup create': value({ ...BACKUP, copiedBytes: 'number', notes: ['string'] }),
-  'backup restore': value({ ...BACKUP, copiedBytes: 'number', notes: ['string'] }),
+  'backup restore': value({
+    ...BACKUP,
+    copiedBytes: 'number',
+    'newerBackup?': { id: 'string', place: 'string', command: 'string' },
+    notes: ['string'],
+  }),
   'backup list': value([BACKUP]),
   'backup verify': value({
     backups: ['string'],

@@ -82,10 +82,10 @@ test('the whole cluster, from a backup and from the bucket alone', async (contex
   rmSync(node.dataDirectory, { recursive: true });
   mkdirSync(join(site.home, 'other'));
   const second = await start('second', { 'sluice.remote.storage.url': `file://${site.home}/other` });
-  await second.follow('The whole cluster, from the bucket alone');
+  await second.follow('The whole cluster');
   await second.assertWhole();
   const third = await start('third');
-  await third.follow('The whole cluster');
+  await third.follow('The whole cluster, from your own backups');
   await third.assertWhole();
 });
 

@@ -29,6 +29,8 @@ export interface ClusterBackups {
   readonly clusterId: string;
   readonly store: BackupStore;
   readonly ids: readonly string[];
+  /** Of its newest backup. */
+  readonly topicIds: readonly Uuid[];
   /** Another copy of the cluster has taken ownership since the last of these backups. */
   readonly isSuperseded: boolean;
 }
@@ -47,7 +49,7 @@ export async function traceSeries(series: Series, otherNames: readonly string[] 
 }
 
 /** Disks can be formatted again with the same cluster id, but the ids of topics never come back, not even with a restore. */
-export function areRelated(one: Pick<Trace, 'clusterId' | 'topicIds'>, other: Trace): boolean {
+export function areRelated(one: Pick<Trace, 'clusterId' | 'topicIds'>, other: typeof one): boolean {
   const ids = new Set(one.topicIds);
   return one.clusterId === other.clusterId && other.topicIds.some((id) => ids.has(id));
 }
@@ -84,20 +86,28 @@ export async function backupsByCluster(tier: ObjectStore, series: readonly Serie
       clusterId: head.clusterId,
       store: joinedStore(lineages[at]!.map(({ store }) => store)),
       ids: lineages[at]!.toReversed().flatMap(({ ids }) => ids),
+      topicIds: head.topicIds,
       isSuperseded: !isCurrent(head) && all.some((other) => isCurrent(other) && areRelated(other, head)),
     };
   });
 }
 
-/** The only cluster with a backup, or with the backup `wantedId`. It never guesses: the newest may be an empty successor. */
+/** What chooses among the clusters of a store. */
+export interface WantedBackup {
+  readonly id?: string | undefined;
+  /** No two clusters have the same topic id, unless one is a copy. */
+  readonly topicIds?: readonly Uuid[];
+}
+
+/** The only cluster with a backup, or with the wanted one. It never guesses: the newest may be an empty successor. */
 export function onlyCluster(
   { location }: ObjectStore,
   clusters: readonly ClusterBackups[],
-  wantedId: string | undefined,
+  { id, topicIds = [] }: WantedBackup,
 ): ClusterBackups | undefined {
-  const found = clusters.filter(({ ids, isSuperseded }) =>
-    wantedId === undefined ? !isSuperseded : ids.includes(wantedId),
-  );
+  let found = clusters.filter(({ ids, isSuperseded }) => (id === undefined ? !isSuperseded : ids.includes(id)));
+  if (found.length > 1 && topicIds.length > 0)
+    found = found.filter((cluster) => topicIds.some((topicId) => cluster.topicIds.includes(topicId)));
   if (found.length <= 1) return found[0];
   const choices = found.map(({ store, ids }) => `${store.location} (until ${ids.at(-1)})`);
   throw new SluiceError('INVALID_ARGUMENT', `${location} has the backups of ${found.length} clusters`, {

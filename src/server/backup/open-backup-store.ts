@@ -8,7 +8,7 @@ import { parseStoreUrl } from '../object-store/store-url.ts';
 import { SERIES_FOLDER } from '../storage/remote/store-notes.ts';
 import { DirectoryStore } from '../system/files/directory-store.ts';
 import { BucketStore } from './bucket-store.ts';
-import { backupsByCluster, onlyCluster } from './lineage.ts';
+import { backupsByCluster, onlyCluster, type WantedBackup } from './lineage.ts';
 import { listBackupIds } from './manifest.ts';
 import { listSeries } from './series.ts';
 import type { BackupStore } from './store.ts';
@@ -37,27 +37,31 @@ export function openBackupStore(place: string): BackupStore {
 }
 
 /**
- * For reading. If `place` has no backups of its own but is the store of brokers, it finds their automatic backups.
+ * For reading. If `place` lacks the wanted backup or has none of its own, but is the store of brokers, it finds their automatic backups.
  * `note` is told of folders that the result leaves out.
  */
 export async function findBackupStore(
   place: string,
-  wantedId?: string,
+  wanted: WantedBackup = {},
   note?: (text: string) => void,
 ): Promise<BackupStore> {
   const store = openBackupStore(place);
-  if ((await listBackupIds(store)).length > 0) return store;
-  // A directory that does not exist is no store.
-  if (store instanceof DirectoryStore && (await store.list(SERIES_FOLDER.slice(0, -1))).size === 0) return store;
+  const ids = await listBackupIds(store);
+  if (ids.some((id) => id === (wanted.id ?? id)) || !(await hasSeries(store))) return store;
   const tier = openTier(place);
   const clusters = await backupsByCluster(tier, await listSeries(tier));
-  const found = onlyCluster(tier, clusters, wantedId);
+  const found = onlyCluster(tier, clusters, wanted);
   for (const { store: other, ids } of clusters.filter((each) => each.isSuperseded && each !== found)) {
     note?.(
       `${other.location} has the backups of a clone, or from before a rollback, until ${ids.at(-1)}. They keep the objects of deleted topics until you delete that folder.`,
     );
   }
   return found?.store ?? store;
+}
+
+/** False if the place cannot be a store of brokers with automatic backups. A directory that does not exist is no store. */
+export async function hasSeries(store: BackupStore): Promise<boolean> {
+  return !(store instanceof DirectoryStore) || (await store.list(SERIES_FOLDER.slice(0, -1))).size > 0;
 }
 
 /** The place as a store of brokers. */

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
+import { JSON_OUTPUT, mismatch } from '../../../scripts/json-output.ts';
 import { eventually, until } from '../../../src/common/base/until.test-support.ts';
 import { BACKUP_LOSSES, RESTORE_LOSSES } from '../../../src/server/backup/loss-names.ts';
+import { restoreCommand } from '../../../src/server/storage/remote/restore-command.ts';
 import { blocksOf } from '../../deploy/recipes.ts';
 import { TieredSite } from '../../harness/object-store/tiered-node.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
@@ -20,9 +22,9 @@ const CONFIG = {
   'sluice.backup.retention.ms': String(2 ** 50),
 };
 
-async function start(site: TieredSite, name = 'data', config: Record<string, string> = {}) {
+async function start(site: TieredSite, name = 'data', config: Record<string, string> = {}, cwd = site.home) {
   const node = await site.start(name, { config: { ...CONFIG, ...config } });
-  const command = new SluiceCommand({ brokers: node.address });
+  const command = new SluiceCommand({ brokers: node.address, cwd });
   const attempt = (line: string) => command.run(argumentsOf(line));
   const sluice = async (line: string): Promise<string> => {
     const { code, stdout, stderr } = await attempt(line);
@@ -54,7 +56,7 @@ function manifestsOf(site: TieredSite): string[] {
 /** A cluster with the tiered topic `clicks`, the plain topic `orders` and its group, and an empty cluster. */
 async function startPair(context: TestContext) {
   const site = new TieredSite(context);
-  const [source, target] = await Promise.all([start(site), start(new TieredSite(context))]);
+  const [source, target] = await Promise.all([start(site), start(new TieredSite(context), 'data', {}, site.home)]);
   await source.create('clicks', 'a');
   await source.admin.createTopic({ name: 'orders', partitions: 1 });
   await source.client.producer().send({ topic: 'orders', value: 'b' });
@@ -77,6 +79,7 @@ function assertAsInManual(printed: string, expected: string, site: TieredSite): 
       .replaceAll(site.url, URL_IN_MANUAL)
       .replaceAll(/\d{8}T[\d.]{10}Z/g, 'ID')
       .replace(/\d+ backups, from ID to ID/, '1 backup')
+      .replace(/\d+ automatic backups, from ID to ID/, '1 automatic backup, ID')
       .split('\n')
       .map((line) => line.trim().replaceAll(/ +/g, ' '));
   for (const line of linesOf(expected)) assert.ok(linesOf(printed).includes(line), `${line} is not in:\n${printed}`);
@@ -108,6 +111,31 @@ describe('the manual', () => {
     for (const [at, line] of blocksOf('backup.md', 'Restoring').entries())
       assertAsInManual(await target.sluice(line.replaceAll(URL_IN_MANUAL, site.url)), outputs[at]!, site);
     assert.deepEqual([await target.read('clicks'), await target.read('orders')], ['a\nnewer\n', 'b\n']);
+  });
+
+  it('warns of a newer backup in the store of --tier, with the command that takes it', async (context) => {
+    const { site, source, target } = await startPair(context);
+    await source.sluice('sluice backup create backups');
+    await source.admin.createTopic({ name: 'refunds', partitions: 1 });
+    for (const topic of ['orders', 'refunds']) await source.client.producer().send({ topic, value: 'later' });
+    await source.backUp();
+    await source.stop();
+    const line = blocksOf('backup.md', 'A newer backup')[0]!.replaceAll(URL_IN_MANUAL, site.url);
+    const printed = await target.sluice(line);
+    assertAsInManual(printed, blocksOf('backup.md', 'A newer backup', 'text')[0]!, site);
+    const json = JSON.parse((await target.attempt(`${line} --json`)).stdout) as { newerBackup: { command: string } };
+    assert.equal(mismatch(json, JSON_OUTPUT['backup restore']!.shape), undefined);
+    assert.equal(json.newerBackup.command, `${commandIn(printed)} --json`);
+
+    const older = await target.sluice(
+      `sluice backup restore --as backups --topic orders backups --tier ${site.url} --json`,
+    );
+    assert.match(commandIn(older), /Z --as backups --topic orders --tier \S+ --json$/);
+    assert.equal(await target.read('backups'), 'b\n');
+    await target.admin.deleteTopic('backups');
+
+    assert.doesNotMatch(await target.sluice(commandIn(printed)), /newer backup/);
+    assert.deepEqual([await target.read('orders'), await target.read('refunds')], ['b\nlater\n', 'later\n']);
   });
 
   it('accepts the loss that it names, and no other', async (context) => {
@@ -151,6 +179,45 @@ describe('backup restore', { concurrency: 2 }, () => {
     for (const line of printed.match(/^.*: sluice .*/gm)!) await target.sluice(commandIn(line));
     const values = await Promise.all(['clicks', 'clicks-newer', 'views'].map(target.read));
     assert.deepEqual(values, ['a\n', 'a\nnewer\n', 'unsaved\n']);
+  });
+
+  it('finds a topic by its id in a store that two clusters have used', async (context) => {
+    const { site, source, target } = await startPair(context);
+    await source.sluice('sluice backup create backups');
+    await source.backUp();
+    await source.stop();
+    const restore = `sluice backup restore backups --tier ${site.url}`;
+    let second = await start(site, 'second');
+    assert.match(await second.sluice(restore), /These brokers also use file:/);
+    await second.backUp();
+    await second.stop();
+    second = await start(site, 'second');
+    await second.send('clicks', 'second');
+    await second.create('views', 'unsaved');
+    const viewsId = second.folderOf('views').slice('views-'.length);
+    await second.stop();
+
+    const printed = await target.sluice(restore);
+    assert.match(printed, /automatic backups?, .* of another cluster/);
+    const note = /^.*another topic named clicks.*/m.exec(printed)![0];
+    await target.sluice(commandIn(note));
+    await target.sluice(restoreCommand(site.url, viewsId));
+    const values = await Promise.all(['clicks', 'clicks-other', 'views'].map(target.read));
+    assert.deepEqual(values, ['a\n', 'a\nsecond\n', 'unsaved\n']);
+  });
+
+  it('undoes the end of tiering, also after a later backup', async (context) => {
+    const site = new TieredSite(context);
+    const node = await start(site, 'data', { 'sluice.remote.storage.delete.delay.ms': '86400000' });
+    const folder = await node.create('clicks', 'a', 'b');
+    await node.configure('clicks', { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' });
+    const description = join(site.bucket, site.paths(folder).findLast((path) => path.endsWith('.json'))!);
+    await until(() => readFileSync(description, 'utf8').includes('turnedOffAtMs'));
+    await until(() => node.logOf('clicks').startOffset === 2);
+    await node.client.producer().send({ topic: 'clicks', value: 'c' });
+    await node.backUp();
+    await node.sluice(restoreCommand(site.url, folder.slice('clicks-'.length), '--as=clicks-restored'));
+    assert.equal(await node.read('clicks-restored'), 'a\nb\nc\n');
   });
 });
 

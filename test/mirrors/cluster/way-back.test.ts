@@ -9,6 +9,7 @@ import {
   failingDisk,
 } from '../../../src/server/storage/directories/failing-file-system.test-support.ts';
 import { disk } from '../../../src/server/system/files/disk.ts';
+import { mirrorFindings } from '../../harness/mirror/advice.ts';
 import { type MirrorNode, MirrorSite, startPair } from '../../harness/mirror/mirror-site.ts';
 
 async function failOver(site: MirrorSite, source: MirrorNode, target: MirrorNode): Promise<void> {
@@ -276,10 +277,14 @@ test('a crash in a cut keeps the records that only the tier has, or stops with a
     });
     context.diagnostic(`${isStopped ? 'stops' : 'continues'}: ${state}`);
     if (isStopped) {
-      await source.sluice(`tier restore file://${bucket} --topic orders --as earlier`);
+      const [, save] = await site.eventually(async () => {
+        const findings = JSON.stringify(await mirrorFindings(source.command));
+        return /"sluice (backup restore [^\\]+)/.exec(findings) ?? assert.fail(findings);
+      });
+      await source.sluice(save!.replaceAll(' URL ', ` file://${bucket} `));
       await source.sluice('topics delete orders --yes');
       await source.untilValues('orders', values.slice(1));
-      assert.equal((await source.read('earlier'))[0], 'a');
+      assert.equal((await source.read('orders-saved'))[0], 'a');
     }
     await source.stop();
   }

@@ -17,7 +17,7 @@ export const BUCKET_ACTIONS: readonly Action[] = [
       const old = await segmentsOf(site, 'clicks');
       await site.sluice('topics delete clicks');
       await site.spreadMetadata();
-      await followLog(site, 'tier restore');
+      await followLog(site, 'backup restore');
       await site.sluice(`tier purge ${site.plan.store.url('shop')} --topic clicks --force`);
       await untilGone(site, old);
     },
@@ -39,7 +39,7 @@ export const BUCKET_ACTIONS: readonly Action[] = [
       copyDirectory(shop.path('older'), metadata);
       site.nodeOptions[1] = { 'sluice.older.metadata.accept': 'true' };
       await site.start();
-      for (const words of ['topics alter earlier', 'tier restore', 'tier purge']) await followLog(site, words);
+      for (const words of ['topics alter earlier', 'backup restore', 'tier purge']) await followLog(site, words);
       await untilGone(site, old);
       for (const check of checks) await check();
     },

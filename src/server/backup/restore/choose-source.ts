@@ -32,7 +32,7 @@ export async function chooseSource(place: string, wish: Wish): Promise<Choice> {
 
     return { store, ids: [], id: undefined, tier: given ?? store.tier ?? openTier(place) };
   }
-  const store = await findBackupStore(place, wish.backup);
+  const store = await findBackupStore(place, { id: wish.backup, topicIds: wish.topics.filter(isLikeTopicId) });
   const ids = await listBackupIds(store);
   const needsBackup = wish.backup !== undefined || wish.untilMs !== undefined || wish.offsetsOnly;
   if (!needsBackup && (await lacksAll(store, ids.at(-1), wish.topics))) {
@@ -40,7 +40,14 @@ export async function chooseSource(place: string, wish: Wish): Promise<Choice> {
     const tier = ids.length === 0 ? openTier(place) : (given ?? store.tier);
     if (tier !== undefined && (await hasAll(tier, wish.topics))) return { store, ids, id: undefined, tier };
   }
+  // If the ids have chosen none of several clusters, this rejects with their URLs.
+  if (ids.length === 0) await findBackupStore(place, { id: wish.backup });
   return { store, ids, id: (await requireBackupIds(store, wish.backup)).at(-1)!, tier: given };
+}
+
+/** A topic can also have such a name. It then chooses no cluster, and only its segments can be found. */
+function isLikeTopicId(text: string): boolean {
+  return /^[\w-]{21}[AQgw]$/.test(text);
 }
 
 async function lacksAll(store: BackupStore, id: string | undefined, wanted: readonly string[]): Promise<boolean> {

@@ -98,7 +98,7 @@ export async function withNewerRecords(
     async (topic, signal): Promise<SourceTopic> => {
       const old = saved.get(topic.topicId)!;
       if (await fits(store, topic, old, signal))
-        return { ...joinTopic(topic, old, 'backup'), restoreId: restoreIdOf(topic, backup) };
+        return { ...joinTopic(topic, old, 'backup', options), restoreId: restoreIdOf(topic, backup) };
       return { ...old, hasDivergedTier: true };
     },
   );
@@ -111,12 +111,13 @@ export async function topicOfBucket(
   store: ObjectStore,
   topic: ScannedTopic,
   backup: Source | undefined,
-  { lostRecords }: BucketOptions,
+  options: BucketOptions,
 ): Promise<SourceTopic> {
+  const { lostRecords } = options;
   const saved = backup?.manifest.topics.find(({ id }) => id === topic.topicId);
   const fitting = saved !== undefined && !lostRecords && (await fits(store, topic, saved, signal)) ? saved : undefined;
   const joined = {
-    ...joinTopic(topic, fitting, 'bucket'),
+    ...joinTopic(topic, fitting, 'bucket', options),
     restoreId: restoreIdOf(topic, backup),
     isOutsideBackup: !fitting,
   };
@@ -221,11 +222,23 @@ async function fits(
 }
 
 /** `leading` decides about the configs, and whether the records come back that were deleted after the backup. */
-function joinTopic(stored: StoredTopic, saved: SavedTopic | undefined, leading: 'backup' | 'bucket'): SourceTopic {
+function joinTopic(
+  stored: StoredTopic,
+  saved: SavedTopic | undefined,
+  leading: 'backup' | 'bucket',
+  { topics: named }: RestoreOptions,
+): SourceTopic {
   const { topic: name, topicId: id, description } = stored;
+  // The end of tiering deletes the uploaded records. As with a deleted topic, they come back only with --topic.
+  const undoesTurningOff =
+    description?.turnedOffAtMs !== undefined &&
+    !/true/i.test(saved?.configs['remote.storage.enable'] ?? '') &&
+    (named.includes(name) || named.includes(id));
   const length = Math.max(stored.partitions.length, saved?.partitions.length ?? 0);
   const partitions = Array.from({ length }, (_, at) => {
     const [log = EMPTY_LOG, old] = [stored.partitions[at], saved?.partitions[at]];
+    if (undoesTurningOff && old && log.parts.length > 0)
+      return joinLogs(log, old, Math.min(log.startOffset, old.startOffset));
     const laterStart = Math.max(log.startOffset, old?.startOffset ?? 0);
     return joinLogs(log, old, leading === 'backup' && old ? old.startOffset : laterStart);
   });

@@ -1,7 +1,7 @@
 /** Tells the user what the store has beyond a backup. It reads two small objects for each partition, and no segment. */
 import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
-import { shellCommand } from '../../../common/base/text/shell-command.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
+import { restoreCommand } from '../../storage/remote/restore-command.ts';
 import { type ClusterJob, commandWith, MAX_PARALLEL, someOf } from '../job.ts';
 import type { Manifest, SavedTopic } from '../manifest.ts';
 import { isWanted, type RestoreOptions } from '../restore/scope.ts';
@@ -20,32 +20,29 @@ export async function noteNewerUploads(
     );
     if (tiered.length === 0) return;
     job.note(
-      `The brokers' store may have newer records of ${someOf(tiered.map(({ name }) => name))}. Only a restore with --tier and their sluice.remote.storage.url takes them.`,
+      `The brokers' store may have newer records of ${someOf(tiered.map(({ name }) => name))}. Only a restore with --tier and their sluice.remote.storage.url takes them, and looks for newer automatic backups.`,
     );
     return;
   }
   const saved = new Map(manifest.topics.map((topic) => [topic.id, topic]));
   const stored = (await listTopicNames(tier, job.signal)).filter((each) => isWanted(options, each.topic, each.topicId));
   noteUnsavedTopics(job, tier, manifest, stored);
-  const newer = new Map<string, number>();
+  const newer = new Map<TopicName, number>();
   for (const name of stored.filter(({ topicId }) => saved.has(topicId))) {
     const count = await newerOffsets(job, tier, name, saved.get(name.topicId)!);
-    if (count > 0) newer.set(name.topic, count);
+    if (count > 0) newer.set(name, count);
   }
   const [first] = newer.keys();
   if (first === undefined) return;
-  const names = someOf(Array.from(newer, ([topic, count]) => `${topic} (${count} offset${count === 1 ? '' : 's'})`));
-  const flags = ['--tier', tier.location];
+  const names = someOf(
+    Array.from(newer, ([{ topic }, count]) => `${topic} (${count} offset${count === 1 ? '' : 's'})`),
+  );
   // After a real restore, the names are taken.
-  const copy = [...flags, '--backup', manifest.id, `--topic=${first}`, `--as=${first}-newer`, '--no-groups'];
+  const copy = ['--backup', manifest.id, `--as=${first.topic}-newer`, '--no-groups'];
   const advice = options.dryRun
-    ? `To take them too, ${commandWith(job, ...flags)}`
-    : `Each topic can be restored with them under another name, as in: ${restoreCommand(tier, copy)}`;
+    ? `To take them too, ${commandWith(job, '--tier', tier.location)}`
+    : `Each topic can be restored with them under another name, as in: ${restoreCommand(tier.location, first.topicId, ...copy)}`;
   job.note(`The restore leaves out newer records of ${names}. ${advice}`);
-}
-
-function restoreCommand({ location }: ObjectStore, flags: readonly string[]): string {
-  return shellCommand(['sluice', 'backup', 'restore', location, ...flags]);
 }
 
 export function noteUnsavedTopics(
@@ -57,9 +54,14 @@ export function noteUnsavedTopics(
   const saved = new Set(topics.map(({ id }) => id));
   const others = stored.filter(({ topicId, isDeleted }) => !saved.has(topicId) && !isDeleted);
   if (others.length === 0) return;
-  const names = someOf(others.map(({ topic, topicId }) => `${topic} (${topicId})`));
-  const command = restoreCommand(tier, [`--topic=${others[0]!.topicId}`]);
-  job.note(`The backup lacks these topics of the bucket: ${names}. Restore each by its id, as in: ${command}`);
+  const taken = new Set(topics.map(({ name }) => name));
+  const names = someOf(
+    others.map(({ topic, topicId }) => `${taken.has(topic) ? 'another topic named ' : ''}${topic} (${topicId})`),
+  );
+  const { topic, topicId } = others[0]!;
+  const flags = taken.has(topic) ? [`--as=${topic}-other`, '--no-groups'] : [];
+  const command = restoreCommand(tier.location, topicId, ...flags);
+  job.note(`The bucket has topics that the backup lacks: ${names}. Restore each by its id, as in: ${command}`);
 }
 
 async function newerOffsets(

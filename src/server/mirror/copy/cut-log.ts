@@ -4,6 +4,7 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import { type Offset, partitionName } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
 import type { Partition } from '../../replication/partition.ts';
+import { restoreCommand } from '../../storage/remote/restore-command.ts';
 import { conflict, tieredTail } from '../conflicts.ts';
 import { readLocal } from './local-log.ts';
 
@@ -34,7 +35,7 @@ export async function cutLog(partition: Partition, offset: Offset, signal: Abort
     const message = `the cut of ${name} was interrupted, and only the object store has its records below offset ${lowest}`;
     throw conflict(
       message,
-      `Save them with "sluice tier restore URL --topic ${topic} --as NAME", and delete ${topic}.`,
+      `Save them with "${restoreCommand('URL', partition.topicId, `--as=${topic}-saved`)}", and delete ${topic}. URL is the sluice.remote.storage.url of the brokers.`,
     );
   }
   if (cut === undefined) return;

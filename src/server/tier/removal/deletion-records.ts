@@ -3,11 +3,13 @@
  * says nothing. A broker that sees the deletion commits DELETE_PARTITION_MARKED to the catalog, and the grace period runs from then.
  */
 import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
+import { shellCommand } from '../../../common/base/text/shell-command.ts';
 import type { Timestamp } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { listObjects } from '../../object-store/object-store.ts';
 import { partitionPrefix, topicPrefix } from '../../storage/remote/object-names.ts';
 import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
+import { restoreCommand } from '../../storage/remote/restore-command.ts';
 import { ATTACHMENTS_FOLDER, PURGES_FOLDER, purgeKey, soleSinceMs } from '../../storage/remote/store-notes.ts';
 import type { Problem } from '../../system/problem.ts';
 import { UNKNOWN_TOPIC } from '../tier-problems.ts';
@@ -104,8 +106,8 @@ export class DeletionRecords {
   *problems(): Iterable<Problem> {
     const { location } = this.#context.store;
     for (const [topicId, topic] of new Map([...this.#unexplained.values()].map((each) => [each.topicId, each.topic]))) {
-      const where = `${location} --topic=${topicId}`;
-      const remedy = `If its logs were set aside, see sluice log restore-strays. Otherwise run "sluice tier restore ${where}" to get the topic back, and "sluice tier purge ${where}" to remove the old objects.`;
+      const purge = shellCommand(['sluice', 'tier', 'purge', location, `--topic=${topicId}`]);
+      const remedy = `If its logs were set aside, see sluice log restore-strays. Otherwise run "${restoreCommand(location, topicId)}" to get the topic back, and "${purge}" to remove the old objects.`;
       const message = 'no record says that it was deleted, so its objects stay';
       yield { kind: UNKNOWN_TOPIC, subject: topic, failure: { message, remedy } };
     }
@@ -129,7 +131,7 @@ export class DeletionRecords {
     this.#announced.set(topicId, true);
     logger.info(`The objects of the deleted topic ${topic} stay for the grace period`, {
       delayMs: this.#delayMs,
-      remedy: `To get the topic back, run "sluice tier restore ${store.location} --topic=${topicId}".`,
+      remedy: `To get the topic back, run "${restoreCommand(store.location, topicId)}".`,
     });
   }
 }

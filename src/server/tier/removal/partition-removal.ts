@@ -16,6 +16,7 @@ import {
   type PartitionDescription,
 } from '../../storage/remote/partition-description.ts';
 import { type RemoteSegment, RemoteSegmentState } from '../../storage/remote/remote-segment.ts';
+import { restoreCommand } from '../../storage/remote/restore-command.ts';
 import { deleteSegmentObjects, hasSegmentObjects } from '../../storage/remote/segment-objects.ts';
 import { soleSinceMs } from '../../storage/remote/store-notes.ts';
 import type { PartitionCatalog } from '../catalog/catalog.ts';
@@ -177,9 +178,9 @@ export class PartitionRemoval {
     const turnedOffAtMs = clock.wallMs();
     const text = JSON.stringify({ ...stored, turnedOffAtMs });
     if (stored) await store.put(descriptionName(this.#partition), Buffer.from(text), { signal: this.#signal });
-    const { topic } = this.#partition;
+    const { topic, topicId } = this.#partition;
     logger.info(`The objects of ${topic} stay for the grace period, although it is no longer tiered`, {
-      remedy: `To get the records back, run "sluice tier restore ${store.location} --topic=${topic} --as=${topic}-restored".`,
+      remedy: `To get the records back, run "${restoreCommand(store.location, topicId, `--as=${topic}-restored`)}".`,
     });
     return turnedOffAtMs;
   }

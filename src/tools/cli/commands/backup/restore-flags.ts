@@ -16,7 +16,7 @@ export function addRestoreFlags(command: Command): Command {
   return addAcceptFlags(command, RESTORE_LOSSES, 'accept every loss but expired-records');
 }
 
-/** The options get `commandLine`, so that a refusal can print the command that accepts its losses. */
+/** The options get `commandLine`, and `flagValuesAt`, so that a refusal or warning can print the command with a change. */
 export function addAcceptFlags(command: Command, losses: readonly string[], allowIncomplete: string): Command {
   const parse = (text: string, previous: readonly string[]): readonly string[] => {
     const names = text.split(',');
@@ -29,7 +29,13 @@ export function addAcceptFlags(command: Command, losses: readonly string[], allo
     .option('--allow-incomplete', allowIncomplete, false)
     .hook('preAction', () => {
       const program = command.parent!.parent as Command & { readonly rawArgs: readonly string[] };
-      command.setOptionValue('commandLine', program.rawArgs);
+      const withValue = [...program.options, ...command.options].filter(({ required }) => required);
+      const flagValuesAt: number[] = [];
+      for (let at = 0; at < program.rawArgs.length; at++) {
+        const word = program.rawArgs[at];
+        if (withValue.some(({ short, long }) => word === short || word === long)) flagValuesAt.push(++at);
+      }
+      command.setOptionValue('commandLine', program.rawArgs).setOptionValue('flagValuesAt', flagValuesAt);
     });
 }
 

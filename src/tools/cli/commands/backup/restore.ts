@@ -8,9 +8,11 @@ import { manifestName, readManifest } from '../../../../server/backup/manifest.t
 import { manifestAt } from '../../../../server/backup/point-in-time.ts';
 import { announceRestore } from '../../../../server/backup/restore/announce.ts';
 import { backupSource } from '../../../../server/backup/restore/backup-source.ts';
-import { type Choice, chooseSource } from '../../../../server/backup/restore/choose-source.ts';
+import { type Choice, chooseSource, type Wish } from '../../../../server/backup/restore/choose-source.ts';
+import { findOtherBackups } from '../../../../server/backup/restore/other-backups.ts';
 import { restoreFrom } from '../../../../server/backup/restore/restore.ts';
-import { isWanted, type RestoreOptions } from '../../../../server/backup/restore/scope.ts';
+import { isWanted, type RestoreOptions, type RestorePart } from '../../../../server/backup/restore/scope.ts';
+import { noteSharedStore } from '../../../../server/backup/restore/shared-store.ts';
 import { withNewerRecords } from '../../../../server/backup/tier/bucket-source.ts';
 import { noteNewerUploads } from '../../../../server/backup/tier/newer-uploads.ts';
 import { restoreTier } from '../../../../server/backup/tier/restore-tier.ts';
@@ -22,8 +24,8 @@ import type { ClientOptions } from '../../connection/connection-options.ts';
 import { confirm } from '../../input/approve.ts';
 import { configAssignment, invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { pointInTime } from '../../input/times.ts';
-import { DRY_RUN_MESSAGE, printMessage } from '../../output/output.ts';
-import { formatCounted } from '../../output/progress.ts';
+import { DRY_RUN_MESSAGE, printMessage, printWarning } from '../../output/output.ts';
+import { commandFor, describeChoice, describeNewer, describeOthers, type TypedCommand } from './describe-choice.ts';
 import { transfer } from './transfer.ts';
 
 /** Those of `addRestoreFlags`, and optionally those of `addCopyFlags`. */
@@ -45,7 +47,7 @@ export interface RestoreFlags {
   readonly group?: readonly string[];
 }
 
-interface RestoreCommandOptions extends ClientOptions, RestoreFlags {
+interface RestoreCommandOptions extends ClientOptions, RestoreFlags, TypedCommand {
   readonly backup?: string;
   readonly until?: string;
   readonly tier?: string;
@@ -58,35 +60,55 @@ interface RestoreCommandOptions extends ClientOptions, RestoreFlags {
 export async function restore(place: string, flags: RestoreCommandOptions): Promise<void> {
   const options = restoreOptionsOf(flags);
   const untilMs = flags.until === undefined ? undefined : pointInTime('--until', flags.until, systemClock.wallMs());
-  const choice = await chooseSource(place, { ...options, untilMs });
+  const wish = { ...options, untilMs };
+  const choice = await chooseSource(place, wish);
   const { store, id, tier } = choice;
   try {
+    const { moreJson, warningPart } = await explainChoice(place, choice, wish, flags);
+    const withWarning = { ...options, parts: [...(warningPart ? [warningPart] : []), ...(options.parts ?? [])] };
     // Only these options replace something that the cluster has.
     const replaced = flags.offsetsOnly
       ? 'the offsets of groups and queues'
       : flags.settings && 'users, quotas and configs';
     if (replaced && id !== undefined && !flags.dryRun)
       await confirm(flags, () => ({ action: `set ${replaced} back to backup ${id}` }));
-    if (!flags.json) printMessage(visibleText(describeChoice(place, choice, untilMs)));
-    await transfer(store, flags, async (job) => {
-      const { source, topics, settings, parts, copiedBytes } = await (id === undefined
-        ? restoreTier(job, tier!, options)
-        : restoreBackup(job, { id, tier, untilMs }, options));
-      const groups = parts.flatMap((part) => part.groups ?? []).map((group) => ({ id: group, offsets: [] }));
-      return { manifest: { ...source.manifest, ...settings, topics, groups, parts: {} }, copiedBytes };
-    });
+    await transfer(
+      store,
+      flags,
+      async (job) => {
+        const { source, topics, settings, parts, copiedBytes } = await (id === undefined
+          ? restoreTier(job, tier!, options)
+          : restoreBackup(job, { id, tier, untilMs }, withWarning));
+        const groups = parts.flatMap((part) => part.groups ?? []).map((group) => ({ id: group, offsets: [] }));
+        return { manifest: { ...source.manifest, ...settings, topics, groups, parts: {} }, copiedBytes };
+      },
+      moreJson,
+    );
   } finally {
     tier?.close();
   }
   if (flags.dryRun && !flags.json) printMessage(DRY_RUN_MESSAGE);
 }
 
-function describeChoice(place: string, { ids, id, tier }: Choice, untilMs: number | undefined): string {
-  const range = ids.length === 1 ? '' : `, from ${ids[0]} to ${ids.at(-1)}`;
-  const has = ids.length === 0 ? '' : `${place} has ${formatCounted(ids.length, 'backup')}${range}. `;
-  if (id === undefined) return `${has}The restore takes tiered topics from their segments in ${tier!.location}.`;
-  if (untilMs !== undefined) return `${has}The restore takes the records up to ${new Date(untilMs).toISOString()}.`;
-  return `${has}The restore takes backup ${id}${tier ? `, and the newer records in ${tier.location}` : ''}.`;
+/** Says what the places have. At a terminal, it asks before it passes over a newer backup. */
+async function explainChoice(place: string, choice: Choice, wish: Wish, flags: RestoreCommandOptions) {
+  const others = await findOtherBackups(place, choice, wish);
+  const notes = describeOthers(others);
+  if (!flags.json)
+    for (const line of [describeChoice(place, choice, wish.untilMs), ...notes]) printMessage(visibleText(line));
+  const { newer } = others;
+  if (newer === undefined) return { moreJson: { notes } };
+  const warning = describeNewer(newer, choice.id!);
+  const command = commandFor(newer, place, flags);
+  const advice = `To take the newer backup, run${flags.dryRun ? '' : ' on a cluster without these topics'}: ${command}`;
+  const warn = async (): Promise<void> => printWarning(`${warning} ${advice}`);
+  if (!flags.json) await warn();
+  if (!flags.dryRun && flags.backup === undefined)
+    await confirm(flags, () => ({ action: `restore backup ${choice.id}, although ${newer.id} is newer` }));
+  // A script that reads a refusal as JSON gets only that, so its warning comes between the checks and the first change.
+  const warningPart: RestorePart = { plan: async () => (flags.json ? { beforeRecords: warn } : {}) };
+  const newerBackup = { id: newer.id, place: newer.place, command };
+  return { moreJson: { notes: [`${warning} ${advice}`, ...notes], newerBackup }, warningPart };
 }
 
 async function restoreBackup(
@@ -103,6 +125,8 @@ async function restoreBackup(
   for (const text of backup.notes) job.note(`From the backup: ${text}`);
   if (tier === undefined && untilMs === undefined && !options.offsetsOnly)
     await noteNewerUploads(job, backup, store.tier, options);
+  const read = tier ?? store.tier;
+  if (read !== undefined && options.topics.length === 0) await noteSharedStore(job, backup, read);
   const saved = backupSource(job, backup);
   const source = tier === undefined ? saved : await withNewerRecords(job, saved, tier, options);
   return { ...(await restoreFrom(job, source, options)), source };

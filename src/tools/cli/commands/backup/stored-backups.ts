@@ -21,7 +21,7 @@ interface PruneOptions extends SafetyOptions {
 }
 
 export async function list(directory: string, { json }: JsonOptions): Promise<void> {
-  const store = await findBackupStore(directory, undefined, new BackupDisplay({ json }).note);
+  const store = await findBackupStore(directory, {}, new BackupDisplay({ json }).note);
   const summaries = [];
   for (const id of await requireBackupIds(store)) {
     try {
@@ -36,7 +36,7 @@ export async function list(directory: string, { json }: JsonOptions): Promise<vo
 }
 
 export async function verify(directory: string, options: VerifyOptions): Promise<void> {
-  const store = await findBackupStore(directory, options.backup);
+  const store = await findBackupStore(directory, { id: options.backup });
   const backups = await requireBackupIds(store, options.backup);
   const display = new BackupDisplay(options);
   const job = { store, signal: new AbortController().signal, onProgress: display.onProgress };

@@ -35,11 +35,12 @@ export async function transfer(
   store: BackupStore,
   options: JobOptions,
   run: (job: Job) => Promise<{ readonly manifest: Manifest; readonly copiedBytes: number }>,
+  moreJson: { readonly notes?: readonly string[]; readonly newerBackup?: object } = {},
 ): Promise<void> {
   const { result, notes } = await runJob(options, (job) => run({ ...job, store }));
   const { manifest, copiedBytes } = result;
   const summary = summaryOf(manifest);
-  if (options.json) printJson({ ...summary, copiedBytes, notes });
+  if (options.json) printJson({ ...summary, copiedBytes, ...moreJson, notes: [...(moreJson.notes ?? []), ...notes] });
   else {
     const row = { ...summary, size: formatBytes(summary.bytes), copied: formatBytes(copiedBytes) };
     printRows([row], { json: false, columns: [...SUMMARY_COLUMNS, 'copied'] });

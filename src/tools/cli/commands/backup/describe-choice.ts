@@ -1,0 +1,52 @@
+/** What `sluice backup restore` says before it changes anything: what each place has, what it takes, and what would be newer. */
+import { shellCommand } from '../../../../common/base/text/shell-command.ts';
+import { someOf } from '../../../../server/backup/job.ts';
+import type { Choice } from '../../../../server/backup/restore/choose-source.ts';
+import type { NewerBackup, OtherBackups } from '../../../../server/backup/restore/other-backups.ts';
+import { formatCounted } from '../../output/progress.ts';
+
+export interface TypedCommand {
+  /** The words after `sluice`. */
+  readonly commandLine: readonly string[];
+  /** The indexes of the words that are values of flags. */
+  readonly flagValuesAt: readonly number[];
+}
+
+export function describeChoice(place: string, { ids, id, tier }: Choice, untilMs: number | undefined): string {
+  const has = ids.length === 0 ? '' : `${place} has ${countOf(ids, 'backup', '')}. `;
+  if (id === undefined) return `${has}The restore takes tiered topics from their segments in ${tier!.location}.`;
+  if (untilMs !== undefined) return `${has}The restore takes the records up to ${new Date(untilMs).toISOString()}.`;
+  const records = tier ? `, and the newer records of tiered topics in ${tier.location}` : '';
+  return `${has}The restore takes backup ${id}${records}.`;
+}
+
+export function describeOthers({ lists }: OtherBackups): string[] {
+  return lists.map(({ place, store, ids, isAutomatic, isSuperseded, isOfOtherCluster }) => {
+    const counted = countOf(ids, isAutomatic ? 'automatic backup' : 'backup', `, ${ids[0]}`);
+    if (!isOfOtherCluster && !isSuperseded) return `${place} has ${counted}.`;
+    const whose = isOfOtherCluster ? 'another cluster, such as a restored one' : 'a clone, or from before a rollback';
+    return `${store.location} has ${counted}, of ${whose}.`;
+  });
+}
+
+function countOf(ids: readonly string[], noun: string, ifOne: string): string {
+  return formatCounted(ids.length, noun) + (ids.length === 1 ? ifOne : `, from ${ids[0]} to ${ids.at(-1)}`);
+}
+
+export function describeNewer({ place, id, lacks }: NewerBackup, chosenId: string): string {
+  const lacking = lacks.length === 0 ? '' : ` The newer backup lacks ${someOf(lacks)}.`;
+  return `${place} has a newer backup of this cluster, ${id}. This restore takes ${chosenId}, so it leaves out later topics, group offsets, and records that are not tiered.${lacking}`;
+}
+
+/** The user's command, with the connection and the selection, for the newer backup. */
+export function commandFor(newer: NewerBackup, place: string, { commandLine, flagValuesAt }: TypedCommand): string {
+  const isPlain = (at: number): boolean => !flagValuesAt.includes(at);
+  const nameAt = commandLine.findIndex((word, at) => word === 'restore' && isPlain(at));
+  const words = commandLine.flatMap((word, at) => {
+    if (!isPlain(at)) return commandLine[at - 1] === '--backup' ? [] : word;
+    if (at === nameAt) return [word, newer.place, '--backup', newer.id];
+    const isReplaced = word === place || /^(--|--dry-run|--backup(=.*)?)$/.test(word);
+    return at > nameAt && isReplaced ? [] : word;
+  });
+  return shellCommand(['sluice', ...words]);
+}
