@@ -128,6 +128,20 @@ test('after a large frame, most of the next one is received without a copy', () 
   assert.equal(frames.readInto(), undefined);
 });
 
+test('a frame has its memory at once if it is at most four times as large as a large one before it', () => {
+  const isReserved = (previousBytes: number, bytes: number): boolean => {
+    const { reader: frames } = reader(1e7);
+    frames.push(Buffer.concat([framed(Buffer.alloc(previousBytes)), prefix(bytes)]));
+    assert.equal(frames.next()!.length, previousBytes);
+    assert.equal(frames.next(), undefined);
+    return frames.reserved;
+  };
+  assert.equal(isReserved(100_000, 400_000), true);
+  assert.equal(isReserved(100_000, 400_001), false);
+  assert.equal(isReserved(10_000, 10_001), false);
+  assert.equal(isReserved(1_000_000, 2_000_000), false);
+});
+
 test('invalid lengths are refused as soon as they arrive', () => {
   for (const size of [1001, 2 ** 31 - 1, -1, -(2 ** 31), 0]) {
     const { reader: frames } = reader();

@@ -17,11 +17,11 @@ const FIRST_READ_BYTES = 16 * 1024;
 const LARGE_FRAME_BYTES = 4 * FIRST_READ_BYTES;
 /**
  * Memory for a frame up to this size is allocated as soon as its length is known, if the previous frame was at least as
- * large.
+ * large. After a large frame, a quarter is enough.
  */
 const MAX_EXPECTED_BYTES = 1024 * 1024;
 /** All readers share it, because each chunk is processed before the next read. */
-const firstRead = Buffer.allocUnsafeSlow(FIRST_READ_BYTES);
+export const firstRead = Buffer.allocUnsafeSlow(FIRST_READ_BYTES);
 
 /** The first bytes of a TLS connection, read as a length: a handshake record (0x16) of version 3.x. */
 const isTlsHandshake = (size: number): boolean => size >>> 16 === 0x1603;
@@ -132,7 +132,8 @@ export class FrameReader {
     if (this.#available < FRAME_PREFIX_BYTES) return undefined;
     const size = this.#checkedSize();
     const whole = size + FRAME_PREFIX_BYTES;
-    const expectedBytes = Math.min(this.#lastFrameBytes, MAX_EXPECTED_BYTES);
+    const growth = this.#lastFrameBytes >= LARGE_FRAME_BYTES ? MAX_ALLOCATION_FACTOR : 1;
+    const expectedBytes = Math.min(growth * this.#lastFrameBytes, MAX_EXPECTED_BYTES);
     const eagerBytes = Math.max(this.#limits.eagerBytes ?? 0, expectedBytes);
     const isEager = size <= eagerBytes || this.#available * MAX_ALLOCATION_FACTOR >= whole;
     if (this.#available < whole && (!isEager || this.#budget.exhausted)) return undefined;

@@ -133,6 +133,52 @@ test('frames stay intact if records arrive while their reader takes none', async
   for (const frame of frames) assert.ok(reader.next()?.equals(frame));
 });
 
+test('the small records of a frame arrive together, and all bytes arrive before the end', async (context) => {
+  const { server, client } = await connectPeers(context);
+  const memory = Buffer.alloc(1000);
+  const bytes = randomBytes(1 + 1000 + 300);
+  server.readInto = () => (server.chunks.length === 0 ? undefined : memory);
+  const receivedAtEnd: number[] = [];
+  Object.assign(server, { onEnd: () => receivedAtEnd.push(Buffer.concat(server.chunks).length) });
+  server.socket.pause();
+  const write = (from: number, to: number) =>
+    new Promise((resolve) => client.socket.write(bytes.subarray(from, to), resolve));
+  await write(0, 1);
+  for (let at = 1; at < bytes.length; at += 13) await write(at, at + 13);
+  client.socket.end();
+  await new Promise(setImmediate);
+  server.socket.resume();
+  await until(() => receivedAtEnd.length > 0, 'the end arrives');
+  assert.deepEqual(receivedAtEnd, [bytes.length]);
+  assert.ok(Buffer.concat(server.chunks).equals(bytes));
+  assert.ok(server.chunks.length < 10, `101 records came in ${server.chunks.length} chunks`);
+});
+
+test('the first bytes of a frame arrive without the rest, also while another socket reads', async (context) => {
+  const pairs = [await connectPeers(context), await connectPeers(context)];
+  const frames = pairs.map(() => [70_000, 200_000, 10, 90_000, 30_000].map((bytes) => randomBytes(bytes)));
+  await Promise.all(
+    pairs.map(async ({ server, client }, index) => {
+      const reader = new FrameReader({ minBytes: 1, maxBytes: () => 1e6 }, new MemoryBudget(-1));
+      const received: Buffer[] = [];
+      let receivedBytes = 0;
+      server.readInto = () => reader.readInto();
+      server.onData = (chunk) => {
+        receivedBytes += chunk.length;
+        reader.push(chunk);
+        for (let frame = reader.next(); frame !== undefined; frame = reader.next()) received.push(frame);
+        reader.settle();
+      };
+      const bytes = Buffer.concat(frames[index]!.map((frame) => framed(frame)));
+      for (let at = 0; at < bytes.length; at += 35_000) {
+        client.socket.write(bytes.subarray(at, at + 35_000));
+        await until(() => receivedBytes === Math.min(at + 35_000, bytes.length), 'all written bytes arrive');
+      }
+      assert.deepEqual(received, frames[index]);
+    }),
+  );
+});
+
 test('a socket without the internals of Node remains a stream', () => {
   const socket = new PassThrough() as unknown as Socket;
   assert.equal(applyOnRead(socket, { buffer: () => assert.fail(), callback: () => assert.fail() }), false);

@@ -16,7 +16,7 @@ interface SocketInternals {
   [field: symbol]: unknown;
 }
 
-export type ReadOptions = OnReadOpts & { readonly buffer: () => Buffer };
+export type ReadOptions = OnReadOpts & { readonly buffer: () => Uint8Array };
 
 /**
  * Applies the option `onread`, which Node ignores for TLS over an existing socket. Returns false if the bytes still come as

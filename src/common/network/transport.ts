@@ -8,17 +8,20 @@ import { assert } from '../base/assert.ts';
 import { nextTick } from '../base/clock.ts';
 import { descriptorOf, writeToSocket } from '../base/process/socket-descriptor.ts';
 import { checkBind } from './check-bind.ts';
+import { firstRead } from './frame-reader.ts';
 import { HostConnector } from './host-connector.ts';
 import { subjectOf, TlsAcceptor } from './tls-acceptor.ts';
 import { applyOnRead, DirectTlsWriter, type ReadOptions } from './tls-internals.ts';
+import { TlsReader } from './tls-reader.ts';
 
 /** Events of a socket. `onClose` is called at most once, and always last. */
 export interface SocketListener {
   /** The chunk is valid only until `onData` returns, because the next read may reuse its memory. */
   onData(chunk: Buffer): void;
   /**
-   * Returns the memory for the next read; called after every `onData`. If it returns undefined, the socket reads into
-   * memory that all connections share. Simulated sockets always pass their own chunks.
+   * Returns the memory for the next read; called after `onData`. If it returns undefined, the socket reads into
+   * memory that all connections share. Simulated sockets always pass their own chunks. Except for `firstRead`, the memory must
+   * belong to this connection until it is full, because a TLS socket fills it without asking again.
    */
   readInto?(): Buffer | undefined;
   /** The peer has closed its sending side. It can still receive. */
@@ -156,10 +159,12 @@ class NodeSocket implements TransportSocket {
 
   /** After the handshake of TLS: reads and writes without the stream, as far as Node allows. */
   bypassStream(listener: SocketListener): void {
-    applyOnRead(
-      this.#socket,
-      readingInto(() => listener),
-    );
+    const reader = new TlsReader(this.#socket, {
+      nextMemory: () => memoryFor(listener),
+      isShared: (memory) => memory === sharedReadBuffer || memory === firstRead,
+      onData: (chunk) => listener.onData(chunk),
+    });
+    applyOnRead(this.#socket, reader);
     this.#tlsWriter = DirectTlsWriter.of(this.#socket);
   }
 
@@ -216,17 +221,18 @@ class NodeSocket implements TransportSocket {
 export const SHARED_READ_BYTES = 256 * 1024;
 const sharedReadBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES);
 
+function memoryFor(listener: SocketListener | undefined): Buffer {
+  const memory = listener?.readInto?.();
+  return memory === undefined || memory.length === 0 ? sharedReadBuffer : memory;
+}
+
 /**
  * Reads without allocating memory. By default, Node allocates 64 KiB for every read, and collecting that garbage costs
  * more than the rest of the broker's work.
  */
 function readingInto(listener: () => SocketListener | undefined): ReadOptions {
-  const next = (): Buffer => {
-    const memory = listener()?.readInto?.();
-    return memory === undefined || memory.length === 0 ? sharedReadBuffer : memory;
-  };
   return {
-    buffer: next,
+    buffer: () => memoryFor(listener()),
     callback: (count, memory) => {
       const bytes = memory as Buffer;
       listener()?.onData(count === bytes.length ? bytes : bytes.subarray(0, count));
