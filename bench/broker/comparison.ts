@@ -13,6 +13,7 @@ import { flushPageCache } from '../page-cache.ts';
 import { formatNumber, type Results, saveResults, writeResults } from '../results.ts';
 import { CLIENT_LOADS, TLS_LOADS } from './client-loads.ts';
 import { disturbed } from './disturbed-load.ts';
+import { ENCRYPTED_LOADS } from './encrypted-loads.ts';
 import { everyday, flushed, secured } from './everyday-loads.ts';
 import { catchUp, failover } from './failure-loads.ts';
 import { renderGoals } from './goals.ts';
@@ -56,6 +57,7 @@ export const LOADS: readonly Load[] = [
   ...SCALE_LOADS,
   ...TIER_LOADS,
   slowDisk,
+  ...ENCRYPTED_LOADS,
   ...TLS_LOADS,
 ];
 

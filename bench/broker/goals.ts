@@ -20,6 +20,8 @@ interface Goal {
 const MINIMAL = MINIMAL_NODE[0]!.label;
 
 const GOALS: readonly Goal[] = [
+  { measure: 'CPU per GB with TLS, writing', load: 'tls-write', limit: 1.8 },
+  { measure: 'CPU per GB with TLS, reading', load: 'tls-read', limit: 2.1 },
   { measure: 'longest wait of a producer over all disturbances', load: 'disturbed', to: KAFKA, limit: 0.5 },
   { measure: 'longest wait of a producer in a rolling restart, ms', load: 'restart', to: null, limit: 250 },
   { measure: 'failed operations in a rolling restart', load: 'restart', figure: 1, to: null, limit: 0 },

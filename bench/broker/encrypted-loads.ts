@@ -1,0 +1,64 @@
+/** What TLS costs one node: kcat writes and reads the same records through a listener with TLS and through a plain one. */
+import { randomBytes } from 'node:crypto';
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { runSuccessfully } from '../../test/harness/system/program.ts';
+import { findCommand } from '../../test/harness/system/toolchain.ts';
+import { watchCpu } from '../process-usage.ts';
+import { cpuPer, type Load, type Size, type Window } from './load.ts';
+import type { Nodes } from './nodes.ts';
+import { LARGE_BYTES, PARTITIONS, prepareMemory, storedTopic, withNewTopic } from './recorded-loads.ts';
+
+const WRITTEN_RECORDS = 400_000;
+const TIMEOUT_MS = 120_000;
+
+/** `listener` has kcat's options for the connection. */
+type Transfer = (nodes: Nodes, size: Size, listener: readonly string[]) => Promise<Window>;
+
+const write: Transfer = (nodes, size, listener) =>
+  withNewTopic(nodes, PARTITIONS, async (topic) => {
+    const records = Math.ceil(WRITTEN_RECORDS * size.window);
+    const path = join(nodes.home, 'lines');
+    const line = `${randomBytes(LARGE_BYTES / 2).toString('hex')}\n`;
+    if (!existsSync(path)) writeFileSync(path, Buffer.alloc(records * line.length, line));
+    await prepareMemory(records * LARGE_BYTES);
+    return runKcat(nodes, records, [...listener, '-P', '-t', topic, '-X', 'enable.idempotence=true', '-l', path]);
+  });
+
+const read: Transfer = async (nodes, size, listener) => {
+  const { topic, records } = await storedTopic(nodes, LARGE_BYTES, size);
+  return runKcat(nodes, records, [...listener, '-C', '-t', topic, '-o', 'beginning', '-e', '-f', '']);
+};
+
+async function runKcat({ pids }: Nodes, records: number, parameters: readonly string[]): Promise<Window> {
+  const kcat = findCommand('kcat', 'kafkacat');
+  if (kcat === undefined) throw new Error('kcat is not installed');
+  const [used, startedAt] = [watchCpu(pids), performance.now()];
+  await runSuccessfully(kcat, ['-q', ...parameters], { timeoutMs: TIMEOUT_MS });
+  return { count: (records * LARGE_BYTES) / 1e6, seconds: (performance.now() - startedAt) / 1000, cpu: used() };
+}
+
+function encrypted(name: string, verb: string, transfer: Transfer): Load {
+  return {
+    name,
+    title: `kcat ${verb} 1 KB records over TLS`,
+    topology: 'TLS',
+    unit: 'MB',
+    figures: [cpuPer('MB')],
+    warmUp: { flatWindows: 2, maxSeconds: 12 },
+    isComparedWithKafka: false,
+    baseline: {
+      label: 'Sluice without TLS',
+      run: (nodes, size) => transfer(nodes, size, ['-b', `127.0.0.1:${nodes.port}`]),
+    },
+    run(nodes, size) {
+      const trust = ['-X', 'security.protocol=ssl', '-X', `ssl.ca.location=${join(nodes.home, 'ca.crt')}`];
+      return transfer(nodes, size, ['-b', nodes.bootstrap, ...trust]);
+    },
+  };
+}
+
+export const ENCRYPTED_LOADS: readonly Load[] = [
+  encrypted('tls-write', 'writes', write),
+  encrypted('tls-read', 'reads', read),
+];
