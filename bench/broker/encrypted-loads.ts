@@ -4,6 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runSuccessfully } from '../../test/harness/system/program.ts';
 import { findCommand } from '../../test/harness/system/toolchain.ts';
+import { flushPageCache } from '../page-cache.ts';
 import { watchCpu } from '../process-usage.ts';
 import { cpuPer, type Load, type Size, type Window } from './load.ts';
 import type { Nodes } from './nodes.ts';
@@ -21,7 +22,9 @@ const write: Transfer = (nodes, size, listener) =>
     const path = join(nodes.home, 'lines');
     const line = `${randomBytes(LARGE_BYTES / 2).toString('hex')}\n`;
     if (!existsSync(path)) writeFileSync(path, Buffer.alloc(records * line.length, line));
-    await prepareMemory(records * LARGE_BYTES);
+    await flushPageCache();
+    // kcat's own queue takes from this memory, too.
+    await prepareMemory(3 * records * LARGE_BYTES);
     return runKcat(nodes, records, [...listener, '-P', '-t', topic, '-X', 'enable.idempotence=true', '-l', path]);
   });
 
