@@ -7,6 +7,7 @@ export type Mark =
   | 'voting rights cannot be stored'
   | 'node runs already'
   | 'log is created late'
+  | 'log is opened late'
   | 'former leader denies a position'
   | 'coordinator has a new address';
 

@@ -8,15 +8,22 @@ import { ClientTraffic } from '../replication/statistics.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 
 /** Rejects if the size of a disk is unknown. */
-export function localLoad(logs: LogManager, partitions: ServedPartitions, config: BrokerConfig): Promise<DiskLoad[]> {
+export async function localLoad(
+  logs: LogManager,
+  partitions: ServedPartitions,
+  config: BrokerConfig,
+): Promise<DiskLoad[]> {
+  await logs.checkUnopened();
   const online = logs.directories().filter((directory) => directory.online);
   return Promise.all(
-    online.map(async ({ path, logs: stored }) => {
+    online.map(async ({ path, logs: stored, unopened }) => {
       const replicas = stored.map(({ topic, partition, size }) => {
         const found = partitions.find(topic, partition);
         const { bytesIn, bytesOut, requests } = typeof found === 'number' ? new ClientTraffic() : found.traffic;
         return { topic, partition, bytes: size, bytesIn, bytesOut, requests };
       });
+      for (const { topic, partition, summary } of unopened.values())
+        replicas.push({ topic, partition, bytes: summary?.size ?? 0, bytesIn: 0, bytesOut: 0, requests: 0 });
       return { ...(await logs.volume(path)), isCordoned: cordonedDirectories(config).includes(path), replicas };
     }),
   );

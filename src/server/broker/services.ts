@@ -88,7 +88,8 @@ export interface BrokerServices extends FeatureServices {
   readonly logs: LogManager;
   /** Handlers find partitions behind their interface. The rest is for metrics and checkpoints. */
   readonly replicas: ServedPartitions &
-    Pick<Replicas, 'busyFollowers' | 'count' | 'highWatermarkOf' | 'partitions' | 'statistics'>;
+    Pick<Replicas, 'busyFollowers' | 'count' | 'highWatermarkOf' | 'partitions' | 'statistics'> &
+    Pick<Replicas, 'findUnopened' | 'hasUnopened' | 'unopened' | 'untilChecked'>;
   readonly stateLimits: StateLimits;
   readonly fetchSessions: FetchSessions;
   readonly controllerGateway: ControllerGateway;

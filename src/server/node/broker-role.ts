@@ -69,7 +69,7 @@ export class BrokerRole {
     await logs.load();
     lifecycle.check();
     this.#refuseOlderMetadata();
-    const forgottenIds = forgottenProducerIds(logs.all(), this.#services.quorum.image());
+    const { producerIds } = this.#services.quorum.image();
     for (const feature of this.#services.features) feature.onLogsLoaded?.();
     await this.#register();
     lifecycle.check();
@@ -80,11 +80,20 @@ export class BrokerRole {
     // records since then, and must not lead in those epochs.
     this.#followMetadata();
     this.#services.servingGate.open();
-    this.#services.producerIds.start(forgottenIds);
+    this.#services.producerIds.start(forgottenProducerIds(logs.all(), { producerIds }));
+    logs.openListeners.push((partition) => this.#avoidForgottenIds(logs.get(partition), producerIds));
+    void logs.checkUnopened();
     this.#monitorIsolation();
     this.#monitorController();
     this.#services.problems.start();
     lifecycle.onStop(() => this.#services.problems.close());
+  }
+
+  /** For a log that has just been opened. A new producer may have one of its ids by now, and must not look like a duplicate. */
+  #avoidForgottenIds(log: Log | undefined, producerIds: MetadataImage['producerIds']): void {
+    const forgottenIds = log === undefined ? [] : forgottenProducerIds([log], { producerIds });
+    if (forgottenIds.length === 0) return;
+    for (const id of this.#services.producerIds.avoid(forgottenIds)) log?.producers.forget(id);
   }
 
   #createMembership(): ClusterMembership {

@@ -13,11 +13,12 @@ import { supports } from '../metadata/metadata-version.ts';
 import { replicaConfigOf } from '../replication/replica-config.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { LogManager, type LogManagerDependencies } from '../storage/directories/log-manager.ts';
+import type { LateOpening } from '../storage/directories/log-manager-options.ts';
 import type { Log } from '../storage/log/log.ts';
 import type { LogConfig } from '../storage/log/log-config.ts';
 import { disk } from '../system/files/disk.ts';
 import { metadataDirectory } from './identity/node-directories.ts';
-import { isStrayLog } from './identity/older-metadata.ts';
+import { forgottenProducerIds, isStrayLog } from './identity/older-metadata.ts';
 
 /** The parts of a broker that start after its log manager. */
 export interface LogManagerContext {
@@ -49,6 +50,7 @@ export function createLogManager(context: LogManagerContext, dependencies: LogMa
       // A worker thread would not follow a simulated clock.
       ...(dependencies.fileSystem !== disk && { cleaningEngine: undefined }),
       configOf: (topic, hasStoredStart) => configAtLoad(topic, config(), image(), hasStoredStart),
+      lateOpening: () => lateOpening(brokerId, config(), image(), logs.previousBrokerEpoch),
       isStray: (log) => isStrayLog(log, brokerId, image()),
       assignedDirectory: (partition) => assignedDirectory(partition, brokerId, image()),
       onMoved,
@@ -66,6 +68,27 @@ export function createLogManager(context: LogManagerContext, dependencies: LogMa
     dependencies,
   );
   return logs;
+}
+
+/** Replication needs the logs of partitions with several replicas at once, so only sole replicas are opened late. */
+function lateOpening(
+  brokerId: BrokerId,
+  config: BrokerConfig,
+  image: MetadataImage,
+  cleanEpoch: number,
+): LateOpening | undefined {
+  // Otherwise the start needs the topic ids of all logs, to find out whether the metadata is older than they are.
+  const knowsLastRun = image.brokers.get(brokerId)?.epoch === cleanEpoch && !config.get('sluice.older.metadata.accept');
+  if (!knowsLastRun) return undefined;
+  const { producerIds } = image;
+  return {
+    topicIdOf: ({ topic, partition }) => {
+      const known = image.topics.byName.get(topic);
+      const replicas = known?.partitions[partition]?.replicas;
+      return replicas?.length === 1 && replicas[0] === brokerId ? known?.id : undefined;
+    },
+    mustStayOpen: (log) => forgottenProducerIds([log], { producerIds }).length > 0,
+  };
 }
 
 function awaitsDirectory(brokerId: BrokerId, image: MetadataImage): boolean {

@@ -180,6 +180,7 @@ function createRequestHandlers(
     quotas,
     controllerGateway,
     servingGate,
+    replicas: services.replicas,
     controllerProblem,
     interceptor,
   };

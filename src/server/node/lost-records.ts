@@ -25,7 +25,12 @@ export function watchLostRecords(logs: () => Iterable<Log>, image: () => Metadat
   const look = (): void => {
     problems = [...logs()].flatMap((log) => problemsOf(log, image()));
   };
-  return { start: look, inspect: async () => look(), problems: () => problems };
+  // A log that is opened late shows its loss only then.
+  const onPartitionChanged: Feature['onPartitionChanged'] = ({ log }) => {
+    const found = problemsOf(log, image());
+    if (found.length > 0) problems = [...problems.filter(({ subject }) => subject !== found[0]!.subject), ...found];
+  };
+  return { start: look, onPartitionChanged, inspect: async () => look(), problems: () => problems };
 }
 
 function problemsOf({ topic, partition, reader }: Log, { topics }: MetadataImage): Problem[] {

@@ -2,10 +2,12 @@ import type { Clock } from '../../common/base/clock.ts';
 import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../common/base/errors.ts';
 import type { Logger } from '../../common/base/logging/logger.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { type BrokerId, type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
+import { isPlain, type LogSummary, type UnopenedLog } from '../storage/directories/unopened-log.ts';
 import type { Log } from '../storage/log/log.ts';
 import type { LogConfig } from '../storage/log/log-config.ts';
 import { TurnBudget } from '../system/scheduling/turn-budget.ts';
@@ -89,9 +91,40 @@ class OfflinePartition {
   }
 }
 
-type HostedPartition = Partition | OfflinePartition | PendingPartition;
+/** A partition whose log is unopened. It becomes a `Partition` when the log is open, and the listeners hear of it only then. */
+export class UnopenedPartition {
+  readonly pending: PendingPartition;
+  /** The log belongs to an earlier partition with this name, and is about to go. */
+  readonly isNew: boolean;
+  readonly log: UnopenedLog;
+  /** The listeners get this config first, so that they see a change as one. */
+  readonly firstConfig: ReplicaConfig;
+
+  constructor(pending: PendingPartition, isNew: boolean, log: UnopenedLog) {
+    this.pending = pending;
+    this.isNew = isNew;
+    this.log = log;
+    this.firstConfig = pending.config;
+  }
+
+  /** Undefined until the log is checked. */
+  get summary(): LogSummary | undefined {
+    return this.isIdle ? this.log.summary : undefined;
+  }
+
+  /** Whether its log may stay unopened. */
+  get isIdle(): boolean {
+    const { id, state, config } = this.pending;
+    const isAlone = state.replicas.length === 1 && state.isRecovering !== true;
+    return isAlone && !this.isNew && id.topicId === this.log.topicId && isPlain(config.log);
+  }
+}
+
+type HostedPartition = Partition | OfflinePartition | UnopenedPartition | PendingPartition;
 
 const MAX_LOGGED_NAMES = 20;
+/** A request waits this long for logs to open. Then it gets an error after which clients retry. */
+const MAX_OPEN_WAIT_MS = 10_000;
 
 /** The partitions that the controller has assigned to this broker. */
 export class Replicas implements ServedPartitions {
@@ -104,7 +137,11 @@ export class Replicas implements ServedPartitions {
   readonly #backlog: LogBacklog;
   /** Removed partitions whose logs wait for their deletion, by name. None of them is hosted. */
   readonly #obsolete = new Map<string, TopicPartition>();
+  /** Those of `#topics` that have a log, so that periodic work does not visit the others. */
+  readonly #partitions = new Set<Partition>();
   #count = 0;
+  #unopenedCount = 0;
+  #isStopped = false;
   /** Names for `logMissing`. */
   readonly #inMissingDirectories = new Set<string>();
   #recreatedEmpty: string[] = [];
@@ -127,18 +164,65 @@ export class Replicas implements ServedPartitions {
     return this.#count;
   }
 
-  /** Does not include partitions without a log. */
-  *partitions(): Iterable<Partition> {
+  /** Does not include partitions without an open log. */
+  partitions(): Iterable<Partition> {
+    return this.#partitions.values();
+  }
+
+  *unopened(): Iterable<UnopenedPartition> {
     for (const partitions of this.#topics.values()) {
-      for (const hosted of partitions.values()) if (hosted instanceof Partition) yield hosted;
+      for (const hosted of partitions.values()) if (hosted instanceof UnopenedPartition) yield hosted;
     }
+  }
+
+  get hasUnopened(): boolean {
+    return this.#unopenedCount > 0;
+  }
+
+  findUnopened(topic: string, partition: number): UnopenedPartition | undefined {
+    const hosted = this.#unopenedCount === 0 ? undefined : this.#topics.get(topic)?.get(partition);
+    return hosted instanceof UnopenedPartition ? hosted : undefined;
+  }
+
+  untilOpen(partitions: readonly TopicPartition[]): Promise<unknown> | undefined {
+    const { logs, clock } = this.#dependencies;
+    const unopened = partitions.filter(({ topic, partition }) => this.findUnopened(topic, partition) !== undefined);
+    return unopened.length === 0 ? undefined : withTimeout(clock, MAX_OPEN_WAIT_MS, logs.openLate(unopened));
+  }
+
+  untilChecked(partitions: readonly TopicPartition[]): Promise<unknown> | undefined {
+    const { logs, clock } = this.#dependencies;
+    const unchecked = partitions.filter(({ topic, partition }) => {
+      const found = this.findUnopened(topic, partition);
+      return found !== undefined && found.summary === undefined;
+    });
+    return unchecked.length === 0 ? undefined : withTimeout(clock, MAX_OPEN_WAIT_MS, logs.checkUnopened(unchecked));
+  }
+
+  /** A log is no longer unopened. Returns true if its partition has a new log instead. */
+  logOpened(id: TopicPartition): boolean {
+    const hosted = this.findUnopened(id.topic, id.partition);
+    if (hosted === undefined || this.#isStopped) return false;
+    const { pending, isNew, firstConfig } = hosted;
+    const hasLog = this.#dependencies.logs.get(id) !== undefined;
+    const opened = this.#open(hasLog ? { ...pending, config: firstConfig } : pending, { isNew });
+    if (hasLog && firstConfig !== pending.config) this.#configure(opened, pending.config);
+    this.logMissing();
+    return !hasLog && opened instanceof Partition;
+  }
+
+  #updateUnopened(hosted: UnopenedPartition): void {
+    hosted.log.config = hosted.pending.config.log;
+    if (!hosted.isIdle) void this.#dependencies.logs.openLate([hosted.log]);
   }
 
   find(topic: string, partition: number): Partition | ErrorCode {
     const known = this.#topics.get(topic)?.get(partition);
     const hosted = isPending(known) ? this.#open(known, { isNew: true }) : known;
+    if (hosted instanceof Partition) return hosted.log.failure === undefined ? hosted : ErrorCode.KAFKA_STORAGE_ERROR;
     if (hosted instanceof OfflinePartition) return ErrorCode.KAFKA_STORAGE_ERROR;
-    if (hosted !== undefined) return hosted.log.failure === undefined ? hosted : ErrorCode.KAFKA_STORAGE_ERROR;
+    // The retry finds it open.
+    if (hosted !== undefined) void this.#dependencies.logs.openLate([hosted.log]);
     return this.#dependencies.topicLookup.hasPartition(topic, partition)
       ? ErrorCode.NOT_LEADER_OR_FOLLOWER
       : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
@@ -165,6 +249,11 @@ export class Replicas implements ServedPartitions {
     const known = this.#topics.get(id.topic)?.get(id.partition);
     if (isPending(known) && known.id.topicId === id.topicId) {
       known.state = state;
+      return;
+    }
+    if (known instanceof UnopenedPartition && known.pending.id.topicId === id.topicId) {
+      known.pending.state = state;
+      this.#updateUnopened(known);
       return;
     }
     if (known instanceof Partition && known.topicId === id.topicId) {
@@ -221,13 +310,27 @@ export class Replicas implements ServedPartitions {
 
   #store<Hosted extends HostedPartition>({ topic, partition }: PartitionId, hosted: Hosted): Hosted {
     const partitions = getOrCreate(this.#topics, topic, () => new Map());
+    this.#forget(partitions.get(partition));
     partitions.set(partition, hosted);
+    if (hosted instanceof Partition) this.#partitions.add(hosted);
+    else if (hosted instanceof UnopenedPartition) this.#unopenedCount++;
     return hosted;
   }
 
+  #forget(hosted: HostedPartition | undefined): void {
+    if (hosted instanceof Partition) this.#partitions.delete(hosted);
+    else if (hosted instanceof UnopenedPartition) this.#unopenedCount--;
+  }
+
   /** Opens or creates the log. */
-  #open(pending: PendingPartition, { isNew }: { readonly isNew: boolean }): Partition | OfflinePartition {
+  #open(pending: PendingPartition, { isNew }: { readonly isNew: boolean }): Exclude<HostedPartition, PendingPartition> {
     const { id, state, config } = pending;
+    const unopened = this.#dependencies.logs.unopened(id);
+    if (unopened !== undefined) {
+      const hosted = this.#store(id, new UnopenedPartition(pending, isNew, unopened));
+      this.#updateUnopened(hosted);
+      return hosted;
+    }
     const name = partitionName(id.topic, id.partition);
     const hasLog = this.#dependencies.logs.get(id) !== undefined;
     if (pending.isInMissingDirectory && !hasLog) {
@@ -321,6 +424,7 @@ export class Replicas implements ServedPartitions {
 
   /** Creates no more logs, because the log directories are about to close. Pending ones are created at the next start. */
   stop(): void {
+    this.#isStopped = true;
     this.#backlog.stop();
     // The next start would keep them as strays.
     for (const name of this.#obsolete.keys()) this.#deleteObsolete(name);
@@ -345,16 +449,19 @@ export class Replicas implements ServedPartitions {
 
   /** Applies a new configuration to all partitions of a topic. */
   configure(topic: string, config: ReplicaConfig): void {
-    for (const partition of this.#topics.get(topic)?.values() ?? []) {
-      if (!(partition instanceof Partition)) {
-        (partition instanceof OfflinePartition ? partition.pending : partition).config = config;
-        continue;
-      }
-      partition.log.setConfig(config.log);
-      partition.throttle = this.#throttleOf(partition, config);
-      partition.commits.setMinInSyncReplicas(config.minInSyncReplicas);
-      this.notifyChanged(partition);
+    for (const hosted of this.#topics.get(topic)?.values() ?? []) this.#configure(hosted, config);
+  }
+
+  #configure(hosted: HostedPartition, config: ReplicaConfig): void {
+    if (!(hosted instanceof Partition)) {
+      (isPending(hosted) ? hosted : hosted.pending).config = config;
+      if (hosted instanceof UnopenedPartition) this.#updateUnopened(hosted);
+      return;
     }
+    hosted.log.setConfig(config.log);
+    hosted.throttle = this.#throttleOf(hosted, config);
+    hosted.commits.setMinInSyncReplicas(config.minInSyncReplicas);
+    this.notifyChanged(hosted);
   }
 
   /** Removes all partitions of a topic. */
@@ -368,6 +475,7 @@ export class Replicas implements ServedPartitions {
     const partitions = this.#topics.get(topic);
     const hosted = partitions?.get(partition);
     if (partitions === undefined || hosted === undefined) return;
+    this.#forget(hosted);
     partitions.delete(partition);
     if (partitions.size === 0) this.#topics.delete(topic);
     this.#count--;
@@ -441,7 +549,8 @@ export class Replicas implements ServedPartitions {
 }
 
 function isPending(hosted: HostedPartition | undefined): hosted is PendingPartition {
-  return hosted !== undefined && !(hosted instanceof Partition) && !(hosted instanceof OfflinePartition);
+  if (hosted === undefined || hosted instanceof Partition) return false;
+  return !(hosted instanceof OfflinePartition || hosted instanceof UnopenedPartition);
 }
 
 /**

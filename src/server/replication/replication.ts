@@ -106,6 +106,9 @@ export class Replication {
         },
       },
     );
+    logs.openListeners.push((partition) => {
+      if (this.replicas.logOpened(partition)) this.#onLogsCreated?.();
+    });
     logs.askOtherReplicas = (log) => askOtherReplicas(log, { ...dependencies, brokerId, replicas: this.replicas });
   }
 

@@ -25,7 +25,7 @@ export interface TierDependencies {
   /** Others than for uploads, because a write to a directory that hangs blocks its thread. */
   readonly downloadThreads?: TransferThreads | undefined;
   readonly catalog: Catalog;
-  readonly replicas: Pick<Replicas, 'partitions'>;
+  readonly replicas: Pick<Replicas, 'partitions' | 'unopened' | 'untilOpen'>;
   readonly controller: ControllerChecks;
   readonly identity: () => BrokerIdentity;
   readonly needsOfBackups: () => Promise<readonly BackupNeed[]>;

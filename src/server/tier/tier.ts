@@ -68,7 +68,7 @@ export class Tier {
       ownership: this.#ownership,
       dependents: new Dependents(this.context),
     };
-    this.#removal = new TierRemoval(context, () => context.replicas.partitions());
+    this.#removal = new TierRemoval(context, context.replicas);
     void this.#removal.run();
     void this.#ownership.run(() => this.#mayClaimStore());
     const { clock, catalog, config } = this.context;

@@ -104,6 +104,8 @@ export interface FileSystem {
    * returns undefined if they are done. Otherwise ask again when the result resolves. Throws if they failed.
    */
   pendingChanges?(path: string): Promise<void> | undefined;
+  /** Resolves when synchronous reads of a directory, or also of its small files, are unlikely to wait for the disk. Never rejects. */
+  prefetch?(directory: string, what: 'names' | 'files'): Promise<void>;
   /** Whether names such as `aux.log` stand for devices, as on Windows. */
   readonly reservesDeviceNames?: boolean;
 }

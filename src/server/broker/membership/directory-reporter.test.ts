@@ -49,7 +49,7 @@ function setUp(recorded: readonly string[], directories: readonly Directory[]) {
   const broker = { requests, epoch: 7, partitionEpoch: 0, rejects: false, report, pass };
   const own = directories.map(({ id, online = true, partitions = [] }) => {
     const logs = partitions.map((partition) => ({ topic: 't', partition }));
-    return { path: `/${id}`, id, online, logs, futures: [] } as unknown as LogDirectoryState;
+    return { path: `/${id}`, id, online, logs, unopened: new Map(), futures: [] } as unknown as LogDirectoryState;
   });
   const assign = async (request: Pick<AssignReplicasToDirsRequest, 'directories'>) => {
     if (broker.rejects) return { errorCode: ErrorCode.NOT_CONTROLLER };

@@ -122,9 +122,9 @@ export class DirectoryReporter {
     const online = directories.flatMap(({ id, online: isOnline }) => (isOnline && id !== undefined ? [id] : []));
     const allOnline = directories.every(({ online: isOnline }) => isOnline);
     const actual = new Map<string, Uuid>();
-    for (const { id, online: isOnline, logs } of directories) {
+    for (const { id, online: isOnline, logs, unopened } of directories) {
       if (!isOnline || id === undefined) continue;
-      for (const { topic, partition } of logs) actual.set(`${topic}/${partition}`, id);
+      for (const { topic, partition } of [...logs, ...unopened.values()]) actual.set(`${topic}/${partition}`, id);
     }
     const outdated = directories.flatMap(({ formerIds = [] }) => formerIds);
     const defaultDirectory = online.length === 1 ? online[0]! : UNASSIGNED_DIRECTORY;

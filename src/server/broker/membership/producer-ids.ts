@@ -31,9 +31,10 @@ interface Block extends ProducerIdBlock {
 export class ProducerIds {
   readonly #dependencies: ProducerIdsDependencies;
   /** The block in use and the next one. */
-  readonly #blocks: Block[] = [];
+  #blocks: Block[] = [];
   #allocating: Promise<void> | undefined;
   #forgottenIds: readonly ProducerId[] = [];
+  #lastAssigned: ProducerId = -1;
   #isFailing = false;
   #isClosed = false;
 
@@ -46,8 +47,16 @@ export class ProducerIds {
    * have these ids, and would drop the records of a new producer as duplicates.
    */
   start(forgottenIds: readonly ProducerId[] = []): void {
-    this.#forgottenIds = forgottenIds;
+    this.avoid(forgottenIds);
+  }
+
+  /** For the forgotten ids of a log that is loaded later. Returns those that may have been assigned meanwhile. */
+  avoid(forgottenIds: readonly ProducerId[]): ProducerId[] {
+    this.#forgottenIds = [...new Set([...this.#forgottenIds, ...forgottenIds])];
+    const isUnused = ({ first, count }: Block) => forgottenIds.every((id) => id < first || id >= first + count);
+    this.#blocks = this.#blocks.filter(isUnused);
     this.#prefetch();
+    return forgottenIds.filter((id) => id <= this.#lastAssigned);
   }
 
   close(): void {
@@ -59,6 +68,7 @@ export class ProducerIds {
     while (this.#blocks.length === 0) await this.#allocate();
     const block = this.#blocks[0]!;
     const id = block.next++;
+    this.#lastAssigned = id;
     const used = block.next - block.first;
     if (used === block.count) this.#blocks.shift();
     if (used >= block.count * PREFETCH_SHARE) this.#prefetch();

@@ -3,6 +3,7 @@
  * the connection after a malformed request or an unsupported version. Only ApiVersions gets a response in that case, because
  * clients use it to find a supported version.
  */
+
 import { formatEndpoint } from '../../../common/base/endpoint.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { ReplyPart } from '../../../common/base/files/file-region.ts';
@@ -25,6 +26,7 @@ import { includesVersion } from '../../../common/protocol/versions.ts';
 import { type Access, FULL_ACCESS } from '../../../common/security/access.ts';
 import type { Connection, RequestHandler } from '../../connections/connection.ts';
 import type { Reply } from '../../connections/reply-queue.ts';
+import type { Replicas } from '../../replication/replicas.ts';
 import type { RequestAudit } from '../audit/request-audit.ts';
 import type { ClientQuotas, RequestUsage } from '../quotas/client-quotas.ts';
 import { throttleOnArrival, throttleResponse, throttleWrite } from '../quotas/throttle-response.ts';
@@ -90,6 +92,8 @@ export interface DispatchOptions {
   readonly controllerGateway?: ControllerForwarder;
   /** Default: requests do not wait. */
   readonly servingGate?: ServingGate;
+  /** Default: all logs are open. */
+  readonly replicas?: Pick<Replicas, 'hasUnopened' | 'untilOpen'>;
   /** Returns why the controller cannot change metadata now. Clients get this text as the error message. */
   readonly controllerProblem?: () => string | undefined;
 }
@@ -271,7 +275,7 @@ class Dispatch {
         : { request: request.body, denied: undefined };
       const cancellation = cancellationOf(connection);
       const context: RequestContext = { header, connection, cancellation, access, usage, needsRequestUntil: undefined };
-      const outcome = checked.request === undefined ? NO_REPLY : handler.handle(checked.request, context);
+      const outcome = checked.request === undefined ? NO_REPLY : this.#callHandler(handler, checked.request, context);
       if (handler.traits.releaseRequest !== undefined) recycle(request, context);
       if (checked.denied !== undefined) return this.#addDenied(request, checked, outcome);
       if (!(outcome instanceof Promise)) return this.#encode(request, outcome);
@@ -282,6 +286,16 @@ class Dispatch {
     } catch (error) {
       return this.#fail(request, error);
     }
+  }
+
+  #callHandler(handler: Handler, request: unknown, context: RequestContext): ReturnType<Handler['handle']> {
+    const { replicas } = this.#options;
+    const { partitionsOf } = handler.traits;
+    const opening =
+      partitionsOf && replicas?.hasUnopened ? replicas.untilOpen(partitionsOf(request as never)) : undefined;
+    return opening === undefined
+      ? handler.handle(request, context)
+      : opening.then(() => handler.handle(request, context));
   }
 
   /** Adds the errors for those parts of the request that the client had no right for. */

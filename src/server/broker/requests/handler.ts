@@ -1,3 +1,4 @@
+import type { TopicPartition } from '../../../common/base/units.ts';
 import type { Reader } from '../../../common/protocol/reader.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../../../common/protocol/schema.ts';
 import type { Access } from '../../../common/security/access.ts';
@@ -69,7 +70,9 @@ export interface CheckedRequest {
   readonly denied: Readonly<Record<string, unknown>> | undefined;
 }
 
-export interface HandlerTraits {
+export interface HandlerTraits<Request = never> {
+  /** The partitions of a request. If some logs are unopened, it waits for them. Not for an API that is pipelined. */
+  readonly partitionsOf?: (request: Request) => readonly TopicPartition[];
   /**
    * Serves the usual requests without decoding them. It reads the whole body before it calls `accept`, and changes nothing
    * before that. If it does not accept, `handle` gets the request. The bytes are valid only until it returns.
@@ -112,7 +115,7 @@ export function handler<Req extends Fields, Res extends Fields>(
     request: DecodedFields<Req>,
     context: RequestContext,
   ) => Outcome<EncodableFields<Res>> | Promise<Outcome<EncodableFields<Res>>>,
-  traits: HandlerTraits = {},
+  traits: HandlerTraits<DecodedFields<Req>> = {},
 ): Handler {
   // Dispatch does not know these types. It is still safe, because it decodes and encodes with the same `api`.
   return { api, rights, traits, handle: handle as Handler['handle'] } as unknown as Handler;

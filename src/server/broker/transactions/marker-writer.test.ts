@@ -16,7 +16,7 @@ const MARKER = {
 };
 
 function writerFor(partitions: readonly unknown[]): MarkerWriter {
-  const replicas = { find: (_topic: string, partition: number) => partitions[partition] };
+  const replicas = { find: (_topic: string, partition: number) => partitions[partition], untilOpen: () => undefined };
   const dependencies = { clock: systemClock, replicas, groups: {} };
   return new MarkerWriter({ timeoutMs: 1000 }, dependencies as unknown as MarkerWriterDependencies);
 }

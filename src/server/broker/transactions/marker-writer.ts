@@ -48,6 +48,11 @@ export class MarkerWriter {
   }
 
   async write(markers: readonly Marker[]): Promise<WriteTxnMarkersResponse> {
+    const partitions = markers
+      .flatMap(({ topics }) => topics)
+      .flatMap(({ name, partitionIndexes }) => partitionIndexes.map((partition) => ({ topic: name, partition })));
+    const opening = this.#dependencies.replicas.untilOpen(partitions);
+    if (opening !== undefined) await opening;
     const pending = new Acknowledgements(ALL_REPLICAS);
     const ends: Promise<void>[] = [];
     const results = markers.map((marker) => ({

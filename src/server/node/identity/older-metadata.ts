@@ -28,7 +28,10 @@ export function refuseOlderMetadata(config: BrokerConfig, image: MetadataImage, 
 }
 
 /** The producer ids in the logs that the metadata takes for unused, because it is older or was truncated. */
-export function forgottenProducerIds(logs: Iterable<Log>, { producerIds: { next } }: MetadataImage): ProducerId[] {
+export function forgottenProducerIds(
+  logs: Iterable<Log>,
+  { producerIds: { next } }: Pick<MetadataImage, 'producerIds'>,
+): ProducerId[] {
   const forgotten = new Set<ProducerId>();
   for (const log of logs)
     for (const { producerId } of log.producers.active())

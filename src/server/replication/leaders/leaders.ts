@@ -111,6 +111,8 @@ export class Leaders {
 
   /** NONE means that the batch is committed. After a timeout, it may still be. */
   async append(target: Target, records: Buffer): Promise<ErrorCode> {
+    const opening = this.#dependencies.replicas.untilOpen([target]);
+    if (opening !== undefined) await opening;
     const route = this.route(target);
     if (typeof route === 'number') return route;
     const { topic, topicId, partition, broker, local } = route;
@@ -139,6 +141,8 @@ export class Leaders {
 
   /** Like `read`, with what a consumer learns about the transactions. */
   async readIsolated(target: Target, read: IsolatedRead): Promise<Fetched | ErrorCode> {
+    const opening = this.#dependencies.replicas.untilOpen([target]);
+    if (opening !== undefined) await opening;
     const route = this.route(target);
     if (typeof route === 'number') return route;
     const { topic, topicId, partition, currentLeaderEpoch, local } = route;
@@ -183,6 +187,8 @@ export class Leaders {
    * The calls of one turn of the event loop share their requests.
    */
   async offset(target: Target, at: 'earliest' | 'latest'): Promise<FoundOffset> {
+    const opening = this.#dependencies.replicas.untilOpen([target]);
+    if (opening !== undefined) await opening;
     const route = this.route(target);
     if (typeof route === 'number') return route;
     const { topic, partition, broker, local } = route;

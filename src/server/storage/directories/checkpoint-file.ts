@@ -43,8 +43,20 @@ export interface PartitionOffset {
   readonly offset: Offset;
 }
 
-export function encodeOffsets(entries: readonly PartitionOffset[]): Buffer {
-  return encodeCheckpoint(entries.map(({ topic, partition, offset }) => `${topic} ${partition} ${offset}`));
+/** Entries that are encoded once for many writes. */
+export interface OffsetLines {
+  readonly count: number;
+  readonly bytes: Buffer;
+}
+
+export function encodeOffsetLines(entries: readonly PartitionOffset[]): OffsetLines {
+  const lines = entries.map(({ topic, partition, offset }) => `${topic} ${partition} ${offset}\n`);
+  return { count: lines.length, bytes: Buffer.from(lines.join('')) };
+}
+
+export function encodeOffsets(entries: readonly PartitionOffset[], more = encodeOffsetLines([])): Buffer {
+  const { count, bytes } = encodeOffsetLines(entries);
+  return Buffer.concat([Buffer.from(`${VERSION}\n${count + more.count}\n`), bytes, more.bytes]);
 }
 
 /** Throws SluiceError CORRUPT_CHECKPOINT. */

@@ -2,6 +2,7 @@
  * One directory of `log.dirs`: its lock, identity, checkpoints and logs. An error of the disk takes the directory and all its
  * logs out of service, and no other directory. `LogManager` decides which directory a partition uses.
  */
+
 import type { Clock } from '../../../common/base/clock.ts';
 import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
@@ -21,7 +22,13 @@ import { parsePartitionDirectory } from '../log/log-files.ts';
 import { makeDurable } from '../log/open-log.ts';
 import { NO_BROKER_EPOCH, takeCleanShutdown, writeCleanShutdown } from '../recovery/clean-shutdown.ts';
 import { CACHE_DIRECTORY } from '../remote/range-cache.ts';
-import { encodeOffsets, type PartitionOffset, readOffsets } from './checkpoint-file.ts';
+import {
+  encodeOffsetLines,
+  encodeOffsets,
+  type OffsetLines,
+  type PartitionOffset,
+  readOffsets,
+} from './checkpoint-file.ts';
 import { DirectoryWriter, type DirectoryWriterDependencies, type WriterThreadMode } from './directory-writer.ts';
 import { DiskReserve } from './disk-reserve.ts';
 import {
@@ -33,6 +40,7 @@ import {
 } from './meta-properties.ts';
 import { concernsOnePartition } from './partition-errors.ts';
 import { isUnsynced, MIN_LOGS_IN_BULK, syncInBulk } from './sync-in-bulk.ts';
+import type { UnopenedLog } from './unopened-log.ts';
 
 export const RECOVERY_POINT_FILE = 'recovery-point-offset-checkpoint';
 export const START_OFFSET_FILE = 'log-start-offset-checkpoint';
@@ -69,6 +77,9 @@ export class LogDirectory {
   readonly copies = new Set<Log>();
   /** The logs that could not be loaded, by partition name. They keep their entries in the checkpoints. */
   readonly unloaded = new Map<string, TopicPartition>();
+  readonly #unopened = new Map<string, UnopenedLog>();
+  /** The entries of the unopened logs, by file name. */
+  readonly #unopenedLines = new Map<string, OffsetLines>();
   /** The checkpoints at start, by file name. */
   readonly #offsetsAtStart = new Map<string, ReadonlyMap<string, Offset>>();
   /** Of the metadata log, if it is in this directory. */
@@ -160,6 +171,25 @@ export class LogDirectory {
     return this.failure === undefined;
   }
 
+  /** By partition name. They keep their entries in the checkpoints. */
+  get unopened(): ReadonlyMap<string, UnopenedLog> {
+    return this.#unopened;
+  }
+
+  addUnopened(name: string, log: UnopenedLog): void {
+    this.#unopened.set(name, log);
+    this.#unopenedLines.clear();
+  }
+
+  removeUnopened(name: string): void {
+    this.#unopened.delete(name);
+    this.#unopenedLines.clear();
+  }
+
+  get logCount(): number {
+    return this.logs.size + this.#unopened.size;
+  }
+
   /** The id with which the broker registers this directory. */
   get id(): Uuid | undefined {
     return this.properties?.replicaDirectoryId ?? this.properties?.directoryId;
@@ -181,10 +211,10 @@ export class LogDirectory {
   }
 
   /** The log of another topic that has the directory which this partition would need. */
-  logInPlaceOf({ topic, partition }: TopicPartition): Log | undefined {
+  logInPlaceOf({ topic, partition }: TopicPartition): TopicPartition | undefined {
     if (!this.ignoresCase) return undefined;
     const folded = topic.toLowerCase();
-    return [...this.logs.values()].find(
+    return [...this.logs.values(), ...this.#unopened.values()].find(
       (log) => log.partition === partition && log.topic !== topic && log.topic.toLowerCase() === folded,
     );
   }
@@ -307,7 +337,7 @@ export class LogDirectory {
     );
   }
 
-  /** Call after an entry of `unloaded` was removed. */
+  /** Call after an entry of `unloaded` or `unopened` was removed. */
   updateCheckpoints(): void {
     void this.checkpointRecoveryPoints();
     void this.checkpointStartOffsets();
@@ -409,7 +439,18 @@ export class LogDirectory {
       const offset = this.#offsetsAtStart.get(file)?.get(name);
       if (offset !== undefined) entries.push({ ...partition, offset });
     }
-    return encodeOffsets(entries);
+    const unopened = getOrCreate(this.#unopenedLines, file, () => this.#encodeUnopened(file));
+    return encodeOffsets(entries, unopened);
+  }
+
+  #encodeUnopened(file: string): OffsetLines {
+    const entries: PartitionOffset[] = [];
+    const stored = this.#offsetsAtStart.get(file);
+    for (const [name, { topic, partition, segmentsWithAborts }] of this.#unopened) {
+      const found = (file === ABORTS_FILE ? segmentsWithAborts : stored?.get(name)) ?? [];
+      for (const offset of typeof found === 'number' ? [found] : found) entries.push({ topic, partition, offset });
+    }
+    return encodeOffsetLines(entries);
   }
 
   /** Call after an unclean shutdown before the logs are used, because their files may be in the page cache only. */
@@ -501,7 +542,7 @@ export class LogDirectory {
 
   /** Call after a cancelled start. If it changed no log, the next start need not check them. */
   keepCleanShutdown(): void {
-    if (!this.online || this.loaded || !this.wasCleanShutdown) return;
+    if (!this.online || this.loaded || !this.wasCleanShutdown || this.isSuspect) return;
     const isChanged = Array.from(this.logs.values(), Log.partsOf).some(isUnsynced);
     if (!isChanged) this.markClean(this.previousBrokerEpoch);
   }
@@ -549,7 +590,7 @@ function segmentsWithAborts(log: Log): Offset[] {
 export function emptiest(directories: readonly LogDirectory[]): LogDirectory | undefined {
   let best: LogDirectory | undefined;
   for (const directory of directories) {
-    if (directory.online && (best === undefined || directory.logs.size < best.logs.size)) best = directory;
+    if (directory.online && (best === undefined || directory.logCount < best.logCount)) best = directory;
   }
   return best;
 }

@@ -1,4 +1,5 @@
 /** Options and dependencies of `LogManager`. */
+
 import type { Clock } from '../../../common/base/clock.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
@@ -14,6 +15,7 @@ import type { LogConfig } from '../log/log-config.ts';
 import type { WriterThreadMode } from './directory-writer.ts';
 import type { MovingLog } from './log-moves.ts';
 import type { TaskTimes } from './log-tasks.ts';
+import type { UnopenedLog } from './unopened-log.ts';
 
 export interface LogManagerOptions extends TaskTimes {
   /** Paths of the log directories (`log.dirs`). */
@@ -28,7 +30,9 @@ export interface LogManagerOptions extends TaskTimes {
   /**
    * Whether a log belongs to no partition of this broker. See `setAsideStrays`.
    */
-  readonly isStray?: (log: Log) => boolean;
+  readonly isStray?: (log: StoredLog) => boolean;
+  /** Called once, after a clean shutdown. If there is none, the start opens all logs. */
+  readonly lateOpening?: () => LateOpening | undefined;
   /** The directory id in the partition's metadata. It decides which log to use if two directories have one. */
   readonly assignedDirectory?: (partition: TopicPartition) => Uuid | undefined;
   /** What to write to replication-offset-checkpoint; default the log's `highWatermark`. */
@@ -68,6 +72,15 @@ export interface LogManagerOptions extends TaskTimes {
   readonly maxIndexBytes?: number;
 }
 
+export type StoredLog = Pick<Log, 'topic' | 'partition' | 'topicId'>;
+
+export interface LateOpening {
+  /** The id of a partition's topic. Undefined if the partition needs its log from the start. */
+  topicIdOf(partition: TopicPartition): Uuid | undefined;
+  /** Whether the broker must see this log, although no request needs it. */
+  mustStayOpen(log: Log): boolean;
+}
+
 export interface OpenProgress {
   readonly directory: string;
   readonly loaded: number;
@@ -99,6 +112,8 @@ export interface LogDirectoryState {
   /** A write has made no progress for some seconds. */
   readonly isStalled?: boolean;
   readonly logs: readonly Log[];
+  /** The other logs, by partition name. It changes when one is opened. */
+  readonly unopened: ReadonlyMap<string, UnopenedLog>;
   /** Copies of logs that are being moved to this directory. */
   readonly futures: readonly MovingLog[];
 }

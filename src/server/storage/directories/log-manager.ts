@@ -5,6 +5,7 @@
 
 import { assert } from '../../../common/base/assert.ts';
 import type { Clock } from '../../../common/base/clock.ts';
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
@@ -26,7 +27,7 @@ import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import { Log } from '../log/log.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import { renamedDirectoryName } from '../log/log-files.ts';
-import { createLog, type OpenLogOptions, openLog } from '../log/open-log.ts';
+import { createLog, openLog } from '../log/open-log.ts';
 import { type LastRegistration, NO_BROKER_EPOCH } from '../recovery/clean-shutdown.ts';
 import { renameDuplicates } from '../recovery/duplicate-logs.ts';
 import { beginIncarnation, newestBrokerEpoch, storedIncarnationIds } from '../recovery/incarnations.ts';
@@ -44,11 +45,18 @@ import {
   storageFailed,
   tooManyOpenFiles,
 } from './log-directory-errors.ts';
-import type { LogDirectoryState, LogManagerDependencies, LogManagerOptions } from './log-manager-options.ts';
+import type {
+  LateOpening,
+  LogDirectoryState,
+  LogManagerDependencies,
+  LogManagerOptions,
+} from './log-manager-options.ts';
 import { isMovable, LogMoves } from './log-moves.ts';
+import { LATE_LOADS_PER_DIRECTORY, LogOpener } from './log-opener.ts';
 import { startLogTasks } from './log-tasks.ts';
 import { directoryConflict, setMark } from './meta-properties.ts';
 import { openFileLimit } from './process-limits.ts';
+import { isPlain, type StoredOffsets, type UnopenedLog } from './unopened-log.ts';
 
 export type {
   LogDirectoryState,
@@ -58,6 +66,8 @@ export type {
 } from './log-manager-options.ts';
 
 const LOADS_PER_DIRECTORY = 4;
+/** Of the logs that stay unopened. So a small broker reports any damage before it serves. */
+const MAX_CHECKS_AT_START = 64;
 const CLOSES_PER_DIRECTORY = 16;
 const MAX_INDEX_BYTES = 64 * 2 ** 20;
 /** The metadata log is in the same directory, but another module owns it. */
@@ -69,6 +79,8 @@ export class LogManager {
   incarnationIds: readonly string[] = [];
   /** How far a partition is compacted on other brokers. Replication sets it. Never rejects. */
   askOtherReplicas: (partition: TopicPartition) => Promise<readonly ReplicaProgress[]> = async () => [];
+  /** They hear that a log is no longer unopened. It is open now, or else offline or gone. */
+  readonly openListeners: ((partition: TopicPartition) => void)[] = [];
   readonly #options: LogManagerOptions;
   readonly #fileSystem: FileSystem;
   readonly #clock: Clock;
@@ -80,6 +92,13 @@ export class LogManager {
   readonly #directories: LogDirectory[];
   /** By partition name, including the logs of failed directories. */
   readonly #logs = new Map<string, { readonly log: Log; readonly directory: LogDirectory }>();
+  readonly #openers = new Map<LogDirectory, LogOpener>();
+  #lateOpening: LateOpening | undefined;
+  /** Unopened logs that wait for their topic id to be read. Then they are set aside, or else deleted. */
+  readonly #suspects = new WeakSet<UnopenedLog>();
+  readonly #obsolete = new WeakSet<UnopenedLog>();
+  /** Set once the metadata is new enough to identify strays. */
+  #isRemoved: ((log: Log) => boolean) | undefined;
   readonly #highWatermarks = new Map<string, Offset>();
   /** Why a log has failed, or could not be loaded or created, although its directory works. By partition name. */
   readonly #offlineLogs = new Map<string, unknown>();
@@ -115,6 +134,7 @@ export class LogManager {
             isAlone: options.directories.length === 1,
             onFailure: (directory, error) => {
               this.#moves.failIn(directory, error);
+              for (const unopened of [...directory.unopened.values()]) this.#failUnopened(directory, unopened, error);
               options.onDirectoryFailure?.(directory.path, error);
             },
             copyOf: (directory, name) =>
@@ -123,6 +143,8 @@ export class LogManager {
           dependencies,
         ),
     );
+    for (const directory of this.#directories)
+      this.#openers.set(directory, this.#createOpener(directory, dependencies));
     const files = [...this.#directories.map((each) => each.files), this.#metadataFiles(dependencies)];
     this.#fileSystem = routeFiles(
       files.filter((each) => each !== undefined),
@@ -291,9 +313,11 @@ export class LogManager {
         },
         { fileSystem: this.#fileSystem, logger: this.#logger },
       );
+      if (this.previousBrokerEpoch !== NO_BROKER_EPOCH) this.#lateOpening = this.#options.lateOpening?.();
       await inParallel([...contents], { limit: contents.size }, ([directory, content]) =>
         this.#load(directory, content),
       );
+      for (const { partition } of movesToRestart) await this.openLate([partition]);
       this.#assertSomeOnline();
       if (this.#isLoadCancelled) throw new SluiceError('START_CANCELLED', 'loading the logs was cancelled');
     } catch (error) {
@@ -304,6 +328,7 @@ export class LogManager {
     this.#stopTasks = startLogTasks(
       {
         directories: this.#directories,
+        openerOf: (directory) => this.#openers.get(directory)!,
         highWatermarkOf: this.#options.highWatermarkOf,
         producerIdExpirationMs: () => this.#options.producerIdExpirationMs,
       },
@@ -382,7 +407,7 @@ export class LogManager {
   }
 
   async #load(directory: LogDirectory, content: DirectoryContent): Promise<void> {
-    const { recoveryPoints, startOffsets, highWatermarks, cleanedTo, live, deleted } = content;
+    const { highWatermarks, live, deleted } = content;
     for (const [name, offset] of highWatermarks) this.#highWatermarks.set(name, offset);
     // A deleted log may be the only sign that the copy of a move in an offline directory is complete.
     if (this.#directories.every(({ online }) => online))
@@ -390,18 +415,31 @@ export class LogManager {
     const total = live.length;
     const cleanShutdown = directory.wasCleanShutdown;
     if (total > 0) this.#logger.info('Loading logs', { directory: directory.path, total, cleanShutdown });
-    let loaded = 0;
+    const configs = new Map<string, LogConfig>();
+    const configOf = (topic: string, hasStoredStart: boolean): LogConfig =>
+      hasStoredStart
+        ? getOrCreate(configs, `${topic}/stored`, () => this.#options.configOf(topic, true))
+        : getOrCreate(configs, topic, () => this.#options.configOf(topic, false));
+    const needed = live.filter((each) => !this.#leaveUnopened(directory, each, content, configOf));
+    let loaded = total - needed.length;
     const limit = this.#options.loadsPerDirectory ?? LOADS_PER_DIRECTORY;
-    await inParallel(live, { limit }, async ({ name, partition }) => {
+    await inParallel(needed, { limit }, async ({ name, partition }) => {
       if (partition.topic === METADATA_TOPIC || !directory.online || this.#isLoadCancelled) return;
-      await this.#loadLog(directory, name, partition, {
-        recoveryPoint: recoveryPoints.get(name) ?? 0,
-        startOffset: startOffsets.get(name),
-        cleanedTo: cleanedTo.get(name),
-        segmentsWithAborts: content.segmentsWithAborts.get(name),
-        cleanShutdown,
-      });
+      const stored = storedOffsetsOf(name, content);
+      const config = configOf(partition.topic, stored.startOffset !== undefined);
+      try {
+        const log = await this.#openLog(directory, { ...partition, ...stored }, { config, cleanShutdown });
+        this.#refuseDuplicate(directory, name);
+        this.#register(directory, log);
+      } catch (error) {
+        if (error instanceof SluiceError && error.code === 'DUPLICATE_PARTITION') throw error;
+        if (isOutOfDescriptors(error)) throw error;
+        this.#failLoad(directory, partition, error);
+      }
       this.#options.onProgress?.({ directory: directory.path, loaded: ++loaded, total });
+    });
+    await inParallel([...directory.unopened.values()].slice(0, MAX_CHECKS_AT_START), { limit }, async (unopened) => {
+      if (!this.#isLoadCancelled) await this.#openers.get(directory)!.check(unopened);
     });
     if (this.#isLoadCancelled) return;
     if (!cleanShutdown) await directory.makeDurable(limit);
@@ -409,38 +447,145 @@ export class LogManager {
     if (!directory.online) directory.contentUnknown = directory.logs.size < total;
   }
 
-  async #loadLog(
+  /** Returns false if the start must open the log. */
+  #leaveUnopened(
     directory: LogDirectory,
-    name: string,
-    { topic, partition }: TopicPartition,
-    checkpoints: Pick<
-      OpenLogOptions,
-      'recoveryPoint' | 'startOffset' | 'cleanedTo' | 'segmentsWithAborts' | 'cleanShutdown'
-    >,
-  ): Promise<void> {
-    const path = `${directory.path}/${name}`;
-    try {
-      const { producerIdExpirationMs, minSnapshotBytes } = this.#options;
-      const config = this.#options.configOf(topic, checkpoints.startOffset !== undefined);
-      const own = { directory: path, topic, partition, config, producerIdExpirationMs, minSnapshotBytes };
-      const log = await openLog({ ...own, durableLater: true, ...checkpoints }, this.#logDependencies(directory));
-      const other = this.#logs.get(name);
-      if (other !== undefined) throw duplicatePartition(name, other.directory.path, directory.path);
-      this.#register(directory, log);
-    } catch (error) {
-      if (error instanceof SluiceError && error.code === 'DUPLICATE_PARTITION') throw error;
-      if (isOutOfDescriptors(error)) throw error;
-      const isUnidentified = error instanceof SluiceError && error.code === 'CORRUPT_PARTITION_METADATA';
-      if (!isUnidentified && !this.#failsAlone(directory, error)) {
-        directory.fail(error, `load ${path}`);
-        return;
-      }
-      this.#logger.error('A partition is offline', { name, error: messageOf(error), remedy: failureOf(error).remedy });
-      directory.unloaded.set(name, { topic, partition });
-      // Its recovery is unfinished, so the next start must not skip that.
-      if (!isUnidentified) directory.isSuspect = true;
-      this.#offlineLogs.set(name, error);
+    { name, partition: id }: DirectoryContent['live'][number],
+    content: DirectoryContent,
+    configOf: LogManagerOptions['configOf'],
+  ): boolean {
+    const topicId = this.#lateOpening?.topicIdOf(id);
+    if (topicId === undefined || !directory.online) return false;
+    const { recoveryPoint, startOffset, cleanedTo, segmentsWithAborts } = storedOffsetsOf(name, content);
+    const config = configOf(id.topic, startOffset !== undefined);
+    if (content.highWatermarks.get(name) !== recoveryPoint || !isPlain(config)) return false;
+    this.#refuseDuplicate(directory, name);
+    directory.addUnopened(name, {
+      topic: id.topic,
+      partition: id.partition,
+      topicId,
+      recoveryPoint,
+      startOffset,
+      cleanedTo,
+      segmentsWithAborts,
+      configAtStart: config,
+      config,
+      summary: undefined,
+    });
+    return true;
+  }
+
+  #refuseDuplicate(directory: LogDirectory, name: string): void {
+    const other = this.#logs.get(name)?.directory ?? this.#directoryOfUnopened(name);
+    if (other !== undefined) throw duplicatePartition(name, other.path, directory.path);
+  }
+
+  #openLog(
+    directory: LogDirectory,
+    { topic, partition, recoveryPoint, startOffset, cleanedTo, segmentsWithAborts }: TopicPartition & StoredOffsets,
+    { config, cleanShutdown }: { readonly config: LogConfig; readonly cleanShutdown: boolean },
+  ): Promise<Log> {
+    const { producerIdExpirationMs, minSnapshotBytes } = this.#options;
+    return openLog(
+      {
+        directory: `${directory.path}/${partitionName(topic, partition)}`,
+        topic,
+        partition,
+        config,
+        producerIdExpirationMs,
+        minSnapshotBytes,
+        recoveryPoint,
+        startOffset,
+        cleanedTo,
+        segmentsWithAborts,
+        cleanShutdown,
+        // The start does that for all logs together.
+        durableLater: !directory.wasCleanShutdown,
+      },
+      this.#logDependencies(directory),
+    );
+  }
+
+  #failLoad(directory: LogDirectory, { topic, partition }: TopicPartition, error: unknown): void {
+    const name = partitionName(topic, partition);
+    const isUnidentified = error instanceof SluiceError && error.code === 'CORRUPT_PARTITION_METADATA';
+    if (!isUnidentified && !this.#failsAlone(directory, error)) {
+      directory.fail(error, `load ${directory.path}/${name}`);
+      return;
     }
+    this.#logger.error('A partition is offline', { name, error: messageOf(error), remedy: failureOf(error).remedy });
+    directory.unloaded.set(name, { topic, partition });
+    // Its recovery is unfinished, so the next start must not skip that.
+    if (!isUnidentified) directory.isSuspect = true;
+    this.#offlineLogs.set(name, error);
+  }
+
+  #createOpener(directory: LogDirectory, { fileSystem, clock }: LogManagerDependencies): LogOpener {
+    return new LogOpener(
+      directory,
+      {
+        prefetch: (path, what) => (directory.loaded ? fileSystem.prefetch?.(path, what) : undefined),
+        load: (unopened, { cleanShutdown }) =>
+          this.#openLog(directory, unopened, { config: unopened.configAtStart, cleanShutdown }),
+        mustStayOpen: (log) => this.#lateOpening!.mustStayOpen(log),
+        onOpened: (unopened, log) => {
+          directory.removeUnopened(partitionName(log.topic, log.partition));
+          this.#register(directory, log);
+          const mayBeStray = this.#suspects.has(unopened) || log.topicId !== unopened.topicId;
+          if (mayBeStray) this.#setAsideIfStray(directory, log);
+          this.#endUnopened(unopened);
+        },
+        onFailed: (unopened, error) => this.#failUnopened(directory, unopened, error),
+      },
+      clock,
+    );
+  }
+
+  #failUnopened(directory: LogDirectory, unopened: UnopenedLog, error: unknown): void {
+    const { topic, partition } = unopened;
+    const name = partitionName(topic, partition);
+    if (directory.unopened.get(name) !== unopened) return;
+    directory.removeUnopened(name);
+    directory.unloaded.set(name, { topic, partition });
+    if (directory.online) this.#failLoad(directory, unopened, error);
+    this.#endUnopened(unopened);
+    if (directory.online && directory.loaded) this.#options.onLogFailure?.();
+  }
+
+  #endUnopened(unopened: UnopenedLog): void {
+    if (this.#obsolete.has(unopened)) this.delete(unopened);
+    for (const listener of this.openListeners) listener(unopened);
+  }
+
+  #directoryOfUnopened(name: string): LogDirectory | undefined {
+    return this.#directories.find(({ unopened }) => unopened.has(name));
+  }
+
+  /** A log that exists, but for which `get` returns nothing until `openLate` has opened it. */
+  unopened({ topic, partition }: TopicPartition): UnopenedLog | undefined {
+    const name = partitionName(topic, partition);
+    return this.#directoryOfUnopened(name)?.unopened.get(name);
+  }
+
+  /** Resolves when none of these logs is unopened, or the broker stops. That takes as long as a disk hangs. */
+  openLate(partitions: readonly TopicPartition[]): Promise<unknown> {
+    return this.#loadLate(partitions, 'open');
+  }
+
+  /** Like `openLate`, but idle logs only get their summaries. Default: all logs. */
+  checkUnopened(partitions?: readonly TopicPartition[]): Promise<unknown> {
+    if (partitions !== undefined) return this.#loadLate(partitions, 'check');
+    return Promise.all(Array.from(this.#openers.values(), (opener) => opener.checkAll()));
+  }
+
+  /** Each caller has only a few loads waiting, so that a small request overtakes a large one. */
+  #loadLate(partitions: readonly TopicPartition[], how: 'open' | 'check'): Promise<unknown> {
+    const names = partitions.map(({ topic, partition }) => partitionName(topic, partition));
+    const loads = Array.from(this.#openers, ([directory, opener]) => {
+      const own = names.flatMap((name) => directory.unopened.get(name) ?? []);
+      return inParallel(own, { limit: LATE_LOADS_PER_DIRECTORY }, (unopened) => opener[how](unopened));
+    });
+    return Promise.all(loads);
   }
 
   #failsAlone(directory: LogDirectory, error: unknown): boolean {
@@ -474,20 +619,29 @@ export class LogManager {
    * new as that of the previous run, or logs of new topics would be renamed. Deletes those that a record has removed.
    */
   setAsideStrays(isRemoved: (log: Log) => boolean = () => false): void {
-    for (const { log, directory } of [...this.#logs.values()]) {
-      if (this.#options.isStray?.(log) !== true) continue;
-      if (isRemoved(log)) {
-        this.#rename(directory, log, 'deleted');
-        continue;
+    this.#isRemoved = isRemoved;
+    for (const { log, directory } of [...this.#logs.values()]) this.#setAsideIfStray(directory, log);
+    for (const [directory, opener] of this.#openers) {
+      for (const unopened of directory.unopened.values()) {
+        if (this.#options.isStray?.(unopened) !== true) continue;
+        this.#suspects.add(unopened);
+        void opener.open(unopened);
       }
-      this.#logger.warn('Renaming a log that belongs to no topic on this broker', {
-        directory: `${directory.path}/${partitionName(log.topic, log.partition)}*-stray`,
-        topicId: log.topicId,
-        remedy:
-          'That is right if the topic was deleted or the replica was moved. If not, see sluice log restore-strays.',
-      });
-      this.#rename(directory, log, 'stray');
     }
+  }
+
+  #setAsideIfStray(directory: LogDirectory, log: Log): void {
+    if (this.#isRemoved === undefined || this.#options.isStray?.(log) !== true) return;
+    if (this.#isRemoved(log)) {
+      this.#rename(directory, log, 'deleted');
+      return;
+    }
+    this.#logger.warn('Renaming a log that belongs to no topic on this broker', {
+      directory: `${directory.path}/${partitionName(log.topic, log.partition)}*-stray`,
+      topicId: log.topicId,
+      remedy: 'That is right if the topic was deleted or the replica was moved. If not, see sluice log restore-strays.',
+    });
+    this.#rename(directory, log, 'stray');
   }
 
   #logDependencies(directory: LogDirectory | undefined): Parameters<typeof openLog>[1] {
@@ -522,7 +676,7 @@ export class LogManager {
     this.#logs.set(name, { log, directory });
   }
 
-  /** The log of a partition, or undefined if there is none. The log may be offline. */
+  /** The log of a partition, or undefined if there is none or it is unopened. The log may be offline. */
   get({ topic, partition }: TopicPartition): Log | undefined {
     return this.#logs.get(partitionName(topic, partition))?.log;
   }
@@ -531,13 +685,15 @@ export class LogManager {
     return this.#files;
   }
 
+  /** Without the unopened logs. */
   *all(): Iterable<Log> {
     for (const { log } of this.#logs.values()) yield log;
   }
 
   /** Path of the log directory that has a partition's log. */
   directoryOf({ topic, partition }: TopicPartition): string | undefined {
-    return this.#logs.get(partitionName(topic, partition))?.directory.path;
+    const name = partitionName(topic, partition);
+    return (this.#logs.get(name)?.directory ?? this.#directoryOfUnopened(name))?.path;
   }
 
   /** The high watermark that was in replication-offset-checkpoint at start. */
@@ -549,7 +705,7 @@ export class LogManager {
   isAbsent(id: TopicPartition): boolean {
     const name = partitionName(id.topic, id.partition);
     const isUnknown = this.#directories.some(({ contentUnknown, unloaded }) => contentUnknown || unloaded.has(name));
-    return !isUnknown && !this.#logs.has(name);
+    return !isUnknown && !this.#logs.has(name) && this.#directoryOfUnopened(name) === undefined;
   }
 
   /**
@@ -559,6 +715,7 @@ export class LogManager {
    */
   getOrCreate(id: TopicPartition, topicId: Uuid, config: LogConfig, { isNew = false }: { isNew?: boolean } = {}): Log {
     const name = partitionName(id.topic, id.partition);
+    assert(this.#directoryOfUnopened(name) === undefined, 'no log is created in the place of an unopened one');
     const known = this.#logs.get(name);
     if (known !== undefined) {
       if (known.log.topicId === undefined) known.log.setTopicId(topicId);
@@ -576,7 +733,8 @@ export class LogManager {
     // No new log may take the place of one that is still on a disk.
     if (this.#leftovers.has(name)) throw storageFailed(`an earlier log of ${name} cannot be renamed`);
     if (this.#directories.some(({ unloaded }) => unloaded.has(name))) {
-      throw storageFailed(`the log ${name} could not be loaded: ${messageOf(this.#offlineLogs.get(name))}`);
+      const cause = this.#offlineLogs.get(name) ?? 'its log directory is offline';
+      throw storageFailed(`the log ${name} could not be loaded: ${messageOf(cause)}`);
     }
     const preferred = this.#preferred.get(name);
     const directory = preferred?.online === true ? preferred : this.#emptiest(isNew);
@@ -611,7 +769,7 @@ export class LogManager {
   #emptiest(isNew: boolean): LogDirectory {
     const cordoned = new Set(this.#options.cordonedDirectories?.());
     // If a missing directory comes back, it takes the place of a new one, and hides the logs in that.
-    const substitutes = this.#directories.filter((directory) => directory.isNew || directory.logs.size === 0);
+    const substitutes = this.#directories.filter((directory) => directory.isNew || directory.logCount === 0);
     if (isNew && substitutes.length > 0 && this.#options.awaitsDirectory?.() === true) {
       for (const { path } of substitutes) cordoned.add(path);
     }
@@ -631,6 +789,7 @@ export class LogManager {
    */
   delete({ topic, partition }: TopicPartition): boolean {
     const name = partitionName(topic, partition);
+    if (this.#deleteUnopened(name)) return true;
     const known = this.#logs.get(name);
     this.#offlineLogs.delete(name);
     if (known !== undefined) this.#rename(known.directory, known.log, 'deleted');
@@ -642,6 +801,28 @@ export class LogManager {
       this.#freeName(directory, { name, from: `${directory.path}/${name}`, to }, () => directory.updateCheckpoints());
     }
     return known !== undefined;
+  }
+
+  /** Returns false if there is none. */
+  #deleteUnopened(name: string): boolean {
+    const directory = this.#directoryOfUnopened(name);
+    if (directory === undefined) return false;
+    const unopened = directory.unopened.get(name)!;
+    const opener = this.#openers.get(directory)!;
+    // Until it is checked, it may have the records of another topic.
+    if (unopened.summary === undefined || opener.isLoading(unopened)) {
+      this.#obsolete.add(unopened);
+      void opener.open(unopened);
+      return true;
+    }
+    directory.removeUnopened(name);
+    this.#highWatermarks.delete(name);
+    const to = this.#renamedPath(directory, unopened, 'deleted');
+    this.#freeName(directory, { name, from: `${directory.path}/${name}`, to }, () => {
+      this.#removals.remove(to, unopened.config.fileDeleteDelayMs);
+      directory.updateCheckpoints();
+    });
+    return true;
   }
 
   #rename(directory: LogDirectory, log: Log, kind: 'deleted' | 'stray'): void {
@@ -696,13 +877,14 @@ export class LogManager {
 
   /**
    * Moves a partition's log to another log directory while it is used, for AlterReplicaLogDirs. If the partition has no
-   * log yet, returns REPLICA_NOT_AVAILABLE and creates the log in that directory later.
+   * log yet, returns REPLICA_NOT_AVAILABLE and creates the log in that directory later. Open an unopened log first.
    */
   move(id: TopicPartition, path: string): ErrorCode {
     const destination = this.#directories.find((directory) => directory.path === path);
     if (destination === undefined) return ErrorCode.LOG_DIR_NOT_FOUND;
     if (!destination.online) return ErrorCode.KAFKA_STORAGE_ERROR;
     const name = partitionName(id.topic, id.partition);
+    if (this.#directoryOfUnopened(name) !== undefined) return ErrorCode.KAFKA_STORAGE_ERROR;
     const known = this.#logs.get(name);
     if (known === undefined) {
       this.#preferred.set(name, destination);
@@ -755,6 +937,7 @@ export class LogManager {
       isFull: directory.reserve.isFull,
       isStalled: directory.writer.isStalled,
       logs: [...directory.logs.values()],
+      unopened: directory.unopened,
       futures: this.#moves.into(directory),
     }));
   }
@@ -787,7 +970,7 @@ export class LogManager {
     this.#stopTasks?.();
     for (const { writer } of this.#directories) writer.beginClose();
     this.#metadataWriter?.beginClose();
-    await this.#cleaner?.close();
+    await Promise.all([this.#cleaner?.close(), ...Array.from(this.#openers.values(), (opener) => opener.close())]);
     await this.#moves.stop();
     this.#removals.stop();
     await Promise.all(this.#directories.map((directory) => this.#closeDirectory(directory, brokerEpoch)));
@@ -825,4 +1008,13 @@ export class LogManager {
     await directory.writer.drain();
     directory.release();
   }
+}
+
+function storedOffsetsOf(name: string, content: DirectoryContent): StoredOffsets {
+  return {
+    recoveryPoint: content.recoveryPoints.get(name) ?? 0,
+    startOffset: content.startOffsets.get(name),
+    cleanedTo: content.cleanedTo.get(name),
+    segmentsWithAborts: content.segmentsWithAborts.get(name),
+  };
 }

@@ -1,12 +1,15 @@
 /** The periodic tasks of a broker's logs: retention, flushes, checkpoints and the expiration of idle producers. */
+
 import { type Clock, unmovedClock } from '../../../common/base/clock.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
-import type { Offset } from '../../../common/base/units.ts';
+import { type Offset, partitionName } from '../../../common/base/units.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import { Log } from '../log/log.ts';
 import { RetentionClock } from '../log/retention-clock.ts';
 import type { LogDirectory } from './log-directory.ts';
+import type { LogOpener } from './log-opener.ts';
+import { isRetentionDue } from './unopened-log.ts';
 
 /** Kafka's broker options, with Kafka's defaults. */
 export interface TaskPeriods {
@@ -46,6 +49,7 @@ const FIRST_RETENTION_MS = 30_000;
 
 export interface TaskTargets {
   readonly directories: readonly LogDirectory[];
+  readonly openerOf: (directory: LogDirectory) => LogOpener;
   readonly highWatermarkOf: ((log: Log) => Offset | undefined) | undefined;
   /** producer.id.expiration.ms; undefined for the value that each log was opened with. */
   readonly producerIdExpirationMs: () => number | undefined;
@@ -53,7 +57,7 @@ export interface TaskTargets {
 
 /** Starts the tasks; the returned function stops them. */
 export function startLogTasks(
-  { directories, highWatermarkOf = (log) => log.highWatermark, producerIdExpirationMs }: TaskTargets,
+  { directories, openerOf, highWatermarkOf = (log) => log.highWatermark, producerIdExpirationMs }: TaskTargets,
   { firstRetentionMs = FIRST_RETENTION_MS, ...periods }: TaskTimes,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): () => void {
@@ -68,10 +72,20 @@ export function startLogTasks(
       if (budget.isSpent()) await budget.next('maintaining logs');
     }
   };
+  const applyRetention = async (directory: LogDirectory): Promise<void> => {
+    await eachLog(directory.logs.values(), (log) => log.upkeep.applyRetention(retentionClock.now()));
+    if (directory.unopened.size === 0) return;
+    await openerOf(directory).checkAll();
+    const nowMs = retentionClock.now();
+    for (const unopened of [...directory.unopened.values()].filter((each) => isRetentionDue(each, nowMs))) {
+      await openerOf(directory).open(unopened);
+      if (stopped) return;
+      directory.logs.get(partitionName(unopened.topic, unopened.partition))?.upkeep.applyRetention(nowMs);
+    }
+  };
   const tasks: Readonly<Record<keyof TaskPeriods, (directory: LogDirectory) => Promise<unknown>>> = {
-    retentionCheckMs: (directory) =>
-      eachLog(directory.logs.values(), (log) => log.upkeep.applyRetention(retentionClock.now())),
-    flushCheckMs: (directory) => eachLog(directory.logs.values(), (log) => flushIfDue(log, clock.monotonicMs())),
+    retentionCheckMs: applyRetention,
+    flushCheckMs: (directory) => eachLog(unflushed(directory), (log) => flushIfDue(log, clock.monotonicMs())),
     recoveryPointCheckpointMs: (directory) =>
       Promise.all([directory.checkpointAborts(), directory.checkpointRecoveryPoints()]),
     startOffsetCheckpointMs: (directory) => directory.checkpointStartOffsets(),
@@ -101,6 +115,13 @@ export function startLogTasks(
     stopped = true;
     for (const timer of timers) timer.cancel();
   };
+}
+
+/** This runs every second, so idle logs must not cost a step of the budget. */
+function unflushed({ logs }: LogDirectory): Log[] {
+  const found: Log[] = [];
+  for (const log of logs.values()) if (log.recoveryPoint < log.endOffset) found.push(log);
+  return found;
 }
 
 function flushIfDue(log: Log, nowMs: number): void {

@@ -1,4 +1,4 @@
-import type { Timestamp } from '../../../common/base/units.ts';
+import type { ProducerId, Timestamp } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { isInTransaction } from '../producers/producer-entry.ts';
@@ -126,6 +126,13 @@ export class LogProducers {
 
   active(): ActiveProducer[] {
     return this.#log.producers.describe();
+  }
+
+  /** For an id that another producer has now. One with an open transaction stays, because its marker must find it. */
+  forget(producerId: ProducerId): void {
+    const isInTransaction = (each: ActiveProducer) =>
+      each.producerId === producerId && each.transactionStartOffset >= 0;
+    if (!this.active().some(isInTransaction)) this.#log.producers.entries.delete(producerId);
   }
 
   /** Forgets producers and verifications that were idle for producer.id.expiration.ms. */

@@ -2,6 +2,7 @@
  * The FileSystem on real disks, based on node:fs. It replaces small files atomically, caches no content and never
  * retries a failed sync.
  */
+
 import {
   chmodSync,
   closeSync,
@@ -38,6 +39,7 @@ import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
 import { libc } from '../process/libc.ts';
 import { renameWhenFree } from './busy-files.ts';
 import { openDirectoryLocks } from './directory-lock.ts';
+import { prefetch } from './prefetch.ts';
 
 const openAsync = promisify(open);
 const readAsync = promisify(read);
@@ -341,6 +343,7 @@ export const disk: FileSystem = {
   syncDirectoryAsync,
   openVolume,
   volume,
+  prefetch,
   usableBytes,
   lock: openDirectoryLocks(libc),
 };

@@ -6,6 +6,7 @@ import { type LeaderEpoch, partitionName, type TopicPartition } from '../../../c
 import { REMOTE_LOG_METADATA_TOPIC } from '../../config/remote-log-topic.ts';
 import type { TopicImage } from '../../metadata/image.ts';
 import type { ArchivedPartition } from '../../replication/partition-roles.ts';
+import type { Replicas, UnopenedPartition } from '../../replication/replicas.ts';
 import type { LogConfig } from '../../storage/log/log-config.ts';
 import { type Failure, failureOf, type Problem } from '../../system/problem.ts';
 import { REMOVAL } from '../tier-problems.ts';
@@ -20,7 +21,7 @@ type FindTasks = (failures: Failures) => Promise<Task[]>;
 
 export class TierRemoval {
   readonly #context: RemovalContext;
-  readonly #partitions: () => Iterable<ArchivedPartition>;
+  readonly #replicas: Pick<Replicas, 'partitions' | 'unopened' | 'untilOpen'>;
   readonly #led = new Map<ArchivedPartition, PartitionRemoval>();
   readonly #deleted: DeletedTopics;
   /** The epoch in which each log began at offset 0. The log forgets it when its start moves. */
@@ -31,15 +32,15 @@ export class TierRemoval {
     ArchivedPartition,
     { config: LogConfig; leaderEpoch: LeaderEpoch; hasSegments: boolean }
   >();
+  readonly #withoutSegments = new WeakSet<UnopenedPartition>();
   /** Of the last round of each loop. */
   readonly #failures = new Map<FindTasks, Failures>();
 
-  /** `partitions` are all of this broker. */
-  constructor(context: RemovalContext, partitions: () => Iterable<ArchivedPartition>) {
+  constructor(context: RemovalContext, replicas: Pick<Replicas, 'partitions' | 'unopened' | 'untilOpen'>) {
     this.#context = context;
-    this.#partitions = partitions;
+    this.#replicas = replicas;
     this.#deleted = new DeletedTopics(context);
-    for (const partition of partitions()) this.onChanged(partition);
+    for (const partition of replicas.partitions()) this.onChanged(partition);
   }
 
   /** Call it when a partition has a new leader or config, before a request can move its start. */
@@ -76,7 +77,7 @@ export class TierRemoval {
         );
         return this.#tasks((removal) => removal.removeObjects());
       }),
-      this.#repeat(async () => this.#searchesOfUntiered()),
+      this.#repeat(async () => [...this.#searchesOfUntiered(), ...this.#searchesOfUnopened()]),
       this.#repeat(async () => (await deleted.find()).map((each) => [each, () => deleted.remove(each)])),
       this.#repeat(async () => (await uncatalogued.find()).map((each) => [each, () => uncatalogued.remove(each)])),
     ]);
@@ -84,7 +85,7 @@ export class TierRemoval {
 
   #tasks(run: (removal: PartitionRemoval) => Promise<void>): Task[] {
     const wanted = new Set<ArchivedPartition>();
-    for (const partition of this.#partitions())
+    for (const partition of this.#replicas.partitions())
       if (partition.isLeader && this.#usesTier(partition)) wanted.add(partition);
     for (const [partition, removal] of this.#led) {
       if (wanted.has(partition) && removal.isCurrent) continue;
@@ -114,7 +115,7 @@ export class TierRemoval {
   /** A topic may have turned tiering off before this broker started, so the catalog says which ones have segments. */
   #searchesOfUntiered(): Task[] {
     if (!this.#context.image().topics.byName.has(REMOTE_LOG_METADATA_TOPIC)) return [];
-    return [...this.#partitions()].flatMap((partition): Task[] => {
+    return [...this.#replicas.partitions()].flatMap((partition): Task[] => {
       const { config } = partition.log;
       const { leaderEpoch } = partition.state;
       const last = this.#untiered.get(partition);
@@ -126,6 +127,19 @@ export class TierRemoval {
         this.#untiered.set(partition, { config, leaderEpoch, hasSegments: found });
       };
       return [[partition, search]];
+    });
+  }
+
+  /** Opens the logs of those that have segments, so that the next round finds them. */
+  #searchesOfUnopened(): Task[] {
+    if (!this.#context.image().topics.byName.has(REMOTE_LOG_METADATA_TOPIC)) return [];
+    return [...this.#replicas.unopened()].flatMap((unopened): Task[] => {
+      const { id } = unopened.pending;
+      const search = async (): Promise<void> => {
+        if (await hasSegments(this.#context, id)) await this.#replicas.untilOpen([id]);
+        else this.#withoutSegments.add(unopened);
+      };
+      return this.#withoutSegments.has(unopened) ? [] : [[id, search]];
     });
   }
 

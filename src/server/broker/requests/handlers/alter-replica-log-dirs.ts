@@ -14,19 +14,29 @@ import { onCluster } from '../rights.ts';
 type TopicResult = AlterReplicaLogDirsResponse['results'][number];
 
 export const handleAlterReplicaLogDirs = (services: BrokerServices) =>
-  handler(alterReplicaLogDirs, [onCluster(Operation.alter)], (request): AlterReplicaLogDirsResponse => {
-    const results = new Map<string, TopicResult['partitions'][number][]>();
-    for (const { path, topics } of request.dirs) {
-      for (const { name, partitions } of topics) {
-        const known = results.get(name) ?? [];
-        results.set(name, known);
-        for (const partitionIndex of partitions) {
-          known.push({ partitionIndex, errorCode: move(services, path, { topic: name, partition: partitionIndex }) });
+  handler(
+    alterReplicaLogDirs,
+    [onCluster(Operation.alter)],
+    (request): AlterReplicaLogDirsResponse => {
+      const results = new Map<string, TopicResult['partitions'][number][]>();
+      for (const { path, topics } of request.dirs) {
+        for (const { name, partitions } of topics) {
+          const known = results.get(name) ?? [];
+          results.set(name, known);
+          for (const partitionIndex of partitions) {
+            known.push({ partitionIndex, errorCode: move(services, path, { topic: name, partition: partitionIndex }) });
+          }
         }
       }
-    }
-    return { results: [...results].map(([topicName, partitions]) => ({ topicName, partitions })) };
-  });
+      return { results: [...results].map(([topicName, partitions]) => ({ topicName, partitions })) };
+    },
+    {
+      partitionsOf: ({ dirs }) =>
+        dirs
+          .flatMap(({ topics }) => topics)
+          .flatMap(({ name, partitions }) => partitions.map((partition) => ({ topic: name, partition }))),
+    },
+  );
 
 /** For a partition that this broker does not have yet, the log manager remembers the directory, even if the topic is unknown. */
 function move(services: BrokerServices, path: string, id: { topic: string; partition: number }): ErrorCode {

@@ -1,6 +1,7 @@
 /** DescribeLogDirs (35), versions 1-5: the log directories with their logs and free space. */
 
 import { addToList } from '../../../../common/base/collections/maps.ts';
+import type { TopicPartition } from '../../../../common/base/units.ts';
 import { type DescribeLogDirsResponse, describeLogDirs } from '../../../../common/protocol/apis/describe-log-dirs.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Operation } from '../../../../common/security/operations.ts';
@@ -17,17 +18,24 @@ type DirectoryResult = DescribeLogDirsResponse['results'][number];
 export const handleDescribeLogDirs = (services: BrokerServices) =>
   handler(describeLogDirs, [onCluster(Operation.describe)], async (request): Promise<DescribeLogDirsResponse> => {
     const requested = request.topics === null ? undefined : partitionsByTopic(request.topics);
+    const isRequested = ({ topic, partition }: TopicPartition): boolean =>
+      requested === undefined || requested.get(topic)?.has(partition) === true;
+    const unopenedIn = ({ unopened }: LogDirectoryState) => [...unopened.values()].filter(isRequested);
+    if (services.replicas.hasUnopened)
+      await services.replicas.untilChecked(services.logs.directories().flatMap(unopenedIn));
     const describe = async (directory: LogDirectoryState): Promise<DirectoryResult> => {
+      const unopened = unopenedIn(directory).map(({ topic, partition, summary }) =>
+        describeLog({ topic, partition, size: summary?.size ?? 0 }, 0, false),
+      );
       const volume = directory.online ? await services.logs.volume(directory.path).catch(() => undefined) : undefined;
       if (volume === undefined) {
         return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: directory.path, topics: [] };
       }
-      const isRequested = ({ topic, partition }: ReadableLog): boolean =>
-        requested === undefined || requested.get(topic)?.has(partition) === true;
       const topics = groupByTopic([
         ...(await TurnBudget.of(services.clock).map('DescribeLogDirs', directory.logs.filter(isRequested), (log) =>
           currentLog(log, services),
         )),
+        ...unopened,
         ...directory.futures.filter(({ log }) => isRequested(log)).map(futureLog),
       ]);
       const isCordoned = cordonedDirectories(services.config()).includes(directory.path);
@@ -54,7 +62,11 @@ function futureLog({ log, lag }: LogDirectoryState['futures'][number]): Describe
   return describeLog(log, lag, true);
 }
 
-function describeLog(log: ReadableLog, offsetLag: number, isFutureKey: boolean): DescribedLog {
+function describeLog(
+  log: Pick<ReadableLog, 'topic' | 'partition' | 'size'>,
+  offsetLag: number,
+  isFutureKey: boolean,
+): DescribedLog {
   return {
     topic: log.topic,
     partition: { partitionIndex: log.partition, partitionSize: log.size, offsetLag, isFutureKey },

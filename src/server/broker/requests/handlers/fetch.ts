@@ -2,6 +2,7 @@
 
 import { heapBytesOf } from '../../../../common/base/bytes/heap-bytes.ts';
 import { partsLength } from '../../../../common/base/files/file-region.ts';
+import type { TopicPartition } from '../../../../common/base/units.ts';
 import { type FetchRequest, type FetchResponse, fetch } from '../../../../common/protocol/apis/fetch.ts';
 import { decoderFor } from '../../../../common/protocol/codec.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
@@ -76,16 +77,33 @@ async function handleRequest(
   }
   if (!roles.broker) return { errorCode: ErrorCode.INVALID_REQUEST, sessionId: 0, responses: [] };
   if (!services.servingGate.isOpen && !(await services.servingGate.pass())) return CLOSE;
+  const unopened = unopenedOf(services, request);
+  if (unopened !== undefined) await services.replicas.untilOpen(unopened);
   return new Promise((respond, fail) => {
     new PartitionsFetch(services, request, context.header.apiVersion, context, { respond, fail }).start(request);
   });
+}
+
+/** Undefined if the logs of all partitions in the request are open. */
+function unopenedOf({ replicas, topics }: BrokerServices, request: FetchRequest): TopicPartition[] | undefined {
+  if (!replicas.hasUnopened) return undefined;
+  let unopened: TopicPartition[] | undefined;
+  for (const { topic: name, topicId, partitions } of request.topics) {
+    const topic = name || (topics.topicName(topicId) ?? '');
+    for (const { partition } of partitions) {
+      if (replicas.findUnopened(topic, partition) === undefined) continue;
+      unopened ??= [];
+      unopened.push({ topic, partition });
+    }
+  }
+  return unopened;
 }
 
 /** A decoded Fetch has no views of the request's bytes, so it may outlive them. */
 function serveInPlace(services: BrokerServices, body: Reader, sender: InPlaceRequest): void {
   if (!sender.mayBeKept) return;
   const request = decoderFor(fetch.request, sender.apiVersion)(body) as FetchRequest;
-  if (isMetadataFetch(request)) return;
+  if (isMetadataFetch(request) || unopenedOf(services, request) !== undefined) return;
   const responder = new SlotResponder(sender, request);
   new PartitionsFetch(services, request, sender.apiVersion, sender, responder).start(request);
 }

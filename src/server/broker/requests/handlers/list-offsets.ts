@@ -42,6 +42,7 @@ export const handleListOffsets = (services: BrokerServices) =>
       const allowsFollowers = request.replicaId === DEBUGGING_REPLICA;
       const version = context.header.apiVersion;
       const { timeoutMs } = request;
+      if (services.replicas.hasUnopened) await loadLogs(services, request);
       const counts = countPartitions(request);
       const budget = TurnBudget.of(services.clock);
       const lookups: { name: string; responses: Promise<PartitionResponse>[] }[] = [];
@@ -69,6 +70,38 @@ export const handleListOffsets = (services: BrokerServices) =>
       return { topics: (await Promise.all(topics)).filter(({ partitions }) => partitions.length > 0) };
     },
   );
+
+/** Monitoring asks for the bounds of all partitions again and again, so that leaves their logs unopened. */
+function loadLogs({ replicas }: BrokerServices, { topics }: ListOffsetsRequest): Promise<unknown> {
+  const all = topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partitionIndex: partition, timestamp }) => ({ topic, partition, isBound: isBound(timestamp) })),
+  );
+  return Promise.all([
+    replicas.untilChecked(all.filter((each) => each.isBound)),
+    replicas.untilOpen(all.filter((each) => !each.isBound)),
+  ]);
+}
+
+function isBound(timestamp: PartitionRequest['timestamp']): boolean {
+  return timestamp === ListOffsetsTimestamp.earliest || timestamp === ListOffsetsTimestamp.latest;
+}
+
+/** Undefined if the log must answer. */
+function boundOfUnopened(
+  { replicas, brokerId }: BrokerServices,
+  topic: string,
+  { partitionIndex, timestamp, currentLeaderEpoch }: PartitionRequest,
+): { readonly offset: number; readonly leaderEpoch: number } | undefined {
+  const unopened = replicas.findUnopened(topic, partitionIndex);
+  const summary = unopened?.summary;
+  if (unopened === undefined || summary === undefined || !isBound(timestamp)) return undefined;
+  const { leader, leaderEpoch } = unopened.pending.state;
+  if (leader !== brokerId || (currentLeaderEpoch !== -1 && currentLeaderEpoch !== leaderEpoch)) return undefined;
+  const isEnd = timestamp === ListOffsetsTimestamp.latest || summary.startOffset === summary.endOffset;
+  return isEnd
+    ? { offset: summary.endOffset, leaderEpoch }
+    : { offset: summary.startOffset, leaderEpoch: summary.startEpoch };
+}
 
 function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): Isolation | 'log_end' {
   if (replicaId !== CONSUMER) return 'log_end';
@@ -102,6 +135,8 @@ async function lookUpOffset(
   if (partition.timestamp < ListOffsetsTimestamp.earliestPendingUpload || (isSpecial && query.version < minVersion)) {
     return errorResponse(partition, ErrorCode.UNSUPPORTED_VERSION);
   }
+  const bound = boundOfUnopened(services, query.name, partition);
+  if (bound !== undefined) return foundResponse(partition, query.version, { ...bound, timestamp: -1 });
   const found = services.replicas.find(query.name, partition.partitionIndex);
   if (typeof found === 'number') return errorResponse(partition, found);
   const epochError = found.checkLeaderEpoch(partition.currentLeaderEpoch, query);
@@ -117,9 +152,16 @@ async function lookUpOffset(
     const isKnown = outcome !== ErrorCode.OFFSET_NOT_AVAILABLE || query.version >= listOffsets.since.offsetNotAvailable;
     return errorResponse(partition, isKnown ? outcome : ErrorCode.LEADER_NOT_AVAILABLE);
   }
-  const { offset, timestamp, leaderEpoch } = outcome;
+  return foundResponse(partition, query.version, outcome);
+}
+
+function foundResponse(
+  partition: PartitionRequest,
+  version: number,
+  { offset, timestamp, leaderEpoch }: Required<Pick<PartitionResponse, 'offset' | 'timestamp' | 'leaderEpoch'>>,
+): PartitionResponse {
   const response = { partitionIndex: partition.partitionIndex, errorCode: ErrorCode.NONE, offset, timestamp };
-  return query.version < listOffsets.since.leaderEpoch ? response : { ...response, leaderEpoch };
+  return version < listOffsets.since.leaderEpoch ? response : { ...response, leaderEpoch };
 }
 
 function errorResponse(partition: PartitionRequest, errorCode: Code): PartitionResponse {

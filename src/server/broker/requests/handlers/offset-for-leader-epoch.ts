@@ -39,4 +39,8 @@ export const handleOffsetForLeaderEpoch = (services: BrokerServices) =>
         })),
       };
     },
+    {
+      partitionsOf: ({ topics }) =>
+        topics.flatMap(({ topic, partitions }) => partitions.map(({ partition }) => ({ topic, partition }))),
+    },
   );

@@ -120,7 +120,9 @@ export const handleProduce = (services: BrokerServices) => {
       );
     return appendInOrder<Verifications, ProduceOutcome>(context.connection.state, {
       verify: () =>
-        andThen(untilRoom(services, request, context), () => andThen(verify(services, request, context), prepare)),
+        andThen(untilOpen(services, request, context), () =>
+          andThen(untilRoom(services, request, context), () => andThen(verify(services, request, context), prepare)),
+        ),
       append,
       onDelayed: (appended) => {
         context.needsRequestUntil = appended;
@@ -172,7 +174,10 @@ function immediateTargets(
     for (const { index, records } of topic.partitionData) {
       const target = findPartition(services, topic, index, apiVersion);
       targets[count++] = target;
-      if (typeof target === 'number') continue;
+      if (typeof target === 'number') {
+        if (services.replicas.findUnopened(nameOf(services, topic, apiVersion), index) !== undefined) return undefined;
+        continue;
+      }
       hasRoom &&= target.log.writes.hasRoom;
       const costly = records === null ? undefined : target.costOf(records);
       if (costly === undefined) continue;
@@ -250,6 +255,21 @@ function untilRoom(
   const room = findWithoutRoom(services, request, header.apiVersion)?.log.writes.untilRoom(recordBytesOf(request));
   if (room !== undefined) pauseUntilAppended(services, connection, room);
   return room;
+}
+
+function untilOpen(
+  services: BrokerServices,
+  { topicData }: ProduceRequest,
+  { header, connection }: RequestContext,
+): Promise<unknown> | undefined {
+  if (!services.replicas.hasUnopened) return undefined;
+  const partitions = topicData.flatMap((data) => {
+    const topic = nameOf(services, data, header.apiVersion);
+    return data.partitionData.map(({ index }) => ({ topic, partition: index }));
+  });
+  const opening = services.replicas.untilOpen(partitions);
+  if (opening !== undefined) pauseUntilAppended(services, connection, opening);
+  return opening;
 }
 
 /** The pause lasts until after the append, or the connection would read one more request each time. */

@@ -36,15 +36,26 @@ interface Target extends FetchTarget {
 }
 
 export const handleShareFetch = (services: BrokerServices) =>
-  handler(shareFetch, 'checked by the handler', (request, context) => {
-    const member = checkMember(services, request, context);
-    if (isError(member)) return refusal(member);
-    const session = checkRequest(request) ?? sessionOf(services, member, request, context);
-    if (!isError(session)) return serve(services, session, request, context);
-    // Clients try again at once.
-    const waits = session.errorCode === ErrorCode.SHARE_SESSION_LIMIT_REACHED;
-    return waits ? waitIdly(services, request, context).then(() => refusal(session)) : refusal(session);
-  });
+  handler(
+    shareFetch,
+    'checked by the handler',
+    (request, context) => {
+      const member = checkMember(services, request, context);
+      if (isError(member)) return refusal(member);
+      const session = checkRequest(request) ?? sessionOf(services, member, request, context);
+      if (!isError(session)) return serve(services, session, request, context);
+      // Clients try again at once.
+      const waits = session.errorCode === ErrorCode.SHARE_SESSION_LIMIT_REACHED;
+      return waits ? waitIdly(services, request, context).then(() => refusal(session)) : refusal(session);
+    },
+    {
+      partitionsOf: ({ topics }) =>
+        topics.flatMap(({ topicId, partitions }) => {
+          const topic = services.topics.topicName(topicId) ?? '';
+          return partitions.map(({ partitionIndex }) => ({ topic, partition: partitionIndex }));
+        }),
+    },
+  );
 
 function checkRequest(request: ShareFetchRequest): ShareError | undefined {
   const { isRenewAck, maxBytes, minBytes, maxRecords, maxWaitMs, shareAcquireMode, shareSessionEpoch } = request;

@@ -74,7 +74,14 @@ export const handleSluiceQuery = (services: BrokerServices) =>
             : await tickets.accept(connection, addressTicket)),
       };
     },
-    { skipsServingGate: true, onlyForSluice: true },
+    {
+      skipsServingGate: true,
+      onlyForSluice: true,
+      partitionsOf: ({ outlineTopic: topic, outlinePartitions }) =>
+        topic === null
+          ? []
+          : (outlinePartitions ?? []).slice(0, MAX_OUTLINES).map((partition) => ({ topic, partition })),
+    },
   );
 
 function outlinesOf(

@@ -21,7 +21,6 @@ import type { HttpSettings } from '../../../http/settings.ts';
 import { type PartitionHealth, partitionHealth } from '../../../inspect/partition-health.ts';
 import { changedPartitions } from '../../../metadata/delta.ts';
 import { LEADER_RECOVERY, NO_LEADER, type TopicImage } from '../../../metadata/image.ts';
-import type { Partition } from '../../../replication/partition.ts';
 import type { TopicStatistics } from '../../../replication/statistics.ts';
 import { readProcessStatistics } from '../../../system/process/process-statistics.ts';
 import { TurnBudget } from '../../../system/scheduling/turn-budget.ts';
@@ -30,6 +29,7 @@ import { METRICS } from './catalogue.ts';
 import { clusterFamilies } from './cluster-metrics.ts';
 import { type GroupLag, GroupLags, type PartitionLag } from './group-lag.ts';
 import { quorumFamilies } from './quorum-metrics.ts';
+import { type ReplicaFigures, replicaFigures } from './replica-figures.ts';
 import { StorageMetrics } from './storage-metrics.ts';
 
 const QUANTILES = [0.5, 0.95, 0.99, 0.999];
@@ -111,7 +111,7 @@ class MetricsCollector {
   async #brokerFamilies(): Promise<Family[]> {
     const { brokerId, quorum, replicas } = this.#services;
     const idle = 1 - this.#eventLoopLoad();
-    const led = [...replicas.partitions()].filter(({ isLeader }) => isLeader);
+    const led = replicaFigures(this.#services).filter(({ isLeader }) => isLeader);
     const healths = await this.#budget.map(SCRAPE, led, (each) => this.#healthOf(each));
     const address = quorum.image().brokers.get(brokerId)?.endpoints[0];
     return [
@@ -135,7 +135,7 @@ class MetricsCollector {
     ];
   }
 
-  #healthOf({ topic, partition, state, commits }: Partition): PartitionHealth {
+  #healthOf({ topic, partition, state, commits }: ReplicaFigures): PartitionHealth {
     const adding = this.#services.quorum.image().topics.byName.get(topic)?.partitions[partition]?.addingReplicas;
     return partitionHealth(
       { replicas: state.replicas, inSync: state.inSyncReplicas, adding },
@@ -209,25 +209,26 @@ class MetricsCollector {
 
   /** Only the leader reports a partition, so that sums over all brokers are right. Each broker reports the size of its logs. */
   async #partitionFamilies(): Promise<Family[]> {
-    const all = await this.#budget.map(SCRAPE, [...this.#services.replicas.partitions()], (partition) => ({
+    const all = await this.#budget.map(SCRAPE, replicaFigures(this.#services), (partition) => ({
       partition,
       labels: labelText(METRICS.logSize.labels, [partition.topic, partition.partition]),
     }));
     const led = all.filter(({ partition }) => partition.isLeader);
-    const of = (metric: Metric, partitions: typeof all, read: (partition: Partition) => number): Family => ({
+    const checked = (partitions: typeof all) => partitions.filter(({ partition }) => partition.log !== undefined);
+    const of = (metric: Metric, partitions: typeof all, read: (partition: ReplicaFigures) => number): Family => ({
       metric,
       samples: mapped(partitions, ({ partition, labels }) => [labels, read(partition)]),
     });
-    const flag = (metric: Metric, isSet: (partition: Partition) => boolean): Family =>
+    const flag = (metric: Metric, isSet: (partition: ReplicaFigures) => boolean): Family =>
       of(metric, led, (partition) => (isSet(partition) ? 1 : 0));
-    const inSync = ({ state }: Partition): number => state.inSyncReplicas.length;
+    const inSync = ({ state }: ReplicaFigures): number => state.inSyncReplicas.length;
     return [
-      of(METRICS.logSize, all, ({ log }) => log.size),
+      of(METRICS.logSize, checked(all), ({ log }) => log!.size),
       flag(METRICS.underMinIsr, (each) => this.#healthOf(each).isUnderMinIsr),
       flag(METRICS.atMinIsr, (each) => this.#healthOf(each).isAtMinIsr),
       of(METRICS.replicas, led, (partition) => this.#healthOf(partition).replicationFactor),
-      of(METRICS.endOffset, led, ({ highWatermark }) => highWatermark),
-      of(METRICS.startOffset, led, ({ log }) => log.startOffset),
+      of(METRICS.endOffset, checked(led), ({ highWatermark }) => highWatermark!),
+      of(METRICS.startOffset, checked(led), ({ log }) => log!.startOffset),
       of(METRICS.leader, led, ({ state }) => state.leader),
       of(METRICS.replicaCount, led, ({ state }) => state.replicas.length),
       of(METRICS.inSync, led, inSync),
@@ -246,7 +247,7 @@ class MetricsCollector {
   }
 }
 
-function countStreamedReplicas(led: readonly Partition[]): number {
+function countStreamedReplicas(led: readonly ReplicaFigures[]): number {
   const followers = led.flatMap(({ leadership }) => leadership?.followers ?? []);
   return followers.filter(({ endStream }) => endStream !== undefined).length;
 }

@@ -1,0 +1,29 @@
+/** What the metrics show of a replica, whether its log is open or not. */
+import type { Offset, TopicPartition } from '../../../../common/base/units.ts';
+import type { BrokerServices } from '../../../broker/services.ts';
+import type { Partition } from '../../../replication/partition.ts';
+import type { PartitionState } from '../../../replication/partition-state.ts';
+
+export interface ReplicaFigures extends TopicPartition, Pick<Partition, 'isLeader' | 'leadership'> {
+  readonly state: PartitionState;
+  readonly commits: { readonly effectiveMinIsr: number };
+  /** Undefined until an unopened log is checked. */
+  readonly log: { readonly size: number; readonly startOffset: Offset; readonly endOffset: Offset } | undefined;
+  readonly highWatermark: Offset | undefined;
+}
+
+const SOLE_REPLICA = { effectiveMinIsr: 1 };
+
+export function replicaFigures({ replicas, brokerId }: BrokerServices): ReplicaFigures[] {
+  const unopened = Array.from(replicas.unopened(), ({ pending: { id, state }, summary }) => ({
+    topic: id.topic,
+    partition: id.partition,
+    isLeader: state.leader === brokerId,
+    leadership: undefined,
+    state,
+    commits: SOLE_REPLICA,
+    log: summary,
+    highWatermark: summary?.endOffset,
+  }));
+  return [...replicas.partitions(), ...unopened];
+}

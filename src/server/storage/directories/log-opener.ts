@@ -1,0 +1,158 @@
+/**
+ * Loads the unopened logs of one directory while the broker serves, a few at a time.
+ *
+ *     unchecked ──check──▶ checked ──open──▶ open        A check loads the log like `open`, and closes it again
+ *         └──────open, or a check that finds anything──▶ open, or offline        if it is idle.
+ */
+import type { Clock } from '../../../common/base/clock.ts';
+import { mark } from '../../../common/base/marks.ts';
+import { inParallel, Semaphore } from '../../../common/base/scheduling/semaphore.ts';
+import { sleep, withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import { partitionName } from '../../../common/base/units.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
+import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
+import type { Log } from '../log/log.ts';
+import type { LogDirectory } from './log-directory.ts';
+import { summaryIfIdle, type UnopenedLog } from './unopened-log.ts';
+
+/** A disk that hangs keeps at most this many threads of Node's pool. */
+export const LATE_LOADS_PER_DIRECTORY = 2;
+/** A prefetch of the files doubles the CPU of a load. So it takes two slow loads in a row, and holds for a limited number. */
+const SLOW_LOAD_MS = 4;
+const PREFETCHES_AFTER_SLOW_LOADS = 64;
+const RETRY_MS = 100;
+const MAX_CLOSE_MS = 5000;
+
+export interface OpenerHost {
+  /** Waits, off the event loop, until the files are likely to be in the kernel's caches. Never rejects. */
+  prefetch(path: string, what: 'names' | 'files'): Promise<void> | undefined;
+  /** Rejects like `openLog`. */
+  load(unopened: UnopenedLog, options: { readonly cleanShutdown: boolean }): Promise<Log>;
+  mustStayOpen(log: Log): boolean;
+  /** One of these two ends the life of an unopened log. */
+  onOpened(unopened: UnopenedLog, log: Log): void;
+  onFailed(unopened: UnopenedLog, error: unknown): void;
+}
+
+interface Load {
+  staysOpen: boolean;
+  done: Promise<void>;
+}
+
+export class LogOpener {
+  readonly #directory: LogDirectory;
+  readonly #host: OpenerHost;
+  readonly #clock: Clock;
+  readonly #places = new Semaphore(LATE_LOADS_PER_DIRECTORY);
+  readonly #loads = new Map<UnopenedLog, Load>();
+  #checking: Promise<unknown> | undefined;
+  #wasSlow = false;
+  #prefetchesLeft = 0;
+  #state: 'running' | 'closing' | 'closed' = 'running';
+
+  constructor(directory: LogDirectory, host: OpenerHost, clock: Clock) {
+    this.#directory = directory;
+    this.#host = host;
+    this.#clock = clock;
+  }
+
+  /** Resolves when the log is open or offline, or the broker stops. */
+  open(unopened: UnopenedLog): Promise<void> {
+    return this.#begin(unopened, true);
+  }
+
+  async check(unopened: UnopenedLog): Promise<void> {
+    if (unopened.summary === undefined) await this.#begin(unopened, false);
+  }
+
+  /** One at a time, which leaves a place for the logs that requests wait for. */
+  checkAll(): Promise<unknown> {
+    this.#checking ??= inParallel([...this.#directory.unopened.values()], { limit: 1 }, (each) => this.check(each));
+    return this.#checking;
+  }
+
+  isLoading(unopened: UnopenedLog): boolean {
+    return this.#loads.has(unopened);
+  }
+
+  #begin(unopened: UnopenedLog, staysOpen: boolean): Promise<void> {
+    const running = this.#loads.get(unopened);
+    if (running !== undefined) {
+      running.staysOpen ||= staysOpen;
+      return running.done;
+    }
+    const isCurrent = this.#directory.unopened.get(partitionName(unopened.topic, unopened.partition)) === unopened;
+    const load = { staysOpen, done: Promise.resolve() };
+    if (!isCurrent || this.#state !== 'running') return load.done;
+    this.#loads.set(unopened, load);
+    load.done = this.#places.run(() => this.#run(unopened, load));
+    return load.done;
+  }
+
+  async #run(unopened: UnopenedLog, load: Load): Promise<void> {
+    let log: Log | undefined;
+    try {
+      log = await this.#load(unopened);
+      if (log === undefined || this.#state === 'closed') return log?.abandon();
+      if (!this.#directory.online) throw this.#directory.failure;
+      unopened.summary = load.staysOpen || this.#host.mustStayOpen(log) ? undefined : summaryIfIdle(log, unopened);
+    } catch (error) {
+      log?.abandon();
+      // That refuses the start.
+      if (isOutOfDescriptors(error) && !this.#directory.loaded) throw error;
+      if (this.#state !== 'closed') this.#host.onFailed(unopened, error);
+      return;
+    } finally {
+      this.#loads.delete(unopened);
+    }
+    if (unopened.summary !== undefined) return log.abandon();
+    mark('log is opened late');
+    this.#host.onOpened(unopened, log);
+  }
+
+  /** Waits while the disk hangs or descriptors are lacking. Undefined if the broker stops first. */
+  async #load(unopened: UnopenedLog): Promise<Log | undefined> {
+    const directory = this.#directory;
+    const budget = TurnBudget.of(this.#clock);
+    const isUsable = (): boolean => directory.online && !directory.writer.isStalled;
+    for (let cleanShutdown = true; ; await sleep(this.#clock, RETRY_MS)) {
+      if (isUsable()) await this.#prefetch(unopened);
+      if (budget.isSpent()) await budget.next('opening logs');
+      if (this.#state === 'closed') return undefined;
+      if (!directory.online) throw directory.failure;
+      try {
+        if (isUsable()) return await this.#timed(() => this.#host.load(unopened, { cleanShutdown }));
+      } catch (error) {
+        if (!isOutOfDescriptors(error) || !directory.loaded) throw error;
+        // A repair may be unfinished, so neither the next attempt nor the next start trusts the files.
+        cleanShutdown = false;
+        directory.isSuspect = true;
+      }
+      if (this.#state !== 'running') return undefined;
+    }
+  }
+
+  #prefetch({ topic, partition }: UnopenedLog): Promise<void> | undefined {
+    const path = `${this.#directory.path}/${partitionName(topic, partition)}`;
+    return this.#host.prefetch(path, this.#prefetchesLeft-- > 0 ? 'files' : 'names');
+  }
+
+  async #timed(load: () => Promise<Log>): Promise<Log> {
+    const beganMs = this.#clock.monotonicMs();
+    const log = await load();
+    const isSlow = this.#clock.monotonicMs() - beganMs >= SLOW_LOAD_MS;
+    if (isSlow && this.#wasSlow) this.#prefetchesLeft = PREFETCHES_AFTER_SLOW_LOADS;
+    this.#wasSlow = isSlow;
+    return log;
+  }
+
+  /** Finishes the loads that were requested, because some of them precede a deletion. */
+  async close(): Promise<void> {
+    this.#state = 'closing';
+    const loads = Array.from(this.#loads.values(), ({ done }) => done);
+    if (loads.length > 0) await withTimeout(this.#clock, MAX_CLOSE_MS, Promise.all(loads));
+    this.#state = 'closed';
+    // One of them may be in the middle of a repair.
+    if (this.#loads.size > 0) this.#directory.isSuspect = true;
+  }
+}
