@@ -85,23 +85,23 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'server/registry': `* checker/schema-checker restore/schemas-part store/cluster-store store/schema-coordinator
     store/schema-store validation/registry-endpoint validation/schema-codecs validation/topic-schemas`,
   'server/replication': `acknowledgements busy-followers fetch-partitions isr-proposals load-batches offset-lookup
-    partition partition-fetch partition-roles replica-config replica-selector replicas replication restored-batches
-    served-partition statistics throttle tier-start fetcher/response-memory leaders/leaders leaders/topic-follower
-    stream/leader-stream`,
+    partition partition-fetch partition-roles partition-state replica-config replica-selector replicas replication
+    restored-batches served-partition statistics throttle tier-start fetcher/response-memory leaders/leaders
+    leaders/topic-follower stream/leader-stream`,
   'server/state': `config-policies marked-configs own-state topic-policy earlier-releases/plain-queues
     earlier-releases/refused-directories`,
   'server/storage': `cleaner/cleaning-engine cleaner/log-cleaner cleaner/removal-limits cleaner/worker-engine
     directories/checkpoint-file directories/log-directory directories/log-directory-errors directories/log-manager
-    directories/meta-properties directories/process-limits log/descriptor-shortage log/leader-epochs log/log
-    log/log-config log/log-files log/log-reader log/log-roles log/log-writes log/open-log log/partition-metadata
-    log/prepare-append log/segment-copies log/tier-start log/topic-log-config producers/producer-snapshot
-    producers/producer-state producers/transaction-index producers/transaction-verification
-    record-work/batch-preparer record-work/record-cost record-work/record-threads recovery/clean-shutdown
-    recovery/incarnations remote/downloads remote/end-notes remote/manifest remote/object-names
-    remote/partition-description remote/range-cache remote/remote-log remote/remote-segment remote/resolve-segments
-    remote/restore-command remote/scan-partition remote/segment-objects remote/segment-source remote/store-notes
-    remote/stored-segment remote/transfer-threads segment/batch-cursor segment/binary-search segment/offset-index
-    segment/time-index verify/verify`,
+    directories/log-manager-options directories/meta-properties directories/process-limits directories/unopened-log
+    log/descriptor-shortage log/leader-epochs log/log log/log-config log/log-files log/log-reader log/log-roles
+    log/log-writes log/open-log log/partition-metadata log/prepare-append log/segment-copies log/tier-start
+    log/topic-log-config producers/producer-snapshot producers/producer-state producers/transaction-index
+    producers/transaction-verification record-work/batch-preparer record-work/record-cost record-work/record-threads
+    recovery/clean-shutdown recovery/incarnations remote/downloads remote/end-notes remote/manifest
+    remote/object-names remote/partition-description remote/range-cache remote/remote-log remote/remote-segment
+    remote/resolve-segments remote/restore-command remote/scan-partition remote/segment-objects remote/segment-source
+    remote/store-notes remote/stored-segment remote/transfer-threads segment/batch-cursor segment/binary-search
+    segment/offset-index segment/time-index verify/verify`,
   'server/system': `* file-threads/file-call file-threads/worker-file-threads file-threads/worker-write-thread
     file-threads/write-thread files/* process/* scheduling/* workers/*`,
   'server/tier': `missing-store tier tier-figures catalog/catalog catalog/check-records
