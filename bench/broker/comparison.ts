@@ -2,6 +2,7 @@
  * Runs the loads on Sluice and on what it is compared with. Each server is started once and is idle while another one is measured.
  * For each load, each server is warmed until its CPU time is flat, and then they take turns.
  */
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
@@ -17,6 +18,7 @@ import { ENCRYPTED_LOADS } from './encrypted-loads.ts';
 import { everyday, flushed, secured } from './everyday-loads.ts';
 import { catchUp, failover } from './failure-loads.ts';
 import { renderGoals } from './goals.ts';
+import { idle } from './idle-load.ts';
 import { cpuMicroseconds, KAFKA, type Load, type Size, type WarmUp, type Window } from './load.ts';
 import { type Nodes, type Product, type Server, startNodes, type Topology } from './nodes.ts';
 import { peakMemory, start } from './process-loads.ts';
@@ -53,6 +55,7 @@ export const LOADS: readonly Load[] = [
   ...CLIENT_LOADS,
   peakMemory,
   start,
+  idle,
   disturbed,
   ...SCALE_LOADS,
   ...TIER_LOADS,
@@ -133,7 +136,7 @@ async function measure(load: Load, servers: Servers, options: ComparisonOptions)
     }
   }
   const endProfile = profile && startProfile(profile, own, profilePath(load, options));
-  for (let round = 0; round < options.rounds; round++) {
+  for (let round = 0; round < Math.min(options.rounds, load.maxRounds ?? Infinity); round++) {
     const due = sides.filter(({ kind }) => kind !== 'kafka' || round < (load.maxKafkaRounds ?? options.rounds));
     // The machine is cooler for the side that runs first, so the order alternates.
     for (const side of round % 2 === 0 ? due : due.toReversed()) side.windows.push(await side.run());

@@ -34,6 +34,7 @@ export interface Window {
   /** Operations of clients that have failed. */
   readonly failures?: number;
   readonly mebibytes?: number;
+  readonly shareOfCore?: number;
 }
 
 export interface Figure {
@@ -66,6 +67,8 @@ export interface Load {
   /** It needs another product, so with `--peer none` it runs only if `--only` names it. */
   readonly needsPeers?: boolean;
   readonly isComparedWithKafka: boolean;
+  /** For a load that takes long, and repeats its measurement itself. */
+  readonly maxRounds?: number;
   readonly maxKafkaRounds?: number;
   /** Other servers that get the same load. */
   readonly references?: readonly { readonly server: Reference; run(server: Server, size: Size): Promise<Window> }[];

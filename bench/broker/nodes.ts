@@ -28,6 +28,7 @@ export type Product =
 export type Topology =
   | 'one node'
   | 'default node'
+  | 'many partitions'
   | 'three nodes'
   | 'three secured nodes'
   | 'two disks'
@@ -227,6 +228,8 @@ function topologyProperties({ product, topology, home, httpPort, s3 }: Layout): 
   switch (topology) {
     case 'one node':
       return product.kind === 'sluice' ? { 'sluice.http.listener': `127.0.0.1:${httpPort}` } : {};
+    case 'many partitions':
+      return { 'sluice.partitions.per.broker.max': '200000' };
     case 'TLS':
       return tlsProperties(home);
     case 'three secured nodes':
