@@ -186,6 +186,8 @@ test('if a segment is deleted while the broker runs, its offsets are CORRUPT_MES
   const dataDirectory = await writePartitions(context);
   const segment = segmentsOf(dataDirectory)[3]!;
   const { broker, connection } = await startBrokerOn(context, dataDirectory);
+  // It opens the log.
+  await fetchFrom(connection, { topic: TOPIC }, 0);
   rmSync(segment.path);
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     const { errorCode, records } = await fetchFrom(connection, { topic: TOPIC }, segment.baseOffset + 1);

@@ -315,6 +315,15 @@ test('a log with a torn end is repaired and reported without a request', async (
   assert.deepEqual(keys(), ['a', 'c']);
 });
 
+test('a log whose segment changes between its check and its first request is offline', async (context) => {
+  const scene = await start(context);
+  await scene.restart();
+  await scene.untilChecked();
+  scene.host.services!.logs.fileSystem.replaceFile(SEGMENT, Buffer.alloc(0));
+  assert.equal((await scene.run(produceOnce(scene, 'c'))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+  assert.ok(scene.host.services!.logs.directories()[0]!.online);
+});
+
 test('an error of the disk during a check takes the directory and its unopened logs offline', async (context) => {
   const scene = await start(context, { directories: 'several' });
   const { host } = scene;

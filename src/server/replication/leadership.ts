@@ -204,6 +204,13 @@ export class Leadership {
     return endOffset >= highWatermark && endOffset >= this.epochStartOffset && this.#isEligible(follower);
   }
 
+  /** Whether every replica has all records, and they are committed. Then time alone changes nothing. */
+  isIdle({ endOffset, highWatermark }: LogOffsets): boolean {
+    if (highWatermark !== endOffset || this.#inSync.committed.length !== this.#followers.length + 1) return false;
+    for (const follower of this.#followers) if (follower.endOffset !== endOffset) return false;
+    return true;
+  }
+
   /**
    * Proposes an ISR without followers that lag. A follower that is silent while producers wait for it is removed sooner, but
    * not if this broker was stalled: then it could not receive the fetches. It also stays if fewer than min.insync.replicas

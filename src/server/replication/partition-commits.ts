@@ -207,6 +207,7 @@ export class PartitionCommits implements WriteListener {
     const leadership = this.#partition.leadership;
     if (leadership === undefined || leadership.followers.length === 0 || this.#log.failure !== undefined) return;
     if (this.#log.writer?.isStalled) this.handOver();
+    if (this.#deletionWaits === undefined && leadership.isIdle(this.#log)) return;
     leadership.maybeShrinkIsr(this.#log, { wasStalled, minInSyncReplicas: this.minInSyncReplicas });
     this.advance();
     this.#deletionWaits?.reached(this.lowWatermark, ErrorCode.NONE);

@@ -77,6 +77,7 @@ export class TieredSite {
       await broker.close();
     };
     this.#running.add(stop);
+    await services.replicas.untilOpen(Array.from(services.replicas.unopened(), ({ log }) => log));
     const logOf = (topic: string) => services.logs.get({ topic, partition: 0 })!;
     const folderOf = (topic: string) => `${topic}-${services.quorum.image().topics.byName.get(topic)!.id}`;
     /** Resolves when each value is a segment in the store, and no longer on the disk. */

@@ -95,6 +95,7 @@ export class StockedNode {
     let stopped: Promise<void> | undefined;
     const stop = (): Promise<void> => (stopped ??= client.close().then(() => broker.close()));
     const pieces = () => readPieces(home, services.quorum.image());
+    await services.replicas.untilOpen(Array.from(services.replicas.unopened(), ({ log }) => log));
     const logOf = (topic: string) => services.logs.get({ topic, partition: 0 })!;
     return { broker, services, client, admin: client.admin(), url, logOf, pieces, stop, [Symbol.asyncDispose]: stop };
   }

@@ -4,6 +4,7 @@
  *     unchecked ──check──▶ checked ──open──▶ open        A check loads the log like `open`, and closes it again
  *         └──────open, or a check that finds anything──▶ open, or offline        if it is idle.
  */
+
 import type { Clock } from '../../../common/base/clock.ts';
 import { mark } from '../../../common/base/marks.ts';
 import { inParallel, Semaphore } from '../../../common/base/scheduling/semaphore.ts';
@@ -13,6 +14,7 @@ import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import type { Log } from '../log/log.ts';
 import type { LogDirectory } from './log-directory.ts';
+import { storageFailed } from './log-directory-errors.ts';
 import { summaryIfIdle, type UnopenedLog } from './unopened-log.ts';
 
 /** A disk that hangs keeps at most this many threads of Node's pool. */
@@ -95,6 +97,9 @@ export class LogOpener {
       log = await this.#load(unopened);
       if (log === undefined || this.#state === 'closed') return log?.abandon();
       if (!this.#directory.online) throw this.#directory.failure;
+      // Readers would skip the records of a segment that is gone.
+      if (log.size !== (unopened.summary?.size ?? log.size))
+        throw storageFailed(`the segments in ${log.directory} have changed while the broker ran`);
       unopened.summary = load.staysOpen || this.#host.mustStayOpen(log) ? undefined : summaryIfIdle(log, unopened);
     } catch (error) {
       log?.abandon();
