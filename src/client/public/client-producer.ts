@@ -435,7 +435,21 @@ function headerList(headers: NonNullable<OutgoingRecord<unknown, unknown>['heade
   return Object.entries(headers).map(([key, value]) => ({ key, value }));
 }
 
-function toReceipt({ topic, partition, offset, timestamp, isDuplicate }: InnerReceipt): Receipt {
-  const receipt = withJson({ topic, partition, offset: BigInt(offset), timestamp });
-  return isDuplicate ? Object.assign(receipt, { isDuplicate }) : receipt;
+/**
+ * Makes plain objects: programs compare receipts with literals, so `toJSON` cannot be on a prototype. Unlike a literal, the
+ * result of a constructor has room for that further property, which saves a quarter of the time for a receipt.
+ */
+const PlainReceipt = function (this: Record<keyof Receipt, unknown>, inner: InnerReceipt) {
+  this.topic = inner.topic;
+  this.partition = inner.partition;
+  this.offset = BigInt(inner.offset);
+  this.timestamp = inner.timestamp;
+} as unknown as new (
+  inner: InnerReceipt,
+) => Receipt;
+PlainReceipt.prototype = Object.prototype;
+
+function toReceipt(inner: InnerReceipt): Receipt {
+  const receipt = withJson(new PlainReceipt(inner));
+  return inner.isDuplicate ? Object.assign(receipt, { isDuplicate: true }) : receipt;
 }
