@@ -3,6 +3,7 @@ import { kafkaClassPath } from '../../test/harness/kafka/kafka-jars.ts';
 import { findConsumer, type ProduceLoad, produce, readWithKcat } from '../generators.ts';
 import { compileProgram, runForNumbers } from '../native-program.ts';
 import { watchCpu } from '../process-usage.ts';
+import { median } from '../results.ts';
 import { type Load, p99, rate, type WarmUp } from './load.ts';
 import { LARGE_BYTES, PARTITIONS, prepareMemory, SMALL_BYTES, storedTopic, withNewTopic } from './recorded-loads.ts';
 
@@ -48,6 +49,9 @@ function javaProducer(name: string, title: string, load: JavaLoad, isSecure = fa
   };
 }
 
+/** The client's CPU time for the same responses differs threefold between its runs, so a window is the median of several. */
+const CONSUMER_PASSES = 5;
+
 function consumer(name: string, label: string, recordBytes: number): Load {
   return {
     name,
@@ -58,8 +62,10 @@ function consumer(name: string, label: string, recordBytes: number): Load {
     async run(nodes, size) {
       const [consume, stored] = [await findConsumer(), await storedTopic(nodes, recordBytes, size)];
       const used = watchCpu(nodes.pids);
-      const { recordsPerSecond } = await consume(stored);
-      return { count: stored.records, seconds: stored.records / recordsPerSecond, cpu: used() };
+      const rates: number[] = [];
+      while (rates.length < CONSUMER_PASSES * size.window) rates.push((await consume(stored)).recordsPerSecond);
+      const count = rates.length * stored.records;
+      return { count, seconds: count / median(rates), cpu: used() };
     },
   };
 }

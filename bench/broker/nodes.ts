@@ -224,7 +224,11 @@ function writeProperties(layout: Layout, index: number): string {
 }
 
 function topologyProperties({ product, topology, home, httpPort, s3 }: Layout): Record<string, string> {
-  const cache = { 'sluice.remote.storage.cache.bytes': String(TIER_CACHE_MEBIBYTES * MEBIBYTE) };
+  const tier = {
+    'sluice.remote.storage.cache.bytes': String(TIER_CACHE_MEBIBYTES * MEBIBYTE),
+    // The default is 30 s. Many rounds in a second would cause garbage collections that no user has.
+    'remote.log.manager.task.interval.ms': '1000',
+  };
   switch (topology) {
     case 'one node':
       return product.kind === 'sluice' ? { 'sluice.http.listener': `127.0.0.1:${httpPort}` } : {};
@@ -235,9 +239,9 @@ function topologyProperties({ product, topology, home, httpPort, s3 }: Layout): 
     case 'three secured nodes':
       return securedProperties(home);
     case 'tier in a directory':
-      return { ...directorySettings(join(home, 'store')), ...cache };
+      return { ...directorySettings(join(home, 'store')), ...tier };
     case 'tier in MinIO':
-      return { ...bucketSettings(s3!), ...cache };
+      return { ...bucketSettings(s3!), ...tier };
     default:
       return {};
   }

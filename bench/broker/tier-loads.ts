@@ -9,7 +9,8 @@ import { type Nodes, TIER_CACHE_MEBIBYTES, type Topology } from './nodes.ts';
 /** The topic is so much larger than the broker's cache that each pass reads it from the store. */
 const TOPIC_MEBIBYTES = 3 * TIER_CACHE_MEBIBYTES;
 const SEGMENTS = 12;
-const TAIL = { topic: 'tail', partitions: 4, recordBytes: 500, recordsPerSecond: 1000, seconds: 1.5 };
+/** In a window of a second or two, one pause of 20 ms would decide the p99. */
+const TAIL = { topic: 'tail', partitions: 4, recordBytes: 500, recordsPerSecond: 1000, seconds: 6 };
 
 const stored = new WeakMap<Nodes, ReadLoad>();
 
@@ -31,7 +32,7 @@ function tierReader(name: string, topology: Topology): Load {
     isComparedWithKafka: false,
     baseline: { label: 'the same clients alone', run: tail },
     prepare: fillTier,
-    prime: (nodes, size) => tailBesideReader(nodes, { ...size, window: 3 * size.window }),
+    prime: tailBesideReader,
     run: tailBesideReader,
   };
 }

@@ -43,7 +43,9 @@ int main(int argc, char **argv) {
   long records = 0, bytes = 0;
   double started = 0, last = now();
   while (records < expected) {
-    ssize_t count = rd_kafka_consume_batch_queue(queue, 100, messages, BATCH);
+    /* The call waits for a whole batch, so the last one must not ask for more records than are left. */
+    long left = expected - records;
+    ssize_t count = rd_kafka_consume_batch_queue(queue, 100, messages, left < BATCH ? left : BATCH);
     for (ssize_t i = 0; i < count; i++) {
       if (messages[i]->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
         if (started == 0) started = now();
