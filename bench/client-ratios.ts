@@ -16,18 +16,22 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Client } from '../src/index.ts';
 import { startSluice } from '../test/harness/sluice/sluice-process.ts';
-import { fill } from './clients/fill-topic.ts';
 import { confluent, kafkajs, sluiceKafkajs } from './clients/kafkajs.ts';
-import { cpuMs, type LoadedClient, PRODUCING } from './clients/loaded-client.ts';
+import type { LoadedClient } from './clients/loaded-client.ts';
 import { platformatic } from './clients/platformatic.ts';
 import { sluice } from './clients/sluice.ts';
 import { nodeFor } from './clients/successors.ts';
+import {
+  CLIENT_LOAD_NAMES,
+  type ClientLoad,
+  prepareTurn,
+  RECORD_BYTES,
+  speedRatio,
+  type Turn,
+  takeTurns,
+} from './clients/turns.ts';
 import { machine, median, table } from './results.ts';
 
-const SIZES = [100, 1000] as const;
-const TURN_CPU_MS = 50;
-/** In these rounds V8 optimizes the clients. They do not count. */
-const WARM_UP_ROUNDS = 3;
 const BASELINE = 'baseline';
 const BASELINE_KAFKAJS = 'baseline/kafkajs';
 const RATIOS: readonly (readonly [string, string])[] = [
@@ -43,45 +47,18 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '20' },
     records: { type: 'string', default: '100000' },
-    only: { type: 'string', default: [...Object.keys(PRODUCING), 'consume'].join() },
+    only: { type: 'string', default: CLIENT_LOAD_NAMES.join() },
     clients: { type: 'string', default: 'sluice,sluice/kafkajs,confluent,platformatic,kafkajs' },
     baseline: { type: 'string' },
   },
 });
 
-/** Microseconds of CPU time for each record. */
-type Turn = (client: LoadedClient) => Promise<number>;
-
-function producing(load: keyof typeof PRODUCING, topic: string, value: Buffer): Turn {
-  const { call, records } = PRODUCING[load];
-  return async (client) => {
-    const startedMs = cpuMs();
-    let sent = 0;
-    for (; cpuMs() - startedMs < TURN_CPU_MS; sent += records) await call(client, topic, value);
-    return ((cpuMs() - startedMs) * 1000) / sent;
-  };
-}
-
-function consuming(topic: string, records: number): Turn {
-  return async (client) => ((await client.consume(topic, records)).cpuMs * 1000) / records;
-}
-
-/** Lets every client take a turn in each round. Returns a row of the table. */
+/** Returns a row of the table. */
 async function compare(title: string, clients: ReadonlyMap<string, LoadedClient>, turn: Turn): Promise<string[]> {
-  const costs = new Map([...clients.keys()].map((name) => [name, [] as number[]]));
-  for (let round = -WARM_UP_ROUNDS; round < Number(values.rounds); round++) {
-    const order = round % 2 === 0 ? [...clients] : [...clients].reverse();
-    for (const [name, client] of order) {
-      const cost = await turn(client);
-      if (round >= 0) costs.get(name)!.push(cost);
-    }
-  }
+  await takeTurns(clients, turn, turn.warmUpRounds);
+  const costs = await takeTurns(clients, turn, Number(values.rounds));
   const cells = [...costs.values()].map((each) => median(each).toFixed(2));
-  const compared = ratiosOf(clients).map(([own, other]) => {
-    const others = costs.get(other)!;
-    return median(costs.get(own)!.map((cost, round) => others[round]! / cost)).toFixed(2);
-  });
-  return [title, ...cells, ...compared];
+  return [title, ...cells, ...ratiosOf(clients).map(([own, other]) => speedRatio(costs, own, other).toFixed(2))];
 }
 
 function ratiosOf(clients: ReadonlyMap<string, LoadedClient>): typeof RATIOS {
@@ -115,16 +92,9 @@ const { bootstrap } = broker;
 const clients = await startClients(bootstrap);
 const rows: string[][] = [];
 const admin = new Client({ brokers: bootstrap });
-for (const load of values.only.split(',')) {
-  for (const bytes of SIZES) {
-    const topic = `${load}-${bytes}`;
-    const records = Number(values.records);
-    if (load === 'consume') await fill(admin, topic, bytes, records);
-    else await admin.admin().createTopic({ name: topic, partitions: 1, replicationFactor: 1 });
-    const turn =
-      load === 'consume'
-        ? consuming(topic, records)
-        : producing(load as keyof typeof PRODUCING, topic, Buffer.alloc(bytes, 'x'));
+for (const load of values.only.split(',') as ClientLoad[]) {
+  for (const bytes of RECORD_BYTES) {
+    const turn = await prepareTurn(admin, { load, bytes, topic: `${load}-${bytes}`, records: Number(values.records) });
     const row = await compare(`${load}, ${bytes} B`, clients, turn);
     console.error(row.join(' | '));
     rows.push(row);

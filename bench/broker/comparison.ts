@@ -20,6 +20,7 @@ import { catchUp, failover } from './failure-loads.ts';
 import { renderGoals } from './goals.ts';
 import { idle } from './idle-load.ts';
 import { cpuMicroseconds, KAFKA, type Load, type Size, type WarmUp, type Window } from './load.ts';
+import { nodeClient } from './node-client-load.ts';
 import { type Nodes, type Product, type Server, startNodes, type Topology } from './nodes.ts';
 import { peakMemory, start } from './process-loads.ts';
 import { type ProfileKind, profileFlags, startProfile } from './profiles.ts';
@@ -58,6 +59,7 @@ export const LOADS: readonly Load[] = [
   idle,
   disturbed,
   ...SCALE_LOADS,
+  nodeClient,
   ...TIER_LOADS,
   slowDisk,
   ...ENCRYPTED_LOADS,

@@ -3,6 +3,7 @@ import { formatNumber, median, table } from '../results.ts';
 import { CLIENT_LOADS } from './client-loads.ts';
 import { KAFKA } from './load.ts';
 import { MINIMAL_REPLICATION } from './minimal-replication/reference.ts';
+import { nodeClient } from './node-client-load.ts';
 import { JETSTREAM, MINIMAL_NODE } from './references.ts';
 import { isFastestMode, type LoadResult, type Measured } from './tables.ts';
 
@@ -43,6 +44,13 @@ const GOALS: readonly Goal[] = [
   { measure: '30,000 idle partitions: time to the first record', load: 'idle', limit: 1.5 },
   { measure: '30,000 idle partitions: memory', load: 'idle', figure: 1, limit: 2.5 },
   { measure: '30,000 idle partitions: CPU', load: 'idle', figure: 2, limit: 1.2 },
+  ...nodeClient.figures.map(({ name }, figure) => ({
+    measure: `the Node client, to the faster other one: ${name}`,
+    load: nodeClient.name,
+    figure,
+    to: null,
+    limit: 2,
+  })),
   { measure: 'rate of fetches', load: 'fetch', limit: 1 },
   { measure: 'time of a start', load: 'start', to: KAFKA, limit: 0.1 },
   { measure: 'MiB when idle', load: 'start', figure: 1, to: null, limit: 85 },

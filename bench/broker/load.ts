@@ -35,6 +35,8 @@ export interface Window {
   readonly failures?: number;
   readonly mebibytes?: number;
   readonly shareOfCore?: number;
+  /** Of a load that makes its comparisons itself. */
+  readonly ratios?: Readonly<Record<string, number>>;
 }
 
 export interface Figure {
