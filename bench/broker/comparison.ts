@@ -15,7 +15,7 @@ import { formatNumber, type Results, saveResults, writeResults } from '../result
 import { CLIENT_LOADS, TLS_LOADS } from './client-loads.ts';
 import { disturbed } from './disturbed-load.ts';
 import { ENCRYPTED_LOADS } from './encrypted-loads.ts';
-import { everyday, flushed, secured } from './everyday-loads.ts';
+import { cold, everyday, flushed, secured } from './everyday-loads.ts';
 import { catchUp, failover } from './failure-loads.ts';
 import { renderGoals } from './goals.ts';
 import { idle } from './idle-load.ts';
@@ -47,6 +47,7 @@ export interface ComparisonOptions {
 export const LOADS: readonly Load[] = [
   secured,
   everyday,
+  cold,
   flushed,
   replicated,
   failover,

@@ -1,4 +1,4 @@
-/** Four librdkafka producers and a consumer at a constant rate on three nodes: plain, secured, and with a sync for each write. */
+/** Four librdkafka producers and a consumer at a constant rate on three nodes: warm, cold, secured, and with a sync for each write. */
 import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { compileProgram, runMeasured } from '../native-program.ts';
@@ -6,7 +6,7 @@ import { deleteTopic } from '../new-topic.ts';
 import { median } from '../results.ts';
 import { cpuPer, type Figure, type Load, p99, type Size, type Window } from './load.ts';
 import { MINIMAL_REPLICATION, sendToReplicas } from './minimal-replication/reference.ts';
-import type { Nodes } from './nodes.ts';
+import { type Nodes, startNodes } from './nodes.ts';
 import { admitUser, userProperties } from './security.ts';
 
 const PARTITIONS = 48;
@@ -18,6 +18,8 @@ const PRIMING = { rate: 2000, seconds: 5 };
 /** Loads that need more CPU time measure it as precisely in shorter windows. */
 const SHORT_WINDOW_SHARE = 0.7;
 const SYNCS = 50;
+/** In windows of the everyday load, which have 6 s. */
+const COLD_WINDOWS = { first: 5, later: 3 };
 
 const FIGURES: readonly Figure[] = [
   cpuPer('record'),
@@ -38,6 +40,30 @@ export const everyday: Load = {
   ],
   prime: (nodes) => send(nodes, PRIMING),
   run: (nodes, size) => send(nodes, { rate: EVERYDAY_RATE, seconds: size.everydaySeconds }),
+};
+
+export const cold: Load = {
+  name: 'cold',
+  title: 'the first 30 s of the everyday load on new nodes',
+  topology: 'three nodes',
+  unit: 'record',
+  figures: FIGURES,
+  isComparedWithKafka: false,
+  maxRounds: 1,
+  // The everyday load has warmed these nodes.
+  baseline: {
+    label: 'Sluice later',
+    run: (nodes, size) => send(nodes, { rate: EVERYDAY_RATE, seconds: COLD_WINDOWS.later * size.everydaySeconds }),
+  },
+  async run({ product }, size) {
+    const nodes = await startNodes(product, 'three nodes');
+    try {
+      await nodes.waitUntilServing();
+      return await send(nodes, { rate: EVERYDAY_RATE, seconds: COLD_WINDOWS.first * size.everydaySeconds });
+    } finally {
+      await nodes.remove();
+    }
+  },
 };
 
 export const secured: Load = {

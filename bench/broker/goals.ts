@@ -30,6 +30,7 @@ const GOALS: readonly Goal[] = [
   { measure: 'p99 of others beside a reader of the tier in MinIO', load: 'tier-minio', limit: 1.5 },
   { measure: 'everyday CPU', load: 'everyday', to: MINIMAL_REPLICATION.label, limit: 1.8 },
   { measure: 'everyday CPU', load: 'everyday', to: KAFKA, limit: 0.3 },
+  { measure: 'everyday CPU in the first 30 s', load: 'cold', limit: 1.3 },
   { measure: 'everyday CPU with flush.messages=1', load: 'flushed', to: KAFKA, limit: 0.56 },
   { measure: 'rate with one record per request, five in flight', load: 'single', to: MINIMAL, limit: 0.8 },
   { measure: 'rate with one record per request, five in flight', load: 'single', to: JETSTREAM.label, limit: 1.2 },

@@ -69,7 +69,7 @@ export interface Load {
   /** It needs another product, so with `--peer none` it runs only if `--only` names it. */
   readonly needsPeers?: boolean;
   readonly isComparedWithKafka: boolean;
-  /** For a load that takes long, and repeats its measurement itself. */
+  /** For a load that takes long. */
   readonly maxRounds?: number;
   readonly maxKafkaRounds?: number;
   /** Other servers that get the same load. */
