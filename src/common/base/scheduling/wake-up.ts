@@ -17,12 +17,16 @@ const READS_BETWEEN_PROBES = 16;
 /** Each probe that finds no other socket doubles the distance, up to this one. */
 const MAX_READS_BETWEEN_PROBES = 128;
 const NOT_READ = -1;
+/** V8 keeps smaller integers without an object. */
+const MAX_ROUND = 2 ** 30;
 
 const wakeUps = new WeakMap<Clock, WakeUp>();
 
 export class WakeUp {
   /** Rises if a read comes from another socket than the last one. */
   readerChanges = 0;
+  /** Rises each time the tasks run, so requests that see the same value can share a write. */
+  round = 0;
   #lastReader: unknown;
   readonly #clock: Clock;
   readonly #longTurns: LongTurns;
@@ -161,6 +165,7 @@ export class WakeUp {
   }
 
   #runTasks(): void {
+    this.round = (this.round + 1) % MAX_ROUND;
     for (;;) {
       const write = this.#writes.shift();
       // A write can take long, and the latency of its requests includes that.

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { silentLogger } from '../../../common/base/logging/logger.ts';
 import { type Random, seededRandom } from '../../../common/base/random.ts';
 import { forEachSeed } from '../../../common/base/random-tests.test-support.ts';
+import { WakeUp } from '../../../common/base/scheduling/wake-up.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { buildMarker } from '../../../common/records/transaction-marker.ts';
@@ -56,6 +57,17 @@ test('the appends of one wake-up share a write, and nobody sees their records be
   assert.equal(disk.operations, operations + 1);
   assert.equal(log.endOffset, 101);
   assert.deepEqual(heard, [size, log.size - size]);
+});
+
+test('a log that gets one batch in each wake-up writes it at once, until batches come together again', () => {
+  const { log, clock } = setUp();
+  const stagedOf = (count: number): number => {
+    for (let left = count; left > 0; left--) produce(log, log.nextOffset);
+    const staged = log.nextOffset - log.endOffset;
+    WakeUp.of(clock).read(() => undefined, Buffer.alloc(0));
+    return staged;
+  };
+  assert.deepEqual([1, 1, 1, 5, 5].map(stagedOf), [1, 1, 0, 4, 5]);
 });
 
 test('after a failed write, a retry is not taken for a duplicate', () => {

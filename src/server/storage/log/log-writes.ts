@@ -70,6 +70,8 @@ export type WritePressure = Pick<
 
 /** From this size on, a copy costs as much as the write that it may save. */
 const MIN_UNCOPIED_BYTES = 12 * 1024;
+/** After so many wake-ups with one batch each, a log writes its first batch at once. A second one makes it stage again. */
+const MAX_UNSHARED_ROUNDS = 3;
 /** More would leave the processor's cache before it is written. */
 const MAX_STAGED_BYTES = 256 * 1024;
 /** Followers and coordinators get this much more of a saturated disk than producers, so that replicas keep up with leaders. */
@@ -90,6 +92,9 @@ export class LogWrites {
   #begunEpoch: LeaderEpoch | undefined;
   #weight = 1;
   #isTaskWaiting = false;
+  /** The last round of `WakeUp` with a small batch, and how many such rounds in a row had only one. */
+  #round = -1;
+  #unsharedRounds = 0;
   /** The writer thread has a job of this log. Nothing else may write to its files or truncate them. */
   #hasJob = false;
   #onJobEnd: (() => void) | undefined;
@@ -221,7 +226,11 @@ export class LogWrites {
 
   #isWorthStaging(bytes: Buffer): boolean {
     if (bytes.length >= MIN_UNCOPIED_BYTES) return false;
-    return this.isPending ? this.#staged.length < MAX_STAGED_BYTES : this.wakeUp.expectsRequests;
+    const { round } = this.wakeUp;
+    this.#unsharedRounds = round === this.#round ? 0 : Math.min(this.#unsharedRounds + 1, MAX_UNSHARED_ROUNDS);
+    this.#round = round;
+    if (this.isPending) return this.#staged.length < MAX_STAGED_BYTES;
+    return this.wakeUp.expectsRequests && this.#unsharedRounds < MAX_UNSHARED_ROUNDS;
   }
 
   #stage(bytes: Buffer, lastOffset: Offset, maxTimestamp: Timestamp): void {
