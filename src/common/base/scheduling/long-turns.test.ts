@@ -89,6 +89,16 @@ test('an embedded broker reports only its own time, and has no timer while it is
   assert.deepEqual([lines, timers.nextMs], [['Produce: 150 ms'], undefined]);
 });
 
+test('a broker that mostly sleeps is checked less often, and a busy one is not', async () => {
+  const { timers, serve, rest } = setUp();
+  const tickAfter = async (workMs: number): Promise<number> => {
+    serve(workMs);
+    await rest(timers.nextMs! - timers.monotonicMs());
+    return timers.nextMs! - timers.monotonicMs();
+  };
+  assert.deepEqual([await tickAfter(2), await tickAfter(60), await tickAfter(60)], [75, 25, 25]);
+});
+
 test('nothing remains of a watcher that has stopped', async () => {
   const { timers, lines, serve, rest, stop } = setUp();
   stop();

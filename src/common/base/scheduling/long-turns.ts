@@ -11,6 +11,8 @@ const LONG_TURN_MS = 100;
 const WARNING_MS = 1000;
 /** The length of a turn can include this much of the turns before it. */
 const TICK_MS = 25;
+/** Each tick wakes a process that mostly sleeps, and there the turns of this longer time add up to no more. */
+const CALM_TICK_MS = 75;
 /** Without requests, nobody waits, and the timer should cost nothing. */
 const QUIET_TICK_MS = 500;
 /** Shorter work is only added up, so that it allocates nothing. */
@@ -74,7 +76,7 @@ export class LongTurns {
   watch(watcher: Watcher): () => void {
     if (this.#watchers.push(watcher) === 1) {
       this.#probe = watcher.openProbe();
-      this.#restart(this.#read(), true);
+      this.#restart(this.#read(), QUIET_TICK_MS);
     }
     return () => {
       this.#watchers.splice(this.#watchers.indexOf(watcher), 1);
@@ -110,22 +112,23 @@ export class LongTurns {
     const busyMs = passedMs - (now.idleMs - start.idleMs);
     const ms = this.#isQuiet ? Math.min(busyMs, passedMs - QUIET_TICK_MS) : busyMs;
     if (ms > LONG_TURN_MS) this.#found(ms, now.atMs, now.cpuMs - start.cpuMs);
-    this.#restart(now, becomesQuiet);
+    const isCalm = !this.#isQuiet && busyMs / passedMs < TICK_MS / CALM_TICK_MS;
+    this.#restart(now, becomesQuiet ? QUIET_TICK_MS : isCalm ? CALM_TICK_MS : TICK_MS);
   }
 
   #read() {
     return { atMs: this.#watchers[0]!.clock.monotonicMs(), idleMs: this.#probe!.idleMs(), cpuMs: this.#probe!.cpuMs() };
   }
 
-  #restart(now: { atMs: number; idleMs: number; cpuMs: number }, isQuiet: boolean): void {
+  #restart(now: { atMs: number; idleMs: number; cpuMs: number }, tickMs: number): void {
+    const isQuiet = tickMs === QUIET_TICK_MS;
     const { clock, ownsProcess } = this.#watchers[0]!;
     this.#start = now;
     this.#isQuiet = isQuiet;
     this.#shortMs = 0;
     if (this.#named.size > 0) this.#named.clear();
     this.#timer?.cancel();
-    if (ownsProcess || !isQuiet)
-      this.#timer = clock.after(isQuiet ? QUIET_TICK_MS : TICK_MS, this.#tick, { keepsProcessAlive: false });
+    if (ownsProcess || !isQuiet) this.#timer = clock.after(tickMs, this.#tick, { keepsProcessAlive: false });
   }
 
   #found(ms: number, endMs: number, cpuMs: number): void {
