@@ -12,6 +12,9 @@ import { Bundle, isExternal, minifyLibraries, replaceLoads, withoutIndentation }
 const source = join(import.meta.dirname, '..', 'src');
 const directory = join(import.meta.dirname, '..', 'bundle', 'cli');
 
+/** The global `Buffer` is a getter, which even optimized code calls for each use. */
+const LOCAL_BUFFER = "const { Buffer } = require('node:buffer');";
+
 /** Puts the broker into the first file, although `sluice start` imports it on demand. */
 const withBroker: Plugin = {
   name: 'with-broker',
@@ -59,7 +62,7 @@ function writeEntries(input: Record<string, string>, plugins: Plugin[] = []): Pr
       plugins: [...plugins, loadLibraryFiles, minifyLibraries, withoutIndentation],
     },
     // Code from a cache cannot use `import()`, and system/process/installation.ts redirects only `require`.
-    { dir: directory, format: 'cjs', strict: true, comments: false, dynamicImportInCjs: false },
+    { dir: directory, format: 'cjs', strict: true, comments: false, dynamicImportInCjs: false, intro: LOCAL_BUFFER },
   );
 }
 

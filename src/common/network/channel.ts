@@ -328,9 +328,7 @@ class BrokerChannel implements Channel {
     this.#receiver = { onData: (chunk) => wakeUp.read(read, chunk), readInto: () => receiver.readInto?.() };
     this.onClose((reason) => receiver.onClose(reason?.code === 'MALFORMED_RESPONSE' ? reason : undefined));
     return {
-      get queuedBytes() {
-        return socket.writableLength;
-      },
+      queuedBytes: () => socket.writableLength,
       send: (parts) => {
         if (this.#state !== 'open') return;
         const bytes = parts.length === 1 ? parts[0]! : Buffer.concat(parts);

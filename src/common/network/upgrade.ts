@@ -11,8 +11,8 @@ export interface UpgradeReceiver {
 }
 
 export interface UpgradedConnection<Part extends ReplyPart> {
-  /** Bytes that the kernel has not taken yet. */
-  readonly queuedBytes: number;
+  /** Bytes that the kernel has not taken yet. With a getter, V8 would keep an object literal as a slow dictionary. */
+  queuedBytes(): number;
   /** Sends at once, and owns the parts from now on. */
   send(parts: readonly Part[]): void;
   /** Discards what was not sent. */

@@ -306,7 +306,10 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
     this.#fail('unfinished logins use too much memory, and this one is the oldest');
   }
 
-  readonly #onData = (chunk: Buffer): void => {
+  /** V8 optimizes a method better than a function of which each connection has its own. */
+  readonly #onData = (chunk: Buffer): void => this.#handleData(chunk);
+
+  #handleData(chunk: Buffer): void {
     if (this.#phase !== 'serving') return;
     this.#events++;
     if (this.#receiver !== undefined) {
@@ -325,7 +328,7 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
     this.#updateReading();
     this.#waitForBudget();
     if (!this.authenticated) this.#deps.loginMemory.evictExcess();
-  };
+  }
 
   onHeldBack(listener: () => void): () => void {
     this.#heldBackListener = listener;
@@ -340,16 +343,13 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   }
 
   upgrade(receiver: UpgradeReceiver): UpgradedConnection<ReplyPart> {
-    const connection = this;
     if (this.#receiver !== undefined) this.#fail('the connection was upgraded twice');
     this.#receiver = receiver;
     this.#reader.discard();
     this.onClose(() => receiver.onClose());
     this.onPeerEnd(() => this.destroy());
     return {
-      get queuedBytes() {
-        return connection.#writer.queuedBytes;
-      },
+      queuedBytes: () => this.#writer.queuedBytes,
       send: (parts) => {
         if (this.#phase !== 'serving') releaseReply(parts);
         else {

@@ -266,7 +266,9 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
     this.#wakeUp.send(this.#sendTask);
   }
 
-  readonly #sendTask = (): void => {
+  readonly #sendTask = (): void => this.#send();
+
+  #send(): void {
     const frames = this.#frames;
     const queue = this.#queue;
     this.#isSendScheduled = false;
@@ -284,8 +286,8 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
       );
     }
     if (frames.length > 0) this.#connection.send(frames);
-    if (this.#connection.queuedBytes > MAX_QUEUED_BYTES) this.close();
-  };
+    if (this.#connection.queuedBytes() > MAX_QUEUED_BYTES) this.close();
+  }
 
   #remove(received: ReceivedPartition): void {
     this.#sendFrame(removeFrame(received.slot));

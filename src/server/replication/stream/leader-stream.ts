@@ -144,7 +144,7 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
       progress,
       stopListening: [
         partition.reader.onReadable((bytes) => this.#onAppend(pushed, bytes), { uncommitted: true }),
-        partition.reader.onReadable(() => (this.#hasReaders ? this.#pushSoon(pushed) : this.#enqueue(pushed))),
+        partition.reader.onReadable(() => this.#onCommit(pushed)),
       ],
       nextOffset: added.offset,
       sentBytes: 0,
@@ -267,6 +267,11 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     this.#pushSoon(pushed);
   }
 
+  /** Otherwise the high watermark travels with the partition's next records or with the heartbeat, and needs no frame of its own. */
+  #onCommit(pushed: PushedPartition): void {
+    if (this.#hasReaders) this.#pushSoon(pushed);
+  }
+
   #pushSoon(pushed: PushedPartition): void {
     this.#enqueue(pushed);
     this.#scheduleSend();
@@ -304,7 +309,7 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     if (parts.length === 0) return;
     this.#parts = [];
     this.#connection.send(parts);
-    if (this.#connection.queuedBytes - this.#unacknowledgedBytes > MAX_QUEUED_BYTES) this.#connection.close();
+    if (this.#connection.queuedBytes() - this.#unacknowledgedBytes > MAX_QUEUED_BYTES) this.#connection.close();
   }
 
   #pushWaiting(windowBytes: number): void {
