@@ -142,13 +142,14 @@ export class LogOpener {
     return this.#host.prefetch(path, this.#prefetchesLeft-- > 0 ? 'files' : 'names');
   }
 
-  async #timed(load: () => Promise<Log>): Promise<Log> {
+  /** Only the first, synchronous part counts. The rest also waits for other work of the event loop. */
+  #timed(load: () => Promise<Log>): Promise<Log> {
     const beganMs = this.#clock.monotonicMs();
-    const log = await load();
+    const loading = load();
     const isSlow = this.#clock.monotonicMs() - beganMs >= SLOW_LOAD_MS;
     if (isSlow && this.#wasSlow) this.#prefetchesLeft = PREFETCHES_AFTER_SLOW_LOADS;
     this.#wasSlow = isSlow;
-    return log;
+    return loading;
   }
 
   /** Finishes the loads that were requested, because some of them precede a deletion. */
