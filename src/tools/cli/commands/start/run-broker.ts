@@ -1,6 +1,5 @@
 /** Runs a broker in this process until a signal stops it. */
 
-import { setFlagsFromString } from 'node:v8';
 import { formatEndpoint } from '../../../../common/base/endpoint.ts';
 import { createLogger, type Logger, type LogLevel } from '../../../../common/base/logging/logger.ts';
 import { createTopicsThrough } from '../../../../server/broker/membership/controller-requests.ts';
@@ -27,6 +26,7 @@ import { STOP_MESSAGE } from './broker-process.ts';
 import { type ConfigurationOptions, loadConfiguration } from './configuration.ts';
 import { createInitialTopics } from './create-initial-topics.ts';
 import { processAgeMs, type ReadyBrokers, registryNote } from './ready-brokers.ts';
+import { tuneV8 } from './tune-v8.ts';
 
 export interface RunBrokerOptions extends ConfigurationOptions {
   readonly logLevel: LogLevel;
@@ -110,7 +110,7 @@ export async function runBroker(
     throw error;
   });
   saveCodeCache();
-  letHeapGrow();
+  tuneV8();
   void libc?.growDescriptorTable(openFileLimit(disk));
   const topics = options.container === true ? parseInitialTopics(process.env) : [];
   if (typeof topics !== 'string' && topics.length > 0) {
@@ -202,19 +202,4 @@ function exitAfter(stop: () => Promise<void>): void {
       process.exit(ExitCode.FAILED);
     },
   );
-}
-
-/** Lets the heap grow to four times the size of its live objects before a full collection, which is V8's upper bound. */
-const GROWTH_PERCENT = 300;
-
-/**
- * Makes full garbage collections rarer. V8 counts the buffers of received requests against the heap limit, which is low
- * for a broker with few live objects. By default it then runs a full collection every ten megabytes received, which takes a
- * third of a busy broker's CPU time, although collections of the young generation free these buffers too.
- *
- * Affects the whole process, so only the command line calls it, not a broker embedded in another program. Call it after the
- * start: with a changed flag, V8 rejects the code cache of Node's own modules.
- */
-function letHeapGrow(): void {
-  setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
 }
