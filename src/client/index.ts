@@ -50,6 +50,7 @@ export type {
   MirrorAdmin,
   MirrorChange,
   MirrorDescription,
+  MirrorLeftover,
   MirrorLogin,
   MirrorPartition,
   MirrorPlan,
