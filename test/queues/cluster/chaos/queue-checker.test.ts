@@ -106,6 +106,11 @@ const CASES: [title: string, kind: QueueAnomalyKind | undefined, lines: (QueueLi
   ['a delivery by a leader that has returned', undefined, [HELD, epoch(0, 1, 0), epoch(99, 1, 2), accepted(500, 1, B)]],
   ['a retry after its pause', undefined, [HELD, send(20, 'release'), accepted(120, 2)]],
   ['a retry during its pause', 'early retry', [HELD, send(20, 'release'), accepted(110, 2)]],
+  [
+    'a late release after another worker has lost the job',
+    undefined,
+    [HELD, deliver(1200, 2, B), send(3000, 'release'), accepted(3020, 3, B), end('done')],
+  ],
   ['a pause that does not grow', 'early retry', [JOB, deliver(10, 2), send(20, 'release'), accepted(150, 3)]],
   [
     'a pause that the next leader forgets',

@@ -223,7 +223,7 @@ class QueueChecker {
       // A fetch that already waited shows by its count that it came later.
       const hasWaited = ended !== undefined && later.count > ended.count && later.atMs > atMs;
       if (later.sentMs <= confirmedMs && !hasWaited) continue;
-      const kind = verdict === 'release' ? this.#faultOfRetry(acknowledgement, ended, later) : 'finished job';
+      const kind = verdict === 'release' ? this.#faultOfRetry(fate, acknowledgement, ended, later) : 'finished job';
       if (kind === undefined) continue;
       if (this.#timeline.isFromFormerLeader(later, acknowledgement, atMs, confirmedMs)) this.#stale.add(later);
       else this.#report(kind, fate, `${what}, and then came ${describe(later)}`);
@@ -231,11 +231,15 @@ class QueueChecker {
   }
 
   #faultOfRetry(
+    fate: Fate,
     release: Acknowledgement,
     ended: DeliveryLine | undefined,
     retry: DeliveryLine,
   ): QueueAnomalyKind | undefined {
     if (ended !== undefined && retry.count <= ended.count) return 'wrong count';
+    // A queue confirms the release of a job that waits, because it may be a repetition. That begins no new pause.
+    const last = fate.deliveries.findLast(({ atMs }) => atMs <= release.atMs);
+    if (this.#rules.hasTables && ended === undefined && last?.worker !== release.worker) return undefined;
     const pauseMs = release.pauseMs ?? this.#rules.backoffMs * 2 ** ((ended?.count ?? 1) - 1);
     const isEarly = retry.atMs < release.atMs + pauseMs - CLOCK_ERROR_MS;
     return isEarly && this.#timeline.wereClocksRight(release.atMs, retry.atMs) ? 'early retry' : undefined;
