@@ -19,7 +19,7 @@ test('a series continues those from before each move, also those without incarna
   assert.deepEqual(lineage([series(1, 9), series(10, 19, 'ba'), series(20, 29, 'cba')]), [2, 1, 0]);
 });
 
-test('a series continues none until somebody takes ownership after its beginning', () => {
+test('a series continues an older one only if its cluster has taken ownership since it began', () => {
   const all = [series(1, 9, 'a'), series(10, 19, 'ba')];
   for (const ownedAtMs of [Number.NEGATIVE_INFINITY, 9]) assert.deepEqual(lineage(all, ownedAtMs), [1]);
 });

@@ -38,7 +38,7 @@ export function openBackupStore(place: string): BackupStore {
 
 /**
  * For reading. If `place` lacks the wanted backup or has none of its own, but is the store of brokers, it finds their automatic backups.
- * `note` is told of folders that the result leaves out.
+ * It calls `note` if it leaves out folders.
  */
 export async function findBackupStore(
   place: string,

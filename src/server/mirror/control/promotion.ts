@@ -79,7 +79,7 @@ async function commitsOf(job: Job, topics: readonly LocalTopic[]): Promise<Sourc
   return commits;
 }
 
-/** A group at the end of its partitions can repeat nothing, so nobody waits for it. */
+/** A group at the end of its partitions can repeat nothing, so a promotion does not wait for it. */
 function lastCommitDueMs(job: Job, commits: SourceCommits, ends: readonly FoundOffset[]): number {
   const endOf = new Map(ends.map((end) => [nameOf(end), end.offset]));
   return [...commits]

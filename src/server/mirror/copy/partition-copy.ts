@@ -160,7 +160,7 @@ export class PartitionCopy {
     return this.#stage.name === 'checked';
   }
 
-  /** What the source has deleted of it is processed, so nobody misses it. */
+  /** Kafka Streams deletes the records of a repartition topic after it has processed them, so the copy may delete them too. */
   get #isPurged(): boolean {
     return isRepartitionTopic(this.partition.topic) && this.partition.log.config.retentionMs < 0;
   }

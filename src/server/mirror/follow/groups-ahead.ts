@@ -1,6 +1,6 @@
 /**
- * A group that is further here than at the source skips records if somebody only tried the copy with it, and is right if its
- * consumers have moved first. So it is always named, and it prevents a promotion only if the source has used it last.
+ * Finds groups whose offsets are higher here than at the source. That is right if their consumers have moved first. After a mere
+ * test of the copy, they would skip records. Such a group is always named, and prevents a promotion if its last commit was at the source.
  */
 
 import type { ListedGroup } from '../../../client/admin/groups.ts';

@@ -15,7 +15,7 @@ test('the next commit of a group without members is expected after its usual int
   assert.equal(rhythm.dueMs, 270_000);
 });
 
-test('nobody waits for a group whose members have left', () => {
+test('a promotion does not wait for a group whose members have left', () => {
   const rhythm = new CommitRhythm();
   for (let round = 0; round < 9; round++) rhythm.observe(WITH_MEMBERS, at(round), round * 5000);
   rhythm.observe({ ...WITH_MEMBERS, state: 'Empty' }, at(9), 45_000);
