@@ -119,7 +119,7 @@ test('verify and promote name the records that the source has deleted, and how t
   await target.sluice(`mirrors create away --from ${source.address}`);
   await target.untilValues('orders', ['a', 'b']);
   await source.sluice('topics delete-records orders --before 1 --yes');
-  const remedyOf = async (line: string) => /run: sluice (.*)/.exec(await target.sluice(line))?.[1];
+  const remedyOf = async (line: string) => /run: sluice (topics .*)/.exec(await target.sluice(line))?.[1];
   const remedy = await remedyOf('mirrors verify away');
   assert.equal(await remedyOf('mirrors promote away --yes'), remedy);
   assert.deepEqual(await target.read('orders'), ['a', 'b']);
