@@ -70,6 +70,7 @@ export const SLOW_FILES: readonly string[] = [
   'integration/recover-quorum.',
   'integration/restored-controllers.',
   'integration/option-table.',
+  'integration/doc-terminals.',
   'integration/doc-examples.',
   'integration/quorum-visibility.',
   'integration/package-contents.',

@@ -4,7 +4,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { eventually, until } from '../../src/common/base/until.test-support.ts';
-import { blocksOf } from '../deploy/recipes.ts';
+import { blocksOf } from '../harness/manual/blocks.ts';
 import { TieredSite } from '../harness/object-store/tiered-node.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';

@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '../../src/index.ts';
+import { blocksOf } from '../harness/manual/blocks.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
 import { type Engine, itWithEngine, untilHealthy } from './engine.ts';
 import { BASE_IMAGE } from './image.ts';
 import { query, rules, untilPasses } from './prometheus.ts';
-import { blocksOf } from './recipes.ts';
 import { findTool } from './tools.ts';
 
 interface Service {

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { blocksOf } from '../harness/manual/blocks.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { type Engine, exitCodeOf, itWithEngine, untilHealthy } from './engine.ts';
-import { blocksOf } from './recipes.ts';
 
 const [BUILD_AND_RUN, COMPOSE_UP] = blocksOf('containers.md', 'Containers');
 const PRODUCE = 'echo hello | sluice produce greetings';

@@ -1,7 +1,7 @@
 /** Runs the tools of other images in the forms that public compose files have. */
 import assert from 'node:assert/strict';
+import { blocksOf } from '../harness/manual/blocks.ts';
 import { type Engine, flagsOf, itWithEngine, quoted, untilLogged, type Variables } from './engine.ts';
-import { blocksOf } from './recipes.ts';
 
 /** A string is the whole output, including standard error. */
 type Step = readonly [command: string, output: RegExp | string, exitCode?: number];

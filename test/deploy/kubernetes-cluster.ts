@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { blocksOf } from '../harness/manual/blocks.ts';
 import { insideSandbox } from '../harness/system/sandbox.ts';
 import { absent, requireToolchain } from '../harness/system/toolchain.ts';
 import { AddOns } from './add-ons.ts';
 import { type ApiServer, type Resource, startApiServer } from './api-server.ts';
 import { startKubelet } from './kubelet.ts';
-import { blocksOf } from './recipes.ts';
 
 /** The names in docs/kubernetes.md. */
 export const REPOSITORY = 'registry.example.com/sluice';

@@ -6,8 +6,8 @@ import { it } from 'node:test';
 import { Client, string } from 'sluice';
 import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { consoleAt } from '../harness/console/console-client.ts';
+import { blocksOf } from '../harness/manual/blocks.ts';
 import { startKubernetes } from './kubernetes-cluster.ts';
-import { blocksOf } from './recipes.ts';
 
 /** Four brokers and a hook must fit on a node with two cores. */
 const SMALL = 'resources: { requests: { cpu: 100m } }';

@@ -7,10 +7,10 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { blocksOf } from '../harness/manual/blocks.ts';
 import { builtPath, projectRoot } from '../harness/system/paths.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
 import { insideSandbox } from '../harness/system/sandbox.ts';
-import { blocksOf } from './recipes.ts';
 
 /** In a namespace of users there is only one user. */
 const hasUsers = insideSandbox() && /\b4294967295$/m.test(readFileSync('/proc/self/uid_map', 'utf8'));

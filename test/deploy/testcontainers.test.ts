@@ -1,9 +1,9 @@
 /** Starts the image with the Kafka modules of Testcontainers, as docs/containers.md says, and sends a record through it. */
 import assert from 'node:assert/strict';
+import { blocksOf } from '../harness/manual/blocks.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
 import { exitCodeOf, itWithEngine, quoted, untilHealthy } from './engine.ts';
-import { blocksOf } from './recipes.ts';
 import { TESTCONTAINERS } from './testcontainers.ts';
 
 /** With an older tag, the module for Node asks for an embedded ZooKeeper. */

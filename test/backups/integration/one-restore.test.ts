@@ -7,7 +7,7 @@ import { JSON_OUTPUT, mismatch } from '../../../scripts/json-output.ts';
 import { eventually, until } from '../../../src/common/base/until.test-support.ts';
 import { BACKUP_LOSSES, RESTORE_LOSSES } from '../../../src/server/backup/loss-names.ts';
 import { restoreCommand } from '../../../src/server/storage/remote/restore-command.ts';
-import { blocksOf } from '../../deploy/recipes.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
 import { TieredSite } from '../../harness/object-store/tiered-node.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { argumentsOf } from '../../harness/sluice/suggestions.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { eventually, until } from '../../../src/common/base/until.test-support.ts';
 import { avro } from '../../../src/index.ts';
-import { blocksOf } from '../../deploy/recipes.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
 import { TIERED, TieredSite } from '../../harness/object-store/tiered-node.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { SCHEMA_REGISTRY } from '../../harness/sluice/test-broker.ts';

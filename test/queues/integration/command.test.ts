@@ -21,9 +21,9 @@ import type {
   QueueDetails,
   QueueList,
 } from '../../../src/tools/console/api/api-types.ts';
-import { blocksOf } from '../../deploy/recipes.ts';
 import { QUEUE_BROKER_SETTINGS } from '../../harness/clients/queue-scenarios.ts';
 import { openConsole } from '../../harness/console/console-client.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { problemsOf } from '../../harness/sluice/suggestions.ts';
 import { startTestBroker, type TestBroker } from '../../harness/sluice/test-broker.ts';

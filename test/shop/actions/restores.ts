@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { renameSync } from 'node:fs';
 import { avro } from 'sluice';
 import { eventually, until } from '../../../src/common/base/until.test-support.ts';
-import { blocksOf } from '../../deploy/recipes.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
 import { copyLedger } from '../shop.ts';
 import { copyDirectory } from '../site.ts';
 import { reports } from '../state/jobs.ts';

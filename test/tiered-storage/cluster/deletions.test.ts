@@ -10,7 +10,7 @@ import { SimulatedClock } from '../../../src/common/base/simulated-clock.test-su
 import { eventually, until } from '../../../src/common/base/until.test-support.ts';
 import { announceRestore } from '../../../src/server/backup/restore/announce.ts';
 import { needsOfBackups } from '../../../src/server/backup/series.ts';
-import { blocksOf } from '../../deploy/recipes.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
 import { TIERED, type TieredNode, TieredSite } from '../../harness/object-store/tiered-node.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 

@@ -10,7 +10,7 @@ import type { AddressInfo, LookupFunction } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
-import { blocksOf } from '../../deploy/recipes.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
 import { findS3Program, type S3Server, startS3Server } from '../../harness/object-store/s3-server.ts';
 import { TestAuthority } from '../../harness/security/certificates.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';

@@ -12,7 +12,7 @@ import { Client, string } from '../../../src/index.ts';
 import { StreamsTopicCreation } from '../../../src/server/broker/streams-topic-creation.ts';
 import { openObjectStore } from '../../../src/server/object-store/open-object-store.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
-import { blocksOf } from '../../deploy/recipes.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
 import { fetchFrom } from '../../harness/protocol/partition-io.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { argumentsOf } from '../../harness/sluice/suggestions.ts';

@@ -10,7 +10,7 @@ import { objectName } from '../../../src/server/storage/remote/object-names.ts';
 import { RemoteSegmentState } from '../../../src/server/storage/remote/remote-segment.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { controllerChecks } from '../../../src/server/tier/removal/controller-checks.ts';
-import { blocksOf } from '../../deploy/recipes.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { argumentsOf } from '../../harness/sluice/suggestions.ts';
 import { startTestBroker, type TestBroker } from '../../harness/sluice/test-broker.ts';

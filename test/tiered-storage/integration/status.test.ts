@@ -14,8 +14,8 @@ import { isAboutTier, METRICS } from '../../../src/server/node/http/metrics/cata
 import { openHttpListener } from '../../../src/server/node/http/routes.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import type { TopicDetails } from '../../../src/tools/console/api/api-types.ts';
-import { blocksOf } from '../../deploy/recipes.ts';
 import { openConsole } from '../../harness/console/console-client.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { argumentsOf, problemsOf } from '../../harness/sluice/suggestions.ts';
 import { startTestBroker, type TestBroker } from '../../harness/sluice/test-broker.ts';

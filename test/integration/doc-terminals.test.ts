@@ -1,0 +1,90 @@
+/**
+ * The blocks of `console` in README.md and docs/. The commands of a page run in turn, in one directory and against one new
+ * `sluice start --schema-registry`, and must print what the page shows. Those of `console cluster` get `--brokers 3`.
+ * A program of the page whose first line is a comment with a file name, such as `// worker.mjs`, is in the directory.
+ * A block of `console fragment` needs more than that, so the test of its subject runs it.
+ */
+import assert from 'node:assert/strict';
+import { exec } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { commandsOf } from '../harness/manual/blocks.ts';
+import { assertShape } from '../harness/manual/shape.ts';
+import { MAIN, SluiceProcess } from '../harness/sluice/sluice-process.ts';
+import { builtPath, projectRoot } from '../harness/system/paths.ts';
+import { unusedConsecutivePorts } from '../harness/system/ports.ts';
+
+const TERMINAL = /^```console(.*)\n([\s\S]*?)^```/gm;
+const NAMED_PROGRAM = /^```js.*\n(\/\/ ([\w.-]+\.m?js)\n[\s\S]*?)^```/gm;
+const BROKERS_OF_MARKS = { '': 1, ' cluster': 3 };
+const MAX_COMMAND_MS = 60_000;
+
+const pages = readdirSync(join(projectRoot, 'docs'))
+  .filter((name) => name.endsWith('.md'))
+  .map((name) => join('docs', name));
+
+for (const page of ['README.md', ...pages]) {
+  const text = readFileSync(join(projectRoot, page), 'utf8');
+  const blocks = [...text.matchAll(TERMINAL)];
+  for (const [, mark] of blocks) assert.match(mark!, /^( cluster| fragment)?$/, page);
+  for (const [mark, brokers] of Object.entries(BROKERS_OF_MARKS)) {
+    const commands = blocks.filter((block) => block[1] === mark).flatMap((block) => commandsOf(block[2]!));
+    if (commands.length === 0) continue;
+    test(`the commands of ${page} print what it shows${brokers > 1 ? ', with three brokers' : ''}`, async (context) => {
+      const run = await openTerminal(context, text, brokers);
+      for (const { command, output } of commands) {
+        const { printed, hasFailed } = await run(command);
+        assert.equal(hasFailed, /^error: /m.test(output), `${command}\n${printed}`);
+        assertShape(printed, output);
+      }
+    });
+  }
+}
+
+async function openTerminal(context: TestContext, page: string, brokers: number) {
+  const cwd = makeTemporaryDirectory('sluice-terminal');
+  // Each broker has a port, and the controllers follow.
+  const port = await unusedConsecutivePorts(2 * brokers);
+  const [httpPort, registryPort] = [await unusedConsecutivePorts(brokers), await unusedConsecutivePorts(brokers)];
+  const settings = {
+    'sluice.http.listener': `localhost:${httpPort}`,
+    'sluice.schema.registry.listener': `localhost:${registryPort}`,
+  };
+  const count = brokers > 1 ? ['--brokers', String(brokers)] : [];
+  const sluice = new SluiceProcess(['--port', String(port), '--schema-registry', ...count], { cwd, settings });
+  context.after(async () => {
+    await sluice.end('SIGTERM');
+    rmSync(cwd, { recursive: true });
+  });
+  const withPorts = (text: string) =>
+    text
+      .replaceAll('localhost:9092', `localhost:${port}`)
+      .replaceAll('localhost:8092', `localhost:${httpPort}`)
+      .replaceAll('localhost:8081', `localhost:${registryPort}`);
+  const asShown = (text: string) =>
+    text.replaceAll(/\b\d{5}\b/g, (number) => {
+      const broker = Number(number) - port;
+      return broker >= 0 && broker < brokers ? String(9092 + broker) : number;
+    });
+
+  const commands = join(cwd, 'node_modules', '.bin');
+  mkdirSync(commands, { recursive: true });
+  symlinkSync(builtPath('..'), join(cwd, 'node_modules', 'sluice'), 'dir');
+  symlinkSync(join(projectRoot, 'node_modules', 'zod'), join(cwd, 'node_modules', 'zod'), 'dir');
+  writeFileSync(join(commands, 'sluice'), `#!/bin/sh\nexec node "${MAIN}" "$@"\n`, { mode: 0o755 });
+  for (const [, code, name] of page.matchAll(NAMED_PROGRAM)) writeFileSync(join(cwd, name!), withPorts(code!));
+  const env = {
+    PATH: [commands, dirname(process.execPath), process.env['PATH']].join(delimiter),
+    HOME: cwd,
+    SLUICE_BROKERS: `localhost:${port}`,
+  };
+  await sluice.ready;
+  return (command: string) =>
+    new Promise<{ printed: string; hasFailed: boolean }>((resolve) => {
+      exec(`exec 2>&1 </dev/null\n${withPorts(command)}`, { cwd, env, timeout: MAX_COMMAND_MS }, (error, printed) =>
+        resolve({ printed: asShown(printed), hasFailed: error !== null }),
+      );
+    });
+}
