@@ -23,7 +23,7 @@ const LEFT = 76;
 const RIGHT = 24;
 const TOP = 44;
 const BOTTOM = 84;
-const COLOURS = ['#1f6feb', '#d1572b', '#2b8a3e', '#8e44ad', '#b8860b', '#00838f'];
+export const COLOURS: readonly string[] = ['#1f6feb', '#d1572b', '#2b8a3e', '#8e44ad', '#b8860b', '#00838f'];
 const LINEAR_STEPS = 5;
 const FONT = 'font-family="system-ui, sans-serif" font-size="12"';
 
@@ -67,9 +67,6 @@ export function svg(plot: Plot): string {
     points: points.filter(([x, y]) => fits(x, plot.x) && fits(y, plot.y)),
   }));
   const points = lines.flatMap((line) => line.points);
-  const open = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" ${FONT}>`;
-  const paper = `<rect width="${WIDTH}" height="${HEIGHT}" fill="#fff"/>`;
-  const title = text(WIDTH / 2, 24, plot.title, 'middle', 'font-weight="600" font-size="14"');
   const body =
     points.length === 0
       ? [text(WIDTH / 2, HEIGHT / 2, 'no data', 'middle')]
@@ -87,7 +84,16 @@ export function svg(plot: Plot): string {
             TOP,
           ),
         });
-  return [open, paper, title, ...body, '</svg>', ''].join('\n');
+  return svgDocument({ title: plot.title, width: WIDTH, height: HEIGHT }, body);
+}
+
+/** Puts the elements on white paper below a title, so that they are also readable on a dark page. */
+export function svgDocument(page: { title: string; width: number; height: number }, body: readonly string[]): string {
+  const { title, width, height } = page;
+  const open = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" ${FONT}>`;
+  const paper = `<rect width="${width}" height="${height}" fill="#fff"/>`;
+  const heading = text(width / 2, 24, title, 'middle', 'font-weight="600" font-size="14"');
+  return [open, paper, heading, ...body, '</svg>', ''].join('\n');
 }
 
 function drawing(plot: Plot, lines: readonly Line[], rulers: { readonly x: Ruler; readonly y: Ruler }): string[] {
@@ -122,12 +128,12 @@ function stroke([x1, y1]: readonly [number, number], [x2, y2]: readonly [number,
   return `<line x1="${pixel(x1)}" y1="${pixel(y1)}" x2="${pixel(x2)}" y2="${pixel(y2)}" stroke="#ddd"/>`;
 }
 
-function text(x: number, y: number, words: string, anchor: 'start' | 'middle' | 'end', more = ''): string {
+export function text(x: number, y: number, words: string, anchor: 'start' | 'middle' | 'end', more = ''): string {
   const safe = words.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
   return `<text x="${pixel(x)}" y="${pixel(y)}" text-anchor="${anchor}" ${more}>${safe}</text>`;
 }
 
-const pixel = (value: number): string => value.toFixed(1);
+export const pixel = (value: number): string => value.toFixed(1);
 
 /** 1500000 as 1.5M. */
 function shortened(value: number): string {

@@ -12,6 +12,7 @@ import { KAFKA_VERSION, kafkaClassPath } from '../../test/harness/kafka/kafka-ja
 import { projectRoot } from '../../test/harness/system/paths.ts';
 import { flushPageCache } from '../page-cache.ts';
 import { formatNumber, type Results, saveResults, writeResults } from '../results.ts';
+import { renderCharts } from './charts.ts';
 import { CLIENT_LOADS, TLS_LOADS } from './client-loads.ts';
 import { disturbed } from './disturbed-load.ts';
 import { ENCRYPTED_LOADS } from './encrypted-loads.ts';
@@ -117,7 +118,7 @@ function toReport(about: string, results: readonly LoadResult[]): Results {
   const markdown = [about, renderTables(results), renderGoals(results)].join('\n\n');
   const figuresOf = ({ label, mode, windows, warmUp }: Measured) => ({ label, mode, windows, warmUp });
   const json = results.map(({ load, pairs }) => ({ load: load.name, pairs: pairs.map((pair) => pair.map(figuresOf)) }));
-  return { name: 'broker', title: 'Sluice in comparison', markdown, json };
+  return { name: 'broker', title: 'Sluice in comparison', markdown, json, plots: renderCharts(results) };
 }
 
 async function measure(load: Load, servers: Servers, options: ComparisonOptions): Promise<LoadResult> {

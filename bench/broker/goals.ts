@@ -1,11 +1,11 @@
 /** The goals of the comparison, and a table that tells which of them a run has met. */
-import { formatNumber, median, table } from '../results.ts';
+import { formatNumber, table } from '../results.ts';
 import { CLIENT_LOADS } from './client-loads.ts';
 import { KAFKA } from './load.ts';
 import { MINIMAL_REPLICATION } from './minimal-replication/reference.ts';
 import { nodeClient } from './node-client-load.ts';
 import { JETSTREAM, MINIMAL_NODE } from './references.ts';
-import { isFastestMode, type LoadResult, type Measured } from './tables.ts';
+import { isFastestMode, type LoadResult, medianOf } from './tables.ts';
 
 /** Whether the limit is the least or the most follows from the figure. */
 interface Goal {
@@ -68,9 +68,8 @@ export function renderGoals(results: readonly LoadResult[]): string {
 function goalRow(goal: Goal, { load, pairs }: LoadResult): string[] {
   const { measure, limit, to = load.baseline!.label } = goal;
   const figure = load.figures[goal.figure ?? 0]!;
-  const medianOf = (side: Measured | undefined): number => median(side?.windows.map(figure.of) ?? []);
   const other = pairs.find(([, side]) => side?.label === to && isFastestMode(side, pairs))?.[1];
-  const value = medianOf(pairs[0]?.[0]) / (to === null ? 1 : medianOf(other));
+  const value = medianOf(pairs[0]?.[0], figure) / (to === null ? 1 : medianOf(other, figure));
   const [sign, isMet] = figure.better === 'higher' ? ['≥', value >= limit] : ['≤', value <= limit];
   const verdict = isMet ? 'met' : 'short';
   const label = other?.warmUp?.isFlat === false ? `${to} (not flat)` : (to ?? '');

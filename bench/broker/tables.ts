@@ -44,6 +44,11 @@ function comparedCells(values: readonly number[], other: Measured, figure: Figur
   return [label, formatNumber(median(others)), formatNumber(median(values) / median(others)), spread];
 }
 
+/** NaN without a side. */
+export function medianOf(side: Measured | undefined, figure: Figure): number {
+  return median(side?.windows.map(figure.of) ?? []);
+}
+
 export function isFastestMode(side: Measured | undefined, pairs: LoadResult['pairs']): boolean {
   if (side?.mode === undefined) return true;
   const rate = ({ windows }: Measured): number => median(windows.map(({ count, seconds }) => count / seconds));

@@ -1,0 +1,68 @@
+/** The charts of docs/performance.md: Sluice beside Apache Kafka. */
+import { type BarGroup, barChart } from '../bar-chart.ts';
+import { KAFKA } from './load.ts';
+import { type LoadResult, medianOf } from './tables.ts';
+
+/** `figure` is an index into the figures of the load. Default: the first. */
+type Row = readonly [load: string, title: string, figure?: number];
+
+const CHARTS: Readonly<Record<string, { readonly title: string; readonly rows: readonly Row[] }>> = {
+  'three-nodes': {
+    title: 'Three nodes, three replicas',
+    rows: [
+      ['everyday', 'everyday load'],
+      ['everyday', 'everyday load', 2],
+      ['flushed', 'everyday load with flush.messages=1'],
+      ['replicated', 'recorded batches of 128 KB'],
+      ['failover', 'kill -9 of a leader'],
+      ['restart', 'rolling restart'],
+    ],
+  },
+  'one-node': {
+    title: 'One node with real clients',
+    rows: [
+      ['java-single', 'Java producer, 100 B, one per request'],
+      ['java-100', 'Java producer, 100 B, default batches'],
+      ['java-1000', 'Java producer, 1 KB, batches of 128 KB'],
+      ['java-committing', 'the same, committing every 100 ms'],
+      ['transactions', 'librdkafka, transactions of 100 KB'],
+      ['consume-100', 'librdkafka consumer, 100 B'],
+      ['consume-1000', 'librdkafka consumer, 1 KB'],
+      ['kcat', 'kcat reads records of 1 KB'],
+      ['start', 'new node'],
+      ['start', 'new node', 1],
+      ['memory', 'after these loads'],
+    ],
+  },
+  batches: {
+    title: 'One node with recorded requests',
+    rows: [
+      ['single', 'single records of 100 B, five in flight'],
+      ['together', 'single records, a hundred together'],
+      ['16k', 'batches of 16 KB'],
+      ['128k', 'batches of 128 KB'],
+      ['fetch', 'fetch without decoding'],
+    ],
+  },
+};
+
+/** Returns SVG by file name. A chart needs at least one load that has also run on Kafka. */
+export function renderCharts(results: readonly LoadResult[]): Record<string, string> {
+  const charts = Object.entries(CHARTS).flatMap(([name, { title, rows }]) => {
+    const groups = rows.flatMap((row) => groupOf(row, results) ?? []);
+    return groups.length === 0 ? [] : [[`bench-${name}.svg`, barChart({ title, names: ['Sluice', KAFKA], groups })]];
+  });
+  return Object.fromEntries(charts);
+}
+
+function groupOf([name, title, index = 0]: Row, results: readonly LoadResult[]): BarGroup | undefined {
+  const result = results.find(({ load }) => load.name === name);
+  const pair = result?.pairs.find(([, other]) => other?.label === KAFKA);
+  if (result === undefined || pair === undefined) return undefined;
+  const figure = result.load.figures[index]!;
+  return {
+    title: pair[1]!.warmUp?.isFlat === false ? `${title} *` : title,
+    unit: `${figure.name} (${figure.better} is better)`,
+    values: pair.map((side) => medianOf(side, figure)),
+  };
+}
