@@ -67,6 +67,7 @@ const TESTS_OF_PATHS: Readonly<Record<string, RegExp>> = {
   'src/tools/console/': /console|user-rights/,
   'src/tools/repair/': /recovery-guide|mirrors\/cluster\/targets/,
   'docs/deployment.md': /readme/,
+  'docs/mirroring-reference.md': /mirrors\/cluster\/guide/,
   'docs/mirroring.md': /mirrors\/cluster\/guide/,
   'docs/recovery.md': /recovery-guide/,
   'docs/security.md': /security-guide|cluster-init|user-rights/,

@@ -8,6 +8,8 @@ import { after, before, it } from 'node:test';
 import { UNRESOLVABLE_HOST } from '../../src/client/scripted-broker.test-support.ts';
 import type { Finding } from '../../src/server/inspect/checks/findings.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { blocksOf } from '../harness/manual/blocks.ts';
+import { assertShape } from '../harness/manual/shape.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPort } from '../harness/system/ports.ts';
@@ -62,6 +64,7 @@ it('names what Sluice lacks for a broker of Apache Kafka', async () => {
   const problems = stdout.match(/^✗ .*/gm) ?? [];
   assert.equal(problems.length, 1, stdout);
   assert.match(problems[0]!, /rsm\.config\.encryption\.enabled=true: .*encrypted.*server\.properties:2\)/);
+  assertShape(stdout, blocksOf('migration.md', 'Before the first node', 'text')[0]!);
 });
 
 it('names an advertised listener that clients cannot resolve', async () => {

@@ -127,7 +127,7 @@ function withReport(given: Job, options: CreateOptions) {
     return { notes: [...notes], missing: all };
   };
   const missing = (name: BackupLoss, text: string) =>
-    losses.add(name, text, 'Remove the cause. docs/backup.md lists the rights.');
+    losses.add(name, text, 'Remove the cause. docs/backup-reference.md lists the rights.');
   return { job: { ...given, note, outages, missing }, report };
 }
 

@@ -1,4 +1,4 @@
-/** What a backup or a restore can lack. Scripts give these names to `--accept`, so a name never changes. docs/backup.md explains them. */
+/** What a backup or a restore can lack. Scripts give these names to `--accept`, so a name never changes. docs/backup-reference.md explains them. */
 
 export const BACKUP_LOSSES = [
   'hidden-topics',

@@ -1,4 +1,4 @@
-/** The manifest of a backup: everything but the batches. docs/backup.md describes the format. */
+/** The manifest of a backup: everything but the batches. docs/backup-reference.md describes the format. */
 import { createHash } from 'node:crypto';
 import type { Acl } from '../../client/admin/acls.ts';
 import * as admin from '../../client/admin/admin-arguments.ts';

@@ -1,4 +1,4 @@
-/** What docs/backup.md teaches, word for word and with its output, and the backups of a cluster that has moved. */
+/** What docs/backup.md and its reference teach, word for word and with its output, and the backups of a cluster that has moved. */
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +7,8 @@ import { JSON_OUTPUT, mismatch } from '../../../scripts/json-output.ts';
 import { eventually, until } from '../../../src/common/base/until.test-support.ts';
 import { BACKUP_LOSSES, RESTORE_LOSSES } from '../../../src/server/backup/loss-names.ts';
 import { restoreCommand } from '../../../src/server/storage/remote/restore-command.ts';
-import { blocksOf } from '../../harness/manual/blocks.ts';
+import { blocksOf, commandsOf } from '../../harness/manual/blocks.ts';
+import { assertShape } from '../../harness/manual/shape.ts';
 import { TieredSite } from '../../harness/object-store/tiered-node.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { argumentsOf } from '../../harness/sluice/suggestions.ts';
@@ -74,15 +75,11 @@ async function startBackedUp(context: TestContext) {
 
 /** A slow machine makes more backups, and the manual leaves out notes about other things. */
 function assertAsInManual(printed: string, expected: string, site: TieredSite): void {
-  const linesOf = (text: string) =>
-    text
-      .replaceAll(site.url, URL_IN_MANUAL)
-      .replaceAll(/\d{8}T[\d.]{10}Z/g, 'ID')
-      .replace(/\d+ backups, from ID to ID/, '1 backup')
-      .replace(/\d+ automatic backups, from ID to ID/, '1 automatic backup, ID')
-      .split('\n')
-      .map((line) => line.trim().replaceAll(/ +/g, ' '));
-  for (const line of linesOf(expected)) assert.ok(linesOf(printed).includes(line), `${line} is not in:\n${printed}`);
+  const withOneBackup = printed
+    .replaceAll(site.url, URL_IN_MANUAL)
+    .replace(/\d+ backups, from \S+ to \S+Z/, '1 backup')
+    .replace(/\d+ automatic backups, from \S+ to/, '1 automatic backup,');
+  assertShape(withOneBackup, expected);
 }
 
 function commandIn(printed: string): string {
@@ -90,15 +87,14 @@ function commandIn(printed: string): string {
 }
 
 describe('the manual', () => {
-  it('makes a backup', async (context) => {
+  it('restores a whole cluster', async (context) => {
     const { site, source, target } = await startPair(context);
-    const command = new SluiceCommand({ brokers: source.address, cwd: site.home });
-    let printed = '';
-    for (const line of blocksOf('backup.md', 'Make a backup')[0]!.split('\n'))
-      printed = await command.output(argumentsOf(line));
-    assertAsInManual(printed, blocksOf('backup.md', 'Make a backup', 'text')[0]!, site);
+    await source.sluice('sluice backup create backups');
     // The flag takes no value, so the directory may follow it.
-    const restored = await target.sluice(`sluice backup restore --allow-incomplete ${site.home}/backups`);
+    await target.sluice('sluice backup restore --dry-run --allow-incomplete backups');
+    const [shown] = commandsOf(blocksOf('backup.md', 'Restore a whole cluster', 'console fragment')[0]!);
+    const restored = await target.sluice(shown!.command);
+    assertAsInManual(restored, shown!.output, site);
     assert.match(restored, /may have newer records of clicks\./);
     assert.equal(await target.read('orders'), 'b\n');
   });
@@ -107,8 +103,8 @@ describe('the manual', () => {
     const { site, source, target } = await startBackedUp(context);
     await source.send('clicks', 'newer');
     await source.stop();
-    const outputs = blocksOf('backup.md', 'Restoring', 'text');
-    for (const [at, line] of blocksOf('backup.md', 'Restoring').entries())
+    const outputs = blocksOf('backup.md', 'Restore an automatic backup', 'text');
+    for (const [at, line] of blocksOf('backup.md', 'Restore an automatic backup').entries())
       assertAsInManual(await target.sluice(line.replaceAll(URL_IN_MANUAL, site.url)), outputs[at]!, site);
     assert.deepEqual([await target.read('clicks'), await target.read('orders')], ['a\nnewer\n', 'b\n']);
   });
@@ -120,9 +116,9 @@ describe('the manual', () => {
     for (const topic of ['orders', 'refunds']) await source.client.producer().send({ topic, value: 'later' });
     await source.backUp();
     await source.stop();
-    const line = blocksOf('backup.md', 'A newer backup')[0]!.replaceAll(URL_IN_MANUAL, site.url);
+    const line = blocksOf('backup-reference.md', 'A newer backup')[0]!.replaceAll(URL_IN_MANUAL, site.url);
     const printed = await target.sluice(line);
-    assertAsInManual(printed, blocksOf('backup.md', 'A newer backup', 'text')[0]!, site);
+    assertAsInManual(printed, blocksOf('backup-reference.md', 'A newer backup', 'text')[0]!, site);
     const json = JSON.parse((await target.attempt(`${line} --json`)).stdout) as { newerBackup: { command: string } };
     assert.equal(mismatch(json, JSON_OUTPUT['backup restore']!.shape), undefined);
     assert.equal(json.newerBackup.command, `${commandIn(printed)} --json`);
@@ -144,7 +140,7 @@ describe('the manual', () => {
     await producer.transaction(({ send }) => send({ topic: 'clicks', value: 'later' }));
     await until(() => source.logOf('clicks').localStartOffset === 3);
     const { stderr } = await target.attempt(`sluice backup restore ${site.url} --tier ${site.url}`);
-    assertAsInManual(stderr, blocksOf('backup.md', 'Losses', 'text')[0]!, site);
+    assertAsInManual(stderr, blocksOf('backup.md', 'If a restore is refused', 'text')[0]!, site);
     const accepting = commandIn(stderr);
     const other = await target.attempt(`${accepting} --config retention.ms=1 --exclude 'no such*'`);
     assert.deepEqual(other.stderr.match(/^ {2}[a-z-]+:/gm), ['  expired-records:']);
@@ -155,7 +151,7 @@ describe('the manual', () => {
   });
 
   it('explains the name of each loss', () => {
-    const page = readFileSync(join(projectRoot, 'docs/backup.md'), 'utf8');
+    const page = readFileSync(join(projectRoot, 'docs/backup-reference.md'), 'utf8');
     const explained = page
       .split('## Names of losses')[1]!
       .split('\n## ')[0]!

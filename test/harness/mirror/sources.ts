@@ -74,7 +74,7 @@ export async function startSecured(options: ClusterOptions): Promise<Source> {
   };
 }
 
-/** The rights that docs/mirroring.md names. */
+/** The rights that docs/mirroring-reference.md names. */
 async function allowOnlyMirroring(brokers: string, user: string): Promise<void> {
   await using client = new Client({ brokers });
   const principal = `User:${user}`;

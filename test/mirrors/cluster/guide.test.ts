@@ -1,6 +1,6 @@
 /**
- * Runs the `sh` blocks of docs/mirroring.md word for word, in their order; only the ports differ. `# prints:` shows lines of the
- * output. Between blocks it waits for the mirrors, as a reader would. test/ecosystem/cut-over.test.ts runs the cut-over and the trial.
+ * Runs the terminal sessions of docs/mirroring.md word for word, in their order, and compares the output; only the ports differ.
+ * Between blocks it waits for the mirrors, as a reader would. test/ecosystem/cut-over.test.ts runs the cut-over and the trial.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -16,15 +16,16 @@ import { isAboutMirrors, METRICS } from '../../../src/server/node/http/metrics/c
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { startBroker } from '../../../src/testing/embedded.ts';
 import { readSource } from '../../../src/tools/cli/commands/mirrors/source-login.ts';
-import { blocksIn } from '../../harness/security/security-guide.ts';
+import { blocksOf, commandsOf } from '../../harness/manual/blocks.ts';
+import { assertShape } from '../../harness/manual/shape.ts';
 import { builtPath, projectRoot } from '../../harness/system/paths.ts';
 
 const LIMIT = { timeout: 150_000 };
 const blocks = ['Move a topic', 'The way back', 'If the source is lost'].flatMap((heading) =>
-  blocksIn('docs/mirroring.md', heading),
+  blocksOf('mirroring.md', heading, 'console fragment').map(commandsOf),
 );
 
-function blocksOf(page: string, language: string): string[] {
+function allBlocksOf(page: string, language: string): string[] {
   const text = readFileSync(join(projectRoot, 'docs', page), 'utf8');
   return [...text.matchAll(/^```(\w+)\n(.*?)^```/gms)].filter((each) => each[1] === language).map((each) => each[2]!);
 }
@@ -69,26 +70,26 @@ test('the commands of the page on mirroring do what it says', LIMIT, async (cont
   const { admin, run, until } = await startClusters(context);
   assert.ok(blocks.length >= 7);
   for (const block of blocks) {
-    // Groups follow some seconds after the records.
-    while (block.includes('mirrors verify') && (await admin.verifyMirror('old')).differences.length > 0)
-      await setTimeout(200, undefined, { signal: context.signal });
-    const output = await run(block);
-    for (const [, shown] of block.matchAll(/# prints: (.*)$/gm))
-      assert.ok(output.includes(shown!.replaceAll(' ', '\n')), `${shown} in ${output}`);
+    for (const { command, output } of block) {
+      // Groups follow some seconds after the records.
+      while (command.includes('mirrors verify') && (await admin.verifyMirror('old')).differences.length > 0)
+        await setTimeout(200, undefined, { signal: context.signal });
+      assertShape(await run(`exec 2>&1\n${command}`), output);
+    }
     await until(hasCaughtUp);
   }
 });
 
 test('the remedy for a failed mirror copies the topic again', LIMIT, async (context) => {
   const { target, run, until } = await startClusters(context);
-  await run(blocks[0]! + blocks[1]!);
+  for (const { command } of blocks.slice(0, 2).flat()) await run(command);
   await until(hasCaughtUp);
   await run(`sluice topics delete orders --yes -b localhost:9092
     sluice topics create orders --partitions 1 -b localhost:9092
     echo new | sluice produce orders -b localhost:9092`);
   await until(({ state }) => state === 'failed');
   assert.equal((await target.records('orders')).length, 3);
-  await run(blocksOf('troubleshooting.md', 'sh').find((block) => block.includes('sluice mirrors'))!);
+  await run(allBlocksOf('troubleshooting.md', 'sh').find((block) => block.includes('sluice mirrors'))!);
   await until(hasCaughtUp);
   assert.deepEqual(
     (await target.records('orders')).map(({ value }) => value),
@@ -130,7 +131,7 @@ test('the files of the page are logins', async (context) => {
   context.after(() => rmSync(folder, { recursive: true }));
   const fromConfig = join(folder, 'source.properties');
   const mechanisms = [];
-  for (const block of blocksOf('mirroring.md', 'properties')) {
+  for (const block of ['mirroring.md', 'mirroring-reference.md'].flatMap((page) => allBlocksOf(page, 'properties'))) {
     writeFileSync(fromConfig, block);
     mechanisms.push((await readSource({ from: '127.0.0.1:9092', fromConfig })).login.sasl?.mechanism);
   }

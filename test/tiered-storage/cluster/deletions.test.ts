@@ -32,8 +32,8 @@ async function remediesOf(node: TieredNode, check: string): Promise<string[]> {
   return find().map((match) => match[1]!);
 }
 
-function recipe({ url }: TieredSite, heading: string): string[] {
-  const lines = blocksOf('tiered-storage.md', heading).flatMap((block) => block.trim().split('\n'));
+function recipe({ url }: TieredSite, heading: string, page = 'tiered-storage.md'): string[] {
+  const lines = blocksOf(page, heading).flatMap((block) => block.trim().split('\n'));
   return lines.map((line) => line.replace(/^sluice | +#.*/g, '').replaceAll('s3://bucket/prefix', url));
 }
 
@@ -258,7 +258,7 @@ test('a clone of a quiet cluster removes nothing, until it takes ownership as th
   await assert.rejects(sluice(clone, `tier purge ${site.url} --topic deleted --force`), /another cluster uses/);
   await assertKept(site, clone, '', 3);
   await original.stop();
-  await sluice(clone, recipe(site, 'Clones')[0]!);
+  await sluice(clone, recipe(site, 'Clones', 'tiered-storage-reference.md')[0]!);
   for (const topic of ['deleted', 'expired', 'local']) await site.untilPaths(topic, []);
 });
 

@@ -15,7 +15,9 @@ import { openHttpListener } from '../../../src/server/node/http/routes.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import type { TopicDetails } from '../../../src/tools/console/api/api-types.ts';
 import { openConsole } from '../../harness/console/console-client.ts';
-import { blocksOf } from '../../harness/manual/blocks.ts';
+import { blocksOf, commandsOf } from '../../harness/manual/blocks.ts';
+import { assertShape } from '../../harness/manual/shape.ts';
+import { TieredSite } from '../../harness/object-store/tiered-node.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { argumentsOf, problemsOf } from '../../harness/sluice/suggestions.ts';
 import { startTestBroker, type TestBroker } from '../../harness/sluice/test-broker.ts';
@@ -46,6 +48,19 @@ const SMALL_TIERED = {
 };
 /** Two do not fit into one segment. */
 const RECORD_BYTES = 600_000;
+
+it('prints what the manual shows for a store in a directory', async (context) => {
+  const { address } = await new TieredSite(context).start('data');
+  const sluice = new SluiceCommand({ brokers: address });
+  for (const { command, output } of blocksOf(PAGE, 'Try it with a directory', 'console fragment').flatMap(commandsOf)) {
+    const [, input = '', line] = /^(?:printf '(.*)' \| )?(.*)$/.exec(command)!;
+    const check = async (): Promise<void> => {
+      const { stdout, stderr } = await sluice.run(argumentsOf(line!), { input: input.replaceAll('\\n', '\n') });
+      assertShape(stdout + stderr, output);
+    };
+    await (command.includes('tier status') ? eventually(check, { timeoutMs: 30_000 }) : check());
+  }
+});
 
 describe('tiered storage on three secured brokers', () => {
   const home = makeTemporaryDirectory('sluice-tier-status');
