@@ -1,24 +1,30 @@
-/** Follows "A new secured cluster" in docs/security.md. */
+/** Follows "A new secured cluster" in docs/security.md, and compares what the commands print. */
 
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, renameSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { type RequestOptions, request } from 'node:https';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { it, type TestContext } from 'node:test';
 import { eventually } from '../../src/common/base/until.test-support.ts';
+import { blocksOf, commandsOf, type ShownCommand } from '../harness/manual/blocks.ts';
+import { assertShape } from '../harness/manual/shape.ts';
 import { assertRefusesAnonymous, sendRequest } from '../harness/security/refused-clients.ts';
-import { blocksIn, runLines } from '../harness/security/security-guide.ts';
+import { runLines } from '../harness/security/security-guide.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { unusedConsecutivePorts } from '../harness/system/ports.ts';
 
-const [INIT, START, USE, RENEW] = blocksIn('docs/security.md', 'A new secured cluster') as [
-  string,
-  string,
-  string,
-  string,
-];
+const PAGE = 'security.md';
+const stepOf = (heading: string): ShownCommand[] => commandsOf(blocksOf(PAGE, heading, 'console fragment')[0]!);
+const [INIT] = stepOf('1. Write the files');
+const [START] = blocksOf(PAGE, '2. Start the nodes');
+const LOG_IN = stepOf('3. Log in as the administrator');
+const CREATE_USER = stepOf('4. Create a user for each program');
+const [CREATE_PROFILE, ...TRY_USER] = stepOf('5. Try the user');
+const [RENEW] = blocksOf(PAGE, 'Renew a certificate');
+const [PROPERTIES] = blocksOf(PAGE, 'Clients', 'properties');
+const PASSWORD = /(?<=^billing +SCRAM-SHA-256 +)\S+$/m;
 const hasIpv6 = Object.values(networkInterfaces()).some((each) => each?.some(({ address }) => address === '::1'));
 
 /** Runs the command, and moves the folder of each node to another path. */
@@ -28,12 +34,12 @@ async function createCluster(context: TestContext, command: string, ids: readonl
   mkdirSync(home);
   const sluice = new SluiceCommand({ cwd: home, configHome: join(home, 'config') });
   const port = await unusedConsecutivePorts(24);
-  await runLines(`${command.trim()} --port ${port} --http-port ${port + 3}`, sluice, home);
+  const printed = await runLines(`${command} --port ${port} --http-port ${port + 3}`, sluice, home);
   const path = (...names: string[]): string => join(home, 'sluice-cluster', ...names);
   for (const id of ids) renameSync(path(`node-${id}`), nodes.path(id));
-  assert.equal(START, 'sluice start --config server.properties\n');
+  assert.equal(START, 'sluice start --config server.properties');
   await nodes.start(...ids);
-  return { nodes, sluice, home, port, path };
+  return { nodes, sluice, home, port, path, printed };
 }
 
 function statusOf(url: string, options: RequestOptions, body?: string): Promise<number | undefined> {
@@ -46,9 +52,44 @@ function statusOf(url: string, options: RequestOptions, body?: string): Promise<
 it('three nodes start from the files, admit only who they should, and survive a restart', async (context) => {
   const ids = [1, 2, 3];
   const local = (text: string): string => text.replaceAll(/10\.0\.0\.\d/g, '127.0.0.1');
-  const { nodes, sluice, home, port, path } = await createCluster(context, local(INIT), ids);
+  const { nodes, sluice, home, port, path, printed } = await createCluster(context, local(INIT!.command), ids);
   const address = (id: number, offset = 0): string => `127.0.0.1:${port + 10 * (id - 1) + offset}`;
-  const [, password] = /^billing +\S+ +(\S+)$/m.exec(await runLines(USE, sluice, home))!;
+  const withAddresses = (text: string): string =>
+    text.replaceAll(/10\.0\.0\.(\d):9092/g, (_, id) => address(Number(id)));
+  const asShown = (text: string): string =>
+    ids
+      .reduce((shown, id) => shown.replaceAll(address(id), `10.0.0.${id}:9092`), text)
+      .replaceAll(/\S+(?=.sluice-cluster)/g, '/home/you')
+      .replaceAll('\\', '/')
+      .replace(PASSWORD, PASSWORD.exec(CREATE_USER[0]!.output)![0]);
+  const follow = async ({ command, output }: ShownCommand): Promise<string> => {
+    const [, input = '', words] = /^(?:echo (\w+) \| )?sluice (.*)$/.exec(withAddresses(command))!;
+    const { code, stdout, stderr } = await sluice.run(words!.split(' '), { input: `${input}\n` });
+    assert.equal(code !== 0, output.startsWith('error: '), `${command}\n${stderr}`);
+    assertShape(asShown(stdout + stderr), output);
+    return stdout;
+  };
+  assertShape(asShown(printed), INIT!.output);
+  let answers = '';
+  for (const command of [...LOG_IN, ...CREATE_USER]) answers += await follow(command);
+  const [password] = PASSWORD.exec(answers)!;
+  writeFileSync(join(home, 'billing.password'), `${password}\n`);
+  await follow(CREATE_PROFILE!);
+  const properties = withAddresses(PROPERTIES!).replace('PASSWORD', password);
+  const authority = path('admin', 'ca.pem').replaceAll('\\', '/');
+  writeFileSync(join(home, 'client.properties'), properties.replace('ca.pem', authority));
+  // Each broker learns of the user and its rights a moment later.
+  for (const id of ids) {
+    const doctor = `doctor -v --command-config client.properties --topic orders --group billing --brokers ${address(id)}`;
+    await eventually(
+      async () => {
+        const { stdout } = await sluice.run(doctor.split(' '));
+        assert.match(stdout, /may read and write topic orders[\s\S]*may use the group billing/);
+      },
+      { timeoutMs: 4900 },
+    );
+  }
+  for (const command of TRY_USER) await follow(command);
   await eventually(
     async () => {
       const { findings } = await sluice.json<{ findings: Record<string, string>[] }>('doctor', ['doctor']);
@@ -70,7 +111,7 @@ it('three nodes start from the files, admit only who they should, and survive a 
     };
     return sluice.run(words.split(' '), { input: 'lamp\n', environment });
   };
-  await eventually(async () => assert.equal((await asUser('billing', password!, 'produce orders')).code, 0));
+  assert.equal((await asUser('billing', password, 'produce orders')).code, 0);
   // This is the name in the certificates of the nodes.
   const [user] = await sluice.json<{ password: string }[]>('users create', ['users', 'create', 'CN=broker']);
   for (const words of ['produce orders', 'topics create other', 'users list']) {
@@ -82,7 +123,7 @@ it('three nodes start from the files, admit only who they should, and survive a 
     );
   }
 
-  await runLines(local(RENEW), sluice, home);
+  await runLines(local(RENEW!), sluice, home);
   const ca = readFileSync(path('admin', 'ca.pem'));
   const certified = (file: string) => ({ ca, cert: readFileSync(file), key: readFileSync(file) });
   for (const id of ids) {
@@ -109,5 +150,6 @@ it('three nodes start from the files, admit only who they should, and survive a 
 
 it('a single node starts from the files, with IPv6 if the machine has it', async (context) => {
   const { sluice, home } = await createCluster(context, `sluice cluster init${hasIpv6 ? ' --host ::1' : ''}`, [1]);
-  await runLines(USE, sluice, home);
+  for (const { command } of [...LOG_IN, ...CREATE_USER]) await runLines(command, sluice, home);
+  await sluice.output(['doctor']);
 });
