@@ -69,6 +69,7 @@ const TESTS_OF_PATHS: Readonly<Record<string, RegExp>> = {
   'docs/deployment.md': /readme/,
   'docs/mirroring-reference.md': /mirrors\/cluster\/guide/,
   'docs/mirroring.md': /mirrors\/cluster\/guide/,
+  'docs/operations.md': /cluster\/balancer/,
   'docs/recovery.md': /recovery-guide/,
   'docs/security.md': /security-guide|cluster-init|user-rights/,
   'docs/testing.md': /test-runners|test-cluster/,

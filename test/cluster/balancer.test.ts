@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Client } from '../../src/client/public/client.ts';
 import { poll, until } from '../../src/common/base/until.test-support.ts';
 import type { BalancerReport } from '../../src/common/protocol/apis/sluice-query.ts';
+import { blocksOf, commandsOf } from '../harness/manual/blocks.ts';
 import { commandsIn, NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
 import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
@@ -91,6 +92,7 @@ it('four secured brokers even out their load and replace a killed broker, and cl
   const properties = `security.protocol=SASL_SSL\nssl.truststore.location=${authority}\nsasl.mechanism=PLAIN\nsasl.jaas.config=${LOGIN};`;
   writeFileSync(nodes.path(1, 'admin.properties'), properties);
   writeFileSync(nodes.path(1, 'guest.properties'), properties.replace(/admin|secret/g, 'guest'));
+  const [preview] = commandsOf(blocksOf('operations.md', 'Automatic balancing', 'console cluster')[0]!);
   const [turnOn, turnOff] = commandsIn('Automatic balancing');
   const follow = (id: number, commands: string) =>
     nodes.follow(
@@ -117,7 +119,7 @@ it('four secured brokers even out their load and replace a killed broker, and cl
 
   const refused = await sluice.run(['cluster', 'balancer', '--command-config', 'guest.properties', '--json']);
   assert.match(refused.stdout + refused.stderr, /CLUSTER_AUTHORIZATION_FAILED/);
-  const output = await follow(1, turnOn!);
+  const output = await follow(1, `${preview!.command}\n${turnOn}`);
   assert.match(
     output,
     /off, so this is a preview[\s\S]*orders +\d +leader +1 +[23] +planned +broker 1 [\s\S]*on, and runs on broker 1/,

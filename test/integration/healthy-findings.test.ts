@@ -10,6 +10,8 @@ import { incidentsOf } from '../../src/server/inspect/checks/incidents.ts';
 import { startBroker, startCluster } from '../../src/testing/index.ts';
 import type { GroupSummary, Overview, Problem } from '../../src/tools/console/api/api-types.ts';
 import { openConsole } from '../harness/console/console-client.ts';
+import { blocksOf, commandsOf } from '../harness/manual/blocks.ts';
+import { assertShape } from '../harness/manual/shape.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { problemsOf } from '../harness/sluice/suggestions.ts';
 
@@ -43,6 +45,7 @@ it('one stopped broker is one finding with its effects, as soon as the overview 
     stdout,
     /^✗ broker 3 .*\n {2}→ Start broker 3.*\n {2}Effects:\n {4}✗ 1 partition \(clicks-\d\) without a leader/,
   );
+  assertShape(stdout, commandsOf(blocksOf('operations.md', 'During an outage', 'console fragment')[0]!)[0]!.output);
   assert.match(stderr, /^1 error, /m);
 });
 
