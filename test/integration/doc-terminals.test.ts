@@ -2,6 +2,7 @@
  * The blocks of `console` in README.md and docs/. The commands of a page run in turn, in one directory and against one new
  * `sluice start --schema-registry`, and must print what the page shows. Those of `console cluster` get `--brokers 3`.
  * A program of the page whose first line is a comment with a file name, such as `// worker.mjs`, is in the directory.
+ * A program whose output has the line `^C` gets SIGINT when it has printed the lines before that one.
  * A block of `console fragment` needs more than that, so the test of its subject runs it.
  */
 import assert from 'node:assert/strict';
@@ -9,6 +10,7 @@ import { exec } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { commandsOf } from '../harness/manual/blocks.ts';
 import { assertShape } from '../harness/manual/shape.ts';
@@ -20,6 +22,9 @@ const TERMINAL = /^```console(.*)\n([\s\S]*?)^```/gm;
 const NAMED_PROGRAM = /^```js.*\n(\/\/ ([\w.-]+\.m?js)\n[\s\S]*?)^```/gm;
 const BROKERS_OF_MARKS = { '': 1, ' cluster': 3 };
 const MAX_COMMAND_MS = 60_000;
+const CTRL_C = /^\^C\n/m;
+/** These commands change nothing, and show what brokers do in the background. They run until their output is as shown. */
+const WATCHING = /^sluice queues (list|dead-letters)\b/;
 
 const pages = readdirSync(join(projectRoot, 'docs'))
   .filter((name) => name.endsWith('.md'))
@@ -35,9 +40,12 @@ for (const page of ['README.md', ...pages]) {
     test(`the commands of ${page} print what it shows${brokers > 1 ? ', with three brokers' : ''}`, async (context) => {
       const run = await openTerminal(context, text, brokers);
       for (const { command, output } of commands) {
-        const { printed, hasFailed } = await run(command);
-        assert.equal(hasFailed, /^error: /m.test(output), `${command}\n${printed}`);
-        assertShape(printed, output);
+        const check = async () => {
+          const { printed, hasFailed } = await run(command, CTRL_C.test(output) ? output.split(CTRL_C)[0] : undefined);
+          assert.equal(hasFailed, /^error: /m.test(output), `${command}\n${printed}`);
+          assertShape(printed, output.replace(CTRL_C, ''));
+        };
+        await (WATCHING.test(command) ? eventually(check, { timeoutMs: 3000 }) : check());
       }
     });
   }
@@ -81,10 +89,27 @@ async function openTerminal(context: TestContext, page: string, brokers: number)
     SLUICE_BROKERS: `localhost:${port}`,
   };
   await sluice.ready;
-  return (command: string) =>
+  return (command: string, beforeCtrlC?: string) =>
     new Promise<{ printed: string; hasFailed: boolean }>((resolve) => {
-      exec(`exec 2>&1 </dev/null\n${withPorts(command)}`, { cwd, env, timeout: MAX_COMMAND_MS }, (error, printed) =>
+      // The program replaces the shell, so that it gets the signal.
+      const script = `exec 2>&1 </dev/null\n${beforeCtrlC === undefined ? '' : 'exec '}${withPorts(command)}`;
+      const child = exec(script, { cwd, env, timeout: MAX_COMMAND_MS }, (error, printed) =>
         resolve({ printed: asShown(printed), hasFailed: error !== null }),
       );
+      if (beforeCtrlC === undefined) return;
+      let soFar = '';
+      child.stdout!.on('data', (text: string) => {
+        soFar += text;
+        if (!child.killed && hasShape(asShown(soFar), beforeCtrlC)) child.kill('SIGINT');
+      });
     });
+}
+
+function hasShape(printed: string, shown: string): boolean {
+  try {
+    assertShape(printed, shown);
+    return true;
+  } catch {
+    return false;
+  }
 }
