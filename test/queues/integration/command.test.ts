@@ -205,10 +205,11 @@ describe('queues on three secured brokers', () => {
     await queue.addAll(Array.from({ length: 7 }, (_, index) => ({ value: `mail ${index}` })));
     await expectQueue(client, 'emails', { dead: 7, unfinished: 0 });
     await stop();
-    const [watch, reset] = blocksOf('queues.md', 'Watch a queue').map((block) => block.split('\n'));
+    const linesOf = (heading: string) => blocksOf('queue-reference.md', heading)[0]!.split('\n');
+    const repairs = ['job emails 0-0', 'retry emails 0-0', 'redrive emails'].map((line) => `sluice queues ${line}`);
     const output = (line: string) => sluice.output(line.split(' ').slice(1), { environment });
     const outputs: string[] = [];
-    for (const line of watch!) outputs.push(await output(line));
+    for (const line of [...linesOf('Counts'), ...repairs]) outputs.push(await output(line));
     assert.deepEqual(outputs[2]!.match(/^0-\d(?=.*no address in mail)/gm), ['0-6', '0-5', '0-4', '0-3', '0-2']);
     assert.match(outputs[3]!, /^Attempt 1 failed: no address in mail 0$/m);
     assert.deepEqual(outputs.slice(4), ['Job 0-0 is ready to run.\n', 'Sent 6 dead letters again.\n']);
@@ -217,7 +218,7 @@ describe('queues on three secured brokers', () => {
     assert.equal((await json<unknown[]>('queues dead-letters emails --all')).length, 7);
     assert.equal((await json<{ sent: number }>('queues redrive emails')).sent, 0);
 
-    await output(reset![0]!);
+    await output(linesOf('Run all jobs again')[0]!);
     await expectQueue(client, 'emails', { waiting: 14 });
     let count = 0;
     stop = startWorker(queue, () => count++);
@@ -225,7 +226,7 @@ describe('queues on three secured brokers', () => {
     await stop();
     assert.equal(count, 14);
     assert.match((await run('groups delete-offsets emails --topic emails:0')).stderr, /only whole topics/);
-    await output(reset![1]!);
+    await output(linesOf('Remove a queue from a group')[0]!);
     await expectQueue(client, 'emails', { partitions: [] });
   });
 
@@ -351,7 +352,7 @@ describe('queues on three secured brokers', () => {
 
   it('manages a queue with the commands of the manual', async () => {
     const outputs: string[] = [];
-    for (const line of blocksOf('queues.md', 'Manage a queue')[0]!.split('\n')) {
+    for (const line of blocksOf('queue-reference.md', 'Manage a queue')[0]!.split('\n')) {
       const words = line.match(/'[^']*'|\S+/g)!.map((word) => word.replaceAll("'", ''));
       outputs.push(await sluice.output(words.slice(1), { environment }));
       if (words[2] === 'add')
