@@ -82,6 +82,7 @@ system_packages() { # system_packages PACKAGE... : installs these, and what the 
   command -v curl >/dev/null || wanted+=(curl)
   command -v redis-server >/dev/null || wanted+=(redis-server)
   command -v strace >/dev/null || wanted+=(strace)
+  command -v fincore >/dev/null || wanted+=(util-linux-extra)
   compgen -G "/usr/lib/*/faketime/libfaketimeMT.so.1" >/dev/null || wanted+=(faketime)
   compgen -G "/usr/lib/*/libisal.so.2" >/dev/null || wanted+=(libisal2)
   command -v cc >/dev/null || wanted+=(gcc libc6-dev)
