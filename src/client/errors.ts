@@ -22,7 +22,7 @@ const REMEDIES: Partial<Record<ErrorName, string>> = {
   INVALID_REPLICATION_FACTOR: 'Use at most as many replicas as there are brokers.',
   INVALID_PARTITIONS: 'Use at least one partition, or more than the topic has when adding some.',
   INVALID_TIMESTAMP: 'Check the clock of the machine that produced the record.',
-  INVALID_RECORD: 'Send records with a key if the topic is compacted.',
+  INVALID_RECORD: 'Give records a key if the topic is compacted, and a schema if it demands one.',
   OFFSET_OUT_OF_RANGE: 'Start from the earliest or the latest offset; older records may have been deleted.',
   GROUP_ID_NOT_FOUND: 'Check the name of the group. A group without members and offsets does not exist.',
   TRANSACTIONAL_ID_NOT_FOUND: 'Check the id with sluice transactions list. Unused ids expire, by default after a week.',
