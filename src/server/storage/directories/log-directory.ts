@@ -71,8 +71,10 @@ export const METADATA_LOG = '__cluster_metadata-0';
 
 export class LogDirectory {
   readonly path: string;
-  /** By partition name. */
-  readonly logs = new Map<string, Log>();
+  readonly #logs = new Map<string, Log>();
+  /** The logs whose offsets or config have changed. The periodic flush removes those for which it has nothing to do. */
+  readonly changedLogs = new Set<Log>();
+  #hasNewHighWatermarks = true;
   /** Of moves that are about to end. The checkpoints have them too. */
   readonly copies = new Set<Log>();
   /** The logs that could not be loaded, by partition name. They keep their entries in the checkpoints. */
@@ -171,6 +173,28 @@ export class LogDirectory {
     return this.failure === undefined;
   }
 
+  /** By partition name. */
+  get logs(): ReadonlyMap<string, Log> {
+    return this.#logs;
+  }
+
+  addLog(name: string, log: Log): void {
+    this.#logs.set(name, log);
+    const noteChange = (): void => {
+      this.changedLogs.add(log);
+      this.#hasNewHighWatermarks = true;
+    };
+    Log.partsOf(log).offsets.onChange = noteChange;
+    noteChange();
+  }
+
+  removeLog(name: string, log: Log): void {
+    this.#logs.delete(name);
+    Log.partsOf(log).offsets.onChange = undefined;
+    this.changedLogs.delete(log);
+    this.#hasNewHighWatermarks = true;
+  }
+
   /** By partition name. They keep their entries in the checkpoints. */
   get unopened(): ReadonlyMap<string, UnopenedLog> {
     return this.#unopened;
@@ -183,6 +207,7 @@ export class LogDirectory {
 
   removeUnopened(name: string): void {
     this.#unopened.delete(name);
+    this.#hasNewHighWatermarks = true;
     this.#unopenedLines.clear();
   }
 
@@ -339,6 +364,7 @@ export class LogDirectory {
 
   /** Call after an entry of `unloaded` or `unopened` was removed. */
   updateCheckpoints(): void {
+    this.#hasNewHighWatermarks = true;
     void this.checkpointRecoveryPoints();
     void this.checkpointStartOffsets();
     void this.checkpointCleaned();
@@ -388,8 +414,18 @@ export class LogDirectory {
     return !(await Promise.all(writes)).includes(false);
   }
 
-  checkpointHighWatermarks(offsetOf: (log: Log) => Offset | undefined): Promise<boolean> {
-    return this.#checkpoint(HIGH_WATERMARK_FILE, (log) => (this.copies.has(log) ? undefined : offsetOf(log)));
+  /** False if `checkpointHighWatermarks` would write the same content again. */
+  get hasNewHighWatermarks(): boolean {
+    return this.#hasNewHighWatermarks;
+  }
+
+  async checkpointHighWatermarks(offsetOf: (log: Log) => Offset | undefined): Promise<boolean> {
+    this.#hasNewHighWatermarks = false;
+    const isDurable = await this.#checkpoint(HIGH_WATERMARK_FILE, (log) =>
+      this.copies.has(log) ? undefined : offsetOf(log),
+    );
+    if (!isDurable) this.#hasNewHighWatermarks = true;
+    return isDurable;
   }
 
   /**

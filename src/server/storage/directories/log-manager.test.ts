@@ -512,3 +512,37 @@ test('a partition with a corrupt partition.metadata is offline, and no other log
     await third.close();
   });
 });
+
+test('flushes and checkpoints of high watermarks skip idle logs until they change', async (context) => {
+  await withDirectories(1, async ([path]) => {
+    const clock = new ManualClock();
+    const highWatermarkOf = context.mock.fn((log: Log) => log.highWatermark);
+    const manager = await opened([path!], { highWatermarkOf }, { ...testDependencies(), clock });
+    const file = `${path}/replication-offset-checkpoint`;
+    const advanceUntil = (isDone: () => boolean) =>
+      until(() => {
+        clock.advance(5000);
+        return isDone();
+      });
+    const untilWritten = (text: string) => advanceUntil(() => existsSync(file) && readFileSync(file, 'utf8') === text);
+    const log = manager.getOrCreate(T0, TOPIC_ID, defaultLogConfig);
+    appendEach(log, ['a', 'b']);
+    log.updateHighWatermark(1);
+    await untilWritten('0\n1\nt 0 1\n');
+
+    highWatermarkOf.mock.resetCalls();
+    const looks = context.mock.getter(log, 'endOffset').mock;
+    for (let count = 0; count < 3; count++) {
+      clock.advance(5000);
+      await new Promise(setImmediate);
+    }
+    assert.deepEqual([highWatermarkOf.mock.callCount(), looks.callCount(), log.recoveryPoint], [0, 0, 0]);
+
+    log.updateHighWatermark(2);
+    await untilWritten('0\n1\nt 0 2\n');
+    log.setConfig({ ...defaultLogConfig, flushMs: 500 });
+    await advanceUntil(() => log.recoveryPoint === 2);
+    manager.delete(T0);
+    await untilWritten('0\n0\n');
+  });
+});

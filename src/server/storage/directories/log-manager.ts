@@ -208,6 +208,10 @@ export class LogManager {
     return this.#directories.filter(({ online }) => online).map(({ path }) => path);
   }
 
+  get hasStalledDirectory(): boolean {
+    return this.#directories.some(({ writer }) => writer.isStalled);
+  }
+
   /** The cluster that the directories belong to. Known after `assignIdentity`. */
   get clusterId(): string {
     assert(this.#clusterId !== undefined, 'the cluster id is known once the log directories are open');
@@ -672,7 +676,7 @@ export class LogManager {
     listeners.writeRecoveryPointNow = () => directory.checkpointRecoveryPointsNow();
     listeners.writeStartOffsetNow = () => directory.checkpointStartOffsetsNow();
     listeners.writeStartOffset = () => directory.checkpointStartOffsets();
-    directory.logs.set(name, log);
+    directory.addLog(name, log);
     this.#logs.set(name, { log, directory });
   }
 
@@ -829,7 +833,7 @@ export class LogManager {
     const name = partitionName(log.topic, log.partition);
     this.#moves.cancel(name);
     this.#logs.delete(name);
-    directory.logs.delete(name);
+    directory.removeLog(name, log);
     this.#highWatermarks.delete(name);
     this.#offlineLogs.delete(name);
     const path = this.#renamedPath(directory, log, kind);
@@ -920,7 +924,7 @@ export class LogManager {
   #replace(current: Log, future: Log, destination: LogDirectory): void {
     const name = partitionName(current.topic, current.partition);
     const source = this.#logs.get(name)!.directory;
-    source.logs.delete(name);
+    source.removeLog(name, current);
     Log.partsOf(current).listeners.onFailure = undefined;
     this.#register(destination, future);
     for (const directory of [source, destination]) directory.updateCheckpointsOf(future);

@@ -47,6 +47,9 @@ const DEFAULTS: TaskPeriods = {
 /** As in Kafka, so that a disk that was full at the start does not wait for a whole period. */
 const FIRST_RETENTION_MS = 30_000;
 
+/** A hundred years. The default of flush.ms is far longer, and means never. */
+const MAX_FLUSH_MS = 100 * 365 * 86_400_000;
+
 export interface TaskTargets {
   readonly directories: readonly LogDirectory[];
   readonly openerOf: (directory: LogDirectory) => LogOpener;
@@ -89,7 +92,8 @@ export function startLogTasks(
     recoveryPointCheckpointMs: (directory) =>
       Promise.all([directory.checkpointAborts(), directory.checkpointRecoveryPoints()]),
     startOffsetCheckpointMs: (directory) => directory.checkpointStartOffsets(),
-    highWatermarkCheckpointMs: (directory) => directory.checkpointHighWatermarks(highWatermarkOf),
+    highWatermarkCheckpointMs: async (directory) =>
+      directory.hasNewHighWatermarks && directory.checkpointHighWatermarks(highWatermarkOf),
     diskSpaceCheckMs: (directory) => directory.reserve.check(),
     producerExpirationCheckMs: (directory) =>
       eachLog(directory.logs.values(), (log) => log.producers.expire(retentionClock.now(), producerIdExpirationMs())),
@@ -117,11 +121,12 @@ export function startLogTasks(
   };
 }
 
-/** This runs every second, so idle logs must not cost a step of the budget. */
-function unflushed({ logs }: LogDirectory): Log[] {
-  const found: Log[] = [];
-  for (const log of logs.values()) if (log.recoveryPoint < log.endOffset) found.push(log);
-  return found;
+/** This runs every second, so it forgets the logs that need no flush until they change again. */
+function unflushed({ changedLogs }: LogDirectory): Iterable<Log> {
+  for (const log of changedLogs) {
+    if (log.recoveryPoint >= log.endOffset || log.config.flushMs > MAX_FLUSH_MS) changedLogs.delete(log);
+  }
+  return changedLogs;
 }
 
 function flushIfDue(log: Log, nowMs: number): void {

@@ -18,6 +18,8 @@ export class LogOffsets {
   tieredTo: Offset = 0;
   /** Called when records were removed from either end. The rest of the log may not have changed yet. */
   onTrim: (() => void) | undefined;
+  /** Called when the end or the high watermark may have changed. It must not use the log. */
+  onChange: (() => void) | undefined;
 
   /** Offset of the partition's first record: Kafka's logStartOffset. */
   get start(): Offset {
@@ -70,10 +72,12 @@ export class LogOffsets {
     this.#localStart = localStart;
     this.#end = end;
     this.#recoveryPoint = recoveryPoint;
+    this.onChange?.();
   }
 
   appendedTo(end: Offset): void {
     this.#end = end;
+    this.onChange?.();
   }
 
   flushedTo(offset: Offset): void {
@@ -83,6 +87,7 @@ export class LogOffsets {
   /** May go back after a truncation. */
   updateHighWatermark(offset: Offset): void {
     this.#replicatedTo = offset;
+    this.onChange?.();
   }
 
   /** Retention or DeleteRecords removed the records below `offset`. */
@@ -121,6 +126,7 @@ export class LogOffsets {
   }
 
   #boundHighWatermark(): void {
+    this.onChange?.();
     if (this.#replicatedTo === undefined) return;
     this.#replicatedTo = Math.min(Math.max(this.#replicatedTo, this.#start), this.#end);
   }

@@ -80,6 +80,8 @@ export class Log {
   #applyConfig(config: LogConfig): void {
     const isTierDisabled = this.#parts.config.tier !== undefined && config.tier === undefined;
     this.#parts.config = config;
+    // flush.ms may now apply to the records that are not flushed.
+    this.#parts.offsets.onChange?.();
     const range = config.attachment?.partitions[this.partition];
     // A broker that does not know the config may have accepted records. They are not deleted.
     if (range !== undefined && !this.#isAttached && this.size === 0) this.#attach(range[0], range[1]);
