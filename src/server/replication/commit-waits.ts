@@ -13,6 +13,10 @@ export class CommitWaits {
   /** Sorted by offset. */
   #waits: CommitWait[] = [];
 
+  get isEmpty(): boolean {
+    return this.#waits.length === 0;
+  }
+
   add(wait: CommitWait): void {
     // A new wait nearly always has the highest offset. Only a duplicate batch waits for an earlier one.
     let at = this.#waits.length;

@@ -9,6 +9,11 @@ export interface FollowerPosition {
   readonly logStartOffset: Offset;
 }
 
+/** When a replication stream last got the response to a heartbeat. */
+export interface Heartbeats {
+  readonly lastMs: number;
+}
+
 /** The assumed speed of a transfer whose progress the leader cannot see. */
 export const MIN_BYTES_PER_MS = 1000;
 /** Progress that takes longer shows a backlog. An idle follower reports every half second. */
@@ -38,6 +43,8 @@ export class FollowerProgress {
   #repeatedFetches = 0;
   /** The end of the leader's log at the last fetch. */
   #leaderEndOffset: Offset = UNKNOWN;
+  /** Set while it rests. */
+  #heartbeats: Heartbeats | undefined = undefined;
 
   constructor(brokerId: BrokerId) {
     this.brokerId = brokerId;
@@ -51,6 +58,7 @@ export class FollowerProgress {
     epoch: { readonly isNewLeader: boolean; readonly inSync: boolean; readonly leaderEndOffset: Offset },
     nowMs: number,
   ): void {
+    this.wake();
     this.#lastCaughtUpMs = epoch.inSync ? nowMs : NEVER;
     this.#lastProgressMs = nowMs;
     this.#sentBytes = 0;
@@ -116,6 +124,23 @@ export class FollowerProgress {
     this.#lastCaughtUpMs = this.#lastFetchMs = this.#lastProgressMs = nowMs;
   }
 
+  /** From now on each heartbeat counts without a call of `recordHeartbeat`. Call `wake` as soon as the leader's log changes. */
+  rest(heartbeats: Heartbeats): void {
+    this.#heartbeats = heartbeats;
+  }
+
+  wake(): void {
+    const lastMs = this.#restingHeartbeatMs;
+    this.#heartbeats = undefined;
+    this.#lastCaughtUpMs = Math.max(this.#lastCaughtUpMs, lastMs);
+    this.#lastFetchMs = Math.max(this.#lastFetchMs, lastMs);
+    this.#lastProgressMs = Math.max(this.#lastProgressMs, lastMs);
+  }
+
+  get #restingHeartbeatMs(): number {
+    return this.#heartbeats?.lastMs ?? NEVER;
+  }
+
   recordSent(bytes: number): void {
     this.#sentBytes = bytes;
   }
@@ -129,7 +154,10 @@ export class FollowerProgress {
   isSilent(nowMs: number, silenceMaxMs: number, lastBusyMs = NEVER): boolean {
     const cannotWrite = this.#repeatedFetches > MAX_REPEATED_FETCHES || this.disk?.hangs(silenceMaxMs) === true;
     if (nowMs - lastBusyMs <= silenceMaxMs && !cannotWrite) return false;
-    return nowMs - this.#lastProgressMs > silenceMaxMs + this.#sentBytes / MIN_BYTES_PER_MS;
+    return (
+      nowMs - Math.max(this.#lastProgressMs, this.#restingHeartbeatMs) >
+      silenceMaxMs + this.#sentBytes / MIN_BYTES_PER_MS
+    );
   }
 
   isCaughtUp(leaderEndOffset: Offset, nowMs: number, lagTimeMaxMs: number): boolean {
@@ -138,6 +166,6 @@ export class FollowerProgress {
 
   /** The time since the follower was last caught up. */
   lagMs(nowMs: number): number {
-    return nowMs - this.#lastCaughtUpMs;
+    return nowMs - Math.max(this.#lastCaughtUpMs, this.#restingHeartbeatMs);
   }
 }

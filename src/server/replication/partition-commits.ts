@@ -14,7 +14,7 @@ export interface Replica {
   readonly log: Log;
   readonly state: PartitionState;
   readonly leadership: Leadership | undefined;
-  readonly reader: { wakeConsumers(bytes: number): void; wakeFollowers(bytes: number): void };
+  readonly reader: { wakeConsumers(bytes: number): void; wakeFollowers(bytes: number): void; noteChange(): void };
 }
 
 /** Moves the high watermark and the start of a partition, and settles the requests that wait for them or for a write. */
@@ -186,7 +186,10 @@ export class PartitionCommits implements WriteListener {
     if (leadership === undefined || follower === undefined) return false;
     const before = follower.endOffset;
     if (!leadership.recordFetch(follower, fetch, brokerEpoch, this.#log)) return false;
-    if (follower.endOffset !== before) this.advance();
+    if (follower.endOffset !== before) {
+      this.#partition.reader.noteChange();
+      this.advance();
+    }
     this.#deletionWaits?.reached(this.lowWatermark, ErrorCode.NONE);
     return true;
   }
@@ -201,16 +204,18 @@ export class PartitionCommits implements WriteListener {
 
   /**
    * Removes followers that do not keep up from the in-sync replicas. Replication calls this periodically. `wasStalled` means
-   * that this broker itself did not run for a while and could not receive fetches.
+   * that this broker itself did not run for a while and could not receive fetches. Returns false if no check is needed
+   * until the partition changes or its directory stalls.
    */
-  checkFollowers({ wasStalled = false } = {}): void {
+  checkFollowers({ wasStalled = false } = {}): boolean {
     const leadership = this.#partition.leadership;
-    if (leadership === undefined || leadership.followers.length === 0 || this.#log.failure !== undefined) return;
+    if (leadership === undefined || leadership.followers.length === 0 || this.#log.failure !== undefined) return false;
     if (this.#log.writer?.isStalled) this.handOver();
-    if (this.#deletionWaits === undefined && leadership.isIdle(this.#log)) return;
+    if (this.#deletionWaits?.isEmpty !== false && leadership.isIdle(this.#log)) return false;
     leadership.maybeShrinkIsr(this.#log, { wasStalled, minInSyncReplicas: this.minInSyncReplicas });
     this.advance();
     this.#deletionWaits?.reached(this.lowWatermark, ErrorCode.NONE);
+    return true;
   }
 
   /** Applies the high watermark and log start offset from a fetch response of the leader. */
@@ -263,6 +268,7 @@ export class PartitionCommits implements WriteListener {
       const timer = this.#environment.clock.after(timeoutMs, () => settle(ErrorCode.REQUEST_TIMED_OUT));
       this.#deletionWaits ??= new CommitWaits();
       this.#deletionWaits.add(wait);
+      this.#partition.reader.noteChange();
     });
   }
 

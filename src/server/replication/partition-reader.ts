@@ -38,6 +38,7 @@ export class PartitionReader {
   readonly #consumerFetches = new Set<ReadableListener>();
   /** Fetches of followers, which read up to the end of the log. */
   readonly #followerFetches = new Set<ReadableListener>();
+  #changeListeners: (() => void)[] | undefined = undefined;
   /** Reads the records below the local log. Undefined unless the partition has a remote log. */
   remote: RemoteLog | undefined = undefined;
   /** Where the log ended when it was elected although it may lack its end, or -1. */
@@ -237,16 +238,31 @@ export class PartitionReader {
     return () => listeners.delete(listener);
   }
 
+  /** Calls `listener` once, at the next change of the partition's offsets, state, config or log. It must not use the partition. */
+  onNextChange(listener: () => void): void {
+    this.#changeListeners = this.#changeListeners?.concat(listener) ?? [listener];
+  }
+
+  /** Call it for a change that wakes no fetch. */
+  noteChange(): void {
+    const listeners = this.#changeListeners;
+    if (listeners === undefined) return;
+    this.#changeListeners = undefined;
+    for (const listener of listeners) listener();
+  }
+
   /** For `RemoteLog`: a download has ended. */
   onLoaded(): void {
     this.wakeConsumers(UNKNOWN_BYTES);
   }
 
   wakeConsumers(bytes: number): void {
+    this.noteChange();
     for (const listener of this.#consumerFetches) listener(bytes);
   }
 
   wakeFollowers(bytes: number): void {
+    this.noteChange();
     if (this.#followerFetches.size > 0) for (const listener of this.#followerFetches) listener(bytes);
   }
 

@@ -186,6 +186,7 @@ export class Partition {
     const known = this.state;
     if (this.#isRemoved) return;
     if (state.partitionEpoch < known.partitionEpoch || state.leaderEpoch < known.leaderEpoch) return;
+    this.reader.noteChange();
     const isNewEpoch = state.leaderEpoch !== known.leaderEpoch;
     if (this.#canLead(state)) this.#takeLead(state, { isNewEpoch });
     else this.#stopLeading(state, ErrorCode.NOT_LEADER_OR_FOLLOWER);
@@ -238,7 +239,10 @@ export class Partition {
       { topic: this.topic, partition: this.partition, topicId: this.topicId, brokerId: this.#brokerId },
       state,
       this.#environment,
-      () => this.commits.advance(),
+      () => {
+        this.reader.noteChange();
+        this.commits.advance();
+      },
     );
     this.#leadership.update(state);
     if (isNewEpoch || isNewLeader) this.commits.beginEpoch(this.#leadership, { isNewLeader });

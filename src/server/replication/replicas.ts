@@ -20,6 +20,7 @@ import type { PartitionState } from './partition-state.ts';
 import type { ServedPartitions } from './served-partition.ts';
 import type { ReplicaStatistics } from './statistics.ts';
 import { isThrottled, type PartitionThrottle, type ReplicationThrottle } from './throttle.ts';
+import { WatchList } from './watch-list.ts';
 
 /** The part of a topic's configuration that its replicas use. */
 export interface ReplicaConfig {
@@ -139,6 +140,9 @@ export class Replicas implements ServedPartitions {
   readonly #obsolete = new Map<string, TopicPartition>();
   /** Those of `#topics` that have a log, so that periodic work does not visit the others. */
   readonly #partitions = new Set<Partition>();
+  /** The partitions whose followers may need a check. */
+  readonly #watched = new WatchList<Partition>(({ reader }) => reader);
+  readonly #offline = new Set<OfflinePartition>();
   #count = 0;
   #unopenedCount = 0;
   #isStopped = false;
@@ -177,6 +181,12 @@ export class Replicas implements ServedPartitions {
 
   get hasUnopened(): boolean {
     return this.#unopenedCount > 0;
+  }
+
+  /** Unlike `find`, it neither opens nor creates a log. */
+  findOpen(topic: string, partition: number): Partition | undefined {
+    const hosted = this.#topics.get(topic)?.get(partition);
+    return hosted instanceof Partition ? hosted : undefined;
   }
 
   findUnopened(topic: string, partition: number): UnopenedPartition | undefined {
@@ -312,14 +322,20 @@ export class Replicas implements ServedPartitions {
     const partitions = getOrCreate(this.#topics, topic, () => new Map());
     this.#forget(partitions.get(partition));
     partitions.set(partition, hosted);
-    if (hosted instanceof Partition) this.#partitions.add(hosted);
-    else if (hosted instanceof UnopenedPartition) this.#unopenedCount++;
+    if (hosted instanceof Partition) {
+      this.#partitions.add(hosted);
+      this.#watched.add(hosted);
+    } else if (hosted instanceof UnopenedPartition) this.#unopenedCount++;
+    else if (hosted instanceof OfflinePartition) this.#offline.add(hosted);
     return hosted;
   }
 
   #forget(hosted: HostedPartition | undefined): void {
-    if (hosted instanceof Partition) this.#partitions.delete(hosted);
-    else if (hosted instanceof UnopenedPartition) this.#unopenedCount--;
+    if (hosted instanceof Partition) {
+      this.#partitions.delete(hosted);
+      this.#watched.delete(hosted);
+    } else if (hosted instanceof UnopenedPartition) this.#unopenedCount--;
+    else if (hosted instanceof OfflinePartition) this.#offline.delete(hosted);
   }
 
   /** Opens or creates the log. */
@@ -461,6 +477,7 @@ export class Replicas implements ServedPartitions {
     hosted.log.setConfig(config.log);
     hosted.throttle = this.#throttleOf(hosted, config);
     hosted.commits.setMinInSyncReplicas(config.minInSyncReplicas);
+    hosted.reader.noteChange();
     this.notifyChanged(hosted);
   }
 
@@ -507,6 +524,19 @@ export class Replicas implements ServedPartitions {
     this.#dependencies.logs.delete(id);
   }
 
+  /** Call it periodically. `wasStalled` means that this broker did not run for a while. */
+  checkFollowers(options: { readonly wasStalled: boolean }): void {
+    if (this.#dependencies.logs.hasStalledDirectory) this.wakeIdle();
+    for (const partition of this.#watched.awake) {
+      if (!partition.commits.checkFollowers(options)) this.#watched.rest(partition);
+    }
+  }
+
+  /** Makes periodic work visit every partition again, after a change outside of them. */
+  wakeIdle(): void {
+    for (const { reader } of this.#partitions) reader.noteChange();
+  }
+
   /** Fails waiting requests, so that producers look for the new leader. The broker is stopping: no follower will fetch again. */
   failWaits(): void {
     for (const { commits } of this.partitions()) commits.failWaits();
@@ -525,14 +555,10 @@ export class Replicas implements ServedPartitions {
   /** Tries again to create logs, for example because a full disk may have space now. Returns true if it created any. */
   retryOffline(): boolean {
     let hasCreated = false;
-    for (const partitions of this.#topics.values()) {
-      for (const hosted of partitions.values()) {
-        if (!(hosted instanceof OfflinePartition)) continue;
-        const { pending, isNew } = hosted;
-        if (pending.isInMissingDirectory || this.hasLost(pending.id)) continue;
-        if (!isNew && !this.#dependencies.logs.isAbsent(pending.id)) continue;
-        if (this.#open(pending, { isNew: true }) instanceof Partition) hasCreated = true;
-      }
+    for (const { pending, isNew } of [...this.#offline]) {
+      if (pending.isInMissingDirectory || this.hasLost(pending.id)) continue;
+      if (!isNew && !this.#dependencies.logs.isAbsent(pending.id)) continue;
+      if (this.#open(pending, { isNew: true }) instanceof Partition) hasCreated = true;
     }
     return hasCreated;
   }

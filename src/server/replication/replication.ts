@@ -163,7 +163,7 @@ export class Replication {
     this.#checkTimer = clock.after(delayMs, () => {
       const wasStalled = clock.monotonicMs() - dueMs >= STALL_MS;
       this.#busyFollowers.check(clock.monotonicMs(), config().get('sluice.replica.silence.max.ms'));
-      for (const { commits } of this.replicas.partitions()) commits.checkFollowers({ wasStalled });
+      this.replicas.checkFollowers({ wasStalled });
       this.#retryOffline();
       this.#scheduleCheck();
     });
@@ -196,6 +196,8 @@ export class Replication {
   /** Applies a change of the metadata. `image()` must already return the new image. */
   follow(delta: MetadataDelta, image: MetadataImage): void {
     applyDelta({ brokerId: this.brokerId, config: this.#dependencies.config, replicas: this.replicas }, delta, image);
+    // A stream must drop the partitions of a follower that has registered again.
+    if (delta.changedBrokers.length > 0) this.replicas.wakeIdle();
     this.replicas.updateLogs(() => this.#onLogsCreated?.());
     const fetchersPerLeader = this.#dependencies.config().get('num.replica.fetchers');
     if (fetchersPerLeader === this.#fetchersPerLeader) return;

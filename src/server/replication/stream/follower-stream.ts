@@ -10,6 +10,7 @@ import type { UpgradedConnection, UpgradeReceiver } from '../../../common/networ
 import type { FollowerLog } from '../../storage/log/log-roles.ts';
 import type { FollowedPartition } from '../fetcher/followed-partition.ts';
 import { MAX_QUIET_PARTITION_BYTES } from '../send-window.ts';
+import { WatchList } from '../watch-list.ts';
 import {
   acknowledgementFrame,
   addFrame,
@@ -75,6 +76,8 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
   readonly #parser = new FrameParser(this);
   readonly #slots = new Map<Slot, ReceivedPartition>();
   readonly #partitions = new Map<FollowedPartition, ReceivedPartition>();
+  /** The partitions that heartbeats must look at. */
+  readonly #watched = new WatchList<ReceivedPartition>(({ followed }) => followed.partition.reader);
   readonly #connection: UpgradedConnection<Buffer>;
   readonly #timer: Timer;
   readonly #disks = new Map<string, Disk>();
@@ -123,6 +126,7 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
     };
     this.#slots.set(slot, received);
     this.#partitions.set(followed, received);
+    this.#watched.add(received);
     const currentLeaderEpoch = followed.leaderEpoch;
     this.#sendFrame(
       addFrame(slot, { topicId, partition, currentLeaderEpoch, lastFetchedEpoch, offset, logStartOffset: startOffset }),
@@ -204,6 +208,8 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
       else this.#markSafe(received, endOffset, bytes);
     };
     received.flushes++;
+    // Heartbeats notice if the disk is stuck.
+    received.followed.partition.reader.noteChange();
     durable.then(
       () => settle(true),
       () => settle(false),
@@ -222,15 +228,16 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
     if (received !== undefined) this.#forget(received);
   }
 
-  /** Also finds the changes that have no event, such as a new start offset after retention. */
+  /** Also reports the changes that no push has caused, such as a new start offset after retention. */
   onHeartbeat(): void {
     if (!this.#dependencies.isWanted()) {
       this.close();
       return;
     }
-    for (const received of this.#slots.values()) {
+    for (const received of this.#watched.awake) {
       if (!isUsual(received) || this.#isStuck(received)) this.#remove(received);
       else if (received.log.startOffset !== received.sentStartOffset) this.#acknowledge(received);
+      else if (received.flushes === 0) this.#watched.rest(received);
     }
     if (this.#wakeUp.monotonicMs() < this.#busyToMs) this.#sendFrame(busyFrame());
     this.#sendFrame(heartbeatFrame());
@@ -298,6 +305,7 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
     received.hasLeft = true;
     this.#slots.delete(received.slot);
     this.#partitions.delete(received.followed);
+    this.#watched.delete(received);
     this.#returnIfFlushed(received);
   }
 

@@ -17,6 +17,7 @@ import type { FetchingFollower } from '../partition-fetch.ts';
 import { replicaSelectorOf } from '../replica-selector.ts';
 import { MAX_QUIET_BYTES, MAX_QUIET_PARTITION_BYTES, SendWindow } from '../send-window.ts';
 import type { ServedPartitions } from '../served-partition.ts';
+import { WatchList } from '../watch-list.ts';
 import {
   type AddedPartition,
   type FrameListener,
@@ -82,6 +83,12 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
   readonly #partitionWindowBytes: number;
   readonly #parser = new FrameParser(this);
   readonly #slots = new Map<Slot, PushedPartition>();
+  /** The partitions that heartbeats must look at. */
+  readonly #watched = new WatchList<PushedPartition>(
+    ({ partition }) => partition.reader,
+    ({ progress }) => progress.wake(),
+  );
+  readonly #heartbeats = { lastMs: Number.NEGATIVE_INFINITY };
   readonly #connection: UpgradedConnection<ReplyPart>;
   readonly #timer: Timer;
   /** Partitions with news for the next send. */
@@ -159,6 +166,7 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     };
     progress.endStream = () => this.#remove(pushed);
     this.#slots.set(slot, pushed);
+    this.#watched.add(pushed);
     this.#pushSoon(pushed);
   }
 
@@ -210,15 +218,22 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     this.#dependencies.replicas.busyFollowers.record(this.#follower.brokerId, this.#wakeUp.monotonicMs());
   }
 
-  /** Counts once for each heartbeat of the leader, because it takes time for every partition. */
+  /** Counts once for each heartbeat of the leader, because it takes time for every busy partition. */
   onHeartbeat(): void {
     if (!this.#isHeartbeatOpen) return;
     this.#isHeartbeatOpen = false;
     const nowMs = this.#wakeUp.monotonicMs();
-    for (const { progress, log } of this.#slots.values()) progress.recordHeartbeat(log.endOffset, nowMs);
+    this.#heartbeats.lastMs = nowMs;
+    for (const pushed of this.#watched.awake) {
+      const { progress, log } = pushed;
+      progress.recordHeartbeat(log.endOffset, nowMs);
+      if (progress.endOffset !== log.endOffset || hasNewOffsets(pushed) || !this.#isUsual(pushed)) continue;
+      progress.rest(this.#heartbeats);
+      this.#watched.rest(pushed);
+    }
   }
 
-  /** Also sends the offsets that no records have taken along, and finds the changes that have no event. */
+  /** Also sends the offsets that no records have taken along, and removes partitions whose state has changed. */
   #beat(): void {
     const { clock, config, isAllowed } = this.#dependencies;
     const nowMs = clock.monotonicMs();
@@ -230,7 +245,7 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     }
     if (!this.#hasHeard) return;
     this.#readConfig();
-    for (const pushed of this.#slots.values()) {
+    for (const pushed of this.#watched.awake) {
       if (!this.#isUsual(pushed)) this.#remove(pushed);
       else if (hasNewOffsets(pushed)) this.#enqueue(pushed);
     }
@@ -403,6 +418,7 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
   #forget(pushed: PushedPartition): void {
     pushed.hasLeft = true;
     this.#slots.delete(pushed.slot);
+    this.#watched.delete(pushed);
     this.#waiting.delete(pushed);
     pushed.progress.endStream = undefined;
     for (const stop of pushed.stopListening) stop();
