@@ -11,6 +11,7 @@ import { Client } from '../../src/client/public/client.ts';
 import { systemClock } from '../../src/common/base/clock.ts';
 import { silentLogger } from '../../src/common/base/logging/logger.ts';
 import { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
+import { describeLogDirs } from '../../src/common/protocol/apis/describe-log-dirs.ts';
 import { disk } from '../../src/server/system/files/disk.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { startBroker } from '../../src/testing/embedded.ts';
@@ -71,6 +72,20 @@ test('samples have the throughput and the lag of topics and groups, and the API 
     await history.close();
     await disk.removeTree(directory);
   }
+});
+
+test('a sample asks only for the sizes of partitions that have new records', async (context) => {
+  await using broker = await startBroker({ topics: { orders: 3, idle: 2 } });
+  await using cluster = new Cluster({ bootstrapServers: broker.bootstrapServers });
+  await using producer = new Producer(cluster);
+  const sampler = new ClusterSampler(cluster, new Admin(cluster));
+  await sampler.read();
+  await producer.send({ topic: 'orders', partition: 1, value: 'x' });
+  const { mock } = context.mock.method(cluster, 'call');
+  await sampler.read();
+  await sampler.read();
+  const asked = mock.calls.flatMap(({ arguments: [, api, body] }) => (api?.key === describeLogDirs.key ? [body] : []));
+  assert.deepEqual(asked, [{ topics: [{ topic: 'orders', partitions: [1] }] }]);
 });
 
 test('the lag of a queue leaves out the finished jobs behind a delayed one', async () => {

@@ -14,6 +14,9 @@ import { readBatches } from '../../src/server/storage/cleaner/compaction.test-su
 import { encodePartitionMetadata } from '../../src/server/storage/log/partition-metadata.ts';
 import type { SimulatedDirectory } from '../../src/server/system/files/simulated-directory.test-support.ts';
 import type { SimulatedFile } from '../../src/server/system/files/simulated-file.test-support.ts';
+import { ClusterSampler } from '../../src/tools/console/history/cluster-sampler.ts';
+import { topicSeries } from '../../src/tools/console/history/frames.ts';
+import { ownBroker } from '../../src/tools/console/history/own-broker.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { ClusterWorld } from './cluster-world.ts';
 
@@ -98,6 +101,24 @@ function produceOnce({ client, host }: Scene, key: string) {
     .call(host.brokerId, produce, { transactionalId: null, acks: -1, timeoutMs: 1000, topicData })
     .then(({ responses }) => responses[0]!.partitionResponses[0]!);
 }
+
+test("the console's samples need no request about the broker's own logs, open or not", async (context) => {
+  const scene = await start(context);
+  await scene.restart();
+  await scene.untilChecked();
+  const services = scene.host.services!;
+  const sampler = new ClusterSampler(scene.client, scene.admin, ownBroker(services));
+  // ListOffsets and DescribeLogDirs call it.
+  const requests = context.mock.method(services.replicas, 'untilChecked').mock;
+  await scene.run(sampler.read());
+  const { size } = scene.unopened()!.summary!;
+  await scene.send('c');
+  const sample = await scene.run(sampler.read());
+  const [records, bytes] = sample.get(topicSeries(topic))!;
+  assert.equal(Math.round(bytes! / records!), scene.host.replica(topic, 0)!.log.size - size);
+  assert.deepEqual([...sample.get(topicSeries('earlier'))!], [0, 0, NaN, NaN]);
+  assert.equal(requests.callCount(), 0);
+});
 
 test('requests wait for an unopened log, keep their order, and open no other', async (context) => {
   const scene = await start(context);

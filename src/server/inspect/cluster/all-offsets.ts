@@ -1,7 +1,6 @@
 /** The offsets of all partitions of many topics, with few requests. */
 
 import type { Cluster } from '../../../client/cluster.ts';
-import type { TopicInfo } from '../../../client/metadata-cache.ts';
 import { unlessSilent } from '../../../client/silent-brokers.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import type { BrokerId, Offset, Timestamp } from '../../../common/base/units.ts';
@@ -28,6 +27,12 @@ const MAX_PARTITIONS_PER_REQUEST = 1000;
 /** How long a broker may look for the newest record in its object store. Later responses on the connection wait for it. */
 const TIER_TIMEOUT_MS = 1000;
 
+interface LedTopic {
+  readonly name: string;
+  /** By partition number. One without a leader is left out of the requests. */
+  readonly partitions: readonly { readonly partition: number; readonly leader: BrokerId }[];
+}
+
 interface TopicPartitions {
   readonly name: string;
   readonly partitions: { readonly partitionIndex: number; readonly timestamp: number }[];
@@ -36,7 +41,7 @@ interface TopicPartitions {
 /** Unlike `listOffsets`, it neither retries nor fails if some partitions are not available. */
 export async function allOffsets(
   cluster: Cluster,
-  topics: readonly TopicInfo[],
+  topics: readonly LedTopic[],
   place: OffsetPlace,
 ): Promise<OffsetsByTopic> {
   const found = new Map<string, (PartitionOffset | undefined)[]>(
@@ -66,7 +71,7 @@ export async function allOffsets(
   return found;
 }
 
-function batchesByLeader(topics: readonly TopicInfo[], timestamp: number): Map<BrokerId, TopicPartitions[][]> {
+function batchesByLeader(topics: readonly LedTopic[], timestamp: number): Map<BrokerId, TopicPartitions[][]> {
   const byLeader = new Map<BrokerId, TopicPartitions[][]>();
   const sizes = new Map<BrokerId, number>();
   for (const { name, partitions } of topics) {

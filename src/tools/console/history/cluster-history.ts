@@ -15,6 +15,7 @@ import type { BrokerStatus } from '../../../server/node/http/broker-status.ts';
 import { ClusterSampler } from './cluster-sampler.ts';
 import { History, type HistoryDependencies, type HistoryOptions } from './history.ts';
 import type { Sampler } from './live-samples.ts';
+import { ownBroker } from './own-broker.ts';
 import { SharedSampler, type SharedSamplerOptions } from './shared-sampler.ts';
 
 export interface ClusterHistoryDependencies extends ClientDependencies, Omit<HistoryDependencies, 'fileSystem'> {
@@ -28,8 +29,8 @@ export function clusterHistory(
   dependencies: ClusterHistoryDependencies,
 ): History {
   const cluster = new Cluster({ clientId: 'sluice-history', ...options }, dependencies);
-  const sampler = new ClusterSampler(cluster, new Admin(cluster));
-  return new History({ directory, ...sampling(cluster, sampler) }, dependencies);
+  const createSampler = () => new ClusterSampler(cluster, new Admin(cluster));
+  return new History({ directory, ...sampling(cluster, createSampler(), createSampler) }, dependencies);
 }
 
 /**
@@ -50,8 +51,9 @@ export function brokerHistory(
   // The history files go directly into the log directory, because Kafka treats each subdirectory as a partition.
   const options = { clientId: 'sluice-history', bootstrapServers: formatEndpoint(endpoint) };
   const cluster = new Cluster(options, { ...dependencies, connect });
-  const sampler = sharedSampler(cluster, services.brokerId, publish);
-  return new History({ directory, ...sampling(cluster, sampler) }, dependencies);
+  const createSampler = () => new ClusterSampler(cluster, new Admin(cluster), ownBroker(services));
+  const sampler = sharedSampler(cluster, { brokerId: services.brokerId, own: createSampler(), publish });
+  return new History({ directory, ...sampling(cluster, sampler, createSampler) }, dependencies);
 }
 
 /** Requests to the broker itself stay in the process, because a single broker has no user with which it could log in. */
@@ -72,18 +74,24 @@ function connectorOfBroker(
       : dependencies.connect({ ...options, ...outgoingSecurity(services.config(), own.listener, outgoing) });
 }
 
-function sampling(cluster: Cluster, sampler: Sampler): Omit<HistoryOptions, 'directory'> {
+function sampling(
+  cluster: Cluster,
+  sampler: Sampler,
+  createLiveSampler: () => Sampler,
+): Omit<HistoryOptions, 'directory'> {
   return {
     readSample: () => sampler.read(),
-    createLiveSampler: () => new ClusterSampler(cluster, new Admin(cluster)),
+    createLiveSampler,
     onClose: () => cluster.close(0),
   };
 }
 
-function sharedSampler(cluster: Cluster, brokerId: number, publish: SharedSamplerOptions['publish']): SharedSampler {
+function sharedSampler(
+  cluster: Cluster,
+  options: Pick<SharedSamplerOptions, 'brokerId' | 'own' | 'publish'>,
+): SharedSampler {
   return new SharedSampler({
-    brokerId,
-    own: new ClusterSampler(cluster, new Admin(cluster)),
+    ...options,
     clock: cluster.dependencies.clock,
     brokers: async () => (await cluster.fetchMetadata([])).brokers.map(({ nodeId }) => nodeId),
     copyFrom: async (broker) => {
@@ -91,6 +99,5 @@ function sharedSampler(cluster: Cluster, brokerId: number, publish: SharedSample
       if (!connection.versions.serves(sluiceQuery)) return null;
       return (await connection.request(sluiceQuery, { wantsConsoleSample: true })).consoleSample;
     },
-    publish,
   });
 }

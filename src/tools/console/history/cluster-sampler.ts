@@ -2,47 +2,42 @@
 
 import type { Admin } from '../../../client/admin/admin.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import type { TopicInfo } from '../../../client/metadata-cache.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import { allGroups } from '../../../server/inspect/cluster/all-groups.ts';
-import { allOffsets } from '../../../server/inspect/cluster/all-offsets.ts';
 import { LagTimes } from '../../../server/inspect/lag/lag-times.ts';
 import { TurnBudget } from '../../../server/system/scheduling/turn-budget.ts';
 import { type GroupState, groupStates } from '../api/snapshot/cluster-snapshot.ts';
-import { leaderBytes, readDisks } from '../api/snapshot/snapshot-reader.ts';
 import { CLUSTER, emptyRow, groupSeries, type Row, type Sample, SERIES, topicSeries } from './frames.ts';
+import { type LeaderCounts, leaderCounts, type OwnBroker, SAMPLING } from './leader-counts.ts';
 
-interface TopicCounts {
-  readonly id: string;
-  /** By partition. Undefined if the leader did not respond. */
-  readonly ends: readonly (number | undefined)[];
-  readonly bytes: readonly (number | undefined)[];
+interface TopicCounts extends LeaderCounts {
   /** The size of a record on disk, when it could last be measured. */
   readonly bytesPerRecord: number | undefined;
 }
 
-const SAMPLING = 'a sample for the console';
 const [RECORDS, BYTES, LAG, LAG_SECONDS] = SERIES.map((_, column) => column) as [number, number, number, number];
 
 export class ClusterSampler {
   readonly #cluster: Cluster;
   readonly #admin: Admin;
+  readonly #own: OwnBroker | undefined;
   readonly #lagTimes: LagTimes;
   #before: ReadonlyMap<string, TopicCounts> = new Map();
   #beforeMs = 0;
 
-  constructor(cluster: Cluster, admin: Admin) {
+  constructor(cluster: Cluster, admin: Admin, own?: OwnBroker) {
     this.#cluster = cluster;
     this.#admin = admin;
+    this.#own = own;
     this.#lagTimes = new LagTimes(cluster);
   }
 
   /** The first sample has no rates. */
   async read(): Promise<Sample> {
-    const topics = await this.#admin.listTopics();
-    const [ends, bytes, groups] = await Promise.all([
-      allOffsets(this.#cluster, topics, 'latest'),
-      this.#leaderBytes(topics),
+    const own = this.#own;
+    const topics = own === undefined ? await this.#admin.listTopics() : [...own.topics()];
+    const [measured, groups] = await Promise.all([
+      leaderCounts(this.#cluster, topics, { before: this.#before, own }),
       allGroups(this.#cluster).catch(recoverWith([])),
     ]);
     const nowMs = this.#cluster.dependencies.clock.monotonicMs();
@@ -50,16 +45,12 @@ export class ClusterSampler {
     const counts = new Map<string, TopicCounts>();
     const rows = new Map<string, Row>([[CLUSTER, emptyRow()]]);
     const budget = TurnBudget.of(this.#cluster.dependencies.clock);
-    for (const { name, id, partitions } of topics) {
+    for (const [name, now] of measured) {
       if (budget.isSpent()) await budget.next(SAMPLING);
       const known = this.#before.get(name);
-      const before = known?.id === id ? known : undefined;
-      const now = {
-        ends: ends.get(name)!.map((found) => found?.offset),
-        bytes: bytes.get(name) ?? partitions.map(() => undefined),
-      };
+      const before = known?.id === now.id ? known : undefined;
       const growth = growthOf(before, now);
-      counts.set(name, { id, ...now, bytesPerRecord: growth?.bytesPerRecord ?? before?.bytesPerRecord });
+      counts.set(name, { ...now, bytesPerRecord: growth?.bytesPerRecord ?? before?.bytesPerRecord });
       const row = emptyRow();
       rows.set(topicSeries(name), row);
       if (growth === undefined) continue;
@@ -68,15 +59,13 @@ export class ClusterSampler {
     }
     this.#before = counts;
     this.#beforeMs = nowMs;
+    // The times of lags need the leaders, which `listTopics` has otherwise fetched.
+    const consumed = new Set(groups.flatMap(({ offsets }) => offsets.map(({ topic }) => topic)));
+    if (own !== undefined && consumed.size > 0)
+      await this.#cluster.fetchMetadata([...consumed].filter((name) => counts.has(name)));
     const states = await groupStates(groups, counts, this.#lagTimes);
     await budget.map(SAMPLING, states.values(), (group) => addLag(rows, group));
     return rows;
-  }
-
-  /** The sizes of the leaders' logs. */
-  async #leaderBytes(topics: readonly TopicInfo[]): Promise<ReadonlyMap<string, (number | undefined)[]>> {
-    const brokers = this.#cluster.brokers.map(({ id }) => id);
-    return leaderBytes(topics, await readDisks(this.#cluster, this.#admin, brokers));
   }
 }
 
@@ -87,13 +76,16 @@ interface Growth {
 }
 
 /** Undefined if no partition is known from both samples. */
-function growthOf(before: TopicCounts | undefined, now: Pick<TopicCounts, 'ends' | 'bytes'>): Growth | undefined {
+function growthOf(before: TopicCounts | undefined, now: LeaderCounts): Growth | undefined {
   if (before === undefined) return undefined;
   let records: number | undefined;
   let bytes = 0;
   let isComplete = true;
-  for (const [partition, end] of now.ends.entries()) {
-    const [endBefore, size, sizeBefore] = [before.ends[partition], now.bytes[partition], before.bytes[partition]];
+  for (let partition = 0; partition < now.ends.length; partition++) {
+    const end = now.ends[partition];
+    const endBefore = before.ends[partition];
+    const size = now.bytes[partition];
+    const sizeBefore = before.bytes[partition];
     if (end === undefined || endBefore === undefined) continue;
     records = (records ?? 0) + Math.max(0, end - endBefore);
     // A log also becomes smaller, when retention deletes a segment.

@@ -160,8 +160,13 @@ function foundResponse(
   version: number,
   { offset, timestamp, leaderEpoch }: Required<Pick<PartitionResponse, 'offset' | 'timestamp' | 'leaderEpoch'>>,
 ): PartitionResponse {
-  const response = { partitionIndex: partition.partitionIndex, errorCode: ErrorCode.NONE, offset, timestamp };
-  return version < listOffsets.since.leaderEpoch ? response : { ...response, leaderEpoch };
+  return {
+    partitionIndex: partition.partitionIndex,
+    errorCode: ErrorCode.NONE,
+    timestamp,
+    offset,
+    leaderEpoch: version < listOffsets.since.leaderEpoch ? -1 : leaderEpoch,
+  };
 }
 
 function errorResponse(partition: PartitionRequest, errorCode: Code): PartitionResponse {

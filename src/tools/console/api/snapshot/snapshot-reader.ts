@@ -132,7 +132,7 @@ function offsetsOf(offsets: OffsetsByTopic, { name }: TopicInfo): (Offset | unde
 }
 
 /** Leaves out the brokers that do not respond. */
-export async function readDisks(cluster: Cluster, admin: Admin, brokers: number[]): Promise<ClusterSnapshot['disks']> {
+async function readDisks(cluster: Cluster, admin: Admin, brokers: number[]): Promise<ClusterSnapshot['disks']> {
   const described = brokers.map(async (id) => {
     const directories = await unlessSilent(cluster, id, (signal) =>
       admin.describeLogDirectories({ brokers: [id], signal }),
@@ -143,7 +143,7 @@ export async function readDisks(cluster: Cluster, admin: Admin, brokers: number[
 }
 
 /** The sizes of the leaders' logs. */
-export function leaderBytes(
+function leaderBytes(
   topics: readonly TopicInfo[],
   disks: ClusterSnapshot['disks'],
 ): Map<string, (number | undefined)[]> {
