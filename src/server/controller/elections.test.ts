@@ -70,3 +70,29 @@ test('replicas stay eligible while there are fewer in-sync replicas than min.ins
 test('a restarted broker that is neither in sync nor eligible does not become the leader', () => {
   assert.deepEqual(restartRecords(imageOf(), 3, config), []);
 });
+
+test('a restart reads the configs of a topic once, and decides for each partition whether the broker may lead', (context) => {
+  const partition = (partitionId: number, replicas: number[]): MetadataRecord =>
+    newRecord('partition', {
+      topicId: TOPIC_ID,
+      partitionId,
+      replicas,
+      isr: replicas,
+      removingReplicas: [],
+      addingReplicas: [],
+      leader: 1,
+      directories: [],
+    });
+  const one = imageOf();
+  const { image: four } = applyRecords(one, [partition(1, [1]), partition(2, [1, 2]), partition(3, [1])], 100, 0);
+  const reads = context.mock.method(config, 'get').mock;
+  restartRecords(one, 1, config);
+  const readsForOne = reads.callCount();
+  const { image } = applyRecords(four, restartRecords(four, 1, config), 200, 0);
+  assert.ok(readsForOne > 0);
+  assert.equal(reads.callCount(), 2 * readsForOne);
+  assert.deepEqual(
+    image.topics.byId.get(TOPIC_ID)!.partitions.map(({ leader }) => leader),
+    [1, 1, -1, 1],
+  );
+});

@@ -2,6 +2,7 @@
  * Elects leaders when a broker leaves, joins or restarts. Only replicas with all acknowledged records are elected,
  * unless the topic allows unclean elections.
  */
+import { getOrCreate } from '../../common/base/collections/maps.ts';
 import type { BrokerId } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -82,16 +83,18 @@ export function leaderlessRecords(image: MetadataImage, config: BrokerConfig): M
  */
 export function restartRecords(image: MetadataImage, brokerId: BrokerId, config: BrokerConfig): MetadataRecord[] {
   const records: MetadataRecord[] = [];
+  // The rules of a topic are made once, so `isUp` reads this for the current partition.
+  let isOnlyCandidate = false;
+  const isUp = (id: BrokerId): boolean => (id === brokerId ? isOnlyCandidate : isActiveBroker(image, id));
+  const rulesByTopic = new Map<TopicImage, PartitionRules>();
   for (const entry of allPartitions(image)) {
     const { topic, partitionId, partition } = entry;
     const { isr, leader, replicas } = partition;
     const mayReturn = leader === NO_LEADER && replicas.includes(brokerId);
     if (!isr.includes(brokerId) && !mayReturn) continue;
     const hasDirectory = isOnlineDirectory(image, brokerId, directoryOf(partition, brokerId));
-    const isOnlyCandidate = hasDirectory && (leader === NO_LEADER || (isr.length === 1 && isr[0] === brokerId));
-    const isUp = (id: BrokerId): boolean =>
-      (isOnlyCandidate && id === brokerId) || (id !== brokerId && isActiveBroker(image, id));
-    const rules = partitionRules(image, topic, config, isUp);
+    isOnlyCandidate = hasDirectory && (leader === NO_LEADER || (isr.length === 1 && isr[0] === brokerId));
+    const rules = getOrCreate(rulesByTopic, topic, () => partitionRules(image, topic, config, isUp));
     const target = isOnlyCandidate ? isr : isr.filter((id) => id !== brokerId);
     const change = changePartition(topic, partitionId, { isr: target, election: electionFor(rules) }, rules);
     if (change !== undefined) records.push(change.record);

@@ -202,7 +202,7 @@ export class LogDirectory {
 
   addUnopened(name: string, log: UnopenedLog): void {
     this.#unopened.set(name, log);
-    this.#unopenedLines.clear();
+    if (this.#unopenedLines.size > 0) this.#unopenedLines.clear();
   }
 
   removeUnopened(name: string): void {

@@ -26,6 +26,7 @@ export function renameDuplicates(
   { assignedDirectory, newId }: DuplicateOptions,
   { fileSystem, logger }: { readonly fileSystem: FileSystem; readonly logger: Logger },
 ): ReadonlyMap<LogDirectory, DirectoryContent> {
+  if (contents.size < 2) return contents;
   const directoriesByName = new Map<string, LogDirectory[]>();
   for (const [directory, { live }] of contents) {
     for (const { name } of live) directoriesByName.set(name, [...(directoriesByName.get(name) ?? []), directory]);

@@ -28,6 +28,7 @@ export function settleInterruptedMoves(
   { fileSystem, logger }: { readonly fileSystem: FileSystem; readonly logger: Logger },
 ): SettledMoves {
   const all = [...contents.values()];
+  if (all.every(({ futures }) => futures.length === 0)) return { contents, movesToRestart: [], obsoleteCopies: [] };
   const live = new Set(all.flatMap((content) => content.live.map(({ name }) => name)));
   const replaced = new Set(all.flatMap(({ deleted }) => deleted.flatMap(({ id }) => (id === undefined ? [] : [id]))));
   const settled = new Map(contents);
