@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import type { MirrorDescription } from '../../../src/client/admin/mirror-types.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
+import { assertShape } from '../../harness/manual/shape.ts';
 import { followAdvice, mirrorFindings } from '../../harness/mirror/advice.ts';
 import { startPair } from '../../harness/mirror/mirror-site.ts';
 
@@ -106,7 +108,9 @@ describe('the cut-over', { concurrency: true }, () => {
       /group app: .* orders-0 \(3 here, 1 at the source\).*reset-offsets app --topic orders:0 --to-offset 1 /s;
     assert.match(await target.sluice('mirrors promote old --dry-run'), named);
     await site.eventually(async () => assert.match(await target.sluice('mirrors describe old'), named));
-    assert.match(await target.sluice('mirrors verify old'), named);
+    const verified = await target.sluice('mirrors verify old');
+    assert.match(verified, named);
+    assertShape(verified, blocksOf('mirroring.md', 'A group that is further here', 'text')[0]!);
     assert.ok((await mirrorFindings(target.command)).some(({ message }) => message.includes('3 here, 1 at')));
     const output = await followAdvice(target.command, 'sluice mirrors promote old');
     assert.match(output.split('[y/N]')[0]!, named);
