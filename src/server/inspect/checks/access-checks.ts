@@ -59,10 +59,16 @@ export async function checkUsedResources(
 }
 
 async function checkTopicRights(cluster: Cluster, topic: string, findings: Findings): Promise<void> {
-  const allowed = await allowedTopicOperations(cluster, topic).catch((error: unknown): OperationName[] => {
+  const allowed = await allowedTopicOperations(cluster, topic).catch((error: unknown): OperationName[] | undefined => {
     if (error instanceof SluiceError && error.code === 'TOPIC_AUTHORIZATION_FAILED') return [];
+    if (error instanceof SluiceError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined;
     throw error;
   });
+  if (allowed === undefined) {
+    const remedy = `Check its name, or create it: sluice topics create ${topic}`;
+    findings.warning('rights', `topic ${topic} does not exist`, remedy);
+    return;
+  }
   const missing = (['read', 'write'] as const).filter((operation) => !allowed.includes(operation));
   const remedy = `If it should, allow it: ${allow(`--topic ${topic}`, ...missing)}`;
   if (missing.length === 0) findings.ok('rights', `this user may read and write topic ${topic}`);
