@@ -13,6 +13,8 @@ const RUNS_BROKERS = ['start', 'demo', 'test-cluster'];
 
 const HEAD = `# Command line
 
+The command \`sluice\` starts brokers, writes and reads records, and manages any Kafka cluster. This page lists all its commands and options.
+
 \`\`\`sh
 sluice topics create orders --partitions 3
 printf 'a:1\\nb:2\\n' | sluice produce orders --key-separator :
@@ -43,9 +45,9 @@ Commands work with any Kafka cluster. They take the addresses of the brokers fro
 7. the current profile, which \`sluice profile use NAME\` sets
 8. \`localhost:9092\`
 
-A command refuses to run if its file names brokers, and a profile or a variable names only other ones. To use a file with other
-brokers, give \`--brokers\`. A file without brokers does not replace the credentials of a profile,
-unless \`--profile\` names it.
+A command refuses to run if the file of \`--command-config\` names brokers, and a profile or a variable names only other brokers.
+To use the file with other brokers, give \`--brokers\`. If a file names no brokers, it does not replace a profile's credentials,
+unless you name that profile with \`--profile\`.
 
 With \`--cluster-id ID\`, a command refuses to run if these brokers belong to another cluster.
 
@@ -86,7 +88,8 @@ Delete 2 topics with all records? [y/N]
 \`\`\`
 
 - \`--yes\` skips the question.
-- A shorter retention, compaction, fewer replicas and a redrive of all dead letters also ask. A script gets a warning for the first three.
+- A command also asks before it shortens the retention, turns on compaction or lowers the number of replicas. A script gets a warning instead.
+- \`queues redrive\` asks before it sends all dead letters again.
 - Without a terminal, nothing is asked. \`mirrors promote\`, \`failover\` and \`create --reverse\` then need \`--yes\`.
 - A command with \`--execute\` only shows its plan until you give that option.
 - With \`--dry-run --json\`, a command prints its usual type, or \`{"executed": false, "action": "...", "targets": [...]}\`.

@@ -63,7 +63,7 @@ sluice config alter broker --set log.retention.ms=86400000  # while brokers run
 sluice topics alter orders --config retention.ms=3600000    # for one topic
 \`\`\`
 
-The first of these that has a value applies:
+A *dynamic* value is one that the cluster stores, and that you change while brokers run. If an option is set in several places, the first of these applies:
 
 1. the dynamic value for this broker: \`sluice config alter broker 1 --set NAME=VALUE\`
 2. the dynamic value for all brokers: \`sluice config alter broker --set NAME=VALUE\`

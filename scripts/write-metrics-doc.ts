@@ -7,6 +7,7 @@ import { writeGenerated } from './generated-page.ts';
 
 const HEAD = `# Metrics
 
+Prometheus and load balancers can watch a broker without an exporter. This page shows how, and lists all alerts and metrics.
 \`sluice start\` serves metrics and health checks over HTTP, on localhost and a port 1000 below that of the broker:
 
 \`\`\`sh
