@@ -6,10 +6,10 @@ import { systemClock } from '../base/clock.ts';
 import { silentLogger } from '../base/logging/logger.ts';
 import { until } from '../base/until.test-support.ts';
 import { apiVersions } from '../protocol/apis/api-versions.ts';
-import { decodeRequestHeader, encodeResponseFrame } from '../protocol/frames.ts';
+import { decodeRequestHeader, encodeRequestFrame, encodeResponseFrame } from '../protocol/frames.ts';
 import { type Channel, type ChannelOptions, connect } from './channel.ts';
 import { countingTransport, framed, ManualClock, sleep } from './loopback.test-support.ts';
-import { nodeTransport, type TransportSocket } from './transport.ts';
+import { nodeTransport, type Transport, type TransportSocket } from './transport.ts';
 
 const CLIENT_SOFTWARE = { clientSoftwareName: '', clientSoftwareVersion: '' };
 const servers: Server[] = [];
@@ -159,6 +159,32 @@ test('a request without a response is sent even if the channel is closed right a
   await channel.close();
   await until(() => received === 2 * (4 + 8 + 2 + 4), 'both requests arrive');
   assert.throws(() => channel.send(apiVersions, 2, CLIENT_SOFTWARE), { code: 'CHANNEL_CLOSED' });
+});
+
+test('requests arrive whole and in order, however much of the first one the kernel takes at once', async () => {
+  const header = (correlationId: number) => ({ correlationId, clientId: 'test' });
+  const expected = Buffer.concat(
+    [0, 1].flatMap((id) => encodeRequestFrame(apiVersions, 2, header(id), CLIENT_SOFTWARE)),
+  );
+  for (const maxBytes of [0, 5, Infinity]) {
+    const received: Buffer[] = [];
+    const port = await startServer((_socket, bytes) => received.push(bytes));
+    const transport: Transport = {
+      listen: nodeTransport.listen,
+      connect: (address, listener) => {
+        const socket = nodeTransport.connect(address, listener);
+        const writeNow = socket.writeNow!.bind(socket);
+        socket.writeNow = (bytes, start, length) => writeNow(bytes, start, Math.min(length, maxBytes));
+        return socket;
+      },
+    };
+    const options = { host: '127.0.0.1', port, clientId: 'test', requestTimeoutMs: 60_000 };
+    const channel = await connect(options, { clock: systemClock, transport });
+    const requests = Promise.allSettled([requestVersions(channel), requestVersions(channel)]);
+    await until(() => Buffer.concat(received).length >= expected.length, 'both requests arrive');
+    assert.deepEqual(Buffer.concat(received), expected);
+    await Promise.all([channel.close(), requests]);
+  }
 });
 
 test('a request that cannot be encoded does not affect others', async () => {
