@@ -20,25 +20,34 @@ export interface ProduceEntry {
   readonly bytes: Buffer;
 }
 
+interface TopicData {
+  readonly name: string;
+  readonly topicId: string;
+  readonly partitionData: { index: number; records: Buffer }[];
+}
+
 export function produceBody(entries: readonly ProduceEntry[], options: ResolvedProducerOptions): ProduceBody {
-  const topics = new Map<
-    string,
-    { name: string; topicId: string; partitionData: { index: number; records: Buffer }[] }
-  >();
-  for (const { queue, topic, bytes } of entries) {
-    let entry = topics.get(queue.topic);
-    if (entry === undefined) {
-      entry = { name: topic.name, topicId: topic.id, partitionData: [] };
-      topics.set(queue.topic, entry);
-    }
-    entry.partitionData.push({ index: queue.partition, records: bytes });
-  }
   return {
     transactionalId: options.transactionalId ?? null,
     acks: options.acks,
     timeoutMs: options.ackTimeoutMs,
-    topicData: [...topics.values()],
+    topicData: entries.length === 1 ? [topicDataOf(entries[0]!)] : groupEntries(entries),
   };
+}
+
+function groupEntries(entries: readonly ProduceEntry[]): TopicData[] {
+  const topics = new Map<string, TopicData>();
+  for (const entry of entries) {
+    const { queue, bytes } = entry;
+    const known = topics.get(queue.topic);
+    if (known === undefined) topics.set(queue.topic, topicDataOf(entry));
+    else known.partitionData.push({ index: queue.partition, records: bytes });
+  }
+  return [...topics.values()];
+}
+
+function topicDataOf({ queue, topic, bytes }: ProduceEntry): TopicData {
+  return { name: topic.name, topicId: topic.id, partitionData: [{ index: queue.partition, records: bytes }] };
 }
 
 export function maxProduceVersion(entries: readonly ProduceEntry[]): number {

@@ -161,11 +161,13 @@ export class Sender {
   wakeUp(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#cluster.dependencies.clock.afterTurn(() => {
-      this.#isScheduled = false;
-      this.#sendReadyBatches();
-    });
+    this.#cluster.dependencies.clock.afterTurn(this.#runPass);
   }
+
+  readonly #runPass = (): void => {
+    this.#isScheduled = false;
+    this.#sendReadyBatches();
+  };
 
   /** Sends further records in this transaction. No batch may be pending. */
   beginTransaction(transaction: OpenTransaction): void {
@@ -286,10 +288,13 @@ export class Sender {
       if (this.#compressing === undefined && entries.every(({ batch }) => batch.externalCodec === undefined)) {
         this.#sendRequest(broker, broker.connection!, entries);
       } else this.#compressAndSend(broker, entries);
-      if (hasIdentity)
-        postponed.push(...entries.filter(({ queue }) => queue.readyAtMs(this.#skipsLinger) <= this.#nowMs));
+      for (const entry of entries) if (hasIdentity && this.#isReady(entry.queue)) postponed.push(entry);
       left = postponed;
     }
+  }
+
+  #isReady(queue: PartitionQueue): boolean {
+    return queue.waiting.length > 0 && queue.readyAtMs(this.#skipsLinger) <= this.#nowMs;
   }
 
   get #skipsLinger(): boolean {

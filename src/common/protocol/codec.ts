@@ -112,11 +112,14 @@ export function writeMessage<S extends MessageSchema>(
 
 /** Joins the parts into one buffer. A single part is not copied. */
 export function joinParts(parts: readonly ReplyPart[]): Buffer {
-  const buffers = parts.map((part) => {
-    if (isFileRegion(part)) throw new UnencodableMessage('a file region cannot be copied to a buffer');
-    return Buffer.isBuffer(part) ? part : Buffer.from(part.buffer, part.byteOffset, part.byteLength);
-  });
+  const buffers = parts.map(toBuffer);
   return buffers.length === 1 ? buffers[0]! : Buffer.concat(buffers);
+}
+
+/** Does not copy the bytes. */
+export function toBuffer(part: ReplyPart): Buffer {
+  if (isFileRegion(part)) throw new UnencodableMessage('a file region cannot be copied to a buffer');
+  return Buffer.isBuffer(part) ? part : Buffer.from(part.buffer, part.byteOffset, part.byteLength);
 }
 
 /** Returns the cached decoder, or generates it. */

@@ -9,7 +9,7 @@
  * the response before it knows the versions of the broker (KIP-511).
  */
 import type { ReplyPart } from '../base/files/file-region.ts';
-import { decoderFor, encodeWith, joinParts, writeMessage } from './codec.ts';
+import { decoderFor, encodeWith, toBuffer, writeMessage } from './codec.ts';
 import { MAX_ELEMENTS, MAX_REQUEST_ELEMENTS, Reader } from './reader.ts';
 import {
   type Api,
@@ -94,7 +94,7 @@ export function encodeRequestFrame<Req extends Fields, Res extends Fields>(
     if (includesVersion(api.request.flexible, version)) writer.unsignedVarint(0);
     writeMessage(writer, api.request, version, body as never);
   });
-  return parts.map((part) => joinParts([part]));
+  return parts.map(toBuffer);
 }
 
 /** Encodes a response frame including its size. Record bytes are separate parts. */
