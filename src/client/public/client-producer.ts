@@ -177,7 +177,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   }
 
   #deliverAll(records: Iterable<OutgoingRecord<K, V>>, call: AbortableSend | undefined): Promise<Receipt[]> {
-    // Reading the clock for each record would cost 4 % more CPU time.
+    // Reading the clock for each record would cost about 3 % more CPU time.
     const nowMs = this.#cluster.dependencies.clock.wallMs();
     // Serializes all records before it sends the first, so that it sends none if one cannot be serialized.
     const serializedRecords: InnerRecord[] = [];

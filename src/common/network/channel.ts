@@ -360,7 +360,7 @@ class BrokerChannel implements Channel {
     return correlationId;
   }
 
-  /** Goes past Node's stream, which saves 4 % of the CPU time of a small Produce request. */
+  /** Goes past Node's stream, which saves about 3 % of the CPU time of a small Produce request. */
   #sendNow(bytes: Buffer): void {
     const taken = this.#socket.writeNow?.(bytes, 0, bytes.length) ?? 0;
     if (taken < bytes.length) this.#send([bytes.subarray(taken)]);
