@@ -7,6 +7,8 @@ import { pathToFileURL } from 'node:url';
 import { INNER_FILES } from '../../src/client/kafkajs/package/inner-files.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { hasNodeTools, requireTool, toolPackages } from '../harness/clients/node-tools.ts';
+import { blocksOf, commandsOf } from '../harness/manual/blocks.ts';
+import { assertShape } from '../harness/manual/shape.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
 
@@ -53,13 +55,17 @@ describe('installation', { concurrency: 2 }, () => {
       cpSync(packed, app, { recursive: true });
       const recipe = recipes.map(([, text]) => JSON.parse(text!)).find((each) => field in each);
       recipe.dependencies.framework = 'file:framework-1.0.0.tgz';
-      writeFileSync(join(app, 'package.json'), JSON.stringify(recipe));
-      const environment = { npm_config_update_notifier: 'false', ...OFFLINE[name] };
+      writeFileSync(join(app, 'package.json'), JSON.stringify({ name: 'app', version: '1.0.0', ...recipe }));
+      const environment = { npm_config_update_notifier: 'false', npm_config_unicode: 'true', ...OFFLINE[name] };
       await runSuccessfully(command!, parameters, { workingDirectory: app, environment });
       const program = "[require('kafkajs/package.json').name, require('framework') === require('kafkajs')].join()";
       const loader = name === 'Yarn 4' ? ['--require', './.pnp.cjs'] : [];
       const { stdout } = await runSuccessfully(process.execPath, [...loader, '-p', program], { workingDirectory: app });
       assert.equal(String(stdout), 'sluice-kafkajs,true\n');
+      if (name !== 'npm') return;
+      const check = commandsOf(blocksOf('kafkajs.md', 'Replace the package', 'console fragment')[0]!).at(-1)!;
+      const listed = await runSuccessfully('sh', ['-c', check.command], { workingDirectory: app, environment });
+      assertShape(String(listed.stdout), check.output);
     });
   }
 });

@@ -1,9 +1,10 @@
-/** The fixtures of docs/testing.md in Vitest, Jest and node:test, and examples/billing, in a project that has installed the package. */
+/** The tests of docs/testing.md and its reference in Vitest, Jest and node:test, and examples/billing, in a project that has installed the package. */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { assertShape } from '../harness/manual/shape.ts';
 import { copyDependencies, unpack, writeTarballs } from '../harness/system/packages.ts';
 import { clientsDirectory, projectRoot } from '../harness/system/paths.ts';
 import { runProgram } from '../harness/system/program.ts';
@@ -16,7 +17,9 @@ const TOOLS = [
 ];
 const missing = TOOLS.find(([, path]) => !existsSync(path));
 const project = makeTemporaryDirectory('sluice-runners');
-const guide = readFileSync(join(projectRoot, 'docs', 'testing.md'), 'utf8');
+const guide = ['testing.md', 'testing-reference.md']
+  .map((page) => readFileSync(join(projectRoot, 'docs', page), 'utf8'))
+  .join('');
 
 /** Leaves a group with lag, and a running consumer. */
 const LEAVE_TRACES = `
@@ -129,6 +132,23 @@ test('the lines for node:test print the cluster after a failure', async (context
   assert.equal(output.match(/Topics:/g)?.length, 1, output);
   assert.equal(output.match(REPORT)?.length, 1, output);
 });
+
+for (const [client, program] of [
+  ["Sluice's client", block('js', '// billing.test.mjs')],
+  ['KafkaJS', block('js', 'new Kafka').replace("'sluice/kafkajs'", "'kafkajs'")],
+] as const) {
+  test(`with ${client}, the test against repeated records fails only if the handler charges twice`, async (context) => {
+    if (!hasTools(context)) return;
+    const run = (code: string) => {
+      writeFileSync(join(project, 'repeated.test.mjs'), code);
+      return node(['--test', '--test-reporter=spec', 'repeated.test.mjs']);
+    };
+    const correct = await run(program);
+    assert.equal(correct.exitCode, 0, correct.output);
+    const faulty = await run(program.replace(/.*charged\.includes.*\n/, ''));
+    assertShape(faulty.output, block('text', 'a repeated order'));
+  });
+}
 
 describe('examples/billing', () => {
   const folder = join(project, 'billing');

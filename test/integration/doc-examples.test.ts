@@ -1,7 +1,8 @@
 /**
  * The JavaScript and TypeScript in README.md and docs/. A block of `js` or `ts` is a whole program: it runs in a project that has
  * installed the package, against a new broker. A block of `js fragment` or `ts fragment` is only type-checked, with the names in
- * doc-examples/names.d.ts. Blocks for Vitest and Jest are run by ../compat/test-runners.test.ts.
+ * doc-examples/names.d.ts. Blocks for Vitest and Jest are run by ../compat/test-runners.test.ts, and programs that the page starts
+ * with `$ node NAME` by doc-terminals.test.ts.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -29,9 +30,17 @@ function typeSource(code: string): string {
   return code.startsWith('type ') ? `export {}; declare global { ${code} }` : `export type Output = ${code}`;
 }
 
+/** Such a program may need what the earlier commands of its page have written. */
+function runsInTerminal(code: string, page: string): boolean {
+  const name = /^\/\/ ([\w.-]+\.m?js)\n/.exec(code)?.[1];
+  const terminals = page.match(/^```console(?: cluster)?\n[\s\S]*?^```/gm)?.join('') ?? '';
+  return name !== undefined && new RegExp(`^\\$ node (--\\S+ )*${name}$`, 'm').test(terminals);
+}
+
 const examples = ['README.md', ...pages].flatMap((page) => {
   const text = readFileSync(join(projectRoot, page), 'utf8');
-  return [...text.matchAll(BLOCK)].map(({ 1: language, 2: mark, 3: code, index }) => {
+  const blocks = [...text.matchAll(BLOCK)].filter(({ 3: code }) => !runsInTerminal(code!, text));
+  return blocks.map(({ 1: language, 2: mark, 3: code, index }) => {
     const place = `${page}:${text.slice(0, index).split('\n').length}`;
     assert.match(`${language}${mark}`, /^[jt]s(?: fragment)?$/, place);
     const isProgram = mark === '' && page !== TYPES_PAGE;

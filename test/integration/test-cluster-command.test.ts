@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { blocksOf } from '../harness/manual/blocks.ts';
 import { ended, SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { endWithThisProcess } from '../harness/system/program.ts';
@@ -39,6 +40,14 @@ test('the command gets its arguments and standard input, and its exit code is re
   const { child, result } = start([...node(echo), '--help', '--brokers', '$HOME *']);
   child.stdin!.end('input');
   assert.deepEqual(await result, { code: 42, stdout: '--help|--brokers|$HOME *\ninput', stderr: '' });
+});
+
+test('the curl line of the manual moves a leader, and prints the new one', async () => {
+  const [curl] = blocksOf('testing-reference.md', 'Calls over HTTP');
+  const twice = `${curl} && echo && ${curl}`;
+  const { code, stdout, stderr } = await start(['--brokers', '2', '--topic', 'orders', '--', 'sh', '-c', twice]).result;
+  assert.equal(code, 0, stderr);
+  assert.deepEqual(stdout.trim().split(/\s+/).sort(), ['1', '2']);
 });
 
 test('a signal reaches the command, which can still use the cluster', async () => {

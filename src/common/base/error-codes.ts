@@ -144,7 +144,7 @@ export const ErrorCode = {
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 export type ErrorName = keyof typeof ErrorCode;
 
-/** Codes of errors that clients report. docs/clients.md explains them. */
+/** Codes of errors that clients report. docs/client-reference.md explains them. */
 export type ClientErrorCode =
   | 'ABORTED'
   | 'AUTHENTICATION_FAILED'

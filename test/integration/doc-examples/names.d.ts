@@ -10,7 +10,6 @@ declare const queue: import('sluice').Queue<{ to: string }>;
 declare const kafka: import('sluice/kafkajs').Kafka;
 declare const server: import('node:http').Server;
 
-declare function invoiceFor(order: unknown): string;
 declare function send(email: unknown, options?: { signal: AbortSignal }): Promise<{ status: number }>;
 declare function ship(order: unknown): Promise<void>;
 declare const protobuf: typeof import('sluice').protobuf;
