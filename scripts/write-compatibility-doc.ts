@@ -64,7 +64,7 @@ const BEHAVIOUR = `- **Defaults** are Kafka's, with a few exceptions. Without \`
   or \`listener.security.protocol.map\` needs a restart.
 - **64-bit values:** timestamps and committed offsets beyond 2^53, such as times in nanoseconds, stay exact in the broker, dead letters,
   backups, mirrors, exports, imports and \`sluice/kafkajs\`. In Sluice's own client, a \`timestamp\` is a rounded number, and the record
-  also has [\`exactTimestamp\`](clients.md#consumer). That client reads such offsets exactly, and refuses to commit them.
+  also has [\`exactTimestamp\`](client-reference.md#received-records). That client reads such offsets exactly, and refuses to commit them.
   Lags, ages, the times of jobs and the console's pages for groups use rounded values.
   A batch with a producer id beyond 2^53, which no broker assigns, is refused.
 - **Internal topics** get fewer replicas than configured if the cluster has fewer brokers, and the [missing ones](operations.md#replicas-of-system-topics)
