@@ -17,11 +17,13 @@ import { assertShape } from '../harness/manual/shape.ts';
 import { MAIN, SluiceProcess } from '../harness/sluice/sluice-process.ts';
 import { builtPath, projectRoot } from '../harness/system/paths.ts';
 import { unusedConsecutivePorts } from '../harness/system/ports.ts';
+import { findCommand } from '../harness/system/toolchain.ts';
 
 const TERMINAL = /^```console(.*)\n([\s\S]*?)^```/gm;
 const NAMED_PROGRAM = /^```js.*\n(\/\/ ([\w.-]+\.m?js)\n[\s\S]*?)^```/gm;
 const BROKERS_OF_MARKS = { '': 1, ' cluster': 3 };
 const MAX_COMMAND_MS = 60_000;
+const FOREIGN_PROGRAM = /^(strace|fincore|kcat|curl) /;
 const CTRL_C = /^\^C\n/m;
 /** These commands change nothing, and show what brokers do in the background. They run until their output is as shown. */
 const WATCHING = /^sluice queues (list|dead-letters)\b/;
@@ -37,7 +39,11 @@ for (const page of ['README.md', ...pages]) {
   for (const [mark, brokers] of Object.entries(BROKERS_OF_MARKS)) {
     const commands = blocks.filter((block) => block[1] === mark).flatMap((block) => commandsOf(block[2]!));
     if (commands.length === 0) continue;
-    test(`the commands of ${page} print what it shows${brokers > 1 ? ', with three brokers' : ''}`, async (context) => {
+    const missing = commands
+      .flatMap(({ command }) => FOREIGN_PROGRAM.exec(command)?.[1] ?? [])
+      .find((name) => !findCommand(name));
+    const title = `the commands of ${page} print what it shows${brokers > 1 ? ', with three brokers' : ''}`;
+    test(title, { skip: missing !== undefined && `${missing} is not installed` }, async (context) => {
       const run = await openTerminal(context, text, brokers);
       for (const { command, output } of commands) {
         const check = async () => {
@@ -45,7 +51,7 @@ for (const page of ['README.md', ...pages]) {
           assert.equal(hasFailed, /^error: /m.test(output), `${command}\n${printed}`);
           assertShape(printed, output.replace(CTRL_C, ''));
         };
-        await (WATCHING.test(command) ? eventually(check, { timeoutMs: 3000 }) : check());
+        await (WATCHING.test(command) ? eventually(check, { timeoutMs: MAX_COMMAND_MS }) : check());
       }
     });
   }

@@ -143,5 +143,5 @@ export function isOriginalCluster({ cluster }: ClusterJob, { source, existingIds
 
 /** For what a restore finds before it changes the cluster. */
 export function cannotRestore(reason: string, remedy: string): SluiceError {
-  return new SluiceError('CANNOT_RESTORE', `${reason}; nothing was changed`, { remedy });
+  return new SluiceError('CANNOT_RESTORE', `${reason.replace(/\.$/, '')}; nothing was changed`, { remedy });
 }
