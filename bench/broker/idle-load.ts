@@ -10,8 +10,10 @@ import { type Nodes, startNodes } from './nodes.ts';
 
 const PARTITIONS_PER_TOPIC = 1000;
 const STARTS = 3;
-/** Three periods of the checkpoint of high watermarks. */
-const IDLE_MS = 15_000;
+/** After the checks, V8 shrinks its heap once. */
+const SHRINKING_MS = 45_000;
+/** The period of the checkpoint of recovery points. */
+const IDLE_MS = 60_000;
 /** Above this share of a core, the node still checks its logs. */
 const MAX_IDLE_SHARE = 0.1;
 const MAX_SETTLING_SECONDS = 120;
@@ -42,6 +44,7 @@ async function measure({ product }: Nodes, size: Size, topics: number): Promise<
     const pid = nodes.pids[0]!;
     for (let waited = 0; waited < MAX_SETTLING_SECONDS * size.window; waited++)
       if ((await shareOfCore(pid, 1000 * size.window)) < MAX_IDLE_SHARE) break;
+    await sleep(SHRINKING_MS * size.window);
     const share = await shareOfCore(pid, IDLE_MS * size.window);
     return {
       count: 1,
