@@ -1,7 +1,10 @@
-/** Checks the links, anchors and repository paths in all Markdown files. Fails if a target does not exist. */
+/**
+ * Checks the links, anchors and repository paths in all Markdown files. Fails if a target does not exist, or if a page for
+ * users tells of earlier builds.
+ */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { projectRoot } from '../test/harness/system/paths.ts';
 import { anchorOf } from './generated-page.ts';
 
@@ -16,6 +19,10 @@ const MIN_MESSAGES = 30;
 const MESSAGES_PAGE = join('docs', 'troubleshooting.md');
 /** A table row that begins with a message or an error code. */
 const MESSAGE_ROW = /^\| `([^`]+)`/gm;
+const EARLIER_BUILDS = /\bearlier\s+(?:build|release|version|Sluice)s?\b|\bolder\s+(?:build|release|Sluice)s?\b/gi;
+/** Each released commit has a folder here, whose name begins with the commit's short name. */
+const RELEASES_FOLDER = join(projectRoot, 'test', 'released');
+const SHORT_COMMIT = /^[\da-f]{7}/;
 
 interface CheckResult {
   readonly problems: string[];
@@ -68,6 +75,20 @@ function checkPaths(page: string, text: string, found: CheckResult): void {
   }
 }
 
+function isForUsers(page: string): boolean {
+  const path = relative(projectRoot, page);
+  return path === 'README.md' || (path.startsWith(`docs${sep}`) && !path.startsWith(join('docs', 'internals', sep)));
+}
+
+/** Users cannot tell builds apart by a commit, and what they must do for an upgrade is in one page. */
+function checkHistory(page: string, text: string, found: CheckResult): void {
+  const commits = readdirSync(RELEASES_FOLDER).flatMap((name) => SHORT_COMMIT.exec(name) ?? []);
+  for (const words of [...commits.filter((commit) => text.includes(commit)), ...(text.match(EARLIER_BUILDS) ?? [])]) {
+    const remedy = 'describe the present, and put a step of an upgrade in docs/upgrading.md';
+    found.problems.push(`${relative(projectRoot, page)}: "${words}" is history; ${remedy}`);
+  }
+}
+
 function sources(): string {
   return readdirSync(join(projectRoot, 'src'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts') && !name.includes('.test'))
@@ -93,6 +114,7 @@ function main(): void {
     const text = readFileSync(page, 'utf8');
     checkLinks(page, text, found);
     checkPaths(page, text, found);
+    if (isForUsers(page)) checkHistory(page, text, found);
   }
   checkMessages(found);
   if (found.links < MIN_LINKS) found.problems.push(`only ${found.links} links were found, so some pages are missing`);
