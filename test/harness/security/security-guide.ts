@@ -1,4 +1,4 @@
-/** Follows "From an open broker to a secured one" in docs/security.md, on one node or on the README's three. */
+/** Follows "From an open broker to a secured one" in docs/security.md, on one node or on the three of docs/deployment.md. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -11,6 +11,7 @@ import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { parseProperties } from '../../../src/server/config/properties-file.ts';
 import { readClientProperties } from '../../../src/tools/cli/connection/client-file.ts';
 import { clientSecurity } from '../../../src/tools/cli/connection/client-properties.ts';
+import { blocksOf } from '../manual/blocks.ts';
 import { NodeProcesses } from '../sluice/node-processes.ts';
 import { SluiceCommand } from '../sluice/sluice-command.ts';
 import { projectRoot } from '../system/paths.ts';
@@ -62,7 +63,8 @@ export class SecurityGuide {
   /** Starts the open nodes, with the topic `orders`. */
   static async start(context: TestContext, ids: readonly number[]): Promise<SecurityGuide> {
     const guide = new SecurityGuide(await NodeProcesses.create(context), ids, await unusedPorts(3 * PORTS_PER_NODE));
-    guide.#set(ids.length > 1 ? blocksIn('README.md', 'Examples').at(-1)! : 'listeners=PLAINTEXT://10.0.0.1:9092');
+    const threeMachines = blocksOf('deployment.md', 'Three machines', 'properties')[0]!.replace(/log\.dirs=.*/, '');
+    guide.#set(ids.length > 1 ? threeMachines : 'listeners=PLAINTEXT://10.0.0.1:9092');
     for (const id of ids) guide.#configure(id);
     await guide.nodes.start(...ids);
     await guide.sluice.output(['topics', 'create', 'orders', '--partitions', '3', '--brokers', guide.brokers(9092)]);

@@ -39,7 +39,7 @@ export const networkOptions = {
   'socket.send.buffer.bytes': int(
     // Not Kafka's 100 KiB: with 160 to 384 KiB, the broker waits for the socket less often, and the bytes in it stay in the CPU cache.
     { perListener: true, default: 327680, min: -1 },
-    'Size of the send buffer of a connection (SO_SNDBUF). -1 leaves it to the system, which is better for links with high latency. Needs the native module koffi.',
+    'Size of the send buffer of a connection (SO_SNDBUF). -1 leaves it to the system, which is better for links with high latency. Connections with TLS always leave it to the system. Needs the native module koffi.',
   ),
   'socket.receive.buffer.bytes': int(
     { default: 102400, effect: ignored('the system sizes these buffers by itself') },
