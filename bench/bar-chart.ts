@@ -15,10 +15,10 @@ export interface BarChart {
   readonly groups: readonly BarGroup[];
 }
 
-const WIDTH = 760;
+const WIDTH = 820;
 const TOP = 72;
-const TITLES_END = 320;
-const BARS_START = 332;
+const TITLES_END = 376;
+const BARS_START = 388;
 const MAX_BAR_WIDTH = 360;
 const BAR_HEIGHT = 16;
 const GAP = 14;
