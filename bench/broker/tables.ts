@@ -40,7 +40,8 @@ function comparedCells(values: readonly number[], other: Measured, figure: Figur
   if (!others.every(Number.isFinite)) return ['', '', '', ''];
   const ratios = others.map((value, round) => values[round]! / value);
   const label = other.warmUp?.isFlat === false ? `${other.label} (not flat)` : other.label;
-  const spread = `${formatNumber(Math.min(...ratios))} to ${formatNumber(Math.max(...ratios))}`;
+  const spread =
+    ratios.length === 1 ? 'one round' : `${formatNumber(Math.min(...ratios))} to ${formatNumber(Math.max(...ratios))}`;
   return [label, formatNumber(median(others)), formatNumber(median(values) / median(others)), spread];
 }
 
