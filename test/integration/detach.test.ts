@@ -63,11 +63,16 @@ it('a broker outlives the command, survives a second start, and has released eve
   assert.equal((await sluice.run(['wait', ...brokers, '--timeout', '300ms'])).code, 3);
 });
 
-it('stop ends all brokers of one start', async () => {
-  assert.equal((await detach('--brokers', '2')).code, 0);
+it('stop ends all brokers of one start, and a later start with fewer brokers warns', async () => {
+  const both = await detach('--brokers', '2');
+  assert.equal(both.code, 0);
+  assert.doesNotMatch(both.stderr, /warning/);
   await sluice.output(['wait', '-b', `localhost:${port}`, '--min-brokers', '2']);
   assert.equal(await stop(), true);
   assert.equal(await isFree(port + 1), true);
+  const alone = await detach();
+  assert.equal(alone.code, 0);
+  assert.match(alone.stderr, /warning: this cluster has 2 brokers, .* --brokers 2\./);
 });
 
 it('a start that takes too long leaves no process', async () => {

@@ -12,6 +12,7 @@ import { duration } from '../../input/times.ts';
 import { printLine, printMessage } from '../../output/output.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { loadConfiguration } from './configuration.ts';
+import { warnOfMissingBrokers } from './missing-brokers.ts';
 import type { StartOptions } from './ready-brokers.ts';
 
 const DEFAULT_TIMEOUT = '60s';
@@ -33,6 +34,8 @@ export async function startDetached(options: StartOptions): Promise<void> {
     if (line !== undefined && !isInterrupted) {
       started.release();
       printLine(line);
+      // The warning of the broker itself goes to its log.
+      warnOfMissingBrokers(options);
       printMessage(`Process ${child.pid} runs in the background until sluice stop. Its log is ${started.logPath}`);
       return;
     }
