@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadBrokerConfig } from '../../../../server/config/load-broker-config.ts';
 import {
+  clientAddresses,
   controllerAddress,
   httpPorts,
   listenerOptions,
@@ -51,4 +52,15 @@ test('each broker has its own port for the schema registry, which is not that of
     options,
     [8082, 8091, 8104].map((port) => `sluice.schema.registry.listener=localhost:${port}`),
   );
+});
+
+test('clients are not sent to the listener that is named for brokers, unless it is the only one', () => {
+  const shown = (overrides: Record<string, string>, addresses: string): string =>
+    clientAddresses(loadBrokerConfig({ overrides }), addresses);
+  const listeners = 'PLAINTEXT://a:1,SSL://a:2';
+  const named = { 'inter.broker.listener.name': 'SSL' };
+  assert.equal(shown({ listeners, ...named }, 'a:1,a:2'), 'a:1');
+  assert.equal(shown({ listeners, ...named }, 'a:1,a:2,a:3,a:4'), 'a:1,a:3');
+  assert.equal(shown({ listeners }, 'a:1,a:2'), 'a:1,a:2');
+  assert.equal(shown({ listeners: 'SSL://a:2', ...named }, 'a:2'), 'a:2');
 });

@@ -77,6 +77,20 @@ export function controllerAddress(config: BrokerConfig, advertised: readonly End
   return formatEndpoint(forControllers === undefined || forControllers.port === 0 ? forBrokers : forControllers);
 }
 
+/**
+ * Leaves out the listener that `inter.broker.listener.name` names, unless it is the only one. `addresses` has the advertised
+ * listeners of one or more brokers, as `host:port,...`. Each broker has them in the order of `config`.
+ */
+export function clientAddresses(config: BrokerConfig, addresses: string): string {
+  const names = endpointsIn(advertisedListeners(config, '')).map(({ listener }) => listener);
+  if (names.length < 2 || config.get('inter.broker.listener.name') === null) return addresses;
+  const between = interBrokerListener(config);
+  return addresses
+    .split(',')
+    .filter((_, index) => names[index % names.length] !== between)
+    .join(',');
+}
+
 /** The configuration was checked when it was loaded. */
 function endpointsIn(result: ListenersResult): readonly Endpoint[] {
   return result.ok ? result.endpoints : [];

@@ -23,6 +23,7 @@ import { stateDirectory } from '../../state-directory.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { BrokerConsole } from './broker-console.ts';
 import { STOP_MESSAGE } from './broker-process.ts';
+import { clientAddresses } from './cluster-listeners.ts';
 import { type ConfigurationOptions, loadConfiguration } from './configuration.ts';
 import { createInitialTopics } from './create-initial-topics.ts';
 import { processAgeMs, type ReadyBrokers, registryNote } from './ready-brokers.ts';
@@ -133,7 +134,9 @@ function describeReady(broker: RunningNode, config: BrokerConfig): ReadyBrokers 
   const data = `data in ${dataDirectories.join(', ')}`;
   const isOnlyController = config.get('process.roles').join() === 'controller';
   const ports = [...new Set(broker.advertised.map(({ port }) => port))].join(', ');
-  const role = isOnlyController ? `this controller serves brokers on port ${ports}` : `clients connect to ${addresses}`;
+  const role = isOnlyController
+    ? `this controller serves brokers on port ${ports}`
+    : `clients connect to ${clientAddresses(config, addresses)}`;
   const readyLine = `Sluice is ready after ${readyMs} ms: ${role}${registryNote(broker)} (${data})`;
   return { addresses, readyLine, readyMs, dataDirectories, schemaRegistryUrl };
 }

@@ -8,6 +8,7 @@ import { printMessage } from '../../output/output.ts';
 import { brokerDirectory, checkSameVolume, wouldLeaveVolume } from './broker-directory.ts';
 import { type BrokerProcess, STOP_MESSAGE, startBrokerProcess } from './broker-process.ts';
 import {
+  clientAddresses,
   controllerAddress,
   httpListenerOptions,
   httpPorts,
@@ -65,7 +66,7 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   const dataDirectories = [dataDirectory, ...children.map(({ brokerId }) => brokerDirectory(dataDirectory, brokerId))];
   const data = `data in ${dataDirectory} and ${dataDirectory}-N`;
   const warning = `Broker ${first.broker.brokerId} is the only controller: if it stops, the cluster stops.`;
-  const readyLine = `${count} brokers are ready after ${readyMs} ms: clients connect to ${addresses}${registryNote(first)} (${data}). ${warning}`;
+  const readyLine = `${count} brokers are ready after ${readyMs} ms: clients connect to ${clientAddresses(config, addresses)}${registryNote(first)} (${data}). ${warning}`;
   return { ...first, addresses, readyLine, readyMs, dataDirectories };
 }
 

@@ -11,6 +11,7 @@ import { reportError } from '../../output/output.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { startBrokerProcess } from './broker-process.ts';
 import { brokersOfHost } from './brokers-of-host.ts';
+import { clientAddresses } from './cluster-listeners.ts';
 import { loadConfiguration } from './configuration.ts';
 import { printReady, processAgeMs, type StartOptions } from './ready-brokers.ts';
 import { SupervisedBroker } from './supervisor.ts';
@@ -54,6 +55,6 @@ export async function startBrokers(options: StartOptions): Promise<void> {
   const dataDirectories = brokers.flatMap((each) => each.dataDirectories);
   const readyMs = processAgeMs();
   const what = brokers.length === 1 ? '1 broker is' : `${brokers.length} brokers are`;
-  const readyLine = `${what} ready after ${readyMs} ms: clients connect to ${addresses} (data in ${dataDirectories.join(', ')})`;
+  const readyLine = `${what} ready after ${readyMs} ms: clients connect to ${clientAddresses(config, addresses)} (data in ${dataDirectories.join(', ')})`;
   printReady({ addresses, readyLine, readyMs, dataDirectories }, options.json);
 }
