@@ -19,6 +19,7 @@ import {
   checkNoDelayedJobs,
   checkOwnConfigs,
   checkRecordFormats,
+  noteIgnored,
 } from './migration-checks.ts';
 
 const shown = ({ all }: Findings): string[] => all.map(({ severity, message }) => `${severity} ${message}`);
@@ -72,6 +73,18 @@ test('a configuration is checked in the same way as when a broker starts', async
   assert.match(authorizer!, /^error authorizer\.class\.name=org\.example\.Authorizer: not allowed/);
   assert.deepEqual(others, []);
   assert.match((await check('num.io.threads=3\n'))[0]!, /^note Sluice ignores num\.io\.threads, because/);
+});
+
+test('an ignored option that is in a file and on a running broker is noted once', () => {
+  const findings = new Findings();
+  const ignored = (...names: string[]) => names.map((name) => ({ name, why: 'of threads' }));
+  noteIgnored(ignored('a', 'b'), findings);
+  noteIgnored(ignored('b', 'a'), findings);
+  noteIgnored(ignored('a', 'c'), findings);
+  assert.deepEqual(shown(findings), [
+    'note Sluice ignores a, b, because of threads',
+    'note Sluice ignores c, because of threads',
+  ]);
 });
 
 test('records in the format of Kafka before 0.11 are found by the first batch of a partition', async () => {

@@ -198,13 +198,21 @@ function reasonToIgnore(name: string): string | undefined {
   return effect?.kind === 'ignored' ? effect.why : ignoredOptionReason(name);
 }
 
-/** Groups the options by reason. */
+/** A run may find an option in several files and on the running brokers. */
+const notedOptions = new WeakMap<Findings, Set<string>>();
+
+/** Groups the options by reason, and names each only once per run. */
 export function noteIgnored(
   options: readonly { readonly name: string; readonly why: string }[],
   findings: Findings,
 ): void {
   const reasons = new Map<string, Set<string>>();
-  for (const { name, why } of options) reasons.set(why, (reasons.get(why) ?? new Set()).add(name));
+  const noted = notedOptions.get(findings) ?? new Set<string>();
+  notedOptions.set(findings, noted);
+  for (const { name, why } of options) {
+    if (!noted.has(name)) reasons.set(why, (reasons.get(why) ?? new Set()).add(name));
+    noted.add(name);
+  }
   for (const [why, names] of reasons) {
     findings.note('migration-options', `Sluice ignores ${[...names].join(', ')}, because ${why}`, null);
   }
