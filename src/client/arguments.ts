@@ -49,8 +49,15 @@ export function checkOptions<T extends object>(
   }
 }
 
+/** What other libraries call an option, where the spelling does not lead to its name here. */
+const OWN_NAMES: ReadonlyMap<string, string> = new Map([
+  ['tz', 'timeZone'],
+  ['pattern', 'cron'],
+  ['every', 'everyMs'],
+]);
+
 function unknownOption(name: string, known: readonly string[]): SluiceError {
-  const nearest = nearestName(name, known);
+  const nearest = known.find((each) => each === OWN_NAMES.get(name)) ?? nearestName(name, known);
   const hint = nearest === undefined ? '' : `; did you mean ${nearest}?`;
   return new SluiceError('INVALID_OPTION', `there is no option ${name}${hint}`, {
     remedy:

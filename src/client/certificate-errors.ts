@@ -1,4 +1,5 @@
 /** Explains why a TLS connection failed, if a certificate is the reason. A retry would fail, too. */
+import type { ConnectionOptions } from 'node:tls';
 import { formatEndpoint } from '../common/base/endpoint.ts';
 import { SluiceError, systemErrorCode } from '../common/base/errors.ts';
 import type { Endpoint } from './bootstrap.ts';
@@ -12,6 +13,10 @@ interface Problem {
 const UNTRUSTED: Problem = {
   what: 'has a certificate that no trusted authority has signed',
   remedy: 'Trust its authority: the option tls.ca, or ssl.truststore.location in client.properties.',
+};
+const CA_IS_NOT_PEM: Problem = {
+  what: 'cannot be verified, because tls.ca is not PEM text',
+  remedy: "Pass the content of the file, not its path: ca: readFileSync('ca.pem').",
 };
 const REJECTED: Problem = {
   what: 'rejects the certificate of this client',
@@ -51,12 +56,21 @@ const PROBLEMS: Readonly<Record<string, Problem>> = {
 };
 
 /** Returns an error that explains the certificate problem, or `error` itself if there is no such problem. */
-export function withCertificateProblem(error: unknown, endpoint: Endpoint): unknown {
+export function withCertificateProblem(
+  error: unknown,
+  endpoint: Endpoint & { readonly tls?: ConnectionOptions },
+): unknown {
   if (!(error instanceof SluiceError) || !(error.cause instanceof Error)) return error;
-  const problem = problemOf(error.cause, endpoint);
+  const found = problemOf(error.cause, endpoint);
+  const problem = found === UNTRUSTED && isTextWithoutPem(endpoint.tls?.ca) ? CA_IS_NOT_PEM : found;
   if (problem === undefined) return error;
   const message = `the broker at ${formatEndpoint(endpoint)} ${problem.what}`;
   return new SluiceError('AUTHENTICATION_FAILED', message, { remedy: problem.remedy, cause: error.cause });
+}
+
+/** Node accepts such a value, and then trusts no authority. */
+function isTextWithoutPem(ca: ConnectionOptions['ca']): boolean {
+  return [ca].flat().some((each) => typeof each === 'string' && each !== '' && !each.includes('-----BEGIN'));
 }
 
 function problemOf(cause: Error, { host }: Endpoint): Problem | undefined {

@@ -63,7 +63,7 @@ export const shortText: Check = must(
     !LONE_SURROGATE.test(value),
 );
 
-const aValue = must('a value', (value) => value !== undefined && value !== null);
+const aValue = must('the data of the job (pass {} if it needs none)', (value) => value !== undefined && value !== null);
 const pause = between(0, MAX_PAUSE_MS);
 const multiplier = must(
   `a number from 1 to ${MAX_BACKOFF_MULTIPLIER}`,
