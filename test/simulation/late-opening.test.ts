@@ -336,6 +336,18 @@ test('a log with a torn end is repaired and reported without a request', async (
   assert.deepEqual(keys(), ['a', 'c']);
 });
 
+test('a kill before the check of a log does not hide that its end is lost', async (context) => {
+  const { restart, startAgain, host } = await start(context);
+  await restart((files) => files.replaceFile(SEGMENT, Buffer.alloc(0)));
+  host.kill();
+  await startAgain();
+  const problems = host.services!.features.flatMap((feature) => [...(feature.problems?.() ?? [])]);
+  assert.deepEqual(
+    problems.map(({ kind, subject }) => [kind.check, subject]),
+    [['log-end-lost', 'orders-0']],
+  );
+});
+
 test('a log whose segment changes between its check and its first request is offline', async (context) => {
   const scene = await start(context);
   await scene.restart();

@@ -27,7 +27,7 @@ import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import { Log } from '../log/log.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import { renamedDirectoryName } from '../log/log-files.ts';
-import { createLog, openLog } from '../log/open-log.ts';
+import { createLog, type OpenLogOptions, openLog } from '../log/open-log.ts';
 import { type LastRegistration, NO_BROKER_EPOCH } from '../recovery/clean-shutdown.ts';
 import { renameDuplicates } from '../recovery/duplicate-logs.ts';
 import { beginIncarnation, newestBrokerEpoch, storedIncarnationIds } from '../recovery/incarnations.ts';
@@ -432,7 +432,8 @@ export class LogManager {
       const stored = storedOffsetsOf(name, content);
       const config = configOf(partition.topic, stored.startOffset !== undefined);
       try {
-        const log = await this.#openLog(directory, { ...partition, ...stored }, { config, cleanShutdown });
+        const options = { config, cleanShutdown, highWatermark: highWatermarks.get(name) };
+        const log = await this.#openLog(directory, { ...partition, ...stored }, options);
         this.#refuseDuplicate(directory, name);
         this.#register(directory, log);
       } catch (error) {
@@ -487,7 +488,7 @@ export class LogManager {
   #openLog(
     directory: LogDirectory,
     { topic, partition, recoveryPoint, startOffset, cleanedTo, segmentsWithAborts }: TopicPartition & StoredOffsets,
-    { config, cleanShutdown }: { readonly config: LogConfig; readonly cleanShutdown: boolean },
+    { config, cleanShutdown, highWatermark }: Pick<OpenLogOptions, 'config' | 'cleanShutdown' | 'highWatermark'>,
   ): Promise<Log> {
     const { producerIdExpirationMs, minSnapshotBytes } = this.#options;
     return openLog(
@@ -502,7 +503,8 @@ export class LogManager {
         startOffset,
         cleanedTo,
         segmentsWithAborts,
-        cleanShutdown,
+        highWatermark,
+        cleanShutdown: cleanShutdown === true,
         // The start does that for all logs together.
         durableLater: !directory.wasCleanShutdown,
       },

@@ -5,7 +5,7 @@ import type { Offset } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { listLogFiles, recover } from '../recovery/recovery.ts';
 import { Log } from './log.ts';
-import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from './log-files.ts';
+import { LEADER_EPOCH_FILE, offsetFileName, PARTITION_METADATA_FILE, SNAPSHOT_SUFFIX } from './log-files.ts';
 import { type LogDependencies, type LogOptions, LogState } from './log-state.ts';
 import { readPartitionMetadata, writePartitionMetadata } from './partition-metadata.ts';
 
@@ -13,6 +13,8 @@ export interface OpenLogOptions extends Omit<LogOptions, 'topicId'> {
   /** From the checkpoints of the log directory; default 0. */
   readonly recoveryPoint?: Offset;
   readonly startOffset?: Offset | undefined;
+  /** It only helps to tell a loss from a truncation after a crash. */
+  readonly highWatermark?: Offset | undefined;
   readonly segmentsWithAborts?: readonly Offset[] | undefined;
   /** Whether the last process shut down cleanly; default false. */
   readonly cleanShutdown?: boolean;
@@ -43,13 +45,23 @@ export async function openLog(options: OpenLogOptions, dependencies: LogDependen
     onProgress: options.onProgress,
     fileNames,
   });
-  const { recoveryPoint = 0, cleanShutdown } = options;
-  // After a crash, the checkpoint may be older than a truncation.
-  if (cleanShutdown && recoveryPoint > parts.offsets.end)
+  const { recoveryPoint = 0 } = options;
+  if (recoveryPoint > parts.offsets.end && mustReachRecoveryPoint(options, fileNames))
     parts.gaps.noteLost({ endOffset: recoveryPoint, wereLast: true });
   const log = new Log(parts);
   if (options.cleanShutdown !== true && options.durableLater !== true) await makeDurable(log);
   return log;
+}
+
+/**
+ * After a crash, the checkpoints may be older than a truncation, or belong to an earlier log of the same name. Neither leaves
+ * the producer snapshot that a clean stop writes at the end of a log. A crash inside a truncation can leave it, so the records
+ * must also have been committed.
+ */
+function mustReachRecoveryPoint(options: OpenLogOptions, fileNames: readonly string[]): boolean {
+  const { cleanShutdown, recoveryPoint = 0, highWatermark = 0 } = options;
+  if (cleanShutdown === true) return true;
+  return highWatermark >= recoveryPoint && fileNames.includes(offsetFileName(recoveryPoint, SNAPSHOT_SUFFIX));
 }
 
 /**

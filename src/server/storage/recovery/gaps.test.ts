@@ -7,7 +7,7 @@ import { buildRecords, FIRST_TIMESTAMP, ManualClock, testDependencies } from '..
 import type { Log } from '../log/log.ts';
 import { defaultLogConfig } from '../log/log-config.ts';
 import { offsetFileName } from '../log/log-files.ts';
-import { createLog, openLog } from '../log/open-log.ts';
+import { createLog, type OpenLogOptions, openLog } from '../log/open-log.ts';
 
 const batchAt = (baseOffset: number): Buffer =>
   buildRecords({ values: ['v'.repeat(200)], baseOffset, leaderEpoch: 0, timestamp: FIRST_TIMESTAMP + baseOffset });
@@ -31,10 +31,10 @@ class Stored {
     this.fileSystem.replaceFile(`/data/t-0/${offsetFileName(baseOffset, '.log')}`, bytes);
   }
 
-  recover(compactPolicy = false): Promise<Log> {
+  recover(compactPolicy = false, checkpoints: Partial<OpenLogOptions> = {}): Promise<Log> {
     this.disk.kill();
     this.fileSystem = this.disk.boot();
-    return openLog(this.#options(compactPolicy), testDependencies(this));
+    return openLog({ ...this.#options(compactPolicy), ...checkpoints }, testDependencies(this));
   }
 
   /** The content of each stray directory. */
@@ -102,6 +102,27 @@ test('the lost end of a segment is noticed under each policy, and the later reco
       assert.deepEqual(stored.strays(), [batchesAt(2 * step, 3 * step, 4 * step)]);
     }
   }
+});
+
+test('after a crash, a log that ends below its checkpoints counts as a loss only if that is certain', async () => {
+  const lostAfter = async (highWatermark: number, shorten: (stored: Stored) => unknown) => {
+    const stored = new Stored();
+    await stored.create([0, 1]).close();
+    await shorten(stored);
+    const log = await stored.recover(false, { recoveryPoint: 2, highWatermark });
+    assert.equal(log.endOffset, 1);
+    return log.reader.lostRecords;
+  };
+  const cutFile = (stored: Stored) => stored.writeSegment(0, batchAt(0));
+  assert.deepEqual(await lostAfter(2, cutFile), [{ endOffset: 2, wereLast: true }]);
+  // A follower was killed in the middle of a truncation.
+  assert.deepEqual(await lostAfter(1, cutFile), []);
+  assert.deepEqual(await lostAfter(2, async (stored) => (await stored.recover()).truncateTo(1)), []);
+  const createAgain = (stored: Stored) => {
+    stored.fileSystem.rename('/data/t-0', '/data/t-0-delete');
+    stored.create([0]);
+  };
+  assert.deepEqual(await lostAfter(2, createAgain), []);
 });
 
 function withHoles(): Stored {
