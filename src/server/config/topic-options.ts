@@ -85,7 +85,10 @@ export const topicOptions = {
     { default: -2, min: -2 },
     'Time that segments in tiered storage also stay on local disks. -2 stands for retention.ms.',
   ),
-  'max.compaction.lag.ms': long({ default: LONG_MAX, min: 1 }, 'Maximum age of a record before it is compacted.'),
+  'max.compaction.lag.ms': long(
+    { default: LONG_MAX, min: 1 },
+    'Maximum age of a record before it is compacted. As in Kafka, the newest segment of an idle partition waits for the next record.',
+  ),
   'max.decompressed.message.bytes': int(
     { default: MAX_RECORD_BYTES, min: 1, max: MAX_RECORD_BYTES },
     'Maximum uncompressed size of a record in a compressed batch.',

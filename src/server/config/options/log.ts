@@ -220,7 +220,7 @@ export const logOptions = {
   ),
   'log.cleaner.max.compaction.lag.ms': long(
     { default: LONG_MAX, min: 1, mode: CLUSTER_WIDE },
-    'Maximum age of a record before it is compacted.',
+    'Maximum age of a record before it is compacted. As in Kafka, the newest segment of an idle partition waits for the next record.',
   ),
 
   'producer.id.expiration.ms': int(
