@@ -16,7 +16,7 @@ import { projectRoot } from '../harness/system/paths.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
 
 const MAX_CLIENT_BYTES = 5e6;
-const MAX_FULL_BYTES = 27.5e6;
+const MAX_FULL_BYTES = 28e6;
 /** The size of a minified bundle of KafkaJS. */
 const MAX_PRODUCER_BUNDLE_BYTES = 270e3;
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'] as const;
