@@ -40,7 +40,10 @@ describe('installation', { concurrency: 2 }, () => {
   before(async () => {
     cpSync(REPLACEMENT, join(home, 'kafkajs'), { recursive: true });
     const manifest = JSON.parse(readFileSync(join(REPLACEMENT, 'package.json'), 'utf8'));
-    writeFileSync(join(home, 'kafkajs', 'package.json'), JSON.stringify({ ...manifest, dependencies: {} }));
+    writeFileSync(
+      join(home, 'kafkajs', 'package.json'),
+      JSON.stringify({ ...manifest, dependencies: {}, optionalDependencies: {} }),
+    );
     for (const folder of ['framework', 'packed']) mkdirSync(join(home, folder));
     const framework = { name: 'framework', version: '1.0.0', dependencies: { kafkajs: '^2.0.0' } };
     writeFileSync(join(home, 'framework', 'package.json'), JSON.stringify(framework));
