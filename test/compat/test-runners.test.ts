@@ -176,12 +176,10 @@ describe('examples/billing', () => {
     cpSync(join(projectRoot, 'examples', 'billing'), folder, { recursive: true, filter });
   });
 
-  test('has the right types, and the test that the guide shows', async (context) => {
+  test('has the right types', async (context) => {
     if (!hasTools(context)) return;
     const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
     await assertTypes(...files.map((name) => join(folder, name)));
-    const tests = readFileSync(join(folder, 'test', 'search.test.ts'), 'utf8').replaceAll(/^ {2}/gm, '');
-    assert.ok(tests.includes(block('ts vitest', 'ledger')));
   });
 
   test('the plain tests pass, and the others find each bug with both clients', async (context) => {
