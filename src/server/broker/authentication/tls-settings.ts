@@ -1,6 +1,7 @@
 /** The TLS settings of a listener, and of connections to other brokers and to ZooKeeper. */
 
 import { type ConnectionOptions, createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import {
@@ -36,9 +37,34 @@ export function listenerTls(config: BrokerConfig, endpoint: TlsEndpoint, files: 
   });
 }
 
-/** For connections of this broker to `listener` on another broker. */
+/** Options, and the content of the files from which they were made. */
+interface ParsedTls {
+  readonly options: ConnectionOptions;
+  readonly contents: ReadonlyMap<string, Buffer>;
+}
+
+/** By listener. Parsing a key takes milliseconds, and a node tries the port of a stopped one many times a second. */
+const parsedTls = new WeakMap<BrokerConfig, Map<string, ParsedTls>>();
+
+/** For connections of this broker to `listener` on another broker. A renewed file applies to the next call. */
 export function interBrokerTls(config: BrokerConfig, listener: string, files: Files): ConnectionOptions {
-  return checked(`listener ${listener}`, clientTlsOptions(listenerSettings(config, listener, files)));
+  const byListener = getOrCreate(parsedTls, config, () => new Map());
+  const parsed = byListener.get(listener);
+  if (parsed !== undefined && isUnchanged(parsed, files)) return parsed.options;
+  const contents = new Map<string, Buffer>();
+  const readFile = (path: string): Buffer => getOrCreate(contents, path, () => files.readFile(path));
+  const options = checked(`listener ${listener}`, clientTlsOptions(listenerSettings(config, listener, { readFile })));
+  byListener.set(listener, { options, contents });
+  return options;
+}
+
+function isUnchanged({ contents }: ParsedTls, files: Files): boolean {
+  try {
+    return [...contents].every(([path, content]) => files.readFile(path).equals(content));
+  } catch {
+    // The next attempt to parse it names the error.
+    return false;
+  }
 }
 
 function listenerSettings(config: BrokerConfig, listener: string, files: Files): TlsSettings {
