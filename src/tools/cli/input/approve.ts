@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { visibleText } from '../../../common/base/text/visible-text.ts';
 import type { Plan } from '../../../server/inspect/plans/plan.ts';
-import { DRY_RUN_MESSAGE, formatTable, printJson, printMessage, printRows, printWarning } from '../output/output.ts';
+import { dryRunMessage, formatTable, printJson, printMessage, printRows, printWarning } from '../output/output.ts';
 
 /** What `addChangeOptions` and `addDestroyOptions` declare. */
 export interface SafetyOptions {
@@ -102,7 +102,7 @@ function printPlan(plan: Plan, { json }: SafetyOptions): void {
     return;
   }
   printSentences(plan);
-  printMessage(refusal === undefined ? DRY_RUN_MESSAGE : 'Nothing was changed.');
+  printMessage(refusal === undefined ? dryRunMessage() : 'Nothing was changed.');
 }
 
 function printSentences(plan: Plan): void {

@@ -57,7 +57,11 @@ export function planMessage({ dryRun }: { readonly dryRun: boolean }): string {
   return `Nothing was changed. ${dryRun ? 'Replace --dry-run by' : 'Add'} --execute to apply the plan.`;
 }
 
-export const DRY_RUN_MESSAGE = 'Nothing was changed. Run the command without --dry-run to apply the change.';
+/** Ends a dry run. After `reportError`, the real run would fail too. */
+export function dryRunMessage(): string {
+  const advice = process.exitCode === undefined ? ' Run the command without --dry-run to apply the change.' : '';
+  return `Nothing was changed.${advice}`;
+}
 
 /** Pads columns to their widest cell and aligns numbers to the right. */
 export function formatTable(rows: readonly Row[], columns: readonly string[]): string {

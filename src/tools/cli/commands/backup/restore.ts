@@ -25,7 +25,7 @@ import type { ClientOptions } from '../../connection/connection-options.ts';
 import { confirm } from '../../input/approve.ts';
 import { configAssignment, invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { pointInTime } from '../../input/times.ts';
-import { DRY_RUN_MESSAGE, printMessage, printWarning } from '../../output/output.ts';
+import { dryRunMessage, printMessage, printWarning } from '../../output/output.ts';
 import { commandFor, describeChoice, describeNewer, describeOthers, type TypedCommand } from './describe-choice.ts';
 import { transfer } from './transfer.ts';
 
@@ -86,7 +86,7 @@ export async function restore(place: string, flags: RestoreCommandOptions): Prom
     tier?.close();
   }
   if (flags.dryRun) await confirm(flags, () => planRestore(id, flags));
-  if (flags.dryRun && !flags.json) printMessage(DRY_RUN_MESSAGE);
+  if (flags.dryRun && !flags.json) printMessage(dryRunMessage());
 }
 
 /** Says what the places have. At a terminal, it asks before it passes over a newer backup. */

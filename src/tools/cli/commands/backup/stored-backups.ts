@@ -8,7 +8,7 @@ import type { JsonOptions } from '../../connection/connection-options.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { confirm, type SafetyOptions } from '../../input/approve.ts';
 import { wholeNumber } from '../../input/arguments.ts';
-import { DRY_RUN_MESSAGE, printJson, printLine, printMessage, printRows, reportError } from '../../output/output.ts';
+import { dryRunMessage, printJson, printLine, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
 import { BackupDisplay, SUMMARY_COLUMNS, summaryOf } from './display.ts';
 
@@ -62,7 +62,7 @@ export async function prune(directory: string, options: PruneOptions): Promise<v
   if (json) printJson(pruned);
   else {
     printLine(`${dryRun ? 'Would remove' : 'Removed'} ${describe(pruned)}.`);
-    if (dryRun) printMessage(DRY_RUN_MESSAGE);
+    if (dryRun) printMessage(dryRunMessage());
   }
 }
 

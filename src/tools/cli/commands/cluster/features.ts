@@ -7,7 +7,7 @@ import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { confirm, type SafetyOptions } from '../../input/approve.ts';
 import { keyAndValue, wholeNumber } from '../../input/arguments.ts';
-import { DRY_RUN_MESSAGE, printMessage, printRows, type Row } from '../../output/output.ts';
+import { dryRunMessage, printMessage, printRows, type Row } from '../../output/output.ts';
 
 interface FeaturesOptions extends ClientOptions, SafetyOptions {
   readonly upgrade: readonly string[];
@@ -26,7 +26,7 @@ export async function updateFeatures(options: FeaturesOptions): Promise<void> {
     const plan = planFeatureUpdates(updates);
     await confirm(options, () => plan, plan.isUnsafe ? 'terminal' : 'never');
     await admin.updateFeatures(updates, { validateOnly: options.dryRun });
-    if (options.dryRun) printMessage(DRY_RUN_MESSAGE);
+    if (options.dryRun) printMessage(dryRunMessage());
   }
   const updated = new Map(options.dryRun ? [] : updates.map(({ name, level }) => [name, level]));
   const rows = (await admin.describeFeatures()).map(

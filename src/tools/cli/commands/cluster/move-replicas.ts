@@ -26,7 +26,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, confirm } from '../../input/approve.ts';
 import { byteCount } from '../../input/arguments.ts';
 import { printOutcomes, reportFailures } from '../../output/outcomes.ts';
-import { DRY_RUN_MESSAGE, planMessage, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
+import { dryRunMessage, planMessage, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
 import { beforeCopies, checkExcluded, enabledBalancer, ongoingBeside } from './beside-balancer.ts';
 import { watchReassignments } from './watch-reassignments.ts';
@@ -61,7 +61,7 @@ export async function moveReplicas(
   if (ongoing.length > 0) {
     checkFollowing(ongoing.length, options);
     // Watching ends with the removal of the throttle and an election.
-    return options.dryRun ? printMessage(DRY_RUN_MESSAGE) : await watch(ongoing);
+    return options.dryRun ? printMessage(dryRunMessage()) : await watch(ongoing);
   }
   let state = await readClusterState(admin);
   if (balancer !== undefined) state = beforeCopies(state, [...all, ...(await admin.ongoingReassignments())]);

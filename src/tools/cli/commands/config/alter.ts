@@ -10,7 +10,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import type { SafetyOptions } from '../../input/approve.ts';
 import { configAssignment } from '../../input/arguments.ts';
 import { noteUnknownName } from '../../input/name-selection.ts';
-import { DRY_RUN_MESSAGE, printMessage, printRows, type Row, reportError } from '../../output/output.ts';
+import { dryRunMessage, printMessage, printRows, type Row, reportError } from '../../output/output.ts';
 import { confirmConfigChange } from './confirm-change.ts';
 import { rejectUnknownConfigs } from './unknown-configs.ts';
 
@@ -65,5 +65,5 @@ export async function alterConfig(
     return { type, name: shownName, config, change, value: value === null ? null : shownValue(config, value) };
   });
   printRows(rows, { json: options.json, columns: ['type', 'name', 'config', 'change', 'value'] });
-  if (options.dryRun) printMessage(DRY_RUN_MESSAGE);
+  if (options.dryRun) printMessage(dryRunMessage());
 }

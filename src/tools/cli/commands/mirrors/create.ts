@@ -10,7 +10,7 @@ import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { confirm } from '../../input/approve.ts';
 import { byteCount, configAssignment, wholeNumber } from '../../input/arguments.ts';
-import { DRY_RUN_MESSAGE, formatTable, printJson, printLine, printMessage } from '../../output/output.ts';
+import { dryRunMessage, formatTable, printJson, printLine, printMessage } from '../../output/output.ts';
 import { printLeftBehind, printProblems, printRanges } from './display.ts';
 import { readSource, type SourceFlags } from './source-login.ts';
 
@@ -44,7 +44,7 @@ export async function createMirror(name: string, options: CreateOptions): Promis
     await confirm(options, () => planMirrorCreation(name, options.reverse), options.reverse ? 'always' : 'never');
   if (options.dryRun || problems > 0) {
     if (options.json) printJson({ ...plan, executed: false });
-    if (problems === 0) return printMessage(DRY_RUN_MESSAGE);
+    if (problems === 0) return printMessage(dryRunMessage());
     throw new SluiceError(
       'POLICY_VIOLATION',
       `mirror ${name} cannot be created: its plan has ${formatCounted(problems, 'problem')}`,

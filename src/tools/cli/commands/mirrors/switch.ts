@@ -8,7 +8,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { confirm } from '../../input/approve.ts';
 import { duration } from '../../input/times.ts';
-import { DRY_RUN_MESSAGE, printJson, printMessage } from '../../output/output.ts';
+import { dryRunMessage, printJson, printMessage } from '../../output/output.ts';
 import { printSwitch } from './display.ts';
 
 interface SwitchOptions extends ClientOptions {
@@ -40,5 +40,5 @@ export async function switchTopics(kind: MirrorSwitch['kind'], name: string, opt
   if (result.refusal !== null) return;
   // The report above has the rest of the plan.
   await confirm(options, () => ({ action: planMirrorSwitch(name, topics, result).action }), 'never');
-  printMessage(dryRun ? DRY_RUN_MESSAGE : topics.length > 0 ? PARTLY_DONE : DONE);
+  printMessage(dryRun ? dryRunMessage() : topics.length > 0 ? PARTLY_DONE : DONE);
 }

@@ -10,7 +10,7 @@ import { entityColumns } from '../../../../server/inspect/views/quotas.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, confirm, type SafetyOptions } from '../../input/approve.ts';
 import { byteCount, invalidArgument, keyAndValue } from '../../input/arguments.ts';
-import { DRY_RUN_MESSAGE, printMessage, printRows } from '../../output/output.ts';
+import { dryRunMessage, printMessage, printRows } from '../../output/output.ts';
 import { type EntityOptions, requiredEntity } from './entity.ts';
 import { ENTITY_COLUMNS } from './list.ts';
 
@@ -25,7 +25,7 @@ export async function setQuotas(assignments: readonly string[], options: EntityO
   await confirm(options, () => planQuotas(entity, Object.fromEntries(quotas)), 'never', 'warn');
   const rows = [...quotas].map(([quota, value]) => ({ ...entityColumns(entity), quota, value }));
   printRows(rows, { json: options.json, columns: [...ENTITY_COLUMNS, 'quota', 'value'] });
-  if (options.dryRun) printMessage(DRY_RUN_MESSAGE);
+  if (options.dryRun) printMessage(dryRunMessage());
 }
 
 function parseQuota(text: string): readonly [name: string, value: number] {

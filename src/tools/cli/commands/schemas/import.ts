@@ -8,7 +8,7 @@ import { planSchemaImport } from '../../../../server/inspect/plans/schemas.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { otherRegistry, withRegistry } from '../../connection/open-registry.ts';
 import { confirm } from '../../input/approve.ts';
-import { DRY_RUN_MESSAGE, printJson, printMessage, printRows } from '../../output/output.ts';
+import { dryRunMessage, printJson, printMessage, printRows } from '../../output/output.ts';
 import { formatCounted, startProgress } from '../../output/progress.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 
@@ -59,7 +59,7 @@ export async function importSchemas(options: ImportOptions): Promise<void> {
   };
   if (options.json) printJson({ ...counts, executed: !options.dryRun });
   else printRows([counts], { json: false, columns: Object.keys(counts) });
-  if (options.dryRun) printMessage(DRY_RUN_MESSAGE);
+  if (options.dryRun) printMessage(dryRunMessage());
 }
 
 async function apply(target: RegistryClient, plan: ImportPlan): Promise<void> {

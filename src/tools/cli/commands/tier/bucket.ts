@@ -6,7 +6,7 @@ import { planBucketTopics } from '../../../../server/inspect/plans/backups.ts';
 import { openObjectStore } from '../../../../server/object-store/open-object-store.ts';
 import type { ClientOptions, JsonOptions } from '../../connection/connection-options.ts';
 import { confirm } from '../../input/approve.ts';
-import { DRY_RUN_MESSAGE, printJson, printMessage, printRows } from '../../output/output.ts';
+import { dryRunMessage, printJson, printMessage, printRows } from '../../output/output.ts';
 import { formatBytes } from '../../output/progress.ts';
 import { BackupDisplay } from '../backup/display.ts';
 import { type RestoreFlags, restoreOptionsOf } from '../backup/restore.ts';
@@ -66,7 +66,7 @@ async function run(
   );
   print(rows, notes, options);
   await confirm(options, () => planBucketTopics(verb, result.length), 'never');
-  if (options.dryRun && !options.json) printMessage(DRY_RUN_MESSAGE);
+  if (options.dryRun && !options.json) printMessage(dryRunMessage());
 }
 
 type Row = ReturnType<typeof rowsOf>[number];

@@ -9,7 +9,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { confirm, type SafetyOptions } from '../../input/approve.ts';
 import { configAssignment, wholeNumber } from '../../input/arguments.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
-import { DRY_RUN_MESSAGE, printMessage } from '../../output/output.ts';
+import { dryRunMessage, printMessage } from '../../output/output.ts';
 import { confirmConfigChange } from '../config/confirm-change.ts';
 import { rejectUnknownConfigs } from '../config/unknown-configs.ts';
 
@@ -62,7 +62,7 @@ export async function alterTopic(name: string, options: AlterTopicOptions): Prom
   printOutcomes(changes, { json, columns: ['name', 'change', 'value'] }, ({ name: topic, change, value }) => {
     return { name: topic, change, value };
   });
-  if (validateOnly) printMessage(DRY_RUN_MESSAGE);
+  if (validateOnly) printMessage(dryRunMessage());
 }
 
 function outcomeOfChange(outcome: Outcome<object>, change: Change): Outcome<Change> {

@@ -8,7 +8,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { confirm } from '../../input/approve.ts';
 import { configAssignment, invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
-import { DRY_RUN_MESSAGE, printMessage } from '../../output/output.ts';
+import { dryRunMessage, printMessage } from '../../output/output.ts';
 
 export interface CreateTopicsOptions extends ClientOptions {
   readonly partitions?: string;
@@ -44,7 +44,7 @@ export async function createTopics(names: readonly string[], options: CreateTopi
   );
   const accepted = outcomes.filter(({ ok }) => ok).map(({ name }) => name);
   if (accepted.length > 0) await confirm(options, () => planTopicCreation(accepted), 'never');
-  if (options.dryRun && !options.json) printMessage(DRY_RUN_MESSAGE);
+  if (options.dryRun && !options.json) printMessage(dryRunMessage());
 }
 
 /** Parses the notation of kafka-topics: `1:2,2:3` puts partition 0 on brokers 1 and 2, partition 1 on brokers 2 and 3. */
