@@ -159,3 +159,27 @@ it("rpk's commands name the right one", async () => {
     assert.equal(code, 2);
   }
 });
+
+it('a dry run that fails does not advise to apply the change', async () => {
+  const lines = [
+    'topic alter orders --config retention.ms=-5',
+    'topic alter missing --partitions 2',
+    'topic create orders',
+    'config alter topic orders --set retention.ms=-5',
+  ];
+  for (const line of lines) {
+    const { code, stderr } = await run(`${line} --dry-run`);
+    assert.notEqual(code, 0, line);
+    assert.doesNotMatch(stderr, /without --dry-run/, line);
+  }
+  assert.match(await said('topic alter orders --partitions 2 --dry-run'), /without --dry-run/);
+});
+
+it('deleting a topic of dead letters, or its records, says what they are', async () => {
+  await said('queues create mails');
+  const warning = /warning: dlq\.mails holds dead letters/;
+  assert.match(await asked('topic delete dlq.mails'), warning);
+  await cluster.produce('dlq.mails', [{ value: 'dead' }]);
+  assert.match(await said('topic delete-records dlq.mails --before latest --dry-run'), warning);
+  assert.doesNotMatch(await asked('topic delete mails'), /dead letters/);
+});

@@ -6,6 +6,7 @@ import { Admin } from '../../../client/public/admin/admin.ts';
 import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { partitionName } from '../../../common/base/units.ts';
+import { TAKES_DEAD_LETTERS_CONFIG } from '../../../common/config-names/queues.ts';
 import { SYSTEM_TOPICS } from '../../config/system-topics.ts';
 import { type GroupOverview, type GroupSurvey, surveyGroups } from '../cluster/all-groups.ts';
 import { allowedTopicOperations } from '../cluster/allowed-operations.ts';
@@ -44,9 +45,10 @@ export async function planTopicDeletion(cluster: Cluster, given: readonly string
   const all = topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partition }) => ({ topic, partition })),
   );
-  const [rangeOf, readers, missing] = await Promise.all([
+  const [rangeOf, readers, deadLetters, missing] = await Promise.all([
     readLogRanges(cluster, all),
     readersOf(cluster, names),
+    deadLetterWarnings(cluster, names),
     missingDeleteRight(cluster, names),
   ]);
   const state = names.flatMap((name) => SYSTEM_TOPICS.get(name)?.holds ?? []);
@@ -59,7 +61,7 @@ export async function planTopicDeletion(cluster: Cluster, given: readonly string
       return { name, partitions: partitions.length, records: ranges.length === partitions.length ? records : null };
     }),
     consequences: readers.groups.length === 0 ? [] : [`The records are read by ${named(readers.groups, 'group')}.`],
-    warnings: [...systemTopicWarnings(names), ...readerWarnings(readers)],
+    warnings: [...systemTopicWarnings(names), ...readerWarnings(readers), ...deadLetters],
     // Brokers do not tell a client whether it has that right on the cluster.
     refusal: missing && `${missing} (unless you have Delete on the cluster)`,
     errors: given
@@ -78,10 +80,11 @@ export function systemTopicWarnings(names: readonly string[]): string[] {
 
 export async function planRecordDeletion(cluster: Cluster, deletions: readonly DeleteRecordsRequest[]): Promise<Plan> {
   const topics = [...new Set(deletions.map(({ topic }) => topic))];
-  const [rangeOf, readers, compacted, missing] = await Promise.all([
+  const [rangeOf, readers, compacted, deadLetters, missing] = await Promise.all([
     readLogRanges(cluster, deletions),
     readersOf(cluster, topics),
-    onlyCompacted(cluster, topics),
+    topicsWith(cluster, topics, ['cleanup.policy', 'compact']),
+    deadLetterWarnings(cluster, topics),
     missingDeleteRight(cluster, topics),
   ]);
   const isBeyondEnd = (each: DeleteRecordsRequest): boolean =>
@@ -121,18 +124,29 @@ export async function planRecordDeletion(cluster: Cluster, deletions: readonly D
     ],
     warnings: [
       ...(refusal === undefined ? reasons.map((reason) => `The brokers refuse a part of this: ${reason}.`) : []),
-      ...(newStarts.size === 0 ? [] : [...readerWarnings(readers), ...unreadWarnings(readers, newStarts)]),
+      ...(newStarts.size === 0
+        ? []
+        : [...readerWarnings(readers), ...unreadWarnings(readers, newStarts), ...deadLetters]),
     ],
     refusal: missing ?? refusal,
   };
 }
 
 /** Leaves out the topics whose configs the user may not read. */
-async function onlyCompacted(cluster: Cluster, topics: readonly string[]): Promise<string[]> {
+async function topicsWith(
+  cluster: Cluster,
+  topics: readonly string[],
+  [config, value]: readonly [string, string],
+): Promise<string[]> {
   const described = await new Admin(cluster)
-    .describeConfigs(topics.map((name) => ({ type: 'topic', name, options: ['cleanup.policy'] })))
+    .describeConfigs(topics.map((name) => ({ type: 'topic', name, options: [config] })))
     .catch(recoverWith([]));
-  return described.filter((each) => each.ok && each.entries[0]?.value === 'compact').map(({ name }) => name);
+  return described.filter((each) => each.ok && each.entries[0]?.value === value).map(({ name }) => name);
+}
+
+async function deadLetterWarnings(cluster: Cluster, topics: readonly string[]): Promise<string[]> {
+  const names = await topicsWith(cluster, topics, [TAKES_DEAD_LETTERS_CONFIG, 'true']);
+  return names.map((name) => `${name} holds dead letters. No redrive can send the deleted ones again.`);
 }
 
 function readerWarnings({ groups, isComplete }: GroupSurvey): string[] {
