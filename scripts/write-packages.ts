@@ -3,7 +3,7 @@
  *
  * usage: npm run packages [-- --scope NAME] [--out DIRECTORY]
  */
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build } from 'rolldown';
@@ -13,13 +13,10 @@ import { clientBundles } from './build/bundles.ts';
 import { writeReexport, writeTypes } from './build/declarations.ts';
 import { writeJson } from './build/files.ts';
 import { clientFields, standInVersion } from './build/kafkajs-package.ts';
-import { CLIENT_ENTRIES, entryFields, filesOf, type PackageNames, packageNames } from './packages.ts';
+import { CLIENT_ENTRIES, entryFields, filesOf, packageNames } from './packages.ts';
 import { runAsProgram } from './run-as-program.ts';
 import { npm } from './run-npm.ts';
-
-/** The name of a package in an import, or as code in a sentence. There, `sluice` alone is the command. */
-const PACKAGE_NAME =
-  /(?<=(?:from |import\(|require\()')sluice(?:-client)?(?=['/])|(?<=`)sluice(?:-client(?=[`/])|(?=\/))/g;
+import { scopePages } from './scoped-pages.ts';
 
 async function main(): Promise<void> {
   const { values } = parseArgs({ options: { scope: { type: 'string' }, out: { type: 'string' } } });
@@ -32,13 +29,14 @@ async function main(): Promise<void> {
   }
   const folder = makeTemporaryDirectory('sluice-packages');
   try {
-    const folders = [
-      fillFull(join(folder, 'full'), names.full),
-      await fillClient(join(folder, 'client'), names.client),
-      fillKafkajs(join(folder, 'kafkajs'), names.kafkajs, values.scope !== undefined),
-    ];
-    for (const each of folders) renamePackagesIn(each, names);
-    const tarballs = await npm(folder, 'pack', '--silent', '--pack-destination', target, ...folders);
+    const folders = {
+      full: fillFull(join(folder, 'full'), names.full),
+      client: await fillClient(join(folder, 'client'), names.client),
+      kafkajs: fillKafkajs(join(folder, 'kafkajs'), names.kafkajs, values.scope !== undefined),
+    };
+    if (values.scope !== undefined)
+      for (const own of ['full', 'client', 'kafkajs'] as const) scopePages(folders[own], own, names);
+    const tarballs = await npm(folder, 'pack', '--silent', '--pack-destination', target, ...Object.values(folders));
     for (const name of tarballs.split('\n')) console.log(join(target, name.trim()));
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -80,18 +78,10 @@ async function fillClient(folder: string, name: string): Promise<string> {
 
 function fillKafkajs(folder: string, name: string, isScoped: boolean): string {
   cpSync(join(projectRoot, 'dist', 'kafkajs'), folder, { recursive: true });
+  cpSync(join(projectRoot, 'scripts', 'kafkajs-readme.md'), join(folder, 'README.md'));
   const version = standInVersion(isScoped ? readManifest(projectRoot).version : undefined);
   writeJson(join(folder, 'package.json'), { ...readManifest(folder), name, version });
   return folder;
-}
-
-/** Without the scope, the examples would import somebody else's package. */
-function renamePackagesIn(folder: string, { full, client }: PackageNames): void {
-  const pages = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.md'));
-  for (const page of pages.map((path) => join(folder, path))) {
-    const text = readFileSync(page, 'utf8').replace(PACKAGE_NAME, (name) => (name === 'sluice' ? full : client));
-    writeFileSync(page, text);
-  }
 }
 
 function readManifest(folder: string) {

@@ -78,7 +78,9 @@ test('no document or message has a command that installs one of the names from a
   );
   const files = [
     ...documents,
-    ...['README.md', 'CONTRIBUTING.md', 'scripts/client-readme.md'].map((name) => join(projectRoot, name)),
+    ...['README.md', 'CONTRIBUTING.md', 'scripts/client-readme.md', 'scripts/kafkajs-readme.md'].map((name) =>
+      join(projectRoot, name),
+    ),
   ];
   assert.deepEqual(
     files.filter((path) => command.test(readFileSync(path, 'utf8'))),
