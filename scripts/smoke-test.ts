@@ -52,7 +52,8 @@ export async function smokeTest(
 
   const [port, httpPort] = await unusedPorts(2);
   const start = ['start', '--port', `${port}`, '--set', `sluice.http.listener=localhost:${httpPort}`];
-  const child = spawn(process.execPath, [main, ...start, '--log-level', 'error'], {
+  const logs = ['--log-level', 'error', '--set', `sluice.audit.log=${join(project, 'audit.log')}`];
+  const child = spawn(process.execPath, [main, ...start, ...logs], {
     cwd: project,
     env: { ...process.env, CACHE_DIRECTORY: project },
     stdio: ['ignore', 'ignore', 'inherit'],
