@@ -31,9 +31,9 @@ export function checkVersions(
     brokersByVersions.set(text, [...(brokersByVersions.get(text) ?? []), id]);
   }
   if (brokersByVersions.size > 1) {
-    const groups = [...brokersByVersions.values()].map((ids) => ids.join(', ')).join(' and ');
+    const groups = [...brokersByVersions.values()].map((ids) => ids.join(', ')).join(', and another on ');
     const remedy = 'If an upgrade is in progress, finish it. Clients use the versions that all brokers support.';
-    findings.warning('versions', `brokers support different API versions (${groups} differ)`, remedy);
+    findings.warning('versions', `brokers support different API versions: one set on ${groups}`, remedy);
   } else if (brokersByVersions.size === 1) findings.ok('versions', 'all brokers support the same API versions');
   const [first] = brokers.values();
   const features = first?.versions.features.map(({ name, level }) => `${name}=${level}`) ?? [];
