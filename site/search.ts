@@ -29,10 +29,14 @@ export const search: DefaultTheme.LocalSearchOptions = {
       // Dots and underscores separate words, and all words of a name must match.
       combineWith: 'AND',
       fuzzy: 0.1,
+      // The words that make a query a question are not in its answer.
+      processTerm: (term: string) =>
+        /^(an?|are|can|do|does|how|i|is|my|the|to|what|when|where|why)$/i.test(term) ? null : term.toLowerCase(),
       boost: { title: 8, titles: 2, text: 1 },
-      // The browser gets the text of this function, so it cannot use other names of this file.
+      // The browser gets the text of these functions, so they cannot use other names of this file.
       boostDocument: (id: string) =>
-        /^\/docs\/[^/]+$/.test(id) ? 1 : /^\/api\/(?!.*(kafkajs|unexported))/.test(id) ? 0.7 : 0.4,
+        (/^\/docs\/[^/]+$/.test(id) ? 1 : /^\/api\/(?!.*(kafkajs|unexported))/.test(id) ? 0.7 : 0.4) *
+        (id.includes('#row-') ? 0.6 : 1),
     },
   },
 };
