@@ -20,9 +20,8 @@ it('a rollout stops no pod while another is down', async (t) => {
 
   await t.test('a bad config stops one pod of a released chart, and the next upgrade repairs it', async () => {
     await run(`git -C '${projectRoot}' archive --prefix released/ ${RELEASE_WITH_CHART}:deploy/helm | tar -x`);
-    await run(
-      `helm install sluice ./released --set image.repository=${REPOSITORY},resources.requests.cpu=100m; ${ROLLOUT}`,
-    );
+    const image = `image.repository=${REPOSITORY},image.tag=${SLUICE_VERSION}`;
+    await run(`helm install sluice ./released --set ${image},resources.requests.cpu=100m; ${ROLLOUT}`);
     await run('kubectl exec sluice-0 -- sluice topics create orders --partitions 3');
     await write(0);
     cluster.forgetCreated();
