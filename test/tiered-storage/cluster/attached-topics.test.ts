@@ -314,8 +314,8 @@ test('a restore frees the disks while it runs, and continues after the bucket ha
   const [manifest, log] = [last, damaged].map((path) => readFileSync(path));
   rmSync(last);
   await refuses(/events-1 lacks the offsets/, 'restore', url);
-  // Without the description, the last upload looks unfinished.
-  rmSync(objectsIn(root, /\/1\/.*\.json$/)[0]!);
+  // Without the description, and the notes that it has not replaced yet, the last upload looks unfinished.
+  for (const path of objectsIn(root, /\/1\/sluice-/)) rmSync(path);
   writeFileSync(damaged, Buffer.from(log!).fill(0xff, 60, 70));
   await refuses(/is corrupt/, 'restore', url);
   await eventually(
