@@ -26,7 +26,6 @@ test('Kafka Connect copies each line of a file exactly once while its worker is 
   const classPath = requireToolchain(context, await findConnect());
   if (classPath === undefined) return;
   const directory = mkdtempSync(join(tmpdir(), 'sluice-connect-'));
-  context.after(() => rmSync(directory, { recursive: true, force: true }));
   const broker = await startTarget({ settings: BROKER_SETTINGS });
   const command = new SluiceCommand({ brokers: broker.bootstrap, cwd: directory });
   await command.output(['topics', 'create', TOPIC, '--partitions', '1']);
@@ -39,6 +38,7 @@ test('Kafka Connect copies each line of a file exactly once while its worker is 
   const input = join(directory, 'input.txt');
   const writer = writeLines(input);
   context.after(() => writer.stop());
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
   worker.start();
   await worker.putConnector('source', {
     'connector.class': 'org.apache.kafka.connect.file.FileStreamSourceConnector',

@@ -47,7 +47,6 @@ test('Debezium copies each change of a table in PostgreSQL once while its worker
   const random = seededRandom(freshSeed);
   context.diagnostic(`SLUICE_SEED=${freshSeed}`);
   const directory = mkdtempSync(join(tmpdir(), 'sluice-debezium-'));
-  context.after(() => rmSync(directory, { recursive: true, force: true }));
   const broker = await startTarget({ settings: BROKER_SETTINGS });
   const postgres = await Postgres.start(programs);
   const worker = await ConnectWorker.create({ classPath, bootstrap: broker.bootstrap, directory });
@@ -55,6 +54,7 @@ test('Debezium copies each change of a table in PostgreSQL once while its worker
     await worker.stop();
     await Promise.all([postgres.remove(), broker.remove()]);
   });
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
   const command = new SluiceCommand({ brokers: broker.bootstrap, cwd: directory });
 
   await postgres.query('CREATE TABLE accounts (id int PRIMARY KEY, owner text, balance numeric(12, 2), version int)');

@@ -46,7 +46,6 @@ async function testCopy(context: TestContext, system: Target): Promise<void> {
   const classPath = requireToolchain(context, await findMirrorMaker());
   if (classPath === undefined) return;
   const directory = mkdtempSync(join(tmpdir(), 'sluice-mirror-'));
-  context.after(() => rmSync(directory, { recursive: true, force: true }));
   const brokers = await Promise.all([startTarget({}, system), startTarget({ settings: BROKER_SETTINGS })]);
   const [source, target] = brokers.map(({ bootstrap }) => new SluiceCommand({ brokers: bootstrap, cwd: directory }));
   assert.ok(source !== undefined && target !== undefined);
@@ -60,6 +59,7 @@ async function testCopy(context: TestContext, system: Target): Promise<void> {
     await mirrorMaker.stop();
     await Promise.all(brokers.map((broker) => broker.remove()));
   });
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
 
   const configs = Object.entries(CONFIGS).flatMap(([name, value]) => ['--config', `${name}=${value}`]);
   await source.output(['topics', 'create', TOPIC, '--partitions', `${PARTITIONS}`, ...configs]);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import type { GroupDescription } from '../../../src/client/admin/describe-groups.ts';
 import type { Admin } from '../../../src/client/public/admin/admin.ts';
 import { Client } from '../../../src/client/public/client.ts';
@@ -16,7 +16,7 @@ import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { runSuccessfully } from '../../harness/system/program.ts';
 import { requireToolchain } from '../../harness/system/toolchain.ts';
 import { waitFor } from '../wait-for.ts';
-import { findWordCount, WordCountInstance, type WordCountOptions } from './word-count.ts';
+import { findWordCount, killOnDispose, WordCountInstance, type WordCountOptions } from './word-count.ts';
 import { expectExactCounts, GROUP, INPUT, OUTPUT, PARTITIONS, waitForProgress, writeLines } from './words.ts';
 
 const STREAMS_GROUP_COMMAND = 'org.apache.kafka.tools.streams.StreamsGroupCommand';
@@ -47,7 +47,8 @@ test('a streams group on three secured brokers survives the death of its coordin
   const admin = client.admin();
   const { bootstrap } = cluster.security!;
   const configs = loginOf(cluster.security!.clientSecurity('java'));
-  const instances = startInstances(context, { classPath, bootstrap, directory: cluster.home, configs });
+  const instances = startInstances({ classPath, bootstrap, directory: cluster.home, configs });
+  await using _ = killOnDispose(instances);
 
   // The user may read and write all topics, but create none.
   const refusal = /may not create word-count-/;
@@ -136,11 +137,12 @@ test('the coordinator of a streams group moves between Sluice and Apache Kafka w
   };
 
   await moveCoordinator(SLUICE);
-  const instances = startInstances(context, {
+  const instances = startInstances({
     classPath,
     bootstrap,
     directory: home,
   });
+  await using _ = killOnDispose(instances);
   const writer = writeLines(client, seededRandom(1).below);
   context.after(() => writer.stop());
   await expectSameAfterMove(KAFKA, await untilStable(admin, 2));
@@ -151,15 +153,11 @@ test('the coordinator of a streams group moves between Sluice and Apache Kafka w
   await expectExactCounts(context, new SluiceCommand({ brokers: bootstrap, cwd: home }));
 });
 
-function startInstances(
-  context: TestContext,
-  options: Omit<WordCountOptions, 'input' | 'output'>,
-): WordCountInstance[] {
+function startInstances(options: Omit<WordCountOptions, 'input' | 'output'>): WordCountInstance[] {
   return [0, 1].map((index) => {
     const configs = { ...options.configs, 'group.protocol': 'streams', 'application.server': `instance-${index}:80` };
     const directory = join(options.directory, `instance-${index}`);
     const instance = new WordCountInstance({ ...options, input: INPUT, output: OUTPUT, directory, configs });
-    context.after(() => instance.kill());
     instance.start();
     return instance;
   });

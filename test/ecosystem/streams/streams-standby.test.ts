@@ -11,7 +11,7 @@ import { FEW_PARTITIONS } from '../../harness/mirror/sources.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../../harness/sluice/test-broker.ts';
 import { requireToolchain } from '../../harness/system/toolchain.ts';
-import { findWordCount, WordCountInstance } from './word-count.ts';
+import { findWordCount, killOnDispose, WordCountInstance } from './word-count.ts';
 import { expectExactCounts, INPUT, OUTPUT, PARTITIONS, writeLines } from './words.ts';
 
 const PATIENCE = { timeoutMs: 90_000, pauseMs: 500 };
@@ -29,11 +29,13 @@ test('a standby follows the purges of Kafka Streams, and the application continu
   const command = new SluiceCommand({ brokers: cluster.bootstrap, cwd: cluster.home });
   const sluice = (line: string) => command.output(line.split(' '));
   await using standby = new Client({ brokers: cluster.bootstrap });
+  const instances: WordCountInstance[] = [];
+  await using _ = killOnDispose(instances);
   const startApplication = (bootstrap: string, name: string): WordCountInstance => {
     const configs = { 'replication.factor': '-1', 'repartition.purge.interval.ms': '500' };
     const directory = join(cluster.home, name);
     const instance = new WordCountInstance({ classPath, bootstrap, input: INPUT, output: OUTPUT, directory, configs });
-    context.after(() => instance.kill());
+    instances.push(instance);
     instance.start();
     return instance;
   };

@@ -16,7 +16,7 @@ import { clusterUnderTest } from '../../harness/cluster/drawn-cluster.ts';
 import { startProcessCluster } from '../../harness/cluster/start-cluster.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { requireToolchain } from '../../harness/system/toolchain.ts';
-import { findWordCount, WordCountInstance } from './word-count.ts';
+import { findWordCount, killOnDispose, WordCountInstance } from './word-count.ts';
 import {
   expectExactCounts,
   INPUT,
@@ -58,7 +58,7 @@ test('Kafka Streams counts every word exactly once while brokers and instances a
     const directory = join(cluster.home, `instance-${index}`);
     return new WordCountInstance({ classPath, bootstrap: cluster.bootstrap, input: INPUT, output: OUTPUT, directory });
   });
-  context.after(() => Promise.all(instances.map((instance) => instance.kill())));
+  await using _ = killOnDispose(instances);
   for (const instance of instances) instance.start();
 
   const writer = writeLines(client, random.below);

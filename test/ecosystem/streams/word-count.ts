@@ -37,6 +37,15 @@ export interface WordCountOptions {
   readonly configs?: Readonly<Record<string, string>>;
 }
 
+/** For `await using`, which ends before the hooks of a test remove the directories that the instances write to. */
+export function killOnDispose(instances: readonly WordCountInstance[]): AsyncDisposable {
+  return {
+    async [Symbol.asyncDispose]() {
+      await Promise.all(instances.map((instance) => instance.kill()));
+    },
+  };
+}
+
 export class WordCountInstance {
   readonly #options: WordCountOptions;
   #process: ChildProcess | undefined;
