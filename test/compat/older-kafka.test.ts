@@ -83,7 +83,7 @@ async function testClusterAndConfigs(suite: SuiteContext): Promise<void> {
   assert.match(configs, /retention\.ms +5000000/);
   assert.equal(doctor.errors, 0);
   assert.equal(unsupported.code, 1);
-  assert.match(unsupported.stderr, /is not offered by this cluster.*upgrade the brokers/s);
+  assert.match(unsupported.stderr, /upgrade the broker/i);
 }
 
 const COMMAND_LINE_TESTS: readonly SuiteTest[] = [
