@@ -74,7 +74,11 @@ async function testCopy(context: TestContext, system: Target): Promise<void> {
     await produceRound(source, rounds);
     mirrorMaker.start();
   }
-  await waitForNewCopies(target);
+  // Of one transaction, MirrorMaker may note only the last offset. So the last round gets a transaction of its own.
+  await waitFor(
+    () => readRecords(target, COPY),
+    ({ length }) => length >= (rounds * ROUND - DELETED) * PARTITIONS,
+  );
   await produceRound(source, rounds++);
   const records = await readRecords(source, TOPIC);
   const copies = await waitFor(
@@ -125,7 +129,7 @@ async function expectGroupOffsets(
     return copies.filter(({ partition }) => partition === index).map(({ offset }) => offset);
   });
   const end = DELETED + partitions[0]!.length;
-  await commitOffset(source, 'halfway', end / 2);
+  await commitOffset(source, 'halfway', end - ROUND);
   await commitOffset(source, 'finished', end);
   const expected = partitions.map((offsets) => offsets.at(-1)! + 1);
   const finished = await waitFor(
@@ -140,7 +144,7 @@ async function expectGroupOffsets(
   assert.equal(halfway.length, PARTITIONS);
   for (const [partition, offset] of halfway.entries()) {
     // MirrorMaker knows the offsets of some records only, and continues after the last one before the committed offset.
-    const next = partitions[partition]![end / 2 - DELETED]!;
+    const next = partitions[partition]![end - ROUND - DELETED]!;
     assert.ok(offset > 0 && offset <= next, `offset ${offset} in partition ${partition} misses records from ${next}`);
   }
 }
