@@ -2,7 +2,7 @@
  * Each measured process preloads this module. It answers on a socket in the working directory: `/usage` with a `Usage`, and
  * `/heap` with a heap snapshot.
  */
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readlinkSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getHeapCodeStatistics, getHeapSnapshot, setFlagsFromString } from 'node:v8';
@@ -15,6 +15,7 @@ export interface Usage {
   /** Includes buffers. */
   readonly externalBytes: number;
   readonly residentBytes: number;
+  /** Without the first descriptor of each file in the working directory: those swing with the segments, and count as `files`. */
   readonly descriptors: number;
   readonly cpuMs: number;
 }
@@ -33,9 +34,24 @@ async function measure(): Promise<Usage> {
     codeBytes,
     externalBytes: external,
     residentBytes: rss,
-    descriptors: readdirSync('/dev/fd').length,
+    descriptors: countDescriptors(),
     cpuMs: Math.round((user + system) / 1000),
   };
+}
+
+function countDescriptors(): number {
+  const targets = readdirSync('/dev/fd').map(targetOf);
+  const ownFiles = new Set(targets.filter((path) => path.startsWith(`${process.cwd()}/`) && existsSync(path)));
+  return targets.length - ownFiles.size;
+}
+
+function targetOf(descriptor: string): string {
+  try {
+    return readlinkSync(`/dev/fd/${descriptor}`);
+  } catch {
+    // It is closed by now, or the system has no such links.
+    return '';
+  }
 }
 
 if (isMainThread) {
