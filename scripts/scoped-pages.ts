@@ -7,7 +7,7 @@ import type { PackageNames } from './packages.ts';
 const PACKAGE_NAME =
   /(?<=(?:from |import\(|require\()')sluice(?:-client)?(?=['/])|(?<=`)sluice(?:-(?:client|kafkajs)(?=[`/])|(?=\/))|(?<=package `)sluice(?=`)/g;
 const KAFKAJS_FILE = /file:(?:\.\/)?sluice-kafkajs-([\d.]+)\.tgz/g;
-const UNPUBLISHED = 'Sluice is in no registry yet.';
+const UNPUBLISHED = 'Sluice is not published yet.';
 const PUBLISHED = 'The README of each published package shows how to install it from the registry.';
 
 /** `folder` has the files of the package `own`. */

@@ -294,6 +294,10 @@ test('with a scope, all three packages have it in their names, and the replaceme
   assert.match(read('client/README.md'), /^npm install @acme\/sluice-client$/m);
   assert.match(read('kafkajs/README.md'), /"kafkajs": "npm:@acme\/sluice-kafkajs@\^2\.2\.4"/);
   for (const page of ['README.md', 'docs/clients.md', 'docs/client-reference.md', 'docs/kafkajs.md', 'docs/queues.md'])
-    assert.doesNotMatch(read(`full/${page}`), /no registry yet|(package|from|instead of) `sluice`|`sluice-\w+`/, page);
+    assert.doesNotMatch(
+      read(`full/${page}`),
+      /not published yet|(package|from|instead of) `sluice`|`sluice-\w+`/,
+      page,
+    );
   assert.throws(() => packageNames('a/b'), /"a\/b" is no scope/);
 });
