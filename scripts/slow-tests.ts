@@ -19,10 +19,11 @@ export const ALWAYS: readonly string[] = [
 
 /**
  * Each of these keeps two cores busy, and requires that no timeout of a broker or client ends. Beside another file they would
- * test the machine. The first one compiles librdkafka, which would do the same to its neighbour.
+ * test the machine. The first two compile librdkafka if it is not cached, which would do the same to a neighbour.
  */
 export const ALONE: readonly string[] = [
   'test/compat/confluent-javascript.test.ts',
+  'test/compat/disturbed-clients.test.ts',
   'test/cluster/degraded-states.test.ts',
   'test/cluster/overload.test.ts',
   'test/cluster/rolling-restart.test.ts',
