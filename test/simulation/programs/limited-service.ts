@@ -14,9 +14,11 @@ export function withServiceLimit(program: Program, serviceLimit: ServiceLimit): 
   const { api, protocol, events, partitions, backlog, prefetchBytes } = program;
   if (api === 'worker') return program;
   if (serviceLimit === 'olderVersions') {
-    // These need newer APIs, the fencing of members in transactions, and ids of topics.
+    // These need newer APIs, the fencing of members in transactions, ids of topics, and an error for a whole Fetch.
     const needsNewer =
-      protocol === 'consumer' || api === 'process' || events.some(({ kind }) => kind === 'recreateTopic');
+      protocol === 'consumer' ||
+      api === 'process' ||
+      events.some(({ kind }) => kind === 'recreateTopic' || kind === 'failFetches');
     return needsNewer ? program : { ...program, serviceLimit };
   }
   const planned = recordsOf(program);
