@@ -77,3 +77,14 @@ for (const limit of SERVICE_LIMITS) {
     }
   });
 }
+
+test('`process` finishes a batch in which two members hang, one after the other', async () => {
+  const records = [0, 1, 2].map((id) => ({ id, partition: 0, key: 'k', bytes: 10 }));
+  const { failure } = await simulateProgram({
+    ...PLAIN,
+    api: 'process',
+    backlog: [{ records, aborts: false }],
+    actions: { 1: { kind: 'hang' }, 2: { kind: 'hang' } },
+  });
+  assert.ifError(failure);
+});

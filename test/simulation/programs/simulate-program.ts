@@ -113,6 +113,9 @@ async function finishRecords(run: ProgramRun): Promise<string | undefined> {
       history.length === facts.evidence.history.length;
     if (open.length === 0 && isQuiet) return undefined;
     if (open.length < leastOpen) [leastOpen, progressMs] = [open.length, application.nowMs];
+    // A transaction finishes all its records or none, so each hung handler in it costs a deadline of its own.
+    for (const { action, startMs } of program.api === 'process' ? facts.attempts : [])
+      if (action?.kind === 'hang') progressMs = Math.max(progressMs, startMs);
     if (application.nowMs - progressMs > MAX_STANDSTILL_MS)
       return open.length > 0 ? `${nameOf(open[0]!)} is never finished` : 'the program never comes to rest';
     supervisor.watch(facts);
