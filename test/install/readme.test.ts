@@ -1,23 +1,21 @@
 /**
  * The README's ways to install that need no container engine, word for word, each in a fresh clone of the last commit. They need
- * npm's registry. Each clone has a test with type errors, which must not matter. test/deploy has the other ways.
+ * npm's registry. test/deploy has the other ways.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import { packageNames } from '../../scripts/packages.ts';
 import { smokeTest } from '../../scripts/smoke-test.ts';
-import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import type { History } from '../../src/tools/console/api/api-types.ts';
 import { findBlocks } from '../harness/manual/blocks.ts';
 import { projectRoot } from '../harness/system/paths.ts';
-import { runSuccessfully } from '../harness/system/program.ts';
+import { freshClone, timeout } from './fresh-clone.ts';
 
-const timeout = 600_000;
 const README = readFileSync(join(projectRoot, 'README.md'), 'utf8');
 const { version } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
 
@@ -107,29 +105,4 @@ test('the archive has a command that runs without the clone', { timeout }, async
 function commandFor(words: string): string {
   const row = README.split('\n').find((line) => line.startsWith(`| ${words}`));
   return /`([^`]+)` \|$/.exec(row ?? '')?.[1] ?? assert.fail(`the README has no command for "${words}"`);
-}
-
-async function freshClone(context: TestContext) {
-  const folder = makeTemporaryDirectory('sluice-install');
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
-  const [clone, prefix] = [join(folder, 'sluice'), join(folder, 'prefix')];
-  mkdirSync(join(prefix, 'lib'), { recursive: true });
-  await runSuccessfully('git', ['clone', '--quiet', projectRoot, clone]);
-  for (const path of ['src', 'test']) writeFileSync(join(clone, path, 'wrong.test.ts'), "const unused: number = '';");
-  // `npm test` puts this repository's compiler on the path, which would hide a missing `npm install`.
-  const path = process.env['PATH']!.split(delimiter).filter((each) => !each.includes('node_modules'));
-  // Another prefix would also move the machine's configuration of npm, which may name the registry.
-  const globalConfig = (await runSuccessfully('npm', ['config', 'get', 'globalconfig'])).stdout.toString().trim();
-  const environment = { PATH: path.join(delimiter), npm_config_prefix: prefix, npm_config_globalconfig: globalConfig };
-  const run = async (command: string, workingDirectory: string): Promise<string> => {
-    const { stdout } = await runSuccessfully('sh', ['-c', command], {
-      workingDirectory,
-      environment,
-      timeoutMs: timeout,
-    });
-    return stdout.toString().trim();
-  };
-  assert.equal(await run('npm prefix --global', folder), prefix);
-  await run('git add . && git -c user.name=test -c user.email=test@example.com commit -m "Add wrong tests"', clone);
-  return { folder, clone, environment, run };
 }

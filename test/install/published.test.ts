@@ -1,0 +1,100 @@
+/** What a user does with the packages of a release under a scope, word for word. They need npm's registry for their dependencies. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { basename, join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { packageNames } from '../../scripts/packages.ts';
+import { smokeTest } from '../../scripts/smoke-test.ts';
+import { unpack } from '../harness/system/packages.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
+import { endChild, endWithThisProcess } from '../harness/system/program.ts';
+import { waitUntilServing } from '../harness/system/running-broker.ts';
+import { freshClone, timeout } from './fresh-clone.ts';
+
+const NAMES = packageNames('acme');
+const PACK = 'npm install > /dev/null && npm run -s packages -- --scope acme';
+/** The last commit that is 0.1.0. */
+const OLD_RELEASE = 'b27b31ee';
+const { version } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
+
+test('each package installs from a registry as its README says', { timeout }, async (context) => {
+  const { folder, clone, run } = await freshClone(context);
+  const tarballs = (await run(PACK, clone)).split('\n');
+  const manifests = await Promise.all(tarballs.map((path, index) => unpack(path, folder, `unpacked-${index}`)));
+  const [full, client, kafkajs] = tarballs.map((_, index) => {
+    const readme = readFileSync(join(folder, 'node_modules', `unpacked-${index}`, 'README.md'), 'utf8');
+    return /^```\w+\n(.*?)^```/ms.exec(readme)![1]!;
+  });
+  const registry = await startRegistry(context, tarballs, manifests);
+  const project = join(folder, 'project');
+  mkdirSync(project);
+  writeFileSync(join(project, 'package.json'), kafkajs!);
+  // npm must not keep the packages of one run for the next.
+  const options = `--@acme:registry=${registry} --cache=${join(folder, 'cache')}`;
+  await run(`set -e; npm() { command npm ${options} "$@"; }\n${full}${client}`, project);
+  await smokeTest(project, version, { ...NAMES, kafkajs: 'kafkajs' });
+  assert.equal(await run('prefix/bin/sluice --version', folder), version);
+});
+
+test('a running broker of 0.1.0 is upgraded to a package with a scope', { timeout }, async (context) => {
+  const { folder, clone, run } = await freshClone(context);
+  const [tarball] = (await run(PACK, clone)).split('\n');
+  cpSync(tarball!, join(folder, 'new', basename(tarball!)));
+  await run(`git clean -qdfx && git checkout -q ${OLD_RELEASE}`, clone);
+  await run('npm install && npm pack && npm install -g ./sluice-0.1.0.tgz', clone);
+  const [port, httpPort] = await unusedPorts(2);
+  const start = async () => {
+    const parameters = ['start', '--port', `${port}`, '--set', `sluice.http.listener=localhost:${httpPort}`];
+    const env = { ...process.env, CACHE_DIRECTORY: folder };
+    const child = spawn('prefix/bin/sluice', parameters, { cwd: folder, env, stdio: 'ignore' });
+    endWithThisProcess(child);
+    await waitUntilServing({ child, port: port!, timeoutMs: timeout });
+    return child;
+  };
+  const sluice = `prefix/bin/sluice --brokers localhost:${port}`;
+  const page = readFileSync(join(projectRoot, 'docs', 'upgrading.md'), 'utf8');
+  const [, install, uninstall] = /`(npm install -g .+?)`.*\n.*`(npm uninstall -g)`/.exec(page)!;
+
+  let broker = await start();
+  try {
+    await run(`echo lamp | ${sluice} produce orders`, folder);
+    await run(`${uninstall} sluice && ${install}`, join(folder, 'new'));
+    // The old broker has loaded neither this codec nor the console so far.
+    await run(`echo desk | ${sluice} produce orders --compression zstd`, folder);
+    assert.match(await (await fetch(`http://localhost:${httpPort}/api/topics`)).text(), /"orders"/);
+    await endChild(broker, timeout);
+    broker = await start();
+    const values = await run(`${sluice} consume orders --from-beginning --max 2`, folder);
+    assert.deepEqual(values.split('\n').sort(), ['desk', 'lamp']);
+    assert.ok((await run(`${sluice} cluster describe`, folder)).split(/\s+/).includes(version));
+  } finally {
+    await endChild(broker, timeout);
+  }
+});
+
+async function startRegistry(
+  context: TestContext,
+  tarballs: readonly string[],
+  manifests: readonly { name: string; version: string }[],
+): Promise<string> {
+  const responses = new Map<string, string | Buffer>();
+  const server = createServer((request, response) => {
+    const body = responses.get(decodeURIComponent(request.url!));
+    response.writeHead(body === undefined ? 404 : 200).end(body);
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  context.after(() => server[Symbol.asyncDispose]());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  for (const [index, manifest] of manifests.entries()) {
+    const path = `/${basename(tarballs[index]!)}`;
+    const versions = { [manifest.version]: { ...manifest, dist: { tarball: url + path } } };
+    responses.set(path, readFileSync(tarballs[index]!));
+    responses.set(`/${manifest.name}`, JSON.stringify({ 'dist-tags': { latest: manifest.version }, versions }));
+  }
+  return url;
+}
