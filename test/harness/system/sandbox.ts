@@ -74,9 +74,11 @@ export function runCommand(
   // A detached process leads a group, which a signal can reach as a whole.
   const detached = stop !== undefined && process.platform !== 'win32';
   const child = spawn(program!, parameters, { stdio: ['inherit', output, output], cwd, env, detached });
+  const isSandbox = command.includes(RUN_COMMAND);
   const forward = (signal: NodeJS.Signals): void => {
     if (detached) process.kill(-child.pid!, signal);
-    else child.kill(signal);
+    // `unshare` ignores SIGTERM, and its end kills the sandbox. Ctrl-C reaches the sandbox through the terminal.
+    else child.kill(signal === 'SIGTERM' && isSandbox ? 'SIGKILL' : signal);
   };
   const kill = (): void => forward('SIGKILL');
   if (stop?.aborted) kill();
