@@ -56,6 +56,18 @@ test('a sawtooth hides no leak', () => {
   );
 });
 
+test('the code that V8 drops hides no leak, and is none', () => {
+  const isHeapLevel = (leakBytes: number): boolean => {
+    const samples = Array.from({ length: 120 }, (_, minute) => ({
+      ...STEADY,
+      heapBytes: STEADY.heapBytes + minute * leakBytes - (minute >= 55 ? 1.8e6 : 0),
+      codeBytes: STEADY.codeBytes - (minute >= 55 ? 1.1e6 : 0),
+    }));
+    return judgeLevels(samples).find(({ figure }) => figure === 'heapBytes')!.isLevel;
+  };
+  assert.deepEqual([isHeapLevel(0), isHeapLevel(9000)], [true, false]);
+});
+
 test('without samples, nothing is level', () => {
   assert.ok(judgeLevels([]).every(({ isLevel }) => !isLevel));
 });

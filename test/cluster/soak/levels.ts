@@ -9,6 +9,7 @@ const MIB = 1024 * KIB;
 
 /** In a shorter run, the retentions of `settings.ts` reach beyond the first quarter. */
 export const MIN_MINUTES = 80;
+const MIN_DROPPED_CODE_BYTES = 512 * KIB;
 
 /** In two hours, the medians are an hour apart: 60 rounds, and about 15,000 records and jobs. */
 const TOLERANCES = {
@@ -37,11 +38,25 @@ export interface Level {
 export function judgeLevels(samples: readonly Figures[]): Level[] {
   const quarter = Math.ceil(samples.length / 4);
   return (Object.keys(TOLERANCES) as Level['figure'][]).map((figure) => {
-    const values = samples.map((sample) => sample[figure]);
+    const values = figure === 'heapBytes' ? heapWithDroppedCode(samples) : samples.map((sample) => sample[figure]);
     const before = median(values.slice(quarter, 2 * quarter));
     const after = median(values.slice(-quarter));
     const tolerance = Math.floor(TOLERANCES[figure](before, samples.length / 2));
     return { figure, before, after, tolerance, isLevel: after - before <= tolerance };
+  });
+}
+
+/**
+ * After an hour or two, V8 drops the code that only the start has used. In that minute a node's heap falls by about 1.7 MiB,
+ * which would hide a leak of that size. So the later samples get it back.
+ */
+function heapWithDroppedCode(samples: readonly Figures[]): number[] {
+  let droppedBytes = 0;
+  return samples.map(({ heapBytes, codeBytes }, index) => {
+    const previous = samples[index - 1];
+    if (previous !== undefined && previous.codeBytes - codeBytes >= MIN_DROPPED_CODE_BYTES)
+      droppedBytes += Math.max(0, previous.heapBytes - heapBytes);
+    return heapBytes + droppedBytes;
   });
 }
 
