@@ -1,4 +1,4 @@
-/** What a user does with the packages of a release under a scope, word for word. They need npm's registry for their dependencies. */
+/** Runs the documented steps that install scoped packages and upgrade to them. The dependencies come from npm's registry. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -51,7 +51,7 @@ test('a running broker of 0.1.0 is upgraded to a package with a scope', { timeou
   const start = async () => {
     const parameters = ['start', '--port', `${port}`, '--set', `sluice.http.listener=localhost:${httpPort}`];
     const env = { ...process.env, CACHE_DIRECTORY: folder };
-    const child = spawn('prefix/bin/sluice', parameters, { cwd: folder, env, stdio: 'ignore' });
+    const child = spawn('prefix/bin/sluice', parameters, { cwd: folder, env, stdio: ['ignore', 'ignore', 'inherit'] });
     endWithThisProcess(child);
     await waitUntilServing({ child, port: port!, timeoutMs: timeout });
     return child;

@@ -56,7 +56,7 @@ test('a sawtooth hides no leak', () => {
   );
 });
 
-test('the code that V8 drops hides no leak, and is none', () => {
+test('a leak is still found if V8 drops unused code during the run', () => {
   const isHeapLevel = (leakBytes: number): boolean => {
     const samples = Array.from({ length: 120 }, (_, minute) => ({
       ...STEADY,

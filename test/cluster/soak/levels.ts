@@ -48,7 +48,7 @@ export function judgeLevels(samples: readonly Figures[]): Level[] {
 
 /**
  * After an hour or two, V8 drops the code that only the start has used. In that minute a node's heap falls by about 1.7 MiB,
- * which would hide a leak of that size. So the later samples get it back.
+ * which would hide a leak of that size. So this function adds the fall to the later samples.
  */
 function heapWithDroppedCode(samples: readonly Figures[]): number[] {
   let droppedBytes = 0;

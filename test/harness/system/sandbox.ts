@@ -77,7 +77,7 @@ export function runCommand(
   const isSandbox = command.includes(RUN_COMMAND);
   const forward = (signal: NodeJS.Signals): void => {
     if (detached) process.kill(-child.pid!, signal);
-    // `unshare` ignores SIGTERM, and its end kills the sandbox. Ctrl-C reaches the sandbox through the terminal.
+    // `unshare` ignores SIGTERM. Killing it kills the sandbox too. The terminal sends Ctrl-C to the sandbox directly.
     else child.kill(signal === 'SIGTERM' && isSandbox ? 'SIGKILL' : signal);
   };
   const kill = (): void => forward('SIGKILL');
