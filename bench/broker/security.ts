@@ -9,7 +9,7 @@ const LOGIN = [
   'org.apache.kafka.common.security.plain.PlainLoginModule required',
   `username="broker" password="${PASSWORD}" user_broker="${PASSWORD}" user_${USER}="${PASSWORD}";`,
 ].join(' ');
-const RIGHTS = [
+const PERMISSIONS = [
   { resourceType: 'topic', operation: 'write' },
   { resourceType: 'topic', operation: 'read' },
   { resourceType: 'group', operation: 'read' },
@@ -71,7 +71,7 @@ export async function admitUser(port: number): Promise<void> {
     patternType: 'prefixed',
     permission: 'allow',
   } as const;
-  allOrThrow(await admin.createAcls(RIGHTS.map((right) => ({ ...allowed, ...right }))));
+  allOrThrow(await admin.createAcls(PERMISSIONS.map((right) => ({ ...allowed, ...right }))));
   allOrThrow(await admin.alterQuotas([{ entity: { user: USER }, set: Object.fromEntries(QUOTAS) }]));
 }
 

@@ -37,7 +37,7 @@ async function startService(args: readonly string[]): Promise<() => Promise<void
 
 async function prepare(client: Client): Promise<void> {
   const admin = client.admin();
-  const rights = {
+  const permissions = {
     resourceName: '*',
     principal: 'User:shop',
     operation: 'all',
@@ -45,7 +45,7 @@ async function prepare(client: Client): Promise<void> {
     host: '*',
     permission: 'allow',
   } as const;
-  await admin.createAcls((['topic', 'group'] as const).map((resourceType) => ({ ...rights, resourceType })));
+  await admin.createAcls((['topic', 'group'] as const).map((resourceType) => ({ ...permissions, resourceType })));
   for (const name of ['orders', 'invoices', 'jobs', 'mails'])
     await eventually(() => admin.createTopic({ name, partitions: 3, replicationFactor: 3 }));
 }

@@ -11,7 +11,7 @@ const ORDERS = 300;
 
 async function prepare(kafka: Kafka): Promise<void> {
   const admin = kafka.admin();
-  const rights = {
+  const permissions = {
     resourceName: '*',
     resourcePatternType: 3,
     principal: 'User:shop',
@@ -19,7 +19,7 @@ async function prepare(kafka: Kafka): Promise<void> {
     operation: 2,
     permissionType: 3,
   };
-  await admin.createAcls({ acl: [2, 3, 5].map((resourceType) => ({ ...rights, resourceType })) });
+  await admin.createAcls({ acl: [2, 3, 5].map((resourceType) => ({ ...permissions, resourceType })) });
   const layout = { numPartitions: '3' as never, replicationFactor: '3' as never };
   const configEntries = [{ name: 'cleanup.policy', value: 'compact' }];
   const topics = [

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { NO_RIGHTS } from '../../src/common/security/user-rights.ts';
+import { NO_PERMISSIONS } from '../../src/common/security/user-permissions.ts';
 import { findRoute } from '../../src/server/http/router.ts';
 import type { Plan } from '../../src/server/inspect/plans/plan.ts';
 import { ROUTES } from '../../src/tools/console/web-console.ts';
@@ -107,7 +107,7 @@ const CASES: readonly (readonly [request: string, body: object, command: string,
   ['DELETE /users', { name: 'ann', mechanism: 'SCRAM-SHA-256' }, 'users delete ann', /1 ACL/],
   [
     'POST /users/rights',
-    { name: 'ann', grant: { ...NO_RIGHTS, produceTo: ['orders'] }, revoke: NO_RIGHTS },
+    { name: 'ann', grant: { ...NO_PERMISSIONS, produceTo: ['orders'] }, revoke: NO_PERMISSIONS },
     'acls create --user ann --produce-to orders',
     /create 1 ACL/,
   ],

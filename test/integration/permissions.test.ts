@@ -97,7 +97,9 @@ describe('the permission test tables cover', () => {
     endpoints.filter((endpoint) => !rows.some((row) => row.endpoint === endpoint));
 
   it('every API that declares no permissions of its own', () => {
-    const handlers = createHandlers(broker.services).filter(({ rights }) => rights === 'checked by the handler');
+    const handlers = createHandlers(broker.services).filter(
+      ({ permissions }) => permissions === 'checked by the handler',
+    );
     assert.deepEqual(
       missingFrom(
         [...API_ROWS, ...FORBIDDEN_ROWS],
@@ -182,7 +184,7 @@ function endpointOf({ method, path }: { readonly method: string; readonly path: 
 
 /** As `path:line`. */
 function linesWithChecks(): string[] {
-  const check = /(\baccess|accessOf\(\w+\))\.(allows|allowsSome|has)\(|(?<!function )\bcheckRight\(/;
+  const check = /(\baccess|accessOf\(\w+\))\.(allows|allowsSome|has)\(|(?<!function )\bcheckPermission\(/;
   return readdirSync(join(projectRoot, 'src/server'), { recursive: true, encoding: 'utf8' })
     .map((file) => `src/server/${file.replaceAll('\\', '/')}`)
     .filter((path) => /(?<!\.test|\.test-support)\.ts$/.test(path) && !TESTED_ELSEWHERE.includes(path))

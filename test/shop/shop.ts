@@ -9,7 +9,7 @@ import { unusedPorts } from '../harness/system/ports.ts';
 import { VERSIONS, type Version } from './layout.ts';
 import { PORTS_PER_SITE, Site, type SitePlan, succeeded } from './site.ts';
 import { STATES } from './state/all.ts';
-import { rights, USERS } from './state/settings.ts';
+import { permissions, USERS } from './state/settings.ts';
 import type { State, Visit } from './state/state.ts';
 
 const TIMEOUT_MS = 30_000;
@@ -90,10 +90,10 @@ export class Shop {
   /** Adds those of the states that the shop lacks. */
   async stock(states: readonly State[] = STATES): Promise<void> {
     const added = states.filter((state) => !this.ledger.has(state) && (this.site.isSecured || !state.needsSecurity));
-    const acls = added.flatMap((state) => state.rights ?? []);
+    const acls = added.flatMap((state) => state.permissions ?? []);
     await this.grant(acls);
     await this.visit((visit) => Promise.all(added.map(async (each) => this.ledger.set(each, await each.stock(visit)))));
-    if (this.site.isSecured) this.notes(rights).push(...acls);
+    if (this.site.isSecured) this.notes(permissions).push(...acls);
   }
 
   /** Creates the users of the applications if they are missing, and gives them these rights. */

@@ -17,7 +17,7 @@ const TOPICS = [
   { name: 'a', partitions: 2 },
   { name: 'b', partitions: 1 },
 ];
-const CLIENT_RIGHTS = [
+const CLIENT_PERMISSIONS = [
   ['topic', 'read'],
   ['topic', 'write'],
   ['group', 'read'],
@@ -87,7 +87,7 @@ async function prepareForClients(run: ClusterRun): Promise<void> {
   await raiseFeature(run, 'eligible.leader.replicas.version');
   if (world.layout.security === 'secured') {
     const acl = { resourceName: '*', patternType: 'literal', principal: `User:${USERS.client}`, host: '*' } as const;
-    const acls = CLIENT_RIGHTS.map(([resourceType, operation]): Acl => {
+    const acls = CLIENT_PERMISSIONS.map(([resourceType, operation]): Acl => {
       return { ...acl, resourceType, operation, permission: 'allow' };
     });
     await retry(run, 'the clients get their rights', async () => (await admin.createAcls(acls)).every(({ ok }) => ok));

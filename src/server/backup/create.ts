@@ -58,12 +58,12 @@ export async function createBackup(
     return await saveCluster(job, options);
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;
-    const lacksRight = error.code === 'TOPIC_AUTHORIZATION_FAILED';
-    if (!lacksRight && !isOutage(error)) throw error;
+    const lacksPermission = error.code === 'TOPIC_AUTHORIZATION_FAILED';
+    if (!lacksPermission && !isOutage(error)) throw error;
     throw new SluiceError(error.code, `no backup was created: ${error.message}`, {
       cause: error,
       retriable: error.retriable,
-      remedy: lacksRight
+      remedy: lacksPermission
         ? 'A backup requires Read and DescribeConfigs permission on each topic. Obtain these permissions, or select topics with --topic and --exclude.'
         : `${OUTAGE_REMEDY} The next backup reuses the data that this one copied.`,
     });

@@ -4,7 +4,7 @@ import { SluiceError } from '../../common/base/errors.ts';
 import { ErrorCode, errorName } from '../../common/protocol/error-codes.ts';
 import type { CreateTopics } from '../controller/internal-topics.ts';
 import type { InternalTopic } from '../coordinator/group/modern/streams/subtopology.ts';
-import { needsClusterRight } from '../state/topic-policy.ts';
+import { needsClusterPermission } from '../state/topic-policy.ts';
 
 const MAX_REMEMBERED_FAILURES = 10_000;
 /** The controller limits the number of partitions per request. Later heartbeats create the remaining topics. */
@@ -58,7 +58,7 @@ export class StreamsTopicCreation {
   /** Returns the reasons of failures by topic. */
   async #request(topics: readonly InternalTopic[]): Promise<ReadonlyMap<string, string>> {
     // The request runs with the broker's permissions, but the configs come from a client.
-    const guarded = topics.flatMap(({ topicConfigs }) => topicConfigs).find(({ key }) => needsClusterRight(key));
+    const guarded = topics.flatMap(({ topicConfigs }) => topicConfigs).find(({ key }) => needsClusterPermission(key));
     if (guarded !== undefined) {
       return new Map(topics.map(({ name }) => [name, `a topology cannot set ${guarded.key}`]));
     }

@@ -16,7 +16,7 @@ import { coordinatorEpochsOf } from '../metadata/coordinator-epochs.ts';
 import { type MetadataImage, RESOURCE_TYPE, type TopicImage, topicConfigsOf } from '../metadata/image.ts';
 import { metricName } from '../metadata/metric-name.ts';
 import { type MetadataRecord, newRecord, RECORDS_PER_STEP } from '../metadata/records.ts';
-import { deletionProblem, needsClusterRight, policyCheck } from '../state/topic-policy.ts';
+import { deletionProblem, needsClusterPermission, policyCheck } from '../state/topic-policy.ts';
 import { runAtOnce, type Steps } from '../system/scheduling/steps.ts';
 import { type ApiError, apiError, isApiError } from './api-error.ts';
 import { withInternalSettings } from './internal-topics.ts';
@@ -123,7 +123,7 @@ function createTopic(
   const nameRefusal = checkName(image, topic.name, granted) ?? checkUnreadable(topic.name, unreadableTopics);
   if (nameRefusal !== undefined) return nameRefusal;
   const attachment = topic.configs.findLast(({ name }) => name === ATTACHMENT_CONFIG);
-  const guarded = topic.configs.find(({ name }) => needsClusterRight(name));
+  const guarded = topic.configs.find(({ name }) => needsClusterPermission(name));
   if (guarded !== undefined && mayAttach !== true) {
     return apiError(
       ErrorCode.CLUSTER_AUTHORIZATION_FAILED,

@@ -9,7 +9,7 @@ import { TurnBudget } from '../system/scheduling/turn-budget.ts';
 import { type Command, sendCommand } from './commands.ts';
 import { RegistryError } from './errors.ts';
 import { effectiveMode, ownConfig } from './operations/settings.ts';
-import { OPEN_ACCESS } from './rights.ts';
+import { OPEN_ACCESS } from './permissions.ts';
 import { configUpdateOf, contentOf, givenNumber } from './routes/bodies.ts';
 import type { SchemaStore } from './store/schema-store.ts';
 import { DEFAULT_CONTEXT } from './store/subjects.ts';

@@ -6,8 +6,8 @@ import { silentLogger } from '../../common/base/logging/logger.ts';
 import { openHttpServer } from '../http/listener.ts';
 import { IN_PROCESS, type JobRunner } from './checker/schema-checker.ts';
 import { createCommands } from './commands.ts';
+import { OPEN_ACCESS, type RegistryAccess } from './permissions.ts';
 import { Registry } from './registry.ts';
-import { OPEN_ACCESS, type RegistryAccess } from './rights.ts';
 import { MemoryStore } from './store/memory-store.test-support.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: tests inspect bodies of many shapes

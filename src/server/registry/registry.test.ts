@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SluiceError } from '../../common/base/errors.ts';
 import { Operation } from '../../common/security/operations.ts';
+import type { RegistryAccess } from './permissions.ts';
 import { record, referrer, TestRegistry } from './registry.test-support.ts';
 import { ROUTES } from './registry.ts';
-import type { RegistryAccess } from './rights.ts';
 
 function accessTo(subjects: readonly string[], operations?: readonly Operation[]): RegistryAccess {
   const has = (operation: Operation, subject: string | undefined): boolean =>
@@ -118,11 +118,11 @@ describe('registry authorization', () => {
     const values: Record<string, string> = { subject: 'secret', version: '1', id: '1', guid, context: 'secret' };
     const records = registry.store.log.length;
     registry.access = accessTo([]);
-    for (const { method, path, right } of ROUTES) {
+    for (const { method, path, permission } of ROUTES) {
       const request = `${method} ${path.replace(/:(\w+)/g, (_, name) => values[name]!)}`;
       const body =
         method === 'POST' || method === 'PUT' ? { ...record('a'), mode: 'READONLY', compatibility: 'NONE' } : undefined;
-      if (right?.on === 'target') await registry.fails(40301, request, body);
+      if (permission?.on === 'target') await registry.fails(40301, request, body);
       else assert.doesNotMatch(JSON.stringify((await registry.send(request, body)).body), /secret/, request);
     }
     assert.equal(registry.store.log.length, records);

@@ -10,11 +10,11 @@ import { findRoute, type Params } from '../http/router.ts';
 import { readBody } from '../http/validation.ts';
 import { type CheckerOptions, SchemaChecker } from './checker/schema-checker.ts';
 import { badRequest, RegistryCode, RegistryError } from './errors.ts';
+import type { RegistryAccess } from './permissions.ts';
 import { sendError, sendResult } from './responses.ts';
-import type { RegistryAccess } from './rights.ts';
 import { checkContentType, parseBody } from './routes/bodies.ts';
 import { contextNamed, scopeOf } from './routes/parameters.ts';
-import { type Call, checkRight, type Route } from './routes/route.ts';
+import { type Call, checkPermission, type Route } from './routes/route.ts';
 import { SCHEMA_ROUTES } from './routes/schema-routes.ts';
 import { SETTING_ROUTES } from './routes/setting-routes.ts';
 import { SUBJECT_ROUTES } from './routes/subject-routes.ts';
@@ -77,11 +77,14 @@ export class Registry {
 
   async #respond(exchange: Exchange, access: RegistryAccess): Promise<unknown> {
     const { route, params, context } = routeOf(exchange);
-    const { right, lesserRight } = route;
+    const { permission, lesserPermission } = route;
     const scope = scopeOf(context, params.subject);
     const isConditional =
-      scope !== null && lesserRight && !access.has(right!.operation, scope) && access.has(lesserRight.operation, scope);
-    if (right?.on === 'target' && !isConditional) checkRight(access, right.operation, scope);
+      scope !== null &&
+      lesserPermission &&
+      !access.has(permission!.operation, scope) &&
+      access.has(lesserPermission.operation, scope);
+    if (permission?.on === 'target' && !isConditional) checkPermission(access, permission.operation, scope);
     const bytes = route.method === 'POST' || route.method === 'PUT' ? await this.#read(exchange) : undefined;
     this.#pendingBytes += bytes?.length ?? 0;
     try {
@@ -95,7 +98,7 @@ export class Registry {
         clock: this.#clock,
         clusterId: this.#clusterId,
         access,
-        allowed: (subject) => right === null || access.has(right.operation, subject),
+        allowed: (subject) => permission === null || access.has(permission.operation, subject),
         context,
         scope,
         subject: scope ?? '',
@@ -103,7 +106,7 @@ export class Registry {
         query: exchange.query,
         body,
       };
-      if (isConditional && !lesserRight.isEnoughFor(call)) checkRight(access, right!.operation, scope);
+      if (isConditional && !lesserPermission.isEnoughFor(call)) checkPermission(access, permission!.operation, scope);
       return await route.handle(route.isOfSubject ? withAliasResolved(call, route) : call);
     } finally {
       this.#pendingBytes -= bytes?.length ?? 0;
@@ -137,11 +140,11 @@ function routeOf({ request, response, path }: Exchange): { route: Route; params:
 }
 
 /** The client needs permission on both the alias and its target. Aliases are not resolved recursively. */
-function withAliasResolved(call: Call, { right }: Route): Call {
+function withAliasResolved(call: Call, { permission }: Route): Call {
   const alias = call.scope === null ? undefined : call.state.config(call.scope)?.alias;
   if (typeof alias !== 'string' || alias === '') return call;
   const subject = qualify(contextOf(call.subject), alias);
-  checkRight(call.access, right!.operation, subject);
+  checkPermission(call.access, permission!.operation, subject);
   return { ...call, scope: subject, subject };
 }
 

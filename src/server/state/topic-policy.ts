@@ -65,7 +65,7 @@ export function needsCleanElection(name: string, own: Configs): boolean {
 /**
  * Brokers populate such a topic from elsewhere with their own credentials, so creating it needs Alter on the cluster.
  */
-export function needsClusterRight(config: string): boolean {
+export function needsClusterPermission(config: string): boolean {
   return config === ATTACHMENT_CONFIG || config === MIRROR_CONFIG;
 }
 

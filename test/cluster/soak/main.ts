@@ -60,7 +60,7 @@ async function soak(options: SoakOptions, cleanup: Cleanup): Promise<boolean> {
   for (const file of ['samples.jsonl', 'events.jsonl']) writeFileSync(join(output, file), '');
   process.env['NODE_OPTIONS'] = `--expose-gc --import ${pathToFileURL(codePath('test/cluster/soak/probe.ts'))}`;
   const cluster = await startSecuredNodes(cleanup, NODE_SETTINGS);
-  await eventually(() => grantRights(cluster));
+  await eventually(() => grantPermissions(cluster));
   const service = startService(cluster, options, cleanup);
   const processes: Measured[] = [
     ...IDS.map((id) => ({ name: `node-${id}`, directory: cluster.nodes.path(id), samples: [] })),
@@ -82,7 +82,7 @@ async function soak(options: SoakOptions, cleanup: Cleanup): Promise<boolean> {
   return problems.length === 0;
 }
 
-async function grantRights({ addresses, caFile }: SecuredNodes): Promise<void> {
+async function grantPermissions({ addresses, caFile }: SecuredNodes): Promise<void> {
   const sasl = { mechanism: 'PLAIN', username: 'admin', password: 'secret' } as const;
   await using client = new Client({ brokers: addresses, tls: { ca: readFileSync(caFile) }, sasl });
   const right = {

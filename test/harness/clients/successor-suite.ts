@@ -57,14 +57,14 @@ export async function successorSuite(name: Successor): Promise<void> {
   test(`${name} with three brokers with TLS, SASL and ACLs`, { concurrency: true }, async (context) => {
     if (requireToolchain(context, found) === undefined) return;
     const { addresses, caFile } = await startSecuredNodes(context, SETTINGS);
-    await grantRights(name, addresses, caFile);
+    await grantPermissions(name, addresses, caFile);
     const settings = { brokers: addresses, replicas: 3, caFile, username: 'shop', password: 'secret' };
     await runSteps(context, settings);
     await context.test('a missing permission is reported', async () => void (await run('refused', settings)));
   });
 }
 
-async function grantRights(name: Successor, brokers: string[], caFile: string): Promise<void> {
+async function grantPermissions(name: Successor, brokers: string[], caFile: string): Promise<void> {
   const sasl = { mechanism: 'PLAIN', username: 'admin', password: 'secret' } as const;
   await using client = new Client({ brokers, tls: { ca: readFileSync(caFile) }, sasl });
   const admin = client.admin();

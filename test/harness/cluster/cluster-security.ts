@@ -35,7 +35,7 @@ const USERS: Readonly<Record<string, string>> = {
   kafkajs: 'SCRAM-SHA-512',
   sluice: 'SCRAM-SHA-256',
 };
-const RIGHTS = [
+const PERMISSIONS = [
   [ResourceType.topic, Operation.read],
   [ResourceType.topic, Operation.write],
   [ResourceType.group, Operation.read],
@@ -102,14 +102,14 @@ export class ClusterSecurity {
       ),
     );
     const altered = await connection.request(alterUserScramCredentials, 0, { deletions: [], upsertions });
-    await this.allow(connection, RIGHTS);
+    await this.allow(connection, PERMISSIONS);
     checkResults('users', altered);
   }
 
   /** Gives all users these rights on all resources. Closes the connection, which must be to a plain listener. */
-  async allow(connection: TestConnection, rights: readonly (readonly [ResourceType, Operation])[]): Promise<void> {
+  async allow(connection: TestConnection, permissions: readonly (readonly [ResourceType, Operation])[]): Promise<void> {
     const creations = Object.keys(USERS).flatMap((name) =>
-      rights.map(([resourceType, operation]) => ({
+      permissions.map(([resourceType, operation]) => ({
         resourceType,
         resourceName: WILDCARD,
         resourcePatternType: PatternType.literal,

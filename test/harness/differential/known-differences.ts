@@ -28,7 +28,7 @@ export interface KnownDifference {
   readonly path?: RegExp;
   readonly kafka?: RegExp;
   readonly sluice?: RegExp;
-  /** Only rights.test.ts finds it, because the other comparisons have no authorizer. */
+  /** Only permissions.test.ts finds it, because the other comparisons have no authorizer. */
   readonly needsAcls?: true;
 }
 

@@ -23,7 +23,7 @@ const QUEUE_VIEWER = ['describe topic emails', 'describe group emails'];
 const DEAD_LETTER_VIEWER = [...QUEUE_VIEWER, 'describeConfigs group emails', 'describe group emails.redrive'];
 const CHANGE_QUEUE = { given: QUEUE_VIEWER, needs: ['alterConfigs group emails'] };
 const AVRO = { type: 'AVRO', schema: '"string"' };
-const NO_RIGHTS = { produceTo: [], consumeFrom: [], inGroup: [], workOn: [] };
+const NO_PERMISSIONS = { produceTo: [], consumeFrom: [], inGroup: [], workOn: [] };
 const QUOTA = { user: 'bob', quota: 'producer_byte_rate' };
 const ACL = {
   principal: 'User:bob',
@@ -210,8 +210,8 @@ export const CONSOLE_ROWS: readonly ConsoleRow[] = [
   row('DELETE /api/users', ALTER_CLUSTER, { name: 'bob' }),
   row('POST /api/users/rights', ALTER_CLUSTER, {
     name: 'bob',
-    grant: { ...NO_RIGHTS, produceTo: ['orders'] },
-    revoke: NO_RIGHTS,
+    grant: { ...NO_PERMISSIONS, produceTo: ['orders'] },
+    revoke: NO_PERMISSIONS,
   }),
   row('GET /api/acls', { needs: ['describe cluster'], reveals: /User:alice/ }),
   row('POST /api/acls', ALTER_CLUSTER, ACL),

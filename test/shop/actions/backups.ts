@@ -67,7 +67,7 @@ export const BACKUP_ACTIONS: readonly Action[] = [
       await (await replaceCluster(shop)).sluice(`tier restore ${site.plan.store.url('shop')}`);
       // The bucket has nothing else.
       shop.ledger = new Map([[tieredTopic, shop.notes(tieredTopic)]]);
-      await shop.grant(tieredTopic.rights!);
+      await shop.grant(tieredTopic.permissions!);
     },
   },
   {

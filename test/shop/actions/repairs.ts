@@ -10,7 +10,7 @@ import { disk } from '../../../src/server/system/files/disk.ts';
 import { SINGLE } from '../layout.ts';
 import { copyDirectory, emptyDirectory, type Site, succeeded } from '../site.ts';
 import { classicGroup } from '../state/groups.ts';
-import { quotas, rights, users } from '../state/settings.ts';
+import { permissions, quotas, users } from '../state/settings.ts';
 import { openTransaction } from '../state/transactions.ts';
 import { type Action, remedyIn } from './action.ts';
 import { waitForVoters } from './nodes.ts';
@@ -89,7 +89,7 @@ export const REPAIR_ACTIONS: readonly Action[] = [
       const { stdout } = await site.attempt('doctor');
       for (const lost of [/plain topics.*invoices-0/s, /lost delayed delivery.*emails-0/s]) assert.match(stdout, lost);
       succeeded(await site.admin.alterConfigs(configs));
-      await shop.grant(shop.notes(rights));
+      await shop.grant(shop.notes(permissions));
       for (const state of [users, quotas]) shop.ledger.delete(state);
       await shop.stock();
     },

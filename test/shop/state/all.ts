@@ -3,7 +3,7 @@ import { GROUPS } from './groups.ts';
 import { reports } from './jobs.ts';
 import { emails, invoices } from './queues.ts';
 import { SCHEMA_RECORDS } from './schemas.ts';
-import { dynamicConfigs, quotas, rights, users } from './settings.ts';
+import { dynamicConfigs, permissions, quotas, users } from './settings.ts';
 import type { State } from './state.ts';
 import { compactedTopic, formerlyCompactedTopic, plainTopic, tieredTopic, trimmedTopic } from './topics.ts';
 import { abortedTransactions, committedTransactions, openTransaction } from './transactions.ts';
@@ -23,7 +23,7 @@ export const STATES: readonly State[] = [
   invoices,
   reports,
   users,
-  rights,
+  permissions,
   quotas,
   dynamicConfigs,
 ];

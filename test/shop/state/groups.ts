@@ -10,7 +10,7 @@ import {
 } from '../../../src/server/coordinator/group/modern/streams/requests.test-support.ts';
 import { succeeded } from '../site.ts';
 import { createTopic, unique, write } from './records.ts';
-import { allow, type State, topicRights, type Visit } from './state.ts';
+import { allow, type State, topicPermissions, type Visit } from './state.ts';
 
 /** Joins the group, processes one record and leaves. Returns the offset of the record. */
 type TakeOne = (visit: Visit, groupId: string) => Promise<bigint>;
@@ -19,7 +19,7 @@ function group(kind: string, takeOne: TakeOne, more: Pick<State, 'since' | 'opti
   const id = `${kind}-readers`;
   return {
     name: `${kind} group`,
-    rights: [...topicRights(id), allow('reader', 'read', 'group', id)],
+    permissions: [...topicPermissions(id), allow('reader', 'read', 'group', id)],
     ...more,
     async stock(visit) {
       await createTopic(visit, id);

@@ -1,7 +1,7 @@
 /** A queue knows the ids of its jobs, which are cancelled, what the others have returned, and its schedules with their users. */
 import assert from 'node:assert/strict';
 import { assertSame, unique } from './records.ts';
-import { allow, DAY_MS, type State, topicRights, type Visit } from './state.ts';
+import { allow, DAY_MS, type State, topicPermissions, type Visit } from './state.ts';
 
 const NAME = 'reports';
 /** Longer than any action lets pass. */
@@ -18,7 +18,7 @@ interface Notes {
 export const reports: State<Notes> = {
   name: `queue ${NAME}`,
   since: 'b27b31ee',
-  rights: [...topicRights(NAME), allow('reader', 'read', 'group', NAME)],
+  permissions: [...topicPermissions(NAME), allow('reader', 'read', 'group', NAME)],
   damage: ({ writer }) => writer.queue(NAME, { setup: false }).unschedule('daily'),
   async stock(visit) {
     await visit.admin.createQueue(NAME, { keepIdsMs: KEEP_MS, keepFinishedMs: KEEP_MS });

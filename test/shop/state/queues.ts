@@ -4,7 +4,7 @@ import type { Client, Job } from 'sluice';
 import { eventually, poll } from '../../../src/common/base/until.test-support.ts';
 import { succeeded } from '../site.ts';
 import { assertSame, read, unique } from './records.ts';
-import { allow, DAY_MS, type State, topicRights, type Visit } from './state.ts';
+import { allow, DAY_MS, type State, topicPermissions, type Visit } from './state.ts';
 import { trim } from './topics.ts';
 
 const PAUSE_MS = DAY_MS / 2;
@@ -21,11 +21,18 @@ export interface QueueNotes {
 
 /** An administrator prepares the queue, unless `isSetUpByWorker`. */
 export function queue(name: string, kinds: readonly Kind[], { isSetUpByWorker = false } = {}): State<QueueNotes> {
-  const setupRights = [allow('reader', 'create', 'topic', name), allow('reader', 'create', 'topic', `dlq.${name}`)];
+  const setupPermissions = [
+    allow('reader', 'create', 'topic', name),
+    allow('reader', 'create', 'topic', `dlq.${name}`),
+  ];
   return {
     name: `queue ${name}`,
     since: 'a6113bd7',
-    rights: [...topicRights(name), allow('reader', 'read', 'group', name), ...(isSetUpByWorker ? setupRights : [])],
+    permissions: [
+      ...topicPermissions(name),
+      allow('reader', 'read', 'group', name),
+      ...(isSetUpByWorker ? setupPermissions : []),
+    ],
     damage: (visit) =>
       kinds.includes('dead')
         ? trim(visit, `dlq.${name}`, 'latest')

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { avro, jsonSchema, protobuf, type Serde } from 'sluice';
 import { SCHEMA_REGISTRY } from '../../harness/sluice/test-broker.ts';
 import { assertRecords, createTopic, type Noted, read, unique, write } from './records.ts';
-import { type State, topicRights, type Visit } from './state.ts';
+import { type State, topicPermissions, type Visit } from './state.ts';
 
 /** `schemaWith` returns compatible versions. Each write registers one, which must not get the id of an older one. */
 function schemaRecords(
@@ -19,7 +19,7 @@ function schemaRecords(
   return {
     name: `${format} records`,
     since: 'a6113bd7',
-    rights: topicRights(topic),
+    permissions: topicPermissions(topic),
     options: SCHEMA_REGISTRY,
     async stock(visit) {
       await createTopic(visit, topic, { 'confluent.value.schema.validation': 'true' });

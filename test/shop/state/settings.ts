@@ -26,7 +26,7 @@ export const users: State<void> = {
 };
 
 /** The shop adds the rights of each kind of state to the notes. The other parts show that they suffice. */
-export const rights: State<Acl[]> = {
+export const permissions: State<Acl[]> = {
   name: 'rights',
   needsSecurity: true,
   stock: async () => [],
@@ -69,7 +69,7 @@ export const CONFIGS: readonly ConfigChange[] = [
 export const dynamicConfigs: State<void> = {
   name: 'dynamic configs',
   since: 'a6113bd7',
-  rights: [allow('writer', 'write', 'topic', 'notes')],
+  permissions: [allow('writer', 'write', 'topic', 'notes')],
   async stock({ admin }) {
     await admin.createTopic({ name: 'notes' });
     succeeded(await admin.alterConfigs(CONFIGS));

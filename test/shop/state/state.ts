@@ -23,7 +23,7 @@ export interface State<Notes = unknown> {
   readonly since?: Version;
   readonly needsSecurity?: boolean;
   /** Exactly those that the docs demand. */
-  readonly rights?: readonly Acl[];
+  readonly permissions?: readonly Acl[];
   /** For the files of all nodes. */
   readonly options?: Readonly<Record<string, string>>;
   stock(visit: Visit): Promise<Notes>;
@@ -43,6 +43,6 @@ export function allow(
   return { principal, operation, resourceType, resourceName, patternType: 'literal', host: '*', permission: 'allow' };
 }
 
-export function topicRights(topic: string): Acl[] {
+export function topicPermissions(topic: string): Acl[] {
   return [allow('writer', 'write', 'topic', topic), allow('reader', 'read', 'topic', topic)];
 }

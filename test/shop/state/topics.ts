@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { eventually, until } from '../../../src/common/base/until.test-support.ts';
 import { succeeded } from '../site.ts';
 import { assertRecords, createTopic, type Noted, read, write } from './records.ts';
-import { DAY_MS, type State, topicRights, type Visit } from './state.ts';
+import { DAY_MS, type State, topicPermissions, type Visit } from './state.ts';
 
 const PARTITIONS = [0, 1, 2].map((partition) => ({ partition }));
 const EAGER_COMPACTION = { 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0', 'delete.retention.ms': '0' };
 
 export const plainTopic: State<Noted[]> = {
   name: 'plain topic',
-  rights: topicRights('orders'),
+  permissions: topicPermissions('orders'),
   options: { 'log.retention.check.interval.ms': '200', 'log.index.size.max.bytes': '4096' },
   async stock(visit) {
     await createTopic(visit, 'orders', {}, PARTITIONS.length);
@@ -26,7 +26,7 @@ export const plainTopic: State<Noted[]> = {
 
 export const compactedTopic: State<Noted[]> = {
   name: 'compacted topic',
-  rights: topicRights('prices'),
+  permissions: topicPermissions('prices'),
   options: { 'log.cleaner.backoff.ms': '200' },
   stock: (visit) => stockCompacted(visit, 'prices', 'compact'),
   check: (visit, notes) => checkLog(visit, 'prices', notes),
@@ -35,7 +35,7 @@ export const compactedTopic: State<Noted[]> = {
 
 export const formerlyCompactedTopic: State<Noted[]> = {
   name: 'formerly compacted topic',
-  rights: topicRights('stock'),
+  permissions: topicPermissions('stock'),
   stock: (visit) => stockCompacted(visit, 'stock', 'delete'),
   check: (visit, notes) => checkLog(visit, 'stock', notes),
   // Only the gap at the start goes, and no record.
@@ -44,7 +44,7 @@ export const formerlyCompactedTopic: State<Noted[]> = {
 
 export const trimmedTopic: State<Noted[]> = {
   name: 'trimmed topic',
-  rights: topicRights('visits'),
+  permissions: topicPermissions('visits'),
   async stock(visit) {
     await createTopic(visit, 'visits');
     const records = await write(visit, 'visits', 6);
@@ -60,7 +60,7 @@ export const TIERED_CONFIGS = { 'remote.storage.enable': 'true', 'local.retentio
 export const tieredTopic: State<Noted[]> = {
   name: 'tiered topic',
   since: 'a6113bd7',
-  rights: topicRights('clicks'),
+  permissions: topicPermissions('clicks'),
   options: {
     'remote.log.manager.task.interval.ms': '100',
     'rlmm.config.remote.log.metadata.topic.num.partitions': '2',

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type Client, json, string } from 'sluice';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { assertRecords, createTopic, type Noted, read, send, write } from './records.ts';
-import { allow, DAY_MS, type State, topicRights, type Visit } from './state.ts';
+import { allow, DAY_MS, type State, topicPermissions, type Visit } from './state.ts';
 import { trim } from './topics.ts';
 
 const BOTH = [{ partition: 0 }, { partition: 1 }];
@@ -17,7 +17,7 @@ interface Notes {
 function common(topic: string) {
   return {
     since: '78167f8',
-    rights: [...topicRights(topic), allow('writer', 'write', 'transactionalId', topic)],
+    permissions: [...topicPermissions(topic), allow('writer', 'write', 'transactionalId', topic)],
     options: {
       'transaction.state.log.num.partitions': '2',
       'transaction.max.timeout.ms': String(DAY_MS),

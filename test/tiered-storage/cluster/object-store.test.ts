@@ -132,12 +132,12 @@ async function namesMistakes(setup: Setup): Promise<void> {
 }
 
 /** MinIO's STS gives out credentials that a policy restricts. */
-async function namesMissingRights(setup: Setup): Promise<void> {
+async function namesMissingPermissions(setup: Setup): Promise<void> {
   const { endpoint, accessKeyId, secretAccessKey, region } = setup.server;
   const sts = new AwsClient({ accessKeyId, secretAccessKey, region, service: 'sts', retries: 0 });
-  const rights = ['PutObject', 'GetObject', 'DeleteObject', 'ListBucket', 'ListBucketMultipartUploads'];
-  for (const missing of rights) {
-    const Action = rights.filter((right) => right !== missing).map((right) => `s3:${right}`);
+  const permissions = ['PutObject', 'GetObject', 'DeleteObject', 'ListBucket', 'ListBucketMultipartUploads'];
+  for (const missing of permissions) {
+    const Action = permissions.filter((right) => right !== missing).map((right) => `s3:${right}`);
     const Policy = JSON.stringify({
       Version: '2012-10-17',
       Statement: [{ Effect: 'Allow', Action, Resource: ['arn:aws:s3:::*'] }],
@@ -227,7 +227,10 @@ const CASES: Record<string, (setup: Setup) => Promise<void>> = {
   'lets doctor name each mistake once': namesMistakes,
   'holds backups, and passes doctor': runsCommands,
 };
-const MINIO_CASES = { 'lets doctor name missing rights': namesMissingRights, 'accepts an assumed role': assumesRole };
+const MINIO_CASES = {
+  'lets doctor name missing rights': namesMissingPermissions,
+  'accepts an assumed role': assumesRole,
+};
 
 for (const name of S3_SERVERS) {
   test(`the object store works with a ${name} bucket`, async (parent) => {

@@ -202,8 +202,10 @@ describe('an attached topic', () => {
   });
 
   it('cannot be created with topic permissions alone, or by a topology', async () => {
-    const rights = { principal: 'User:creator', host: '*', operation: 'all', permission: 'allow' } as const;
-    await client.admin().createAcls([{ ...rights, resourceType: 'topic', resourceName: '*', patternType: 'literal' }]);
+    const permissions = { principal: 'User:creator', host: '*', operation: 'all', permission: 'allow' } as const;
+    await client
+      .admin()
+      .createAcls([{ ...permissions, resourceType: 'topic', resourceName: '*', patternType: 'literal' }]);
     const sasl = { mechanism: 'PLAIN', username: 'creator', password: 'right' } as const;
     await using creator = new Client({ brokers: address('SASL_PLAINTEXT'), sasl });
     const configs = { [ATTACHMENT]: attachment };

@@ -31,7 +31,7 @@ import type { RequestAudit } from '../audit/request-audit.ts';
 import type { ClientQuotas, RequestUsage } from '../quotas/client-quotas.ts';
 import { throttleOnArrival, throttleResponse, throttleWrite } from '../quotas/throttle-response.ts';
 import { cancellationOf } from './cancellation.ts';
-import { checkRights, merge } from './check-rights.ts';
+import { checkPermissions, merge } from './check-permissions.ts';
 import { errorResponse } from './error-response.ts';
 import { type CheckedRequest, CLOSE, type Handler, NO_REPLY, type Outcome, type RequestContext } from './handler.ts';
 import type { HandlerFailures } from './handler-failures.ts';
@@ -277,7 +277,7 @@ class Dispatch {
       const access = accessControl?.accessOf(connection) ?? FULL_ACCESS;
       const isLimited = accessControl !== undefined && access !== FULL_ACCESS;
       const checked = isLimited
-        ? checkRights(handler, request.body, header.apiVersion, { access, topicName: accessControl.topicName })
+        ? checkPermissions(handler, request.body, header.apiVersion, { access, topicName: accessControl.topicName })
         : { request: request.body, denied: undefined };
       const cancellation = cancellationOf(connection);
       const context: RequestContext = { header, connection, cancellation, access, usage, needsRequestUntil: undefined };

@@ -15,7 +15,7 @@ import type { FastPathConnection, FastPathHandler } from '../../connections/conn
 import type { ReplySlot } from '../../connections/reply-queue.ts';
 import type { RequestUsage } from '../quotas/client-quotas.ts';
 import { throttleOnArrival, throttleWrite } from '../quotas/throttle-response.ts';
-import { hasAllRights } from './check-rights.ts';
+import { hasAllPermissions } from './check-permissions.ts';
 import { describeRequest } from './describe-request.ts';
 import type { DispatchDependencies, DispatchOptions } from './dispatch.ts';
 import type { FastPathRequest, Handler } from './handler.ts';
@@ -122,8 +122,8 @@ class FastPathDispatch implements FastPathRequest {
 
   isAuthorized(request: unknown): boolean {
     if (this.access === FULL_ACCESS) return true;
-    const { rights } = this.#handlersByKey.get(this.apiKey)!;
-    return hasAllRights(rights, request, this.access, this.#options.accessControl!.topicName);
+    const { permissions } = this.#handlersByKey.get(this.apiKey)!;
+    return hasAllPermissions(permissions, request, this.access, this.#options.accessControl!.topicName);
   }
 
   describe(): string {

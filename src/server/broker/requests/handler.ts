@@ -7,7 +7,7 @@ import type { Reply, ReplySlot } from '../../connections/reply-queue.ts';
 import type { Cancellation } from '../../replication/reads/fetch-partitions.ts';
 import type { RequestUsage } from '../quotas/client-quotas.ts';
 import type { RequestErrors } from './request-errors.ts';
-import type { Rights } from './rights.ts';
+import type { RequiredPermissions } from './required-permissions.ts';
 
 export interface RequestHeader {
   readonly apiKey: number;
@@ -59,7 +59,7 @@ export type Outcome<Response> = Response | typeof NO_REPLY | typeof CLOSE;
  */
 export interface Handler {
   readonly api: Api;
-  readonly rights: Rights;
+  readonly permissions: RequiredPermissions;
   readonly traits: HandlerTraits;
   handle(request: unknown, context: RequestContext): Outcome<unknown> | Promise<Outcome<unknown>>;
 }
@@ -120,7 +120,7 @@ export interface HandlerTraits<Request = never> {
 
 export function handler<Req extends Fields, Res extends Fields>(
   api: Api<Req, Res>,
-  rights: Rights,
+  permissions: RequiredPermissions,
   handle: (
     request: DecodedFields<Req>,
     context: RequestContext,
@@ -128,5 +128,5 @@ export function handler<Req extends Fields, Res extends Fields>(
   traits: HandlerTraits<DecodedFields<Req>> = {},
 ): Handler {
   // Dispatch does not know these types. It is still safe, because it decodes and encodes with the same `api`.
-  return { api, rights, traits, handle: handle as Handler['handle'] } as unknown as Handler;
+  return { api, permissions, traits, handle: handle as Handler['handle'] } as unknown as Handler;
 }

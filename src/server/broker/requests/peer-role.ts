@@ -25,7 +25,7 @@ export function peerRoleOf(handler: Handler, request: unknown, access: Access): 
 }
 
 /** Kafka brokers identify themselves like Kafka clients, so the software name alone is not enough. */
-function isSentByNodes({ api, rights, traits }: Handler, request: unknown): boolean {
+function isSentByNodes({ api, permissions, traits }: Handler, request: unknown): boolean {
   switch (api.key) {
     case apiVersions.key:
       return (request as ApiVersionsRequest).clientSoftwareName === NODE_SOFTWARE.clientSoftwareName;
@@ -37,7 +37,8 @@ function isSentByNodes({ api, rights, traits }: Handler, request: unknown): bool
       return (request as AddPartitionsToTxnRequest).transactions.length > 0;
     default:
       return (
-        traits.interBroker === true || (typeof rights !== 'string' && rights[0]?.operation === Operation.clusterAction)
+        traits.interBroker === true ||
+        (typeof permissions !== 'string' && permissions[0]?.operation === Operation.clusterAction)
       );
   }
 }

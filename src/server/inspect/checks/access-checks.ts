@@ -74,7 +74,7 @@ function aclCommand(verb: string, acl: Acl): Command {
 }
 
 /** Warns if the user cannot describe the cluster and its configs, because some checks are then incomplete. */
-export async function checkClusterRights(cluster: Cluster, findings: Findings): Promise<void> {
+export async function checkClusterPermissions(cluster: Cluster, findings: Findings): Promise<void> {
   const allowed = await allowedClusterOperations(cluster);
   if (allowed.includes('describe') && allowed.includes('describeConfigs')) return;
   const message = 'this user lacks permission to describe the cluster and its configs, so some checks are incomplete';
@@ -88,7 +88,7 @@ export async function checkUsedResources(
   { topic: topics, group: groups }: UsedResources,
   findings: Findings,
 ): Promise<void> {
-  for (const topic of topics) await checkTopicRights(cluster, topic, findings);
+  for (const topic of topics) await checkTopicPermissions(cluster, topic, findings);
   for (const group of groups) {
     if (await mayReadGroup(cluster, group)) findings.ok('rights', `this user may use the group ${group}`);
     else {
@@ -98,7 +98,7 @@ export async function checkUsedResources(
   }
 }
 
-async function checkTopicRights(cluster: Cluster, topic: string, findings: Findings): Promise<void> {
+async function checkTopicPermissions(cluster: Cluster, topic: string, findings: Findings): Promise<void> {
   const allowed = await allowedTopicOperations(cluster, topic).catch((error: unknown): OperationName[] | undefined => {
     if (error instanceof SluiceError && error.code === 'TOPIC_AUTHORIZATION_FAILED') return [];
     if (error instanceof SluiceError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined;

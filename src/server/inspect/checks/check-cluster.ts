@@ -17,7 +17,7 @@ import { readMinIsr } from '../cluster/min-isr.ts';
 import { readAddingReplicas } from '../partition-health.ts';
 import {
   checkAclNames,
-  checkClusterRights,
+  checkClusterPermissions,
   checkOpenListeners,
   checkUsedResources,
   type UsedResources,
@@ -141,7 +141,7 @@ export async function checkCluster(
   const mayCommit = (): boolean => !blocked.some(({ topic }) => topic === OFFSETS_TOPIC);
   const checks: Check[] = [
     ['quorum', async () => (quorum.kind === 'led' ? checkObservers(admin, quorum, nodes, findings) : undefined)],
-    ['rights', () => checkClusterRights(cluster, findings)],
+    ['rights', () => checkClusterPermissions(cluster, findings)],
     ['rights', () => checkUsedResources(cluster, used, findings)],
     ['partitions', checkReplicas],
     ...brokers.flatMap((id): Check[] => [

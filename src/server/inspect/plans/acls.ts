@@ -11,7 +11,7 @@ import { WILDCARD } from '../../../common/security/acl-types.ts';
 import { creationProblem } from '../../../common/security/acl-validation.ts';
 import { listedGroups } from '../cluster/all-groups.ts';
 import { readAuthorizerOptions } from '../cluster/authorizer-options.ts';
-import { aclsAfter, type Login, lockoutWarnings, missingAlterRight } from './cluster-access.ts';
+import { aclsAfter, type Login, lockoutWarnings, missingAlterPermission } from './cluster-access.ts';
 import { idsOf } from './data-loss.ts';
 import { whoLosesPermissions } from './lost-permissions.ts';
 import type { Plan } from './plan.ts';
@@ -45,7 +45,7 @@ export async function planAclChange(cluster: Cluster, { created = [], deleted = 
       ...new Set(created.flatMap(starWarnings)),
       ...[...names].flatMap((name) => unknownUserWarnings(name, users)),
     ],
-    refusal: (await missingAlterRight(cluster)) ?? whyInvalid(acls, { created, deleted }),
+    refusal: (await missingAlterPermission(cluster)) ?? whyInvalid(acls, { created, deleted }),
   };
 }
 

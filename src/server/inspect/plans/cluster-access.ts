@@ -28,7 +28,7 @@ export interface AccessChange {
 const WAY_BACK = 'To regain access, see "If you are locked out" in docs/security.md.';
 
 /** Returns the `refusal` for a user or ACL change, which brokers cannot validate without applying it. */
-export async function missingAlterRight(cluster: Cluster): Promise<string | undefined> {
+export async function missingAlterPermission(cluster: Cluster): Promise<string | undefined> {
   const allowed = await allowedClusterOperations(cluster).catch(recoverWith(undefined));
   return allowed?.includes('alter') === false ? 'you lack the Alter permission on the cluster' : undefined;
 }
@@ -51,8 +51,8 @@ export async function lockoutWarnings(
   change: AccessChange,
 ): Promise<string[]> {
   const { createdAcls = [], deletedAcls = [], deletedLogins = [] } = change;
-  const changesRights = [...createdAcls, ...deletedAcls].some(({ resourceType }) => resourceType === 'cluster');
-  if (!changesRights && deletedLogins.length === 0) return [];
+  const changesPermissions = [...createdAcls, ...deletedAcls].some(({ resourceType }) => resourceType === 'cluster');
+  if (!changesPermissions && deletedLogins.length === 0) return [];
   const own = ownLogin(cluster);
   const [acls, options] = await Promise.all([
     new Admin(cluster).describeAcls({ resourceType: 'cluster' }).catch(recoverWith(undefined)),

@@ -7,7 +7,7 @@ import { Admin } from '../../../client/public/admin/admin.ts';
 import { availableBrokers } from '../../../client/public/admin/cluster-state.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../../common/base/units.ts';
-import { missingAlterRight } from './cluster-access.ts';
+import { missingAlterPermission } from './cluster-access.ts';
 import { whoLosesData } from './data-loss.ts';
 import type { Plan } from './plan.ts';
 import { withRejectedParts } from './refusals.ts';
@@ -40,7 +40,7 @@ export async function planElection(
       truncated,
       'An out-of-sync replica becomes the leader, and the acknowledged records that it does not have are lost',
     ),
-    refusal: await missingAlterRight(cluster),
+    refusal: await missingAlterPermission(cluster),
   };
   const problem = unclean ? 'no replica is available for' : 'the preferred replica is not in sync for';
   const reasons = stuck.length === 0 ? [] : [`${problem} ${formatPartitions(stuck)}`];
@@ -80,7 +80,7 @@ export async function planUnregistration(cluster: Cluster, id: BrokerId): Promis
       offline,
       `Broker ${id} may have the only copy of some records. Until it returns, clients can no longer read or write`,
     ),
-    refusal: await missingAlterRight(cluster),
+    refusal: await missingAlterPermission(cluster),
   };
 }
 

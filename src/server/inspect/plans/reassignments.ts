@@ -9,7 +9,7 @@ import { recoverWith } from '../../../common/base/errors.ts';
 import { formatBytes, formatCounted } from '../../../common/base/text/quantities.ts';
 import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { readMinIsr } from '../cluster/min-isr.ts';
-import { missingAlterRight } from './cluster-access.ts';
+import { missingAlterPermission } from './cluster-access.ts';
 import type { Plan } from './plan.ts';
 
 const BALANCER_WARNING =
@@ -50,7 +50,7 @@ async function whyInvalid(cluster: Cluster, moves: readonly PlannedMove[]): Prom
     const unknown = target.find((id) => !known.has(id) && !replicas.includes(id));
     if (unknown !== undefined) return `there is no broker ${unknown}`;
   }
-  return missingAlterRight(cluster);
+  return missingAlterPermission(cluster);
 }
 
 export function dropsReplicas({ replicas, target }: PlannedMove): boolean {

@@ -54,7 +54,7 @@ export async function planTopicDeletion(cluster: Cluster, given: readonly string
   const [rangeOf, readers, missing, reasons] = await Promise.all([
     readLogRanges(cluster, all),
     readersOf(cluster, names),
-    missingDeleteRight(cluster, names),
+    missingDeletePermission(cluster, names),
     whyUndeletable(cluster, names, [...existing.keys()]).catch(recoverWith([])),
   ]);
   const losses = all.map((each) => ({ ...each, cause: 'topicDeletion' as const }));
@@ -123,7 +123,7 @@ export async function planRecordDeletion(cluster: Cluster, deletions: readonly D
   const [rangeOf, fixed, missing] = await Promise.all([
     readLogRanges(cluster, deletions),
     whyUntrimmable(cluster, topics).catch(recoverWith(new Map<string, string>())),
-    missingDeleteRight(cluster, topics),
+    missingDeletePermission(cluster, topics),
   ]);
   const isBeyondEnd = (each: DeleteRecordsRequest): boolean =>
     each.before !== 'latest' && each.before > (rangeOf(each)?.end ?? Number.POSITIVE_INFINITY);
@@ -183,7 +183,7 @@ async function whyUntrimmable(cluster: Cluster, topics: readonly string[]): Prom
 }
 
 /** Brokers have no dry run for deletions, so check the permission instead. */
-async function missingDeleteRight(cluster: Cluster, topics: readonly string[]): Promise<string | undefined> {
+async function missingDeletePermission(cluster: Cluster, topics: readonly string[]): Promise<string | undefined> {
   const denied: string[] = [];
   for (const topic of [...new Set(topics)].slice(0, MAX_CHECKED_TOPICS)) {
     const allowed = await allowedTopicOperations(cluster, topic).catch(recoverWith(undefined));

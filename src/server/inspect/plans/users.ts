@@ -4,7 +4,7 @@ import { Admin } from '../../../client/public/admin/admin.ts';
 import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { SCRAM_MECHANISMS } from '../../../common/security/sasl/scram-keys.ts';
-import { hasLogin, type Login, lockoutWarnings, missingAlterRight, ownLogin } from './cluster-access.ts';
+import { hasLogin, type Login, lockoutWarnings, missingAlterPermission, ownLogin } from './cluster-access.ts';
 import type { Plan } from './plan.ts';
 
 export interface PasswordPlan extends Plan {
@@ -35,7 +35,7 @@ export async function planPassword(cluster: Cluster, login: Login): Promise<Pass
     action: existing?.length === 0 ? `create the user ${name}` : change,
     targets: [{ name, mechanism }],
     warnings: [...spaceWarnings(name), ...warnings],
-    refusal: await missingAlterRight(cluster),
+    refusal: await missingAlterPermission(cluster),
     replaces,
   };
 }
@@ -67,7 +67,7 @@ export async function planUserDeletion(cluster: Cluster, name: string, mechanism
       ...(kept === undefined || users === undefined ? [] : [`The password for ${kept.mechanism} still works.`]),
     ],
     warnings,
-    refusal: await missingAlterRight(cluster),
+    refusal: await missingAlterPermission(cluster),
   };
 }
 

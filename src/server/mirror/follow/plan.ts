@@ -22,7 +22,7 @@ import { attempt, attemptEach, failuresOf, hasCode, isDenied, type Problems, pro
 import { type OpenRegistry, planSchemas, schemaConflicts } from './schemas.ts';
 import { readGroupConfigs, readProgress } from './share-groups.ts';
 import { readSourceTopics, type SourceTopics } from './source-topics.ts';
-import { missingRight, readConfigs } from './topic-configs.ts';
+import { missingPermission, readConfigs } from './topic-configs.ts';
 import { newTopic, sortTopics } from './topics.ts';
 import { unknownTopics } from './unknown-names.ts';
 
@@ -105,7 +105,8 @@ export class Planner {
     const exact = unmatched.filter((pattern) => !pattern.includes('*'));
     if (exact.length === 0) return;
     for (const { name, errorCode } of (await source.retrying(signal, () => source.fetchMetadata(exact))).topics)
-      if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.#missingRights.push(missingRight(name!, 'Read'));
+      if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+        this.#missingRights.push(missingPermission(name!, 'Read'));
   }
 
   async #measure(selected: readonly TopicInfo[]): Promise<MirrorPlan['topics']> {
@@ -121,7 +122,7 @@ export class Planner {
           measured.set(topic.name, await measureTopic(job, topic, sizes));
         } catch (error) {
           if (!isDenied(error)) throw error;
-          this.#missingRights.push(missingRight(topic.name, 'Read'));
+          this.#missingRights.push(missingPermission(topic.name, 'Read'));
         }
         return [];
       },

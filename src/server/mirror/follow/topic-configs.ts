@@ -96,14 +96,14 @@ export async function readConfigs({ source, signal, mirror, clock }: MirrorJob, 
     await TurnBudget.of(clock).map('reading the configs of a mirror', outcomes, (each) => {
       if (each.ok || hasCode(each.error, 'UNSUPPORTED_VERSION', 'INVALID_REQUEST', 'POLICY_VIOLATION'))
         wanted.set(each.name, wantedConfigs(each.name, each.entries, mirror.configs));
-      else if (isDenied(each.error)) denied.push(missingRight(each.name, 'DescribeConfigs'));
+      else if (isDenied(each.error)) denied.push(missingPermission(each.name, 'DescribeConfigs'));
       else failed.push(problemOf(each.name, each.error));
     });
   }
   return { wanted, denied, failed };
 }
 
-export function missingRight(topic: string, operation: string): MirrorProblem {
+export function missingPermission(topic: string, operation: string): MirrorProblem {
   const other = topic === SCHEMAS_TOPIC ? 'use --from-registry or --no-schemas' : 'exclude the topic with --exclude';
   const message = `the mirror's user lacks ${operation} permission on topic ${topic}`;
   return { subject: topic, message, remedy: `Grant the permission on the source cluster, or ${other}.` };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { FULL_ACCESS } from '../../../common/security/access.ts';
 import { Operation } from '../../../common/security/operations.ts';
-import { checkRight } from '../../registry/routes/route.ts';
+import { checkPermission } from '../../registry/routes/route.ts';
 import { subjectAccess } from './subject-access.ts';
 
 it('names the ACL that a denied user lacks', () => {
@@ -17,6 +17,6 @@ it('names the ACL that a denied user lacks', () => {
     [Operation.alterConfigs, ':.test:', /It needs AlterConfigs on the cluster\.$/],
     [Operation.describeConfigs, null, /It needs DescribeConfigs on the cluster\.$/],
   ] as const) {
-    assert.throws(() => checkRight(access, operation, scope), { code: 40301, message });
+    assert.throws(() => checkPermission(access, operation, scope), { code: 40301, message });
   }
 });

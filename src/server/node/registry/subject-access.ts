@@ -5,7 +5,7 @@ import { clipText } from '../../../common/base/text/clip-text.ts';
 import { type Access, FULL_ACCESS } from '../../../common/security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../common/security/acl-types.ts';
 import { Operation } from '../../../common/security/operations.ts';
-import { OPEN_ACCESS, type RegistryAccess, titleOf } from '../../registry/rights.ts';
+import { OPEN_ACCESS, type RegistryAccess, titleOf } from '../../registry/permissions.ts';
 
 const READS: ReadonlySet<Operation> = new Set([Operation.read, Operation.describe, Operation.describeConfigs]);
 /** A context's config and mode apply to all its subjects. */
@@ -14,16 +14,16 @@ const WHOLE_CONTEXT = /^:\.[^:]*:?$/;
 export function subjectAccess(access: Access): RegistryAccess {
   if (access === FULL_ACCESS) return OPEN_ACCESS;
   return {
-    allows: (operation, subject) => access.allows(...rightFor(operation, subject)),
-    has: (operation, subject) => access.has(...rightFor(operation, subject)),
+    allows: (operation, subject) => access.allows(...permissionFor(operation, subject)),
+    has: (operation, subject) => access.has(...permissionFor(operation, subject)),
     aclFor(operation, subject) {
-      const [needed, type, name] = rightFor(operation, subject);
+      const [needed, type, name] = permissionFor(operation, subject);
       return `${titleOf(needed)} on the ${type === ResourceType.cluster ? 'cluster' : `topic ${clipText(name)}`}`;
     },
   };
 }
 
-function rightFor(operation: Operation, subject: string | undefined): [Operation, ResourceType, string] {
+function permissionFor(operation: Operation, subject: string | undefined): [Operation, ResourceType, string] {
   const isRead = READS.has(operation);
   if (subject === undefined || WHOLE_CONTEXT.test(subject))
     return [isRead ? Operation.describeConfigs : Operation.alterConfigs, ResourceType.cluster, CLUSTER_NAME];

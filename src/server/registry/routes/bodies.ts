@@ -9,7 +9,7 @@ import { badRequest, invalidSchema, RegistryCode, RegistryError } from '../error
 import { LATEST_VERSION, referencedSubject } from '../operations/references.ts';
 import { LEVELS, MODES } from '../operations/settings.ts';
 import { MAX_SCHEMA_ID, type OtherFields, type SchemaContent, type SchemaReference } from '../store/registry-state.ts';
-import { type Call, checkRight } from './route.ts';
+import { type Call, checkPermission } from './route.ts';
 
 export const SCHEMA_TYPES = ['JSON', 'PROTOBUF', 'AVRO'];
 
@@ -57,7 +57,7 @@ export function contentOf({ body, access, subject }: Pick<Call, 'body' | 'access
   for (const name of parts)
     if (!isContractPart(body[name])) throw invalidSchema(`The field "${name}" must be ${CONTRACT.expected}.`);
   const references = referencesOf(body.references ?? []);
-  for (const reference of references) checkRight(access, Operation.read, referencedSubject(subject, reference));
+  for (const reference of references) checkPermission(access, Operation.read, referencedSubject(subject, reference));
   const otherFields = parts.length === 0 ? undefined : Object.fromEntries(parts.map((name) => [name, body[name]]));
   return { schemaType, schema, references, otherFields };
 }

@@ -7,15 +7,15 @@ import type { Params, RoutePattern } from '../../http/router.ts';
 import type { SchemaChecker } from '../checker/schema-checker.ts';
 import { RegistryCode, RegistryError } from '../errors.ts';
 import type { Scope } from '../operations/settings.ts';
-import { type RegistryAccess, type Right, titleOf } from '../rights.ts';
+import { type RegistryAccess, type RegistryPermission, titleOf } from '../permissions.ts';
 import type { OtherFields, RegistryState } from '../store/registry-state.ts';
 import type { SchemaStore } from '../store/schema-store.ts';
 
 export interface Route extends RoutePattern {
   /** Null if every user may use the route. */
-  readonly right: Right | null;
+  readonly permission: RegistryPermission | null;
   /** An alternative operation on the subject that suffices for some requests. */
-  readonly lesserRight?: { readonly operation: Operation; readonly isEnoughFor: (call: Call) => boolean };
+  readonly lesserPermission?: { readonly operation: Operation; readonly isEnoughFor: (call: Call) => boolean };
   /** The path names a subject rather than a context, and an alias is resolved to its target. */
   readonly isOfSubject?: true;
   /** The route is served from the cache as is. All other routes run after the cache has caught up with the leader. */
@@ -44,7 +44,7 @@ export interface Call {
   readonly body: OtherFields;
 }
 
-export function checkRight(access: RegistryAccess, operation: Operation, scope: Scope): void {
+export function checkPermission(access: RegistryAccess, operation: Operation, scope: Scope): void {
   if (access.allows(operation, scope ?? undefined)) return;
   const target = scope === null ? 'the registry' : `Subject: ${clipText(scope)}`;
   const acl = access.aclFor?.(operation, scope ?? undefined);

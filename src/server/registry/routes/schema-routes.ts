@@ -6,8 +6,8 @@ import { Download } from '../../http/responses.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import { RegistryCode, RegistryError, schemaNotFound } from '../errors.ts';
 import { liveOf } from '../operations/versions.ts';
+import type { RegistryPermission } from '../permissions.ts';
 import { REGISTRY_JSON } from '../responses.ts';
-import type { Right } from '../rights.ts';
 import type { SchemaVersion } from '../store/registry-state.ts';
 import { contextOf, DEFAULT_CONTEXT, qualify } from '../store/subjects.ts';
 import { SCHEMA_TYPES } from './bodies.ts';
@@ -16,17 +16,17 @@ import { flag, pageOf, prefixFilter } from './parameters.ts';
 import type { Call, Route } from './route.ts';
 
 const CHUNK_CHARACTERS = 64 * 1024;
-const right: Right = { operation: Operation.read, on: 'results' };
+const permission: RegistryPermission = { operation: Operation.read, on: 'results' };
 
 export const SCHEMA_ROUTES: readonly Route[] = [
-  { method: 'GET', path: '/schemas/ids/:id', right, skipsCatchUp: true, handle: getSchema },
-  { method: 'GET', path: '/schemas/guids/:guid', right, skipsCatchUp: true, handle: getSchema },
-  { method: 'GET', path: '/schemas/ids/:id/schema', right, skipsCatchUp: true, handle: getText },
-  { method: 'GET', path: '/schemas/ids/:id/subjects', right, handle: listSubjects },
-  { method: 'GET', path: '/schemas/ids/:id/versions', right, handle: listVersions },
-  { method: 'GET', path: '/schemas/guids/:guid/ids', right, handle: listIds },
-  { method: 'GET', path: '/schemas/types', right: null, skipsCatchUp: true, handle: () => SCHEMA_TYPES },
-  { method: 'GET', path: '/schemas', right, handle: listSchemas },
+  { method: 'GET', path: '/schemas/ids/:id', permission, skipsCatchUp: true, handle: getSchema },
+  { method: 'GET', path: '/schemas/guids/:guid', permission, skipsCatchUp: true, handle: getSchema },
+  { method: 'GET', path: '/schemas/ids/:id/schema', permission, skipsCatchUp: true, handle: getText },
+  { method: 'GET', path: '/schemas/ids/:id/subjects', permission, handle: listSubjects },
+  { method: 'GET', path: '/schemas/ids/:id/versions', permission, handle: listVersions },
+  { method: 'GET', path: '/schemas/guids/:guid/ids', permission, handle: listIds },
+  { method: 'GET', path: '/schemas/types', permission: null, skipsCatchUp: true, handle: () => SCHEMA_TYPES },
+  { method: 'GET', path: '/schemas', permission, handle: listSchemas },
 ];
 
 async function getSchema(call: Call): Promise<object> {

@@ -4,33 +4,38 @@ import { Operation } from '../../../common/security/operations.ts';
 import { sendCommand } from '../commands.ts';
 import { RegistryCode, RegistryError } from '../errors.ts';
 import { effectiveConfig, effectiveMode, ownConfig } from '../operations/settings.ts';
-import type { Right } from '../rights.ts';
+import type { RegistryPermission } from '../permissions.ts';
 import { contextOf, DEFAULT_CONTEXT } from '../store/subjects.ts';
 import { configUpdateOf, modeOf } from './bodies.ts';
 import { checkScope, contextNamed, flag, pageOf, scopeOf } from './parameters.ts';
-import { type Call, checkRight, type Route } from './route.ts';
+import { type Call, checkPermission, type Route } from './route.ts';
 
-const DESCRIBE: Right = { operation: Operation.describeConfigs, on: 'target' };
-const ALTER: Right = { operation: Operation.alterConfigs, on: 'target' };
+const DESCRIBE: RegistryPermission = { operation: Operation.describeConfigs, on: 'target' };
+const ALTER: RegistryPermission = { operation: Operation.alterConfigs, on: 'target' };
 /** @kafkajs/confluent-schema-registry sets a subject's compatibility level after its first registration. */
 const CONFIRM = { operation: Operation.write, isEnoughFor: confirmsLevel };
 
 export const SETTING_ROUTES: readonly Route[] = [
   ...['/config', '/config/:subject'].flatMap((path): Route[] => [
-    { method: 'GET', path, right: DESCRIBE, handle: getConfig },
-    { method: 'PUT', path, right: ALTER, lesserRight: CONFIRM, handle: updateConfig },
-    { method: 'DELETE', path, right: ALTER, handle: (call) => remove(call, 'deleteConfig') },
+    { method: 'GET', path, permission: DESCRIBE, handle: getConfig },
+    { method: 'PUT', path, permission: ALTER, lesserPermission: CONFIRM, handle: updateConfig },
+    { method: 'DELETE', path, permission: ALTER, handle: (call) => remove(call, 'deleteConfig') },
   ]),
   ...['/mode', '/mode/:subject'].flatMap((path): Route[] => [
-    { method: 'GET', path, right: DESCRIBE, handle: getMode },
-    { method: 'PUT', path, right: ALTER, handle: setMode },
-    { method: 'DELETE', path, right: ALTER, handle: (call) => remove(call, 'deleteMode') },
+    { method: 'GET', path, permission: DESCRIBE, handle: getMode },
+    { method: 'PUT', path, permission: ALTER, handle: setMode },
+    { method: 'DELETE', path, permission: ALTER, handle: (call) => remove(call, 'deleteMode') },
   ]),
-  { method: 'GET', path: '/contexts', right: { operation: Operation.describe, on: 'results' }, handle: listContexts },
-  { method: 'DELETE', path: '/contexts/:context', right: ALTER, handle: deleteContext },
-  { method: 'GET', path: '/', right: null, skipsCatchUp: true, handle: () => ({}) },
-  { method: 'POST', path: '/', right: null, skipsCatchUp: true, handle: () => ({}) },
-  { method: 'GET', path: '/v1/metadata/id', right: null, skipsCatchUp: true, handle: describeCluster },
+  {
+    method: 'GET',
+    path: '/contexts',
+    permission: { operation: Operation.describe, on: 'results' },
+    handle: listContexts,
+  },
+  { method: 'DELETE', path: '/contexts/:context', permission: ALTER, handle: deleteContext },
+  { method: 'GET', path: '/', permission: null, skipsCatchUp: true, handle: () => ({}) },
+  { method: 'POST', path: '/', permission: null, skipsCatchUp: true, handle: () => ({}) },
+  { method: 'GET', path: '/v1/metadata/id', permission: null, skipsCatchUp: true, handle: describeCluster },
 ];
 
 function inherits(call: Call): boolean {
@@ -79,7 +84,7 @@ function setMode(call: Call): Promise<unknown> {
   const { store, scope, access } = call;
   checkScope(scope);
   const mode = modeOf(call);
-  if (mode === 'IMPORT') checkRight(access, Operation.alterConfigs, null);
+  if (mode === 'IMPORT') checkPermission(access, Operation.alterConfigs, null);
   return sendCommand(store, { type: 'setMode', subject: scope, mode, force: flag(call, 'force') });
 }
 

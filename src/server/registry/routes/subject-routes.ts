@@ -14,14 +14,19 @@ import { contextOf, DEFAULT_CONTEXT, qualify } from '../store/subjects.ts';
 import { contentOf, givenNumber } from './bodies.ts';
 import { bareSchema, formattedText, versionEntity } from './entities.ts';
 import { checkSubject, flag, pageOf, prefixFilter, versionOf } from './parameters.ts';
-import { type Call, checkRight, type Route } from './route.ts';
+import { type Call, checkPermission, type Route } from './route.ts';
 
 const SUBJECT = '/subjects/:subject';
 const VERSION = `${SUBJECT}/versions/:version`;
 const GUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
 export const SUBJECT_ROUTES: readonly Route[] = [
-  { method: 'GET', path: '/subjects', right: { operation: Operation.describe, on: 'results' }, handle: listSubjects },
+  {
+    method: 'GET',
+    path: '/subjects',
+    permission: { operation: Operation.describe, on: 'results' },
+    handle: listSubjects,
+  },
   ofSubject('POST', SUBJECT, Operation.read, lookUp),
   ofSubject('DELETE', SUBJECT, Operation.delete, deleteSubject),
   ofSubject('GET', `${SUBJECT}/versions`, Operation.describe, listVersions),
@@ -36,7 +41,7 @@ export const SUBJECT_ROUTES: readonly Route[] = [
 ];
 
 function ofSubject(method: Route['method'], path: string, operation: Operation, handle: Route['handle']): Route {
-  return { method, path, right: { operation, on: 'target' }, isOfSubject: true, handle };
+  return { method, path, permission: { operation, on: 'target' }, isOfSubject: true, handle };
 }
 
 function listSubjects(call: Call): string[] {
@@ -73,7 +78,7 @@ function register(call: Call): Promise<unknown> {
   // An explicit ID uses up all lower IDs in the context. Exempt existing IDs, which clients echo from versions they
   // have read.
   if (id !== undefined && !liveOf(state.versions(subject)).some((each) => each.id === id)) {
-    checkRight(access, Operation.alterConfigs, null);
+    checkPermission(access, Operation.alterConfigs, null);
   }
   return sendCommand(store, {
     type: 'register',

@@ -8,7 +8,7 @@
  * Every request other than GET has the content type `application/json`, except for file imports. Mutations without a
  * result return `{}`.
  */
-import type { Rights } from '../../../common/security/user-rights.ts';
+import type { UserPermissions } from '../../../common/security/user-permissions.ts';
 
 /** The body of every response with a status of 400 or above. */
 export interface ErrorResponse {
@@ -890,10 +890,10 @@ export interface SaveUserRequest {
 }
 
 /** `POST /api/users/rights` creates the ACLs of `grant`, and then deletes those of `revoke`. Other ACLs stay. */
-export interface ChangeRightsRequest {
+export interface ChangePermissionsRequest {
   readonly name: string;
-  readonly grant: Rights;
-  readonly revoke: Rights;
+  readonly grant: UserPermissions;
+  readonly revoke: UserPermissions;
 }
 
 /** The body of `DELETE /api/users`. */

@@ -10,7 +10,7 @@ import type {
   AddJobRequest,
   AddPartitionsRequest,
   ChangeConfigsRequest,
-  ChangeRightsRequest,
+  ChangePermissionsRequest,
   ConfigResourceType,
   CreateQueueRequest,
   CreateTopicRequest,
@@ -277,10 +277,10 @@ export class EquivalentCommands {
   }
 
   /** Returns one command for the granted permissions and one for the revoked ones, omitting either if it is empty. */
-  changeRights({ name, grant, revoke }: ChangeRightsRequest): string[] {
-    return Object.entries({ 'acls create': grant, 'acls delete': revoke }).flatMap(([verb, rights]) => {
-      const options = Object.entries(rights).flatMap(([right, names]) =>
-        names.map((each): Option => [`--${dashed(right)}`, each]),
+  changePermissions({ name, grant, revoke }: ChangePermissionsRequest): string[] {
+    return Object.entries({ 'acls create': grant, 'acls delete': revoke }).flatMap(([verb, permissions]) => {
+      const options = Object.entries(permissions).flatMap(([permission, names]) =>
+        names.map((each): Option => [`--${dashed(permission)}`, each]),
       );
       return options.length === 0 ? [] : [this.#command(verb, undefined, [userOption(`User:${name}`), ...options])];
     });

@@ -12,7 +12,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 const DISABLED = { errorCode: ErrorCode.SECURITY_DISABLED, errorMessage: 'No authorizer is configured on the broker.' };
 

@@ -7,7 +7,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { errorForVersion } from '../producer-errors.ts';
-import { onGroup, onTransactionalId } from '../rights.ts';
+import { onGroup, onTransactionalId } from '../required-permissions.ts';
 
 /** Producers with a later version of the transaction protocol do not send this request. */
 const CLIENT_VERSION = 0;

@@ -9,7 +9,7 @@ import { EntityType } from '../../../../common/security/quotas/quota-names.ts';
 import { type ResolveHost, resolveHost } from '../../own-address.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleAlterClientQuotas = ({ controller }: BrokerServices) =>
   handler(

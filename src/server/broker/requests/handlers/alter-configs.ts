@@ -5,7 +5,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { checkBrokerConfigs } from '../check-broker-configs.ts';
 import { handler } from '../handler.ts';
-import { onConfigs } from '../rights.ts';
+import { onConfigs } from '../required-permissions.ts';
 
 export const handleAlterConfigs = (services: BrokerServices) =>
   handler(alterConfigs, [onConfigs(Operation.alterConfigs)], (request) => services.controller.alterConfigs(request), {

@@ -9,7 +9,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import { cordonedDirectories } from '../../../config/cordoned-directories.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 type TopicResult = AlterReplicaLogDirsResponse['results'][number];
 

@@ -18,7 +18,7 @@ import type { BrokerServices } from '../../services.ts';
 import { whyNoShareGroups } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
 import { shareGroupsWithQueues } from '../queue-offsets.ts';
-import { onGroup } from '../rights.ts';
+import { onGroup } from '../required-permissions.ts';
 
 export const handleAlterShareGroupOffsets = (services: BrokerServices) =>
   handler(

@@ -3,7 +3,7 @@ import { alterUserScramCredentials } from '../../../../common/protocol/apis/alte
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleAlterUserScramCredentials = ({ controller }: BrokerServices) =>
   handler(

@@ -4,7 +4,7 @@ import { brokerRegistration } from '../../../../common/protocol/apis/broker-regi
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleBrokerRegistration = (services: BrokerServices) =>
   handler(

@@ -14,7 +14,7 @@ import { withAuthorizedOperations } from '../group-operations.ts';
 import { servesConsumerProtocol } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
 import { limitRepeats } from '../repeat-limit.ts';
-import { onGroups } from '../rights.ts';
+import { onGroups } from '../required-permissions.ts';
 
 export const handleConsumerGroupDescribe = (services: BrokerServices) =>
   handler(

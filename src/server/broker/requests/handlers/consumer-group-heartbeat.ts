@@ -9,7 +9,7 @@ import type { BrokerServices } from '../../services.ts';
 import { groupClientOf } from '../group-client.ts';
 import { servesConsumerProtocol } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
-import { onGroup, onTopics } from '../rights.ts';
+import { onGroup, onTopics } from '../required-permissions.ts';
 
 export const handleConsumerGroupHeartbeat = (services: BrokerServices) =>
   handler(

@@ -3,7 +3,7 @@ import { controllerRegistration } from '../../../../common/protocol/apis/control
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleControllerRegistration = (services: BrokerServices) =>
   handler(

@@ -5,7 +5,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import { withMutationQuota } from '../../quotas/partition-changes.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onTopics } from '../rights.ts';
+import { onTopics } from '../required-permissions.ts';
 
 export const handleCreatePartitions = (services: BrokerServices) =>
   handler(

@@ -5,11 +5,11 @@ import { type CreateTopicsResponse, createTopics } from '../../../../common/prot
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../../common/security/acl-types.ts';
 import { Operation } from '../../../../common/security/operations.ts';
-import { needsClusterRight } from '../../../state/topic-policy.ts';
+import { needsClusterPermission } from '../../../state/topic-policy.ts';
 import { withMutationQuota } from '../../quotas/partition-changes.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onTopics } from '../rights.ts';
+import { onTopics } from '../required-permissions.ts';
 
 /** Metadata takes longer than this to arrive only if this broker is isolated. The topics exist regardless. */
 const MAX_METADATA_WAIT_MS = 2000;
@@ -20,7 +20,7 @@ export const handleCreateTopics = (services: BrokerServices) =>
     [onTopics(Operation.create, 'topics', 'name', { orOnCluster: Operation.create })],
     async (request, context): Promise<CreateTopicsResponse> => {
       const { access } = context;
-      const attaches = request.topics.some(({ configs }) => configs.some(({ name }) => needsClusterRight(name)));
+      const attaches = request.topics.some(({ configs }) => configs.some(({ name }) => needsClusterPermission(name)));
       const mayAttach = attaches && access.allows(Operation.alter, ResourceType.cluster, CLUSTER_NAME);
       const response = await withMutationQuota(context, createTopics.since.quotaError, (quota) =>
         services.controller.createTopics(request, quota, { mayAttach }),

@@ -6,7 +6,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { shareGroupsWithQueues } from '../queue-offsets.ts';
-import { onGroups } from '../rights.ts';
+import { onGroups } from '../required-permissions.ts';
 
 export const handleDeleteGroups = (services: BrokerServices) =>
   handler(deleteGroups, [onGroups(Operation.delete, 'groupsNames')], async (request): Promise<DeleteGroupsResponse> => {

@@ -9,7 +9,7 @@ import { topicConfigsOf } from '../../../metadata/image.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { findLedger } from '../job-requests.ts';
-import { onTopics } from '../rights.ts';
+import { onTopics } from '../required-permissions.ts';
 
 type PartitionResult = DeleteRecordsResponse['topics'][number]['partitions'][number];
 

@@ -12,7 +12,7 @@ import type { ApiError } from '../../../controller/api-error.ts';
 import type { ClientQuota } from '../../../metadata/security-image.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 type Component = DescribeClientQuotasRequest['components'][number];
 type Entity = ClientQuota['entity'];

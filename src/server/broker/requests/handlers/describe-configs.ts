@@ -24,7 +24,7 @@ import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
 import type { BrokerServices } from '../../services.ts';
 import { otherNodeProblem } from '../alter-log-levels.ts';
 import { handler } from '../handler.ts';
-import { onConfigs } from '../rights.ts';
+import { onConfigs } from '../required-permissions.ts';
 
 type Resource = DescribeConfigsRequest['resources'][number];
 type Result = DescribeConfigsResponse['results'][number];

@@ -6,7 +6,7 @@ import type { BrokerServices } from '../../services.ts';
 import { withAuthorizedOperations } from '../group-operations.ts';
 import { handler } from '../handler.ts';
 import { limitRepeats } from '../repeat-limit.ts';
-import { onGroups } from '../rights.ts';
+import { onGroups } from '../required-permissions.ts';
 
 export const handleDescribeGroups = (services: BrokerServices) =>
   handler(

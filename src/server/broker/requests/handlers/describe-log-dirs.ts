@@ -11,7 +11,7 @@ import type { ReadableLog } from '../../../storage/log/log-roles.ts';
 import { TurnBudget } from '../../../system/scheduling/turn-budget.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 type DirectoryResult = DescribeLogDirsResponse['results'][number];
 

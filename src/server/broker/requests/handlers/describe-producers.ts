@@ -13,7 +13,7 @@ import type { Log } from '../../../storage/log/log.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { RepeatLimit } from '../repeat-limit.ts';
-import { onTopics } from '../rights.ts';
+import { onTopics } from '../required-permissions.ts';
 
 type PartitionResponse = DescribeProducersResponse['topics'][number]['partitions'][number];
 type Producers = ReturnType<Log['producers']['active']>;

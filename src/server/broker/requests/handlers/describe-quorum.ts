@@ -12,7 +12,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import { describeWithoutLeader } from '../../../metadata/quorums/raft/describe-quorum.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleDescribeQuorum = (services: BrokerServices) =>
   handler(

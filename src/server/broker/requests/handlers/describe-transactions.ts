@@ -10,7 +10,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { limitRepeats } from '../repeat-limit.ts';
-import { onTransactionalIds } from '../rights.ts';
+import { onTransactionalIds } from '../required-permissions.ts';
 
 type Described = DescribeTransactionsResponse['transactionStates'][number];
 

@@ -9,7 +9,7 @@ import { findDuplicates } from '../../../controller/duplicates.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 type Result = DescribeUserScramCredentialsResponse['results'][number];
 

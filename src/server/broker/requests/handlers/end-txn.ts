@@ -7,7 +7,7 @@ import { EPOCH_BUMP_VERSION } from '../../../coordinator/transaction/transaction
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { errorForVersion } from '../producer-errors.ts';
-import { onTransactionalId } from '../rights.ts';
+import { onTransactionalId } from '../required-permissions.ts';
 
 export const handleEndTxn = ({ transactions }: BrokerServices) =>
   handler(

@@ -9,7 +9,7 @@ import type { BrokerServices } from '../../services.ts';
 import { setPrincipal } from '../connection-principal.ts';
 import { handler } from '../handler.ts';
 import { forwardedConnection } from '../internal-requests.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleEnvelope = (services: BrokerServices) =>
   handler(

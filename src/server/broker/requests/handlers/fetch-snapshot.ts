@@ -11,7 +11,7 @@ import type { BrokerServices } from '../../services.ts';
 import { isForRaftLog } from '../fetch/fetch-metadata.ts';
 import { handler } from '../handler.ts';
 import { refusesMetadata } from '../private-metadata.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 type PartitionRequest = FetchSnapshotRequest['topics'][number]['partitions'][number];
 type PartitionResponse = FetchSnapshotResponse['topics'][number]['partitions'][number];

@@ -6,7 +6,7 @@ import type { CoordinatorEntry } from '../../coordinators.ts';
 import { type BrokerAddress, brokersOf } from '../../membership/cluster-view.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { deniedError } from '../rights.ts';
+import { deniedError } from '../required-permissions.ts';
 
 type Coordinator = Pick<BrokerAddress, 'id' | 'host' | 'port'> & {
   readonly errorCode: Code;

@@ -4,7 +4,7 @@ import { heartbeat } from '../../../../common/protocol/apis/heartbeat.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onGroup } from '../rights.ts';
+import { onGroup } from '../required-permissions.ts';
 
 export const handleHeartbeat = (services: BrokerServices) =>
   handler(heartbeat, [onGroup(Operation.read)], (request) => services.groups.heartbeat(request));

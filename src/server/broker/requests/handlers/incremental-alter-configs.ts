@@ -10,10 +10,10 @@ import { BROKER_LOGGER } from '../../../metadata/config-resource.ts';
 import type { BrokerServices } from '../../services.ts';
 import { alterLogLevels } from '../alter-log-levels.ts';
 import { checkBrokerConfigs } from '../check-broker-configs.ts';
-import { merge } from '../check-rights.ts';
+import { merge } from '../check-permissions.ts';
 import { type CheckedRequest, handler } from '../handler.ts';
 import { isInternal } from '../internal-requests.ts';
-import { onConfigs } from '../rights.ts';
+import { onConfigs } from '../required-permissions.ts';
 
 export const handleIncrementalAlterConfigs = (services: BrokerServices) =>
   handler(

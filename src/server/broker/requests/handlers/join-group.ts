@@ -5,7 +5,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { groupClientOf } from '../group-client.ts';
 import { handler } from '../handler.ts';
-import { onGroup } from '../rights.ts';
+import { onGroup } from '../required-permissions.ts';
 
 export const handleJoinGroup = (services: BrokerServices) =>
   handler(joinGroup, [onGroup(Operation.read)], async (request, context): Promise<JoinGroupResponse> => {

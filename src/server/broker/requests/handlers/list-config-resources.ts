@@ -11,7 +11,7 @@ import { type MetadataImage, RESOURCE_TYPE, resourceOfConfigKey } from '../../..
 import { brokersOf } from '../../membership/cluster-view.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 import { clientsWith } from './sluice-query.ts';
 
 const ANY_TYPE = [...Object.values(RESOURCE_TYPE), BROKER_LOGGER];

@@ -14,7 +14,7 @@ import type { Isolation } from '../../../replication/reads/partition-fetch.ts';
 import { TurnBudget } from '../../../system/scheduling/turn-budget.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onTopics } from '../rights.ts';
+import { onTopics } from '../required-permissions.ts';
 
 type PartitionRequest = ListOffsetsRequest['topics'][number]['partitions'][number];
 type PartitionResponse = ListOffsetsResponse['topics'][number]['partitions'][number];

@@ -4,7 +4,7 @@ import { listPartitionReassignments } from '../../../../common/protocol/apis/lis
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleListPartitionReassignments = (services: BrokerServices) =>
   handler(

@@ -8,7 +8,7 @@ import type { BrokerServices } from '../../services.ts';
 import { commitExistingTopics } from '../commit-existing-topics.ts';
 import { handler } from '../handler.ts';
 import { isFromMirror } from '../internal-requests.ts';
-import { onGroup, onTopics } from '../rights.ts';
+import { onGroup, onTopics } from '../required-permissions.ts';
 
 export const handleOffsetCommit = ({ quorum, groups, stateLimits }: BrokerServices) =>
   handler(

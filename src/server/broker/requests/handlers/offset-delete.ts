@@ -9,7 +9,7 @@ import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onGroup, onTopics } from '../rights.ts';
+import { onGroup, onTopics } from '../required-permissions.ts';
 
 type Topic = OffsetDeleteRequest['topics'][number];
 

@@ -9,7 +9,7 @@ import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onTopics } from '../rights.ts';
+import { onTopics } from '../required-permissions.ts';
 
 type PartitionRequest = OffsetForLeaderEpochRequest['topics'][number]['partitions'][number];
 type EpochEndOffset = OffsetForLeaderEpochResponse['topics'][number]['partitions'][number];

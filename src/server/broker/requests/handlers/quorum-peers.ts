@@ -10,9 +10,9 @@ import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
-const RIGHTS = [onCluster(Operation.clusterAction)];
+const PERMISSIONS = [onCluster(Operation.clusterAction)];
 const TRAITS = { interBroker: true };
 /** This node is starting, or is not a controller. The sender tries again. */
 const UNAVAILABLE = { errorCode: ErrorCode.BROKER_NOT_AVAILABLE, topics: [] };
@@ -20,7 +20,7 @@ const UNAVAILABLE = { errorCode: ErrorCode.BROKER_NOT_AVAILABLE, topics: [] };
 export const handleVote = ({ quorum }: BrokerServices) =>
   handler(
     vote,
-    RIGHTS,
+    PERMISSIONS,
     (request, { connection }) => quorum.peers?.()?.vote(request, connection.listenerName) ?? UNAVAILABLE,
     TRAITS,
   );
@@ -28,7 +28,7 @@ export const handleVote = ({ quorum }: BrokerServices) =>
 export const handleBeginQuorumEpoch = ({ quorum }: BrokerServices) =>
   handler(
     beginQuorumEpoch,
-    RIGHTS,
+    PERMISSIONS,
     (request, { connection }) => quorum.peers?.()?.beginQuorumEpoch(request, connection.listenerName) ?? UNAVAILABLE,
     TRAITS,
   );
@@ -36,7 +36,7 @@ export const handleBeginQuorumEpoch = ({ quorum }: BrokerServices) =>
 export const handleEndQuorumEpoch = ({ quorum }: BrokerServices) =>
   handler(
     endQuorumEpoch,
-    RIGHTS,
+    PERMISSIONS,
     (request, { connection }) => quorum.peers?.()?.endQuorumEpoch(request, connection.listenerName) ?? UNAVAILABLE,
     TRAITS,
   );
@@ -44,7 +44,7 @@ export const handleEndQuorumEpoch = ({ quorum }: BrokerServices) =>
 export const handleUpdateRaftVoter = ({ quorum }: BrokerServices) =>
   handler(
     updateRaftVoter,
-    RIGHTS,
+    PERMISSIONS,
     (request, { connection }) =>
       quorum.peers?.()?.updateRaftVoter(request, connection.listenerName) ?? {
         errorCode: ErrorCode.BROKER_NOT_AVAILABLE,

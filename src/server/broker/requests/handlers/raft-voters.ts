@@ -5,19 +5,19 @@ import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
-const RIGHTS = [onCluster(Operation.alter)];
+const PERMISSIONS = [onCluster(Operation.alter)];
 const TRAITS = { forController: true, onlyWithRaft: true };
 const UNAVAILABLE = { errorCode: ErrorCode.BROKER_NOT_AVAILABLE, errorMessage: 'this node is not a controller' };
 
 export const handleAddRaftVoter = ({ quorum }: BrokerServices) =>
-  handler(addRaftVoter, RIGHTS, async (request) => quorum.peers?.()?.addRaftVoter(request) ?? UNAVAILABLE, TRAITS);
+  handler(addRaftVoter, PERMISSIONS, async (request) => quorum.peers?.()?.addRaftVoter(request) ?? UNAVAILABLE, TRAITS);
 
 export const handleRemoveRaftVoter = ({ quorum }: BrokerServices) =>
   handler(
     removeRaftVoter,
-    RIGHTS,
+    PERMISSIONS,
     async (request) => quorum.peers?.()?.removeRaftVoter(request) ?? UNAVAILABLE,
     TRAITS,
   );

@@ -12,7 +12,7 @@ import { withAuthorizedOperations } from '../group-operations.ts';
 import { whyNoShareGroups } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
 import { limitRepeats } from '../repeat-limit.ts';
-import { onGroups } from '../rights.ts';
+import { onGroups } from '../required-permissions.ts';
 
 export const handleShareGroupDescribe = (services: BrokerServices) =>
   handler(shareGroupDescribe, [onGroups(Operation.describe, 'groupIds')], async (request, { access }) => {

@@ -16,9 +16,9 @@ import type { SharePartitionKey } from '../../../coordinator/share/share-state-s
 import { coordinatorOf } from '../../coordinators.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
-const RIGHTS = [onCluster(Operation.clusterAction)];
+const PERMISSIONS = [onCluster(Operation.clusterAction)];
 /** The fields of a partition that a result may lack. */
 const DEFAULTS = {
   errorCode: ErrorCode.NONE,
@@ -30,27 +30,27 @@ const DEFAULTS = {
 } as const;
 
 export const handleInitializeShareGroupState = (services: BrokerServices) =>
-  handler(initializeShareGroupState, RIGHTS, (request) =>
+  handler(initializeShareGroupState, PERMISSIONS, (request) =>
     run(services, request, (key, fields) => ({ kind: 'initialize', key, fields })),
   );
 
 export const handleReadShareGroupState = (services: BrokerServices) =>
-  handler(readShareGroupState, RIGHTS, (request) =>
+  handler(readShareGroupState, PERMISSIONS, (request) =>
     run(services, request, (key, fields) => ({ kind: 'read', key, fields })),
   );
 
 export const handleWriteShareGroupState = (services: BrokerServices) =>
-  handler(writeShareGroupState, RIGHTS, (request) =>
+  handler(writeShareGroupState, PERMISSIONS, (request) =>
     run(services, request, (key, fields) => ({ kind: 'write', key, fields })),
   );
 
 export const handleDeleteShareGroupState = (services: BrokerServices) =>
-  handler(deleteShareGroupState, RIGHTS, (request) =>
+  handler(deleteShareGroupState, PERMISSIONS, (request) =>
     run(services, request, (key, fields) => ({ kind: 'delete', key, fields })),
   );
 
 export const handleReadShareGroupStateSummary = (services: BrokerServices) =>
-  handler(readShareGroupStateSummary, RIGHTS, (request) =>
+  handler(readShareGroupStateSummary, PERMISSIONS, (request) =>
     run(services, request, (key, fields) => ({ kind: 'readSummary', key, fields })),
   );
 

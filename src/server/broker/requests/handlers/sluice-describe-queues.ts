@@ -17,13 +17,13 @@ import type { BrokerServices } from '../../services.ts';
 import { whyNoShareGroups } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
 import { readLeaderCounts } from '../leader-counts.ts';
-import { onCluster, onGroup } from '../rights.ts';
+import { onCluster, onGroup } from '../required-permissions.ts';
 
 const MAX_TIMEOUT_MS = 10_000;
 const EMPTY = { groupPartitions: [], partitions: [] };
 
 /** The handler checks the group and the topic of each partition. */
-const RIGHTS = [
+const PERMISSIONS = [
   onGroup(Operation.describe),
   onCluster(Operation.clusterAction, { appliesTo: (request) => request['isFromBroker'] === true }),
 ];
@@ -31,7 +31,7 @@ const RIGHTS = [
 export const handleSluiceDescribeQueues = (services: BrokerServices) =>
   handler(
     sluiceDescribeQueues,
-    RIGHTS,
+    PERMISSIONS,
     async (request, { access }) => {
       if (whyNoShareGroups(services) !== undefined) return { ...EMPTY, errorCode: ErrorCode.UNSUPPORTED_VERSION };
       if (request.partitions.length > MAX_QUEUE_PARTITIONS) return { ...EMPTY, errorCode: ErrorCode.INVALID_REQUEST };

@@ -26,7 +26,7 @@ import type { BrokerServices } from '../../services.ts';
 import { handler, type RequestContext } from '../handler.ts';
 import { findLedger, readFailure } from '../job-requests.ts';
 import { serveQueueOffsets } from '../queue-offsets.ts';
-import { onCluster, type Right } from '../rights.ts';
+import { onCluster, type RequiredPermission } from '../required-permissions.ts';
 
 type Result = Partial<Encodable<typeof sluiceJobs.response>>;
 
@@ -49,7 +49,7 @@ const READS: unknown[] = [
 const WRITES: unknown[] = [JobAction.cancel, JobAction.schedule, JobAction.unschedule, JobAction.retry];
 const OF_OFFSETS: unknown[] = [JobAction.summary, JobAction.reset, JobAction.forget];
 const ON_TOPIC = { resourceType: ResourceType.topic, name: 'topic' };
-const RIGHTS: Right[] = [
+const PERMISSIONS: RequiredPermission[] = [
   { operation: Operation.read, ...ON_TOPIC, appliesTo: ({ action }) => READS.includes(action) },
   { operation: Operation.write, ...ON_TOPIC, appliesTo: ({ action }) => WRITES.includes(action) },
   onCluster(Operation.alter, { appliesTo: ({ action }) => action === JobAction.rewind }),
@@ -67,7 +67,7 @@ const WAITING_ID_BYTES = 600;
 export const handleSluiceJobs = (services: BrokerServices) =>
   handler(
     sluiceJobs,
-    RIGHTS,
+    PERMISSIONS,
     async (request, context) => {
       if (request.ids.length > MAX_JOBS_PER_REQUEST) return { ...EMPTY, ...invalid('too many ids') };
       if (OF_OFFSETS.includes(request.action)) return { ...EMPTY, ...(await serveQueueOffsets(services, request)) };

@@ -13,7 +13,7 @@ import { PRIVATE_LOG_KEY } from '../../../config/mirrors.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { needsMark, servesMetadataToClients, whyMetadataStaysOpen } from '../private-metadata.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleSluiceMirrors = (services: BrokerServices) =>
   handler(

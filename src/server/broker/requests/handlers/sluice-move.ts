@@ -4,7 +4,7 @@ import { sluiceMove } from '../../../../common/protocol/apis/sluice-move.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleSluiceMove = (services: BrokerServices) =>
   handler(

@@ -28,7 +28,7 @@ import {
 import type { BrokerServices } from '../../services.ts';
 import { whyNoShareGroups } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
-import { onCluster, onGroup, onTopics } from '../rights.ts';
+import { onCluster, onGroup, onTopics } from '../required-permissions.ts';
 
 interface Place {
   readonly key: SharePartitionKey;

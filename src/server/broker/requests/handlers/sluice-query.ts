@@ -17,7 +17,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { nodeVersions } from '../node-versions.ts';
-import { onCluster, type Right } from '../rights.ts';
+import { onCluster, type RequiredPermission } from '../required-permissions.ts';
 import { tierReport } from '../tier-report.ts';
 
 /** The response has a value for each name and each client. */
@@ -30,7 +30,7 @@ const LINK_ECHO = Buffer.alloc(LINK_PROBE_BYTES);
  * Tickets need no permission, because they only prove an address. Nor does the version, because ApiVersions reveals
  * nearly as much.
  */
-const RIGHTS: readonly Right[] = [
+const PERMISSIONS: readonly RequiredPermission[] = [
   // The sample consists of what DescribeLogDirs and ListOffsets return.
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsConsoleSample'] === true }),
   onCluster(Operation.describeConfigs, { appliesTo: (request) => request['clientMetrics'] !== null }),
@@ -56,7 +56,7 @@ const RIGHTS: readonly Right[] = [
 export const handleSluiceQuery = (services: BrokerServices) =>
   handler(
     sluiceQuery,
-    RIGHTS,
+    PERMISSIONS,
     async (request, { connection }): Promise<SluiceQueryResponse> => {
       const versions = request.wantsVersion ? await nodeVersions(services, request.wantsControllerVersions) : null;
       if (!services.rolesOf(connection.listenerName).broker) return { nodeVersions: versions };

@@ -7,7 +7,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import { LeaderStream } from '../../../replication/stream/leader-stream.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleSluiceReplicate = (services: BrokerServices) =>
   handler(

@@ -12,10 +12,10 @@ import { abortMarkers } from '../../../replication/restored-batches.ts';
 import { Deadlines } from '../../../system/scheduling/deadlines.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster, type Right } from '../rights.ts';
+import { onCluster, type RequiredPermission } from '../required-permissions.ts';
 
 /** Write alone is not enough, because the batches skip the checks of the topic and contain transaction markers. */
-const RIGHTS: readonly Right[] = [
+const PERMISSIONS: readonly RequiredPermission[] = [
   onCluster(Operation.alter),
   { operation: Operation.write, resourceType: ResourceType.topic },
 ];
@@ -26,7 +26,7 @@ export const handleSluiceRestoreRecords = (services: BrokerServices) => {
   const deadlines = new Deadlines(services.clock);
   return handler(
     sluiceRestoreRecords,
-    RIGHTS,
+    PERMISSIONS,
     async (request): Promise<SluiceRestoreRecordsResponse> => {
       const { restoreId, startOffset } = request;
       const timeoutMs = Math.min(Math.max(request.timeoutMs, 0), MAX_TIMEOUT_MS);

@@ -4,15 +4,15 @@ import { sluiceWriteSchemas } from '../../../../common/protocol/apis/sluice-writ
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 /** The broker that received the user's request has already authorized it. */
-const RIGHTS = [onCluster(Operation.clusterAction)];
+const PERMISSIONS = [onCluster(Operation.clusterAction)];
 
 export const handleSluiceReadSchemas = ({ registry }: BrokerServices) =>
   handler(
     sluiceReadSchemas,
-    RIGHTS,
+    PERMISSIONS,
     (request, { cancellation }) => registry.coordinator.readLog(request, cancellation),
     {
       onlyForSluice: true,
@@ -20,4 +20,4 @@ export const handleSluiceReadSchemas = ({ registry }: BrokerServices) =>
   );
 
 export const handleSluiceWriteSchemas = ({ registry }: BrokerServices) =>
-  handler(sluiceWriteSchemas, RIGHTS, (request) => registry.coordinator.run(request), { onlyForSluice: true });
+  handler(sluiceWriteSchemas, PERMISSIONS, (request) => registry.coordinator.run(request), { onlyForSluice: true });

@@ -10,7 +10,7 @@ import { formatPrincipal, parseSuperUsers } from '../../../../common/security/pr
 import type { BrokerServices } from '../../services.ts';
 import { principalOf } from '../connection-principal.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 /**
  * The keys allow offline password guessing and impersonating a broker, so only super users can export them. Neither an

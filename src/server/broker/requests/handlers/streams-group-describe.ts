@@ -17,7 +17,7 @@ import { withAuthorizedOperations } from '../group-operations.ts';
 import { whyNoStreamsGroups } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
 import { limitRepeats } from '../repeat-limit.ts';
-import { onGroups } from '../rights.ts';
+import { onGroups } from '../required-permissions.ts';
 
 /** Kafka stores the processors of a topology only with a Java plug-in. */
 const DESCRIPTION_NOT_STORED = 1;

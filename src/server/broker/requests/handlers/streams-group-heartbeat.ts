@@ -22,7 +22,7 @@ import type { BrokerServices } from '../../services.ts';
 import { groupClientOf } from '../group-client.ts';
 import { whyNoStreamsGroups } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
-import { onGroup } from '../rights.ts';
+import { onGroup } from '../required-permissions.ts';
 
 /** A failed topic creation is retried after this many heartbeat intervals. */
 const BACKOFF_INTERVALS = 2;

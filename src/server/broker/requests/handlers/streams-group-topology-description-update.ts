@@ -6,7 +6,7 @@ import { streamsGroupTopologyDescriptionUpdate } from '../../../../common/protoc
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import { handler } from '../handler.ts';
-import { onGroup } from '../rights.ts';
+import { onGroup } from '../required-permissions.ts';
 
 export const handleStreamsGroupTopologyDescriptionUpdate = () =>
   handler(streamsGroupTopologyDescriptionUpdate, [onGroup(Operation.read)], () => ({

@@ -5,7 +5,7 @@ import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onGroup } from '../rights.ts';
+import { onGroup } from '../required-permissions.ts';
 
 export const handleSyncGroup = (services: BrokerServices) =>
   handler(syncGroup, [onGroup(Operation.read)], async (request, context): Promise<SyncGroupResponse> => {

@@ -13,7 +13,7 @@ import type { BrokerServices } from '../../services.ts';
 import { commitExistingTopics } from '../commit-existing-topics.ts';
 import { handler } from '../handler.ts';
 import { noteOffsetCommit } from '../offset-committers.ts';
-import { onGroup, onTopics, onTransactionalId } from '../rights.ts';
+import { onGroup, onTopics, onTransactionalId } from '../required-permissions.ts';
 
 /** Offsets of a transaction have no retention time of their own. */
 const NO_RETENTION = -1;

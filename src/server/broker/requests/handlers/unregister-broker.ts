@@ -4,7 +4,7 @@ import { unregisterBroker } from '../../../../common/protocol/apis/unregister-br
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleUnregisterBroker = (services: BrokerServices) =>
   handler(unregisterBroker, [onCluster(Operation.alter)], (request) => services.controller.unregisterBroker(request), {

@@ -4,7 +4,7 @@ import { unregisterController } from '../../../../common/protocol/apis/unregiste
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleUnregisterController = (services: BrokerServices) =>
   handler(

@@ -4,7 +4,7 @@ import { updateFeatures } from '../../../../common/protocol/apis/update-features
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleUpdateFeatures = (services: BrokerServices) =>
   handler(

@@ -4,7 +4,7 @@ import { writeTxnMarkers } from '../../../../common/protocol/apis/write-txn-mark
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
-import { onCluster } from '../rights.ts';
+import { onCluster } from '../required-permissions.ts';
 
 export const handleWriteTxnMarkers = ({ markerWriter }: BrokerServices) =>
   handler(writeTxnMarkers, [onCluster(Operation.clusterAction, { orOnCluster: Operation.alter })], ({ markers }) =>

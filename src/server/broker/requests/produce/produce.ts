@@ -10,7 +10,7 @@ import { BatchPreparer } from '../../../storage/record-work/batch-preparer.ts';
 import { Deadlines } from '../../../system/scheduling/deadlines.ts';
 import type { BrokerServices } from '../../services.ts';
 import { type FastPathRequest, handler, type RequestContext } from '../handler.ts';
-import { onTopics, onTransactionalId } from '../rights.ts';
+import { onTopics, onTransactionalId } from '../required-permissions.ts';
 import { appendAll, needsSlices } from './append.ts';
 import { EarlyBatches } from './early-batches.ts';
 import { passesWithoutWaiting, runPipeline } from './pipeline.ts';

@@ -119,34 +119,39 @@ test('quorum-state lists the currently configured voters until the log has kraft
   assert.equal(storedVoters(), undefined);
 });
 
-const rights = (mayVote: boolean, asksToVote: boolean) => ({ mayVote, asksToVote });
-const rightsOf = (log: RaftLog) => rights(log.load().mayVote, log.load().asksToVote);
+const permissions = (mayVote: boolean, asksToVote: boolean) => ({ mayVote, asksToVote });
+const permissionsOf = (log: RaftLog) => permissions(log.load().mayVote, log.load().asksToVote);
 
 test('voting eligibility is persisted when it changes', async () => {
   const { log, disk, failures } = await open();
-  let before = rights(true, false);
-  for (const state of [rights(false, false), rights(false, true), rights(true, true), rights(true, false)]) {
-    log.storeVotingRights(state, before);
-    assert.deepEqual(rightsOf(log), state);
+  let before = permissions(true, false);
+  for (const state of [
+    permissions(false, false),
+    permissions(false, true),
+    permissions(true, true),
+    permissions(true, false),
+  ]) {
+    log.storeVotingEligibility(state, before);
+    assert.deepEqual(permissionsOf(log), state);
     before = state;
   }
   disk.failBelow('/data', 'EIO');
-  log.storeVotingRights(rights(false, true), rights(false, true));
+  log.storeVotingEligibility(permissions(false, true), permissions(false, true));
   assert.deepEqual(failures, []);
 });
 
 test('a request to become a voter is stored later if file descriptors run out, but other write failures are fatal', async () => {
   for (const [code, state, isFatal] of [
-    ['EMFILE', rights(true, true), false],
-    ['EMFILE', rights(false, false), true],
-    ['EIO', rights(true, true), true],
+    ['EMFILE', permissions(true, true), false],
+    ['EMFILE', permissions(false, false), true],
+    ['EIO', permissions(true, true), true],
   ] as const) {
     const { log, disk, failures } = await open();
     disk.failBelow('/data', code);
-    log.storeVotingRights(state, rights(true, false));
+    log.storeVotingEligibility(state, permissions(true, false));
     disk.heal('/data');
-    log.storeVotingRights(state, state);
-    assert.deepEqual([failures.length, rightsOf(log)], [Number(isFatal), rights(true, !isFatal)]);
+    log.storeVotingEligibility(state, state);
+    assert.deepEqual([failures.length, permissionsOf(log)], [Number(isFatal), permissions(true, !isFatal)]);
   }
 });
 

@@ -70,7 +70,7 @@ export interface RaftLogDependencies extends LogDependencies {
   readonly onFailure: (error: Error) => void;
 }
 
-type VotingRights = Pick<StoredState, 'mayVote' | 'asksToVote'>;
+type VotingEligibility = Pick<StoredState, 'mayVote' | 'asksToVote'>;
 
 const READ_BYTES = 4 * 2 ** 20;
 
@@ -197,7 +197,7 @@ export class RaftLog implements RaftStorage {
   }
 
   /** Persists `mayVote` and `asksToVote` across restarts. */
-  storeVotingRights(state: VotingRights, before: VotingRights): void {
+  storeVotingEligibility(state: VotingEligibility, before: VotingEligibility): void {
     const { directory } = this.#options;
     const { fileSystem, onFailure } = this.#dependencies;
     try {

@@ -294,7 +294,7 @@ export class RaftQuorum implements MetadataQuorum {
 
   #changed(state: RaftState, before: RaftState): void {
     const { log, contact } = this.#running!;
-    log.storeVotingRights(state, before);
+    log.storeVotingEligibility(state, before);
     contact.stateChanged(state);
     const isLeader = state.role.kind === 'leader';
     if (state.highWatermark !== before.highWatermark) {

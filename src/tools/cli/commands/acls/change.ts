@@ -6,12 +6,12 @@ import { Admin } from '../../../../client/public/admin/admin.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { intendedPrefix } from '../../../../common/security/acl-names.ts';
 import {
-  aclsOfRights,
-  hasRights,
+  aclsOfPermissions,
+  hasPermissions,
   nameProblem,
-  RIGHT_NAMES,
-  type Rights,
-} from '../../../../common/security/user-rights.ts';
+  PERMISSION_NAMES,
+  type UserPermissions,
+} from '../../../../common/security/user-permissions.ts';
 import { planAclChange } from '../../../../server/inspect/plans/acls.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, type SafetyOptions } from '../../input/approve.ts';
@@ -20,7 +20,7 @@ import { printMessage } from '../../output/output.ts';
 import { printAcls } from './list.ts';
 import { operationOf, principalOf, type ResourceOptions, requiredResource, resourceOf } from './resources.ts';
 
-interface ChangeAclsOptions extends ResourceOptions, Rights, SafetyOptions {
+interface ChangeAclsOptions extends ResourceOptions, UserPermissions, SafetyOptions {
   readonly operation: readonly string[];
   readonly prefixed: boolean;
   readonly deny: boolean;
@@ -61,7 +61,7 @@ function noSuchAcl(): SluiceError {
 }
 
 function aclsOf(options: ChangeAclsOptions): Acl[] {
-  if (hasRights(options)) return aclsOfRightOptions(options);
+  if (hasPermissions(options)) return aclsOfPermissionOptions(options);
   if (options.operation.length === 0) {
     throw new SluiceError(
       'INVALID_ARGUMENT',
@@ -78,7 +78,7 @@ function aclsOf(options: ChangeAclsOptions): Acl[] {
   }));
 }
 
-function aclsOfRightOptions(options: ChangeAclsOptions): Acl[] {
+function aclsOfPermissionOptions(options: ChangeAclsOptions): Acl[] {
   if (options.operation.length > 0 || options.prefixed || options.deny || resourceOf(options) !== undefined) {
     throw new SluiceError(
       'INVALID_ARGUMENT',
@@ -89,12 +89,12 @@ function aclsOfRightOptions(options: ChangeAclsOptions): Acl[] {
       },
     );
   }
-  for (const right of RIGHT_NAMES) {
-    const flag = `--${right.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)}`;
-    for (const name of options[right]) {
-      const problem = nameProblem(right, name);
+  for (const permission of PERMISSION_NAMES) {
+    const flag = `--${permission.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)}`;
+    for (const name of options[permission]) {
+      const problem = nameProblem(permission, name);
       if (problem !== undefined) throw invalidArgument(flag, name, problem);
     }
   }
-  return aclsOfRights(principalOf(options), options).map((acl) => ({ ...acl, host: options.host }));
+  return aclsOfPermissions(principalOf(options), options).map((acl) => ({ ...acl, host: options.host }));
 }

@@ -9,7 +9,12 @@ import { recoverWith } from '../../../../common/base/errors.ts';
 import { PatternType, Permission, ResourceType } from '../../../../common/security/acl-types.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import { SCRAM_MECHANISMS } from '../../../../common/security/sasl/scram-keys.ts';
-import { aclsOfRights, nameProblem, type Right, type Rights } from '../../../../common/security/user-rights.ts';
+import {
+  aclsOfPermissions,
+  nameProblem,
+  type UserPermission,
+  type UserPermissions,
+} from '../../../../common/security/user-permissions.ts';
 import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
 import { readAuthorizerOptions } from '../../../../server/inspect/cluster/authorizer-options.ts';
@@ -19,7 +24,7 @@ import { planQuotaRemoval, planQuotas } from '../../../../server/inspect/plans/q
 import { validated } from '../../../../server/inspect/plans/refusals.ts';
 import { planPassword, planUserDeletion } from '../../../../server/inspect/plans/users.ts';
 import { DEFAULT_ENTITY, readQuotas } from '../../../../server/inspect/views/quotas.ts';
-import type { Acl, ChangeRightsRequest, CreateAclRequest, Done, Quota, QuotaEntity, User } from '../api-types.ts';
+import type { Acl, ChangePermissionsRequest, CreateAclRequest, Done, Quota, QuotaEntity, User } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 export const securityRoutes: readonly Route[] = [
@@ -34,8 +39,8 @@ export const securityRoutes: readonly Route[] = [
   {
     method: 'POST',
     path: '/api/users/rights',
-    plan: ({ cluster, body }) => planAclChange(cluster, rightsIn(body)),
-    handle: (request) => changeAcls(request, rightsIn(request.body)),
+    plan: ({ cluster, body }) => planAclChange(cluster, permissionsIn(body)),
+    handle: (request) => changeAcls(request, permissionsIn(request.body)),
   },
   { method: 'GET', path: '/api/acls', handle: listAcls },
   {
@@ -112,10 +117,10 @@ async function takenName({ admin, body }: ApiRequest): Promise<string | undefine
   return isNew && (await admin.listUsers()).some((user) => user.name === name) ? name : undefined;
 }
 
-const namesFor = (right: Right) =>
-  listOf(must('a name, which can end with *', (name) => typeof name === 'string' && !nameProblem(right, name)));
+const namesFor = (permission: UserPermission) =>
+  listOf(must('a name, which can end with *', (name) => typeof name === 'string' && !nameProblem(permission, name)));
 
-const RIGHT_LISTS = fields<Rights>(
+const PERMISSION_LISTS = fields<UserPermissions>(
   {
     produceTo: namesFor('produceTo'),
     consumeFrom: namesFor('consumeFrom'),
@@ -125,11 +130,11 @@ const RIGHT_LISTS = fields<Rights>(
   {},
 );
 
-function rightsIn(body: unknown): AclChange {
-  const checks = { name: FILLED, grant: RIGHT_LISTS, revoke: RIGHT_LISTS };
-  const { name, grant, revoke } = checkedBody<ChangeRightsRequest>(body, checks, {});
+function permissionsIn(body: unknown): AclChange {
+  const checks = { name: FILLED, grant: PERMISSION_LISTS, revoke: PERMISSION_LISTS };
+  const { name, grant, revoke } = checkedBody<ChangePermissionsRequest>(body, checks, {});
   if (name === '*') throw invalidRequest('the ACLs of the user * would apply to all users');
-  return { created: aclsOfRights(`User:${name}`, grant), deleted: aclsOfRights(`User:${name}`, revoke) };
+  return { created: aclsOfPermissions(`User:${name}`, grant), deleted: aclsOfPermissions(`User:${name}`, revoke) };
 }
 
 /**

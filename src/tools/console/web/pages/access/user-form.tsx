@@ -1,15 +1,15 @@
 /** The form for creating a user with permissions, or for changing an existing user's password and permissions. */
 import { useRef, useState } from 'preact/hooks';
 import {
-  hasRights,
-  NO_RIGHTS,
-  RIGHT_NAMES,
-  type Right,
-  type Rights,
-  rightsBeyond,
-  rightsOfAcls,
-} from '../../../../../common/security/user-rights.ts';
-import type { Acl, ChangeRightsRequest, SaveUserRequest, TopicSummary, User } from '../../../api/api-types.ts';
+  hasPermissions,
+  NO_PERMISSIONS,
+  PERMISSION_NAMES,
+  permissionsBeyond,
+  permissionsOfAcls,
+  type UserPermission,
+  type UserPermissions,
+} from '../../../../../common/security/user-permissions.ts';
+import type { Acl, ChangePermissionsRequest, SaveUserRequest, TopicSummary, User } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { type Change, sendChange, usePlan } from '../../browser/plan.ts';
 import { useResource } from '../../browser/resource.ts';
@@ -23,7 +23,7 @@ import { PlanView } from '../../components/plan.tsx';
 import { Name } from '../../components/text.tsx';
 import { ruleText } from '../../model/acl-fields.ts';
 import { plural } from '../../model/format.ts';
-import { fieldFault, namesIn } from '../../model/right-fields.ts';
+import { fieldFault, namesIn } from '../../model/permission-fields.ts';
 
 const MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'];
 const RANDOM_PASSWORD_BYTES = 16;
@@ -44,7 +44,7 @@ function CreateUser({ onClose }: { onClose: () => void }) {
   // If the user was created but its ACLs were not, a retry only writes the ACLs.
   const created = useRef<SaveUserRequest | undefined>(undefined);
   const users = useResource<User[]>('/api/users').data;
-  const form = useRightsForm(name);
+  const form = usePermissionsForm(name);
   if (isClosed) return <PasswordDialog user={created.current!} onClose={onClose} />;
   const isTaken = created.current === undefined && users?.some((user) => user.name === name) === true;
   const create = async (): Promise<void> => {
@@ -98,14 +98,14 @@ function CreateUser({ onClose }: { onClose: () => void }) {
           User <Name>{name}</Name> was created, but does not have these permissions yet.
         </p>
       )}
-      <RightFields form={form} />
+      <PermissionFields form={form} />
     </ChangeDialog>
   );
 }
 
 function ChangeUser({ user: { name, mechanism }, onClose }: { user: User; onClose: () => void }) {
   const [password, setPassword] = useState('');
-  const form = useRightsForm(name);
+  const form = usePermissionsForm(name);
   const steps = password === '' ? form.commands : [...form.commands, commands.value.saveUser({ name, mechanism })];
   // Change the password last, because changing one's own password ends the session.
   const save = async (): Promise<void> => {
@@ -124,7 +124,7 @@ function ChangeUser({ user: { name, mechanism }, onClose }: { user: User; onClos
       done={password === '' ? `Permissions for ${name} were updated.` : `User ${name} has a new password.`}
       onClose={onClose}
     >
-      <RightFields form={form} />
+      <PermissionFields form={form} />
       <TextField
         label="New password"
         type="password"
@@ -133,7 +133,7 @@ function ChangeUser({ user: { name, mechanism }, onClose }: { user: User; onClos
         autocomplete="new-password"
         placeholder="Unchanged"
       />
-      {password !== '' && form.isValid && form.commands.length > 0 && <RightsPlan change={form.change} />}
+      {password !== '' && form.isValid && form.commands.length > 0 && <PermissionsPlan change={form.change} />}
     </ChangeDialog>
   );
 }
@@ -144,7 +144,7 @@ function passwordChange(name: string, mechanism: string): Change {
 }
 
 /** Previews the permission changes in a dialog whose main plan is the password change. */
-function RightsPlan({ change }: { change: Change }) {
+function PermissionsPlan({ change }: { change: Change }) {
   return <PlanView {...usePlan(change)} hasOwnTable />;
 }
 
@@ -174,59 +174,64 @@ function PasswordDialog({ user, onClose }: { user: SaveUserRequest; onClose: () 
 }
 
 /** Saves only the difference from the ACLs that the user started editing, so that concurrent changes are not undone. */
-function useRightsForm(name: string) {
+function usePermissionsForm(name: string) {
   const { data, error } = useResource<Acl[]>(hasFeature('acls') ? '/api/acls' : undefined);
-  const [edits, setEdits] = useState<Partial<Record<Right, string>>>({});
+  const [edits, setEdits] = useState<Partial<Record<UserPermission, string>>>({});
   const acls = useRef(data);
   if (acls.current === undefined || Object.keys(edits).length === 0) acls.current = data;
   // Even a new user can have ACLs, left over from a deleted user with the same name.
-  const { rights: before, others } = rightsOfAcls(
+  const { permissions: before, others } = permissionsOfAcls(
     acls.current?.filter((acl) => acl.principal === `User:${name}`) ?? [],
   );
-  const textOf = (right: Right): string =>
-    edits[right] ?? (right === 'inGroup' && suggestsGroup() ? name : before[right].join(', '));
+  const textOf = (permission: UserPermission): string =>
+    edits[permission] ?? (permission === 'inGroup' && suggestsGroup() ? name : before[permission].join(', '));
   const suggestsGroup = (): boolean =>
     before.consumeFrom.length + before.inGroup.length === 0 &&
     namesIn(textOf('consumeFrom')).length > 0 &&
     !/[,*]/.test(name);
-  const after: Record<Right, readonly string[]> = { ...NO_RIGHTS };
-  for (const right of RIGHT_NAMES) after[right] = namesIn(textOf(right));
-  const body: ChangeRightsRequest = { name, grant: rightsBeyond(after, before), revoke: rightsBeyond(before, after) };
+  const after: Record<UserPermission, readonly string[]> = { ...NO_PERMISSIONS };
+  for (const permission of PERMISSION_NAMES) after[permission] = namesIn(textOf(permission));
+  const body: ChangePermissionsRequest = {
+    name,
+    grant: permissionsBeyond(after, before),
+    revoke: permissionsBeyond(before, after),
+  };
   const change: Change = { method: 'POST', url: '/api/users/rights', body };
   return {
     change,
     isLoaded: acls.current !== undefined,
     error,
     others,
-    rights: after as Rights,
+    permissions: after as UserPermissions,
     textOf,
-    edit: (right: Right, text: string) => setEdits({ ...edits, [right]: text }),
-    isValid: RIGHT_NAMES.every((right) => fieldFault(right, textOf(right)) === undefined),
-    commands: commands.value.changeRights(body),
+    edit: (permission: UserPermission, text: string) => setEdits({ ...edits, [permission]: text }),
+    isValid: PERMISSION_NAMES.every((permission) => fieldFault(permission, textOf(permission)) === undefined),
+    commands: commands.value.changePermissions(body),
     save: async (): Promise<void> => {
-      if (hasRights(body.grant) || hasRights(body.revoke)) await sendChange(change);
+      if (hasPermissions(body.grant) || hasPermissions(body.revoke)) await sendChange(change);
     },
   };
 }
 
-function RightFields({ form }: { form: ReturnType<typeof useRightsForm> }) {
+function PermissionFields({ form }: { form: ReturnType<typeof usePermissionsForm> }) {
   const topics = useResource<TopicSummary[]>('/api/topics', Number.POSITIVE_INFINITY).data;
   if (!hasFeature('acls')) return <p class="quiet">This cluster has no ACLs, so all users have full access.</p>;
   if (!form.isLoaded)
     return form.error === undefined ? <Loading>Permissions</Loading> : <ErrorMessage error={form.error} />;
   const known = topics?.filter(({ isInternal }) => !isInternal).map(({ name }) => name);
-  const field = (right: Right, label: string, placeholder: string) => {
-    const text = form.textOf(right);
-    const names = right === 'inGroup' ? undefined : known;
-    const missing = names && form.rights[right].filter((name) => !name.endsWith('*') && !names.includes(name));
+  const field = (permission: UserPermission, label: string, placeholder: string) => {
+    const text = form.textOf(permission);
+    const names = permission === 'inGroup' ? undefined : known;
+    const missing =
+      names && form.permissions[permission].filter((name) => !name.endsWith('*') && !names.includes(name));
     return (
       <TextField
         label={label}
         value={text}
-        onInput={(next) => form.edit(right, next)}
+        onInput={(next) => form.edit(permission, next)}
         placeholder={placeholder}
         options={names && suggestions(text, names)}
-        fault={fieldFault(right, text)}
+        fault={fieldFault(permission, text)}
         hint={missing?.length ? `Does not exist yet: ${missing.join(', ')}` : undefined}
       />
     );

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import { rightsOfAcls } from '../../../../../common/security/user-rights.ts';
+import { permissionsOfAcls } from '../../../../../common/security/user-permissions.ts';
 import type { Acl, User } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
@@ -9,7 +9,7 @@ import { hasFeature } from '../../components/feature.tsx';
 import { type Column, fieldColumn, numberColumn } from '../../components/table.tsx';
 import { Name } from '../../components/text.tsx';
 import { formatCount } from '../../model/format.ts';
-import { rightLines } from '../../model/right-fields.ts';
+import { permissionLines } from '../../model/permission-fields.ts';
 import { UserForm } from './user-form.tsx';
 
 const COLUMNS: readonly Column<User>[] = [
@@ -17,7 +17,7 @@ const COLUMNS: readonly Column<User>[] = [
   numberColumn('iterations', 'Iterations', { width: '8rem', from: 'desktop' }, formatCount),
 ];
 
-function rightsColumn(acls: readonly Acl[]): Column<User> {
+function permissionsColumn(acls: readonly Acl[]): Column<User> {
   const byPrincipal = new Map<string, Acl[]>();
   for (const acl of acls) {
     if (!byPrincipal.has(acl.principal)) byPrincipal.set(acl.principal, []);
@@ -25,8 +25,8 @@ function rightsColumn(acls: readonly Acl[]): Column<User> {
   }
   const render = ({ name, isSuperUser }: User) => {
     if (isSuperUser) return 'everything, as a super user';
-    const { rights, others } = rightsOfAcls(byPrincipal.get(`User:${name}`) ?? []);
-    const lines = rightLines(rights, others.length);
+    const { permissions, others } = permissionsOfAcls(byPrincipal.get(`User:${name}`) ?? []);
+    const lines = permissionLines(permissions, others.length);
     if (lines.length === 0)
       return <span class="quiet">no ACLs{isSuperUser === null && ', but may be a super user'}</span>;
     return lines.map((line) => (
@@ -40,7 +40,7 @@ function rightsColumn(acls: readonly Acl[]): Column<User> {
 
 export function UsersPage() {
   const acls = useResource<Acl[]>(hasFeature('acls') ? '/api/acls' : undefined).data;
-  const columns = useMemo(() => (acls === undefined ? COLUMNS : [rightsColumn(acls), ...COLUMNS]), [acls]);
+  const columns = useMemo(() => (acls === undefined ? COLUMNS : [permissionsColumn(acls), ...COLUMNS]), [acls]);
   return (
     <EditableList<User>
       title="Users"

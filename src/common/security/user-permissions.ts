@@ -4,7 +4,7 @@
  */
 
 /** The operation that each permission allows, by resource type. */
-export const RIGHTS = {
+export const USER_PERMISSIONS = {
   produceTo: { topic: 'write' },
   consumeFrom: { topic: 'read' },
   inGroup: { group: 'read' },
@@ -12,16 +12,16 @@ export const RIGHTS = {
   workOn: { topic: 'read', group: 'read' },
 } as const;
 
-export type Right = keyof typeof RIGHTS;
-export const RIGHT_NAMES = Object.keys(RIGHTS) as readonly Right[];
+export type UserPermission = keyof typeof USER_PERMISSIONS;
+export const PERMISSION_NAMES = Object.keys(USER_PERMISSIONS) as readonly UserPermission[];
 
 /**
  * The resource names for each permission. `*` matches all names, and `orders.*` matches names that start with
  * `orders.`.
  */
-export type Rights = Readonly<Record<Right, readonly string[]>>;
+export type UserPermissions = Readonly<Record<UserPermission, readonly string[]>>;
 
-export const NO_RIGHTS: Rights = { produceTo: [], consumeFrom: [], inGroup: [], workOn: [] };
+export const NO_PERMISSIONS: UserPermissions = { produceTo: [], consumeFrom: [], inGroup: [], workOn: [] };
 
 interface AnyAcl {
   readonly principal: string;
@@ -33,7 +33,7 @@ interface AnyAcl {
   readonly host: string;
 }
 
-export interface RightAcl extends AnyAcl {
+export interface PermissionAcl extends AnyAcl {
   readonly permission: 'allow';
   readonly operation: 'read' | 'write';
   readonly resourceType: 'topic' | 'group';
@@ -41,16 +41,16 @@ export interface RightAcl extends AnyAcl {
 }
 
 /** Each ACL appears once, even if two permissions require it. */
-export function aclsOfRights(principal: string, rights: Partial<Rights>): RightAcl[] {
-  const acls = RIGHT_NAMES.flatMap((right) =>
-    (rights[right] ?? []).flatMap((name) => {
+export function aclsOfPermissions(principal: string, permissions: Partial<UserPermissions>): PermissionAcl[] {
+  const acls = PERMISSION_NAMES.flatMap((permission) =>
+    (permissions[permission] ?? []).flatMap((name) => {
       const isPrefix = name.length > 1 && name.endsWith('*');
-      return Object.entries(RIGHTS[right]).map(
-        ([type, operation]): RightAcl => ({
+      return Object.entries(USER_PERMISSIONS[permission]).map(
+        ([type, operation]): PermissionAcl => ({
           principal,
           permission: 'allow',
           operation,
-          resourceType: type as RightAcl['resourceType'],
+          resourceType: type as PermissionAcl['resourceType'],
           patternType: isPrefix ? 'prefixed' : 'literal',
           resourceName: isPrefix ? name.slice(0, -1) : name,
           host: '*',
@@ -65,10 +65,12 @@ export function aclsOfRights(principal: string, rights: Partial<Rights>): RightA
  * Derives the permissions from one principal's ACLs. `others` are the ACLs that match no permission, such as DENY or
  * host-specific ACLs.
  */
-export function rightsOfAcls<Acl extends AnyAcl>(acls: readonly Acl[]): { rights: Rights; others: Acl[] } {
-  const namesOf = (right: Right): string[] =>
+export function permissionsOfAcls<Acl extends AnyAcl>(
+  acls: readonly Acl[],
+): { permissions: UserPermissions; others: Acl[] } {
+  const namesOf = (permission: UserPermission): string[] =>
     acls
-      .filter((acl) => isPartOf(right, acl))
+      .filter((acl) => isPartOf(permission, acl))
       .map(nameOf)
       .sort();
   const [topics, groups] = [namesOf('consumeFrom'), namesOf('inGroup')];
@@ -78,49 +80,50 @@ export function rightsOfAcls<Acl extends AnyAcl>(acls: readonly Acl[]): { rights
   // left without a group, treat it as a consumer.
   const queues = pairs.size === groups.length && pairs.size < topics.length ? new Set<string>() : pairs;
   return {
-    rights: {
+    permissions: {
       produceTo: namesOf('produceTo'),
       consumeFrom: topics.filter((name) => !queues.has(name)),
       inGroup: groups.filter((name) => !queues.has(name)),
       workOn: [...queues],
     },
-    others: acls.filter((acl) => !RIGHT_NAMES.some((right) => isPartOf(right, acl))),
+    others: acls.filter((acl) => !PERMISSION_NAMES.some((permission) => isPartOf(permission, acl))),
   };
 }
 
-/** Returns the permissions whose ACLs are in `rights` but not in `other`. */
-export function rightsBeyond(rights: Rights, other: Rights): Rights {
-  const known = new Set(aclsOfRights('', other).map(keyOf));
-  const missing = (some: Partial<Rights>) => aclsOfRights('', some).filter((acl) => !known.has(keyOf(acl)));
-  const beyond: Record<Right, string[]> = { produceTo: [], consumeFrom: [], inGroup: [], workOn: [] };
-  for (const right of RIGHT_NAMES) {
-    for (const name of rights[right]) {
-      const acls = missing({ [right]: [name] });
+/** Returns the permissions whose ACLs are in `permissions` but not in `other`. */
+export function permissionsBeyond(permissions: UserPermissions, other: UserPermissions): UserPermissions {
+  const known = new Set(aclsOfPermissions('', other).map(keyOf));
+  const missing = (some: Partial<UserPermissions>) =>
+    aclsOfPermissions('', some).filter((acl) => !known.has(keyOf(acl)));
+  const beyond: Record<UserPermission, string[]> = { produceTo: [], consumeFrom: [], inGroup: [], workOn: [] };
+  for (const permission of PERMISSION_NAMES) {
+    for (const name of permissions[permission]) {
+      const acls = missing({ [permission]: [name] });
       // If only half of `workOn` is missing, that half is a permission of its own.
-      const smallest = RIGHT_NAMES.find((each) => acls.every((acl) => isPartOf(each, acl))) ?? right;
+      const smallest = PERMISSION_NAMES.find((each) => acls.every((acl) => isPartOf(each, acl))) ?? permission;
       if (acls.length > 0) beyond[smallest].push(name);
     }
   }
   return beyond;
 }
 
-export function hasRights(rights: Partial<Rights>): boolean {
-  return RIGHT_NAMES.some((right) => (rights[right] ?? []).length > 0);
+export function hasPermissions(permissions: Partial<UserPermissions>): boolean {
+  return PERMISSION_NAMES.some((permission) => (permissions[permission] ?? []).length > 0);
 }
 
 /** Returns why the name is invalid for this permission, or undefined if it is valid. */
-export function nameProblem(right: Right, name: string): string | undefined {
+export function nameProblem(permission: UserPermission, name: string): string | undefined {
   if (name === '') return 'a name cannot be empty';
   if (name.slice(0, -1).includes('*')) return 'only the last character can be *';
-  if (!('topic' in RIGHTS[right]) || /^[\w.-]*\*?$/.test(name)) return undefined;
+  if (!('topic' in USER_PERMISSIONS[permission]) || /^[\w.-]*\*?$/.test(name)) return undefined;
   return 'topic and queue names can only contain letters, digits, dots, dashes and underscores';
 }
 
-function isPartOf(right: Right, acl: AnyAcl): boolean {
+function isPartOf(permission: UserPermission, acl: AnyAcl): boolean {
   const name = nameOf(acl);
   // Such a name cannot be represented in a comma-separated list.
-  if (nameProblem(right, name) !== undefined || name.includes(',') || name !== name.trim()) return false;
-  return aclsOfRights(acl.principal, { [right]: [name] }).some((each) => keyOf(each) === keyOf(acl));
+  if (nameProblem(permission, name) !== undefined || name.includes(',') || name !== name.trim()) return false;
+  return aclsOfPermissions(acl.principal, { [permission]: [name] }).some((each) => keyOf(each) === keyOf(acl));
 }
 
 function nameOf({ patternType, resourceName }: AnyAcl): string {

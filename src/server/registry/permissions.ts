@@ -19,7 +19,7 @@ export interface RegistryAccess {
 export const OPEN_ACCESS: RegistryAccess = { allows: () => true, has: () => true };
 
 /** The permission that a route requires. */
-export interface Right {
+export interface RegistryPermission {
   readonly operation: Operation;
   /**
    * `target`: required on the subject in the path, or on the whole registry if the path has no subject. `results`: the

@@ -29,7 +29,7 @@ const TYPES = Object.keys(OPERATIONS) as Type[];
 
 const PREFIXES = { topic: 'a-', group: 'a-', transactionalId: 'a-', user: 'User:a-' } as const;
 
-export interface UserWithRights {
+export interface UserWithPermissions {
   readonly name: string;
   /** In the format of a CreateAcls request. */
   readonly acls: readonly Body[];
@@ -58,17 +58,17 @@ function everything(user: string): Body[] {
 const operationName = (operation: Operation): string =>
   Object.entries(Operation).find(([, code]) => code === operation)![0];
 
-const RIGHTS = TYPES.flatMap((type) =>
+const PERMISSIONS = TYPES.flatMap((type) =>
   OPERATIONS[type].map((operation) => ({ type, operation, name: `${type}-${operationName(operation)}` })),
 );
 
-export const NOBODY: UserWithRights = { name: 'nobody', acls: [] };
+export const NOBODY: UserWithPermissions = { name: 'nobody', acls: [] };
 
-export const USERS: readonly UserWithRights[] = [
+export const USERS: readonly UserWithPermissions[] = [
   NOBODY,
-  ...RIGHTS.map(({ type, operation, name }) => ({ name, acls: [acl(name, type, operation, {})] })),
-  ...RIGHTS.map(({ type, operation, name: right }) => {
-    const name = `all-but-${right}`;
+  ...PERMISSIONS.map(({ type, operation, name }) => ({ name, acls: [acl(name, type, operation, {})] })),
+  ...PERMISSIONS.map(({ type, operation, name: permission }) => {
+    const name = `all-but-${permission}`;
     const denied = acl(name, type, operation, { permissionType: Permission.deny });
     return { name, acls: [...everything(name), denied] };
   }),

@@ -1,6 +1,6 @@
 /**
  * Sends requests of every API to Apache Kafka 4.4 and Sluice as users with different rights, and compares the responses.
- * differential/rights-users.ts and differential/rights-requests.ts list the users and the requests.
+ * differential/permission-users.ts and differential/permission-requests.ts list the users and the requests.
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -26,13 +26,13 @@ import {
   OLD_GROUPS,
   OLD_TOPICS,
   offsetsOf,
+  type PermissionsRequest,
   REQUESTS,
-  type RightsRequest,
   SHARE_GROUPS,
   TOPICS,
   TRANSACTIONS,
-} from './differential/rights-requests.ts';
-import { NOBODY, USERS } from './differential/rights-users.ts';
+} from './differential/permission-requests.ts';
+import { NOBODY, USERS } from './differential/permission-users.ts';
 import { startOffsets, waitForState } from './differential/share-groups.ts';
 import { loadShareCoordinators } from './differential/share-state.ts';
 
@@ -52,7 +52,7 @@ const SETTINGS = {
   'share.coordinator.state.topic.num.partitions': '1',
 };
 /** Before authentication or for it. The responses do not depend on rights. */
-const WITHOUT_RIGHTS = new Set(['SaslHandshake', 'SaslAuthenticate', 'ApiVersions']);
+const WITHOUT_PERMISSIONS = new Set(['SaslHandshake', 'SaslAuthenticate', 'ApiVersions']);
 /** delegation-tokens.test.ts compares them. */
 const TOKENS = ['Create', 'Renew', 'Expire', 'Describe'].map((verb) => `${verb}DelegationToken`);
 const MAX_PRINTED_DIFFERENCES = 20;
@@ -68,7 +68,7 @@ before(async () => {
   admin = await BrokerPair.start(classPath.value, { settings: SETTINGS, credentials });
   users = new Map(USERS.map(({ name }) => [name, admin.as({ username: name, password: PASSWORD })]));
   await createResources();
-  await createRights();
+  await createPermissions();
 });
 
 after(async () => {
@@ -116,7 +116,7 @@ async function createResources(): Promise<void> {
   }
 }
 
-async function createRights(): Promise<void> {
+async function createPermissions(): Promise<void> {
   const creations = USERS.flatMap(({ acls }) => acls);
   await admin.sendToBoth(createAcls, 3, { creations });
   const all = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 };
@@ -145,7 +145,7 @@ function withoutGenerated(value: unknown): unknown {
   return Object.fromEntries(entries);
 }
 
-async function compareAs(user: string, request: RightsRequest, api: Api, version: number): Promise<string> {
+async function compareAs(user: string, request: PermissionsRequest, api: Api, version: number): Promise<string> {
   const body = (broker: BrokerClient): Body => request.body(targetFor(broker, user));
   const select = (response: Body): unknown => withoutGenerated(request.select?.(response) ?? response);
   const { kafka } = await users.get(user)!.compare(user, api, version, body, { select });
@@ -179,7 +179,7 @@ test('every Sluice and Kafka API has an authorization test case', async (context
     const keys = response.kind === 'response' ? (response.body['apiKeys'] as { apiKey: number }[]) : [];
     return new Set(keys.map(({ apiKey }) => apiKey));
   });
-  const tested = new Set([...WITHOUT_RIGHTS, ...TOKENS, ...REQUESTS.map(({ api }) => api)]);
+  const tested = new Set([...WITHOUT_PERMISSIONS, ...TOKENS, ...REQUESTS.map(({ api }) => api)]);
   const missing = [...apis.values()].filter(
     ({ key, name }) => inKafka!.has(key) && inSluice!.has(key) && !tested.has(name),
   );

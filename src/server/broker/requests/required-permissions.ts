@@ -3,7 +3,7 @@ import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { ResourceType } from '../../../common/security/acl-types.ts';
 import type { Operation } from '../../../common/security/operations.ts';
 
-export interface Right {
+export interface RequiredPermission {
   readonly operation: Operation;
   /** `config resource`: a topic, a group, or the cluster for everything else. */
   readonly resourceType: ResourceType | 'config resource';
@@ -26,36 +26,44 @@ export interface Right {
 }
 
 /** `checked by the handler`: the handler uses `context.access`, because the response depends on it. */
-export type Rights = readonly Right[] | 'none' | 'checked by the handler';
+export type RequiredPermissions = readonly RequiredPermission[] | 'none' | 'checked by the handler';
 
-type Options = Pick<Right, 'orOnCluster' | 'all' | 'appliesTo'>;
+type Options = Pick<RequiredPermission, 'orOnCluster' | 'all' | 'appliesTo'>;
 
-export function onCluster(operation: Operation, options: Options = {}): Right {
+export function onCluster(operation: Operation, options: Options = {}): RequiredPermission {
   return { operation, resourceType: ResourceType.cluster, ...options };
 }
 
-export function onGroup(operation: Operation): Right {
+export function onGroup(operation: Operation): RequiredPermission {
   return { operation, resourceType: ResourceType.group, name: 'groupId' };
 }
 
-export function onTransactionalId(operation: Operation, options: Pick<Right, 'appliesTo'> = {}): Right {
+export function onTransactionalId(
+  operation: Operation,
+  options: Pick<RequiredPermission, 'appliesTo'> = {},
+): RequiredPermission {
   return { operation, resourceType: ResourceType.transactionalId, name: 'transactionalId', ...options };
 }
 
-export function onTopics(operation: Operation, items: string, name?: string, options: Options = {}): Right {
+export function onTopics(
+  operation: Operation,
+  items: string,
+  name?: string,
+  options: Options = {},
+): RequiredPermission {
   return { operation, resourceType: ResourceType.topic, items, ...(name === undefined ? {} : { name }), ...options };
 }
 
-export function onGroups(operation: Operation, items: string): Right {
+export function onGroups(operation: Operation, items: string): RequiredPermission {
   return { operation, resourceType: ResourceType.group, items };
 }
 
-export function onTransactionalIds(operation: Operation, items: string): Right {
+export function onTransactionalIds(operation: Operation, items: string): RequiredPermission {
   return { operation, resourceType: ResourceType.transactionalId, items };
 }
 
 /** For each resource whose configs a request reads or changes. */
-export function onConfigs(operation: Operation): Right {
+export function onConfigs(operation: Operation): RequiredPermission {
   return { operation, resourceType: 'config resource', items: 'resources', name: 'resourceName' };
 }
 

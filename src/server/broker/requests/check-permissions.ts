@@ -5,33 +5,33 @@ import { CLUSTER_NAME, ResourceType } from '../../../common/security/acl-types.t
 import { RESOURCE_TYPE } from '../../metadata/config-resource.ts';
 import { errorResponse } from './error-response.ts';
 import type { CheckedRequest, Handler } from './handler.ts';
-import { deniedError, type Right, type Rights } from './rights.ts';
+import { deniedError, type RequiredPermission, type RequiredPermissions } from './required-permissions.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 type TopicNames = (id: Uuid) => string | undefined;
 
-export function checkRights(
-  { api, rights }: Pick<Handler, 'api' | 'rights'>,
+export function checkPermissions(
+  { api, permissions }: Pick<Handler, 'api' | 'permissions'>,
   request: unknown,
   version: number,
   { access, topicName }: { readonly access: Access; readonly topicName: TopicNames },
 ): CheckedRequest {
-  if (typeof rights === 'string') return { request, denied: undefined };
+  if (typeof permissions === 'string') return { request, denied: undefined };
   let remaining = request as Values;
   let denied: Values | undefined;
-  for (const right of rights) {
-    const { items: field, operation } = right;
-    const items = itemsToCheck(right, remaining, access);
+  for (const permission of permissions) {
+    const { items: field, operation } = permission;
+    const items = itemsToCheck(permission, remaining, access);
     const refused = new Map<ResourceType, unknown[]>();
     const allowed = items.filter((item) => {
-      const resource = resourceOf(right, item, topicName);
+      const resource = resourceOf(permission, item, topicName);
       if (resource === undefined || access.allows(operation, resource.type, resource.name)) return true;
       if (!refused.has(resource.type)) refused.set(resource.type, []);
       refused.get(resource.type)!.push(item);
       return false;
     });
     for (const [type, some] of refused) {
-      const isWhole = field === undefined || right.all === true;
+      const isWhole = field === undefined || permission.all === true;
       const failed = isWhole ? remaining : { ...remaining, [field]: some };
       denied = merge(errorResponse(api, version, failed, deniedError(type), { onlyItems: !isWhole }), denied);
       if (isWhole) return { request: undefined, denied };
@@ -42,20 +42,29 @@ export function checkRights(
   return { request: remaining, denied };
 }
 
-/** Whether `checkRights` would deny nothing. It reports no denials, so that they are not logged twice. */
-export function hasAllRights(rights: Rights, request: unknown, access: Access, topicName: TopicNames): boolean {
-  if (typeof rights === 'string') return true;
-  for (const right of rights) {
-    for (const item of itemsToCheck(right, request as Values, access)) {
-      const resource = resourceOf(right, item, topicName);
-      if (resource !== undefined && !access.has(right.operation, resource.type, resource.name)) return false;
+/** Whether `checkPermissions` would deny nothing. It reports no denials, so that they are not logged twice. */
+export function hasAllPermissions(
+  permissions: RequiredPermissions,
+  request: unknown,
+  access: Access,
+  topicName: TopicNames,
+): boolean {
+  if (typeof permissions === 'string') return true;
+  for (const permission of permissions) {
+    for (const item of itemsToCheck(permission, request as Values, access)) {
+      const resource = resourceOf(permission, item, topicName);
+      if (resource !== undefined && !access.has(permission.operation, resource.type, resource.name)) return false;
     }
   }
   return true;
 }
 
 /** The parts of the request that each name a resource on which the client needs the permission. */
-function itemsToCheck({ items, orOnCluster, appliesTo }: Right, request: Values, access: Access): readonly unknown[] {
+function itemsToCheck(
+  { items, orOnCluster, appliesTo }: RequiredPermission,
+  request: Values,
+  access: Access,
+): readonly unknown[] {
   if (appliesTo?.(request) === false) return [];
   if (orOnCluster !== undefined && access.has(orOnCluster, ResourceType.cluster, CLUSTER_NAME)) return [];
   return items === undefined ? [request] : ((request[items] ?? []) as readonly unknown[]);
@@ -69,7 +78,11 @@ interface Resource {
 const CLUSTER: Resource = { type: ResourceType.cluster, name: CLUSTER_NAME };
 
 /** Undefined if there is nothing to check: the field is null, or the topic id is unknown. */
-function resourceOf({ resourceType, name: field }: Right, item: unknown, topicName: TopicNames): Resource | undefined {
+function resourceOf(
+  { resourceType, name: field }: RequiredPermission,
+  item: unknown,
+  topicName: TopicNames,
+): Resource | undefined {
   if (resourceType === ResourceType.cluster) return CLUSTER;
   const values = typeof item === 'string' ? { name: item } : (item as Values);
   const value = values[field ?? 'name'];

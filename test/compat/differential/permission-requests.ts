@@ -30,7 +30,7 @@ export interface RequestTarget {
   topicId(name: string): string;
 }
 
-export interface RightsRequest {
+export interface PermissionsRequest {
   readonly api: string;
   /** Distinguishes requests with the same API. */
   readonly about?: string;
@@ -135,7 +135,7 @@ const fetchedOffsets = (groupId: string, { topicId }: RequestTarget): Body => ({
 
 const TRANSACTIONAL_BATCH = batchOf(1, { ...PRODUCER, baseSequence: 0, transactional: true });
 
-const READS: readonly RightsRequest[] = [
+const READS: readonly PermissionsRequest[] = [
   {
     api: 'Metadata',
     about: 'all topics',
@@ -202,7 +202,7 @@ const READS: readonly RightsRequest[] = [
     api: 'ConsumerGroupDescribe',
     body: () => ({ groupIds: [...CONSUMER_GROUPS, 'a-none', 'b-none'], includeAuthorizedOperations: true }),
   },
-  ...SHARE_GROUPS.flatMap((groupId): RightsRequest[] => [
+  ...SHARE_GROUPS.flatMap((groupId): PermissionsRequest[] => [
     {
       api: 'ShareGroupHeartbeat',
       about: groupId,
@@ -289,7 +289,7 @@ const READS: readonly RightsRequest[] = [
   { api: 'ListPartitionReassignments', body: () => ({ timeoutMs: 1000, topics: null }) },
 ];
 
-const CHANGES: readonly RightsRequest[] = [
+const CHANGES: readonly PermissionsRequest[] = [
   { api: 'Produce', body: (target) => produced(target, batchOf(1)) },
   { api: 'Produce', about: 'with a transactional id', body: (target) => produced(target, batchOf(1), NO_TRANSACTION) },
   {
@@ -350,13 +350,13 @@ const CHANGES: readonly RightsRequest[] = [
     }),
   },
   ...SHARE_STATE_APIS.map(
-    (api): RightsRequest => ({
+    (api): PermissionsRequest => ({
       api: api.name,
       body: (target) => shareStateBody(api, 'a-stored', target.topicId(TOPICS[0]), {}),
     }),
   ),
   { api: 'OffsetCommit', body: (target) => offsetsOf(GROUPS[0], ALL_TOPICS, target) },
-  ...GROUPS.flatMap((groupId): RightsRequest[] => {
+  ...GROUPS.flatMap((groupId): PermissionsRequest[] => {
     const member = { groupId, generationId: 1, memberId: 'unknown' };
     return [
       {
@@ -523,7 +523,7 @@ const CHANGES: readonly RightsRequest[] = [
 ];
 
 /** Requests for delegation tokens, on brokers without a key for them. */
-const TOKENS: readonly RightsRequest[] = [
+const TOKENS: readonly PermissionsRequest[] = [
   ...['a-owner', 'b-owner'].map((ownerPrincipalName) => ({
     api: 'CreateDelegationToken',
     about: ownerPrincipalName,
@@ -544,7 +544,7 @@ const TOKENS: readonly RightsRequest[] = [
 ];
 
 /** The first user with the right deletes the resource for all others, too. */
-const DELETIONS: readonly RightsRequest[] = [
+const DELETIONS: readonly PermissionsRequest[] = [
   {
     api: 'OffsetDelete',
     body: () => ({
@@ -572,4 +572,4 @@ const DELETIONS: readonly RightsRequest[] = [
   },
 ];
 
-export const REQUESTS: readonly RightsRequest[] = [...READS, ...CHANGES, ...TOKENS, ...DELETIONS];
+export const REQUESTS: readonly PermissionsRequest[] = [...READS, ...CHANGES, ...TOKENS, ...DELETIONS];

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Client } from '../../src/client/public/client.ts';
 import { eventually } from '../../src/common/base/until.test-support.ts';
-import { NO_RIGHTS } from '../../src/common/security/user-rights.ts';
+import { NO_PERMISSIONS } from '../../src/common/security/user-permissions.ts';
 import type { History, Session } from '../../src/tools/console/api/api-types.ts';
 import { EquivalentCommands } from '../../src/tools/console/api/equivalent-commands.ts';
 import { type ConsoleClient, consoleAt } from '../harness/console/console-client.ts';
@@ -56,12 +56,12 @@ test('user permissions can be managed and are enforced on three secured brokers'
 
   await context.test('users can do what their permissions allow, and nothing more', async () => {
     const grants = {
-      web: { ...NO_RIGHTS, produceTo: ['ord*', 'emails'] },
-      mailer: { ...NO_RIGHTS, workOn: ['emails'] },
+      web: { ...NO_PERMISSIONS, produceTo: ['ord*', 'emails'] },
+      mailer: { ...NO_PERMISSIONS, workOn: ['emails'] },
     };
     for (const [name, grant] of Object.entries(grants)) {
       await page.call('POST', '/api/users', { name, password: 'pw', isNew: true });
-      await page.call('POST', '/api/users/rights', { name, grant, revoke: NO_RIGHTS });
+      await page.call('POST', '/api/users/rights', { name, grant, revoke: NO_PERMISSIONS });
     }
     await run('users create alice --password-file -', 'pw');
     const recipe = blocksOf('security.md', 'Authorization and ACLs').find((block) => block.startsWith('sluice'))!;
@@ -113,7 +113,7 @@ test('user permissions can be managed and are enforced on three secured brokers'
   });
 
   await context.test('permissions that could grant more than intended are rejected', async () => {
-    const everybody = { name: '*', grant: { ...NO_RIGHTS, produceTo: ['orders'] }, revoke: NO_RIGHTS };
+    const everybody = { name: '*', grant: { ...NO_PERMISSIONS, produceTo: ['orders'] }, revoke: NO_PERMISSIONS };
     assert.equal(await page.failure('POST', '/api/users/rights', everybody), 'INVALID_REQUEST');
     for (const options of ['--produce-to orders --deny', '--consume-from orders --group g', '--work-on a,b']) {
       assert.notEqual((await sluice.run(`acls create --user carol ${options}`.split(' '))).code, 0, options);

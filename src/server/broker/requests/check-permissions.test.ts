@@ -8,7 +8,7 @@ import { type Access, FULL_ACCESS } from '../../../common/security/access.ts';
 import { ResourceType } from '../../../common/security/acl-types.ts';
 import { Operation } from '../../../common/security/operations.ts';
 import type { BrokerServices } from '../services.ts';
-import { checkRights, merge } from './check-rights.ts';
+import { checkPermissions, merge } from './check-permissions.ts';
 import type { Handler } from './handler.ts';
 import { createHandlers } from './handlers.ts';
 import {
@@ -18,9 +18,9 @@ import {
   onTopics,
   onTransactionalId,
   onTransactionalIds,
-  type Right,
-  type Rights,
-} from './rights.ts';
+  type RequiredPermission,
+  type RequiredPermissions,
+} from './required-permissions.ts';
 
 /** Creating the handlers does not call the services, so stubs are enough. */
 const services = { clock: systemClock, quorum: {}, accessControl: {} } as unknown as BrokerServices;
@@ -40,9 +40,9 @@ function except(...denied: [Operation, string][]): Access {
 
 describe('declared permissions', () => {
   it('refer to arrays and fields that exist in the request', () => {
-    for (const { api, rights } of handlers) {
-      if (typeof rights === 'string') continue;
-      for (const { items, name, resourceType } of rights) {
+    for (const { api, permissions } of handlers) {
+      if (typeof permissions === 'string') continue;
+      for (const { items, name, resourceType } of permissions) {
         if (resourceType === ResourceType.cluster) continue;
         const array: Field | undefined = items === undefined ? undefined : api.request.fields[items];
         assert.equal(array?.kind, items === undefined ? undefined : 'array', `${api.name}.${items}`);
@@ -76,20 +76,23 @@ describe('declared permissions', () => {
       AlterUserScramCredentials: { [cluster]: alter },
     };
     for (const [name, operations] of Object.entries(expected)) {
-      const declared = (named(name).rights as readonly Right[]).map((right) => [right.resourceType, right.operation]);
+      const declared = (named(name).permissions as readonly RequiredPermission[]).map((permission) => [
+        permission.resourceType,
+        permission.operation,
+      ]);
       assert.deepEqual(Object.fromEntries(declared), operations, name);
     }
   });
 
   it('are needed for every API but those that clients use to connect and to send metrics', () => {
-    const free = handlers.filter(({ rights }) => rights === 'none').map(({ api }) => api.name);
+    const free = handlers.filter(({ permissions }) => permissions === 'none').map(({ api }) => api.name);
     const connecting = ['ApiVersions', 'DescribeCluster', 'SaslAuthenticate', 'SaslHandshake'];
     assert.deepEqual(free.sort(), [...connecting, 'GetTelemetrySubscriptions', 'PushTelemetry'].sort());
     const early = handlers.filter(({ traits }) => traits.beforeAuthentication === true).map(({ api }) => api.name);
     assert.deepEqual(early.sort(), ['ApiVersions', 'SaslAuthenticate', 'SaslHandshake']);
-    for (const { api, rights, traits } of handlers) {
+    for (const { api, permissions, traits } of handlers) {
       if (traits.interBroker !== true) continue;
-      assert.ok(typeof rights !== 'string' && rights[0]!.operation === Operation.clusterAction, api.name);
+      assert.ok(typeof permissions !== 'string' && permissions[0]!.operation === Operation.clusterAction, api.name);
     }
   });
 });
@@ -99,16 +102,16 @@ describe('a client request', () => {
 
   it('is handled without its unauthorized items, which get an error', () => {
     const request = { replicaId: -1, isolationLevel: 0, topics: [topic('a'), topic('b')], timeoutMs: 0 };
-    const checked = checkRights(named('ListOffsets'), request, 8, context(except([Operation.describe, 'a'])));
+    const checked = checkPermissions(named('ListOffsets'), request, 8, context(except([Operation.describe, 'a'])));
     assert.deepEqual((checked.request as typeof request).topics, [topic('b')]);
     const { topics } = checked.denied as { topics: { name: string; partitions: { errorCode: number }[] }[] };
     assert.deepEqual([topics.length, topics[0]!.name, topics[0]!.partitions[0]!.errorCode], [1, 'a', 29]);
-    assert.equal(checkRights(named('ListOffsets'), request, 8, context(FULL_ACCESS)).request, request);
+    assert.equal(checkPermissions(named('ListOffsets'), request, 8, context(FULL_ACCESS)).request, request);
   });
 
   it('skips the handler if all its items are denied, because an empty list can mean all items', () => {
     const request = { groups: ['g'], includeAuthorizedOperations: false };
-    const { request: left, denied } = checkRights(
+    const { request: left, denied } = checkPermissions(
       named('DescribeGroups'),
       request,
       5,
@@ -120,7 +123,7 @@ describe('a client request', () => {
 
   it('fails as a whole without permission on the cluster, its group or its transactional ID', () => {
     const errorOf = (name: string, version: number, request: object, access: Access): unknown => {
-      const { request: left, denied } = checkRights(named(name), request, version, context(access));
+      const { request: left, denied } = checkPermissions(named(name), request, version, context(access));
       assert.equal(left, undefined);
       return denied!['errorCode'];
     };
@@ -134,13 +137,13 @@ describe('a client request', () => {
   it('needs no topic permission if a cluster permission covers the operation, or if the topic ID is unknown', () => {
     const topics = [{ name: 'new' }];
     const create = named('CreateTopics');
-    assert.ok(checkRights(create, { topics }, 7, context(except([Operation.create, 'new']))).denied === undefined);
+    assert.ok(checkPermissions(create, { topics }, 7, context(except([Operation.create, 'new']))).denied === undefined);
     const neither = except([Operation.create, 'new'], [Operation.create, 'kafka-cluster']);
-    assert.ok(checkRights(create, { topics }, 7, context(neither)).request === undefined);
+    assert.ok(checkPermissions(create, { topics }, 7, context(neither)).request === undefined);
     const byId = (topicId: string) => ({ groupId: 'g', topics: [{ name: '', topicId, partitions: [] }] });
     const denied = context(except([Operation.read, 'known']));
-    assert.ok(checkRights(named('OffsetCommit'), byId(`${'A'.repeat(21)}Q`), 10, denied).request === undefined);
-    assert.ok(checkRights(named('OffsetCommit'), byId(`${'B'.repeat(21)}Q`), 10, denied).denied === undefined);
+    assert.ok(checkPermissions(named('OffsetCommit'), byId(`${'A'.repeat(21)}Q`), 10, denied).request === undefined);
+    assert.ok(checkPermissions(named('OffsetCommit'), byId(`${'B'.repeat(21)}Q`), 10, denied).denied === undefined);
   });
 
   it('for configs needs permission on each topic and group, and on the cluster for brokers', () => {
@@ -149,9 +152,9 @@ describe('a client request', () => {
       { resourceType: 4, resourceName: '1' },
       { resourceType: 32, resourceName: 'g' },
     ].map((resource) => ({ ...resource, configurationKeys: null }));
-    const right = Operation.describeConfigs;
-    const access = except([right, 't'], [right, 'kafka-cluster'], [right, 'g']);
-    const { denied } = checkRights(named('DescribeConfigs'), { resources }, 4, context(access));
+    const permission = Operation.describeConfigs;
+    const access = except([permission, 't'], [permission, 'kafka-cluster'], [permission, 'g']);
+    const { denied } = checkPermissions(named('DescribeConfigs'), { resources }, 4, context(access));
     const results = (denied as { results: { resourceName: string; errorCode: number }[] }).results;
     assert.deepEqual(results.map(({ resourceName, errorCode }) => [resourceName, errorCode]).sort(), [
       ['1', 31],
@@ -165,8 +168,8 @@ describe('a permission', () => {
   const { read, write } = Operation;
   const KNOWN_ID = `${'A'.repeat(21)}Q`;
   /** Uses an API whose response has an error code both at the top and for each partition. */
-  const check = (rights: Rights, request: object, access: Access) =>
-    checkRights({ api: named('OffsetDelete').api, rights }, request, 0, context(access));
+  const check = (permissions: RequiredPermissions, request: object, access: Access) =>
+    checkPermissions({ api: named('OffsetDelete').api, permissions }, request, 0, context(access));
   const topics = (...names: string[]) => names.map((name) => ({ name, partitions: [{ partitionIndex: 0 }] }));
   const deniedTopics = (...names: string[]) =>
     names.map((name) => ({
@@ -175,17 +178,17 @@ describe('a permission', () => {
     }));
 
   /** The resources that are checked, each as its type and name. */
-  function checkedResources(rights: Rights, request: object): string[] {
+  function checkedResources(permissions: RequiredPermissions, request: object): string[] {
     const checked: string[] = [];
     const allows = (_: Operation, type: ResourceType, name: string) => checked.push(`${type} ${name}`) > 0;
-    assert.deepEqual(check(rights, request, { ...FULL_ACCESS, allows }), { request, denied: undefined });
+    assert.deepEqual(check(permissions, request, { ...FULL_ACCESS, allows }), { request, denied: undefined });
     return checked;
   }
 
   it('is checked on the resources that its declaration names', () => {
     const request = { groupId: 'g', transactionalId: 't', ids: ['a'], items: [{ name: 'n', topic: 'x' }], none: null };
     const never = { appliesTo: () => false };
-    const cases: [Rights, string[]][] = [
+    const cases: [RequiredPermissions, string[]][] = [
       ['none', []],
       ['checked by the handler', []],
       [[onCluster(read, { appliesTo: ({ groupId }) => groupId === 'g' })], ['4 kafka-cluster']],
@@ -203,7 +206,7 @@ describe('a permission', () => {
         ['2 n', '2 x'],
       ],
     ];
-    for (const [rights, expected] of cases) assert.deepEqual(checkedResources(rights, request), expected);
+    for (const [permissions, expected] of cases) assert.deepEqual(checkedResources(permissions, request), expected);
   });
 
   it('is resolved by topic ID if the item has one, and otherwise by resource name', () => {
@@ -214,19 +217,19 @@ describe('a permission', () => {
   });
 
   it('that is denied for some items fails only those items, even with several required permissions', () => {
-    const rights = [onTopics(read, 'topics'), onTopics(write, 'topics')];
+    const permissions = [onTopics(read, 'topics'), onTopics(write, 'topics')];
     const access = except([read, 'a'], [read, 'b'], [write, 'b'], [write, 'c']);
-    const { request, denied } = check(rights, { groupId: 'g', topics: topics('a', 'b', 'c', 'd') }, access);
+    const { request, denied } = check(permissions, { groupId: 'g', topics: topics('a', 'b', 'c', 'd') }, access);
     assert.deepEqual(request, { groupId: 'g', topics: topics('d') });
     assert.deepEqual([denied!['errorCode'], denied!['topics']], [ErrorCode.NONE, deniedTopics('c', 'a', 'b')]);
   });
 
   it('that is needed for all items fails the whole request, with an error for each item if the API has no top-level error code', () => {
-    const rights = [onTopics(read, 'topics', undefined, { all: true })];
+    const permissions = [onTopics(read, 'topics', undefined, { all: true })];
     const [request, access] = [{ topics: topics('a', 'b') }, except([read, 'a'])];
-    const whole = check(rights, request, access);
+    const whole = check(permissions, request, access);
     assert.deepEqual([whole.request, whole.denied!['errorCode']], [undefined, ErrorCode.TOPIC_AUTHORIZATION_FAILED]);
-    const { denied } = checkRights({ api: named('OffsetCommit').api, rights }, request, 8, context(access));
+    const { denied } = checkPermissions({ api: named('OffsetCommit').api, permissions }, request, 8, context(access));
     assert.equal((denied!['topics'] as unknown[]).length, 2);
   });
 
