@@ -31,7 +31,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     admin/mirror-arguments admin/replica-moves`,
   'client/queue': `job job-lookup job-queue job-record queue queue-leaders queue-options queue-setup
     admin/dead-letters admin/queue-counts admin/queues admin/redrive`,
-  'client/schemas': `cluster-login copy-value find-registry load-schema own-registry protobuf-types record-decoder
+  'client/schemas': `cluster-credentials copy-value find-registry load-schema own-registry protobuf-types record-decoder
     record-encoder registry-client registry-contents registry-errors registry-import registry-options registry-types
     schema-cache schema-diff schema-reads schema-sends serde-settings serdes snapshots
     internal-topics/internal-topics`,
@@ -85,7 +85,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     quorums/raft/stored-log quorums/raft/voters quorums/snapshot-file quorums/zookeeper/ensemble-health
     quorums/zookeeper/quorum-options quorums/zookeeper/zookeeper-quorum`,
   'server/mirror': `parts control/commands control/coordinator control/frames control/peers control/store
-    control/switch-notes copy/copier follow/following login/open-source`,
+    control/switch-notes copy/copier follow/following source/open-source`,
   'server/node': `check-start live-config node backups/own-transport http/broker-status http/http-address
     http/node-http http/routes identity/node-directories identity/node-settings identity/older-metadata`,
   'server/object-store': `object-store open-object-store operations store-url credentials/msk-hosts
@@ -120,7 +120,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'server/tier': `missing-store tier tier-figures catalog/catalog catalog/check-records
     catalog/cluster-metadata-topic catalog/metadata-records catalog/topic-catalog removal/controller-checks
     removal/dependents`,
-  'server/zookeeper': `connect-string digest-login errors session zookeeper`,
+  'server/zookeeper': `connect-string digest-md5 errors session zookeeper`,
   testing: `test-cluster control/call-server control/control-server control/controlled-cluster`,
   'tools/console': `broker-access web-console api/schemas/user-schemas api/schemas/worker-messages api/views/clients
     history/cluster-history history/cluster-sampler history/history`,

@@ -37,7 +37,7 @@ import { judgeConnectFailure, lookupError } from './retry-policy.ts';
 import {
   advertisedAddressUnreachable,
   type FailedAttempt,
-  isFailedLogin,
+  isAuthenticationFailure,
   isIssuerDown,
   issuerUnreachable,
   isUnreachable,
@@ -321,7 +321,8 @@ export class Cluster implements AsyncDisposable {
         try {
           return await attempt(failures);
         } catch (error) {
-          if ((isUnreachable(error) || isFailedLogin(error)) && ++unreachable > connectRetries) throw permanent(error);
+          if ((isUnreachable(error) || isAuthenticationFailure(error)) && ++unreachable > connectRetries)
+            throw permanent(error);
           if (error instanceof SluiceError && mayRetry(error)) {
             this.lastFailure = error;
             this.onRetry?.(error);
@@ -517,6 +518,6 @@ function failureOf(attempts: readonly FailedAttempt[]): unknown {
   const outage = errors.find(isIssuerDown);
   if (outage !== undefined) return issuerUnreachable(outage);
   // Report a wrong password in preference to the authentication rate limit that it triggered.
-  if (errors.every(isFailedLogin)) return errors.find((error) => !error.retriable) ?? errors[0];
+  if (errors.every(isAuthenticationFailure)) return errors.find((error) => !error.retriable) ?? errors[0];
   return noBrokerReachable(attempts);
 }

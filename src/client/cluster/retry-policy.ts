@@ -57,7 +57,7 @@ const FINAL_BROKER_ERRORS: ReadonlySet<string> = new Set<ErrorName>([
 ]);
 
 /** Amazon MSK rate-limits authentication and rejects excess attempts with the same error code as a wrong password. */
-const LOGIN_LIMIT = /too many connects/i;
+const AUTHENTICATION_RATE_LIMIT = /too many connects/i;
 
 export function isFinal(error: unknown): boolean {
   if (!(error instanceof SluiceError)) return true;
@@ -77,7 +77,7 @@ export function isFinalCode(code: number): boolean {
 export function judgeConnectFailure(error: unknown, isEstablished: boolean): unknown {
   if (!(error instanceof SluiceError) || error.retriable) return error;
   if (error.code !== 'AUTHENTICATION_FAILED' && error.code !== 'NOT_A_BROKER') return error;
-  return isEstablished || LOGIN_LIMIT.test(error.message) ? temporary(error) : error;
+  return isEstablished || AUTHENTICATION_RATE_LIMIT.test(error.message) ? temporary(error) : error;
 }
 
 /** The error of a request for metadata, a coordinator or a producer id. Unlike a write, such a request is always safe to retry. */

@@ -36,7 +36,7 @@ export function isUnreachable(error: unknown): error is SluiceError {
   return error instanceof SluiceError && (error.code === 'CLUSTER_UNREACHABLE' || error.code === 'BROKER_UNREACHABLE');
 }
 
-export function isFailedLogin(error: unknown): error is SluiceError {
+export function isAuthenticationFailure(error: unknown): error is SluiceError {
   return error instanceof SluiceError && error.code === 'AUTHENTICATION_FAILED';
 }
 

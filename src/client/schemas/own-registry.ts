@@ -1,7 +1,7 @@
 /** Connects to the cluster's built-in schema registry. */
 import { SluiceError } from '../../common/base/errors.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { withClusterLogin } from './cluster-login.ts';
+import { withClusterCredentials } from './cluster-credentials.ts';
 import { findSchemaRegistry } from './find-registry.ts';
 import { RegistryClient } from './registry-client.ts';
 import type { ConnectionSettings } from './registry-connection.ts';
@@ -16,7 +16,7 @@ export async function ownRegistry(
   const find = async () => {
     const url = await cluster.retrying({ signal, timeoutMs: operationTimeoutMs }, () => findSchemaRegistry(cluster));
     if (url === undefined) return undefined;
-    return { ...withClusterLogin(url, { sasl: credentials(), tls: connection.tls }), operationTimeoutMs };
+    return { ...withClusterCredentials(url, { sasl: credentials(), tls: connection.tls }), operationTimeoutMs };
   };
   const options = await find();
   return options && new RegistryClient(options, { ...settings, findAgain: find });

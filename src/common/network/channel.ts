@@ -187,21 +187,21 @@ class BrokerChannel implements Channel {
   readonly stopConnecting = (): void => {
     const error = this.#unreachable('the connection attempt was aborted');
     this.#fail(error);
-    this.#stopLogin?.(error);
+    this.#stopAuthentication?.(error);
   };
   /** Aborts authentication, even while it is waiting for a token. */
-  #stopLogin: ((error: SluiceError) => void) | undefined;
+  #stopAuthentication: ((error: SluiceError) => void) | undefined;
   #settleConnect: ((error?: SluiceError) => void) | undefined;
   #connectTimer: Timer | undefined;
   #state: 'connecting' | 'open' | 'closing' | 'closed' = 'connecting';
   #reason: SluiceError | undefined;
   #isRetired = false;
-  #keepsLoggedIn = false;
+  #reauthenticates = false;
   #sessionTimer: Timer | undefined;
   /**
    * Set during reauthentication. Requests wait for it, because the broker accepts no other requests in the meantime.
    */
-  #loggingIn: Promise<void> | undefined;
+  #reauthentication: Promise<void> | undefined;
   #receiver: Pick<UpgradeReceiver, 'onData' | 'readInto'> | undefined;
   #closeListeners: ((reason: SluiceError | undefined) => void)[] = [];
   #gone: () => void = () => undefined;
@@ -263,7 +263,7 @@ class BrokerChannel implements Channel {
   }
 
   keepLoggedIn(): void {
-    this.#keepsLoggedIn = true;
+    this.#reauthenticates = true;
   }
 
   async logIn(sasl: SaslLogin): Promise<void> {
@@ -272,36 +272,36 @@ class BrokerChannel implements Channel {
       // Requests have their own time limit.
       if (this.#pending.length > 0) return;
       const message = `the credentials function for ${sasl.mechanism} did not return within ${CREDENTIALS_TIMEOUT_MS} ms`;
-      this.#stopLogin?.(new IssuerError('REQUEST_TIMED_OUT', message, { retriable: true }));
+      this.#stopAuthentication?.(new IssuerError('REQUEST_TIMED_OUT', message, { retriable: true }));
     });
     try {
       const lifetimeMs = await new Promise<number>((resolve, reject) => {
-        this.#stopLogin = reject;
+        this.#stopAuthentication = reject;
         logIn({ host, port, request: (...call) => this.#request(...call) }, sasl).then(resolve, reject);
       });
-      this.#onLoggedIn(sasl, lifetimeMs);
+      this.#onAuthenticated(sasl, lifetimeMs);
     } finally {
       timer.cancel();
     }
   }
 
   /** `lifetimeMs` is 0 if the session has no limit. */
-  #onLoggedIn(sasl: SaslLogin, lifetimeMs: number): void {
+  #onAuthenticated(sasl: SaslLogin, lifetimeMs: number): void {
     if (lifetimeMs <= 0 || !this.open) return;
     this.#sessionTimer = this.#clock.after(SESSION_LIFETIME_SHARE * lifetimeMs, () => {
-      if (this.#keepsLoggedIn) this.#loggingIn = this.#logInAgain(sasl);
+      if (this.#reauthenticates) this.#reauthentication = this.#reauthenticate(sasl);
       else this.#retire();
     });
   }
 
-  async #logInAgain(sasl: SaslLogin): Promise<void> {
+  async #reauthenticate(sasl: SaslLogin): Promise<void> {
     try {
       await this.logIn(sasl);
     } catch {
       // If the failure persists, the next channel reports it when it authenticates.
       this.#retire();
     }
-    this.#loggingIn = undefined;
+    this.#reauthentication = undefined;
   }
 
   /** Sends no further request, and closes after the responses to those in flight. The owner opens another channel. */
@@ -324,8 +324,8 @@ class BrokerChannel implements Channel {
     body: EncodableFields<Req>,
     options?: ChannelRequestOptions,
   ): Promise<DecodedFields<Res>> {
-    if (this.#loggingIn === undefined) return this.#request(api, version, body, options);
-    return this.#loggingIn.then(() => this.#request(api, version, body, options));
+    if (this.#reauthentication === undefined) return this.#request(api, version, body, options);
+    return this.#reauthentication.then(() => this.#request(api, version, body, options));
   }
 
   #request<Req extends Fields, Res extends Fields>(
@@ -576,7 +576,7 @@ class BrokerChannel implements Channel {
     this.#endConnecting(forRequests);
     // Initial authentication is left running, because the reason it cannot get a token is more useful than the broker's
     // disconnect.
-    if (this.#loggingIn !== undefined) this.#stopLogin?.(forRequests);
+    if (this.#reauthentication !== undefined) this.#stopAuthentication?.(forRequests);
     const pending = this.#pending;
     this.#pending = [];
     for (const request of pending) request.reject(forRequests);

@@ -152,7 +152,7 @@ function listenerSettings(
   auditLog: AuditLog | undefined,
 ): Omit<ListenOptions, 'host' | 'port' | 'handler'> {
   const onRefusal = (host: string, reason: string, subject?: string): void =>
-    auditLog?.recordFailedLogin({ user: subject ?? null, host, listener }, { method: 'TLS', reason });
+    auditLog?.recordAuthenticationFailure({ user: subject ?? null, host, listener }, { method: 'TLS', reason });
   return {
     name: listener,
     backlog: config.getForListener(listener, 'socket.listen.backlog.size'),

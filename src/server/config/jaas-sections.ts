@@ -28,7 +28,9 @@ export function entryInFile(file: JaasFile, sections: readonly string[], mechani
 }
 
 /** The user of the section `Client`, for SASL with ZooKeeper. Undefined without that section. Throws like `entryInFile`. */
-export function zooKeeperLogin(file: JaasFile): { readonly username: string; readonly password: string } | undefined {
+export function zooKeeperCredentials(
+  file: JaasFile,
+): { readonly username: string; readonly password: string } | undefined {
   const { systemProperties } = file;
   if ((systemProperties.get('zookeeper.sasl.client') ?? 'true').toLowerCase() !== 'true') return undefined;
   const section = systemProperties.get('zookeeper.sasl.clientconfig') ?? 'Client';

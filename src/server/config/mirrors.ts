@@ -163,13 +163,13 @@ export function parseStored<Value>(text: string | null | undefined): Value | und
 }
 
 /** The parts of a mirror's credentials that can be secret. */
-export interface LoginSecrets {
+export interface CredentialSecrets {
   readonly sasl?: object;
   readonly tls?: { readonly key?: string };
   readonly registry?: { readonly url: string; readonly password?: string };
 }
 
-export function hasSecret({ tls, sasl, registry }: LoginSecrets): boolean {
+export function hasSecret({ tls, sasl, registry }: CredentialSecrets): boolean {
   if (sasl !== undefined || tls?.key !== undefined || registry?.password !== undefined) return true;
   return typeof registry?.url === 'string' && hasUrlCredentials(registry.url);
 }

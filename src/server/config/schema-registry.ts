@@ -26,13 +26,13 @@ export function registrySecurityListener(config: BrokerConfig): Endpoint | undef
   if (!listeners.ok) return undefined;
   const name = config.get(SECURITY_LISTENER)?.toUpperCase();
   if (name !== undefined) return listeners.endpoints.find(({ listener }) => listener === name);
-  const secured = listeners.endpoints.filter((endpoint) => needsLogin(config, endpoint));
+  const secured = listeners.endpoints.filter((endpoint) => requiresAuthentication(config, endpoint));
   const candidates = secured.length > 0 ? secured : listeners.endpoints;
   // The inter-broker listener often has credentials only for the brokers.
   return candidates.find(({ listener }) => listener !== interBrokerListener(config)) ?? candidates[0];
 }
 
-export function needsLogin(config: BrokerConfig, endpoint: Endpoint): boolean {
+export function requiresAuthentication(config: BrokerConfig, endpoint: Endpoint): boolean {
   return usesSasl(endpoint.protocol) || clientAuthOf(config, endpoint) === 'required';
 }
 

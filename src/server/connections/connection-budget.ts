@@ -7,26 +7,31 @@
  */
 import type { FrameReader } from '../../common/network/frame-reader.ts';
 import type { BudgetWaiter, RequestBudget } from '../../common/network/memory-budget.ts';
-import type { LoggingIn, LoginMemory } from './login-memory.ts';
+import type { UnauthenticatedConnection, UnauthenticatedMemory } from './unauthenticated-memory.ts';
 
 export class ConnectionBudget implements RequestBudget {
-  readonly #connection: LoggingIn;
-  readonly #logins: LoginMemory;
+  readonly #connection: UnauthenticatedConnection;
+  readonly #unauthenticated: UnauthenticatedMemory;
   readonly #ownBytes: number;
   #shared: RequestBudget;
   #usedBytes = 0;
   /** Stays true if a later reauthentication on the same connection fails. */
   #usesShared = false;
 
-  constructor(connection: LoggingIn, logins: LoginMemory, shared: RequestBudget, ownBytes: number) {
+  constructor(
+    connection: UnauthenticatedConnection,
+    unauthenticated: UnauthenticatedMemory,
+    shared: RequestBudget,
+    ownBytes: number,
+  ) {
     this.#connection = connection;
-    this.#logins = logins;
+    this.#unauthenticated = unauthenticated;
     this.#shared = shared;
     this.#ownBytes = ownBytes;
   }
 
   get exhausted(): boolean {
-    return this.#hasLoggedIn() && this.#shared.exhausted;
+    return this.#isAuthenticated() && this.#shared.exhausted;
   }
 
   /** Whether the connection must stop reading. The rest of a large request stays in the socket until it can be completed. */
@@ -52,7 +57,7 @@ export class ConnectionBudget implements RequestBudget {
 
   /** The connection must not be waiting. */
   moveTo(shared: RequestBudget): void {
-    const bytes = this.#hasLoggedIn() ? this.#sharedPart(this.#usedBytes) : 0;
+    const bytes = this.#isAuthenticated() ? this.#sharedPart(this.#usedBytes) : 0;
     const before = this.#shared;
     this.#shared = shared;
     shared.take(bytes);
@@ -60,10 +65,10 @@ export class ConnectionBudget implements RequestBudget {
   }
 
   #add(bytes: number): void {
-    const hasLoggedIn = this.#hasLoggedIn();
+    const isAuthenticated = this.#isAuthenticated();
     const change = this.#sharedPart(this.#usedBytes + bytes) - this.#sharedPart(this.#usedBytes);
     this.#usedBytes += bytes;
-    if (!hasLoggedIn) this.#logins.add(this.#connection, bytes);
+    if (!isAuthenticated) this.#unauthenticated.add(this.#connection, bytes);
     else if (change > 0) this.#shared.take(change);
     else if (change < 0) this.#shared.release(-change);
   }
@@ -72,11 +77,11 @@ export class ConnectionBudget implements RequestBudget {
     return Math.max(0, bytes - this.#ownBytes);
   }
 
-  #hasLoggedIn(): boolean {
+  #isAuthenticated(): boolean {
     if (this.#usesShared || !this.#connection.authenticated) return this.#usesShared;
     this.#usesShared = true;
     this.#shared.take(this.#sharedPart(this.#usedBytes));
-    this.#logins.add(this.#connection, -this.#usedBytes);
+    this.#unauthenticated.add(this.#connection, -this.#usedBytes);
     return true;
   }
 }

@@ -25,13 +25,13 @@ import type { SliceQueue } from '../system/scheduling/slice-queue.ts';
 import { ConnectionBudget } from './connection-budget.ts';
 import type { ConnectionLimits } from './connection-limits.ts';
 import { type ConnectionEvent, type ConnectionState, TRANSITIONS } from './connection-state.ts';
-import type { LoginMemory } from './login-memory.ts';
 import { hasParts, type Reply, type ReplyOwner, ReplyQueue, ReplySlot, releaseReply } from './reply-queue.ts';
 import { apiKeyAt, type HoldsBack, RequestOrder } from './request-order.ts';
 import { PeerGone, type SendStatistics } from './send-file.ts';
 import { SessionSlots } from './session-slots.ts';
 import { SocketWriter } from './socket-writer.ts';
 import { TurnShare } from './turn-share.ts';
+import type { UnauthenticatedMemory } from './unauthenticated-memory.ts';
 
 /** The kind of peer, which is unknown until a request reveals it. */
 export type PeerRole = 'unknown' | 'client' | 'node';
@@ -114,7 +114,7 @@ export interface ConnectionDependencies {
   readonly budget: MemoryBudget;
   readonly nodeBudget: MemoryBudget;
   readonly admitAs: (connection: ServedConnection, role: 'client' | 'node') => boolean;
-  readonly loginMemory: LoginMemory;
+  readonly unauthenticatedMemory: UnauthenticatedMemory;
   /** Unauthenticated and closing connections share one slice of each event-loop turn. */
   readonly logins: SliceQueue;
   readonly memory: FrameMemory;
@@ -221,7 +221,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
     this.#openedMs = this.#lastActiveMs = this.#phaseSinceMs = deps.clock.monotonicMs();
     const maxBytes = (): number =>
       this.authenticated ? this.#limits.maxFrameBytes : this.#limits.maxUnauthenticatedFrameBytes;
-    this.#budget = new ConnectionBudget(this, deps.loginMemory, deps.budget, deps.limits.ownRequestBytes);
+    this.#budget = new ConnectionBudget(this, deps.unauthenticatedMemory, deps.budget, deps.limits.ownRequestBytes);
     const { readAheadBytes } = deps.limits;
     this.#reader = new FrameReader(
       { minBytes: MIN_REQUEST_BYTES, maxBytes, readAheadBytes },
@@ -351,7 +351,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
     this.#turn.count();
     this.#updateReading();
     this.#waitForBudget();
-    if (!this.authenticated) this.#deps.loginMemory.evictExcess();
+    if (!this.authenticated) this.#deps.unauthenticatedMemory.evictExcess();
   }
 
   onHeldBack(listener: () => void): () => void {

@@ -17,9 +17,9 @@ import type { ClientPlaces, PlaceHolder } from './client-places.ts';
 import { type Connection, type ConnectionDependencies, type RequestHandler, ServedConnection } from './connection.ts';
 import { type ConnectionLimits, DEFAULT_CONNECTION_LIMITS } from './connection-limits.ts';
 import { ConnectionQuotas, UNLIMITED_CONNECTIONS } from './connection-quotas.ts';
-import { LoginMemory } from './login-memory.ts';
 import { createSendStatistics, type SendStatistics } from './send-file.ts';
 import { UnauthenticatedConnections } from './unauthenticated-connections.ts';
+import { UnauthenticatedMemory } from './unauthenticated-memory.ts';
 
 export interface ListenOptions {
   /** Name of the listener. Default: `PLAINTEXT`. */
@@ -99,9 +99,9 @@ export interface ConnectionUse {
 
 const DEFAULT_BACKLOG = 50;
 /** The memory limit for a listener's unauthenticated connections, unless a few maximum-size requests need more. */
-const LOGIN_MEMORY_BYTES = 8 * 2 ** 20;
+const UNAUTHENTICATED_MEMORY_BYTES = 8 * 2 ** 20;
 /** How long a closing listener lets clients finish authenticating. */
-const LAST_LOGINS_MS = 500;
+const AUTHENTICATION_GRACE_MS = 500;
 const MAX_SWEEP_MS = 1000;
 const MIN_SWEEP_MS = 10;
 /** Interval at which the same warning can be logged. */
@@ -165,7 +165,9 @@ class SocketAcceptor implements Listener {
       budget: deps.budget ?? new MemoryBudget(-1),
       nodeBudget: deps.nodeBudget ?? new MemoryBudget(-1),
       admitAs: (connection, role) => this.#admitAs(connection, role),
-      loginMemory: new LoginMemory(Math.max(LOGIN_MEMORY_BYTES, 4 * limits.maxUnauthenticatedFrameBytes)),
+      unauthenticatedMemory: new UnauthenticatedMemory(
+        Math.max(UNAUTHENTICATED_MEMORY_BYTES, 4 * limits.maxUnauthenticatedFrameBytes),
+      ),
       logins: new SliceQueue(TurnBudget.of(deps.clock), 'logins'),
       memory: new FrameMemory(memoryLimits().idleFrameBytes),
       libc: deps.libc === null ? undefined : (deps.libc ?? systemLibc),
@@ -277,7 +279,7 @@ class SocketAcceptor implements Listener {
       });
       // KafkaJS interprets a disconnect during authentication as a wrong password, and does not retry.
       for (const connection of this.#open) if (connection.authenticated) connection.close();
-      const logins = this.#deps.clock.after(LAST_LOGINS_MS, () => {
+      const logins = this.#deps.clock.after(AUTHENTICATION_GRACE_MS, () => {
         for (const connection of this.#open) connection.close();
       });
       const grace = this.#deps.clock.after(graceMs, () => {

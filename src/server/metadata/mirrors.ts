@@ -1,7 +1,7 @@
 /** Reads mirror state from the metadata image, for brokers and controllers. */
 import {
+  type CredentialSecrets,
   hasSecret,
-  type LoginSecrets,
   MIRROR_KEY_PREFIX,
   type MirrorDefinition,
   mirrorKey,
@@ -28,8 +28,9 @@ export function mirrorOf(image: MetadataImage, name: string): MirrorDefinition |
 }
 
 export function mirrorsWithSecrets(image: MetadataImage): string[] {
-  const loginOf = (name: string) => parseStored<LoginSecrets>(storedDefaults(image).get(mirrorKey(name, 'secret')));
-  return mirrorNames(image).filter((name) => hasSecret(loginOf(name) ?? {}));
+  const credentialsOf = (name: string) =>
+    parseStored<CredentialSecrets>(storedDefaults(image).get(mirrorKey(name, 'secret')));
+  return mirrorNames(image).filter((name) => hasSecret(credentialsOf(name) ?? {}));
 }
 
 /** Why mirrors cannot be used, if so. A broker without mirror support would let producers write to mirrored topics. */

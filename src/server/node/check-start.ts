@@ -29,13 +29,13 @@ export async function checkStart(config: BrokerConfig, dependencies: MountGuardD
 
 /** The first step of startup. Throws SluiceError INVALID_CONFIG. */
 export function checkConfiguration(config: BrokerConfig): void {
-  checkListenerLogins(config);
+  checkListenerAuthentication(config);
   configuredUsers(config);
   checkAuditFile(config);
 }
 
 /** Throws SluiceError INVALID_CONFIG. */
-export function checkListenerLogins(config: BrokerConfig): void {
+export function checkListenerAuthentication(config: BrokerConfig): void {
   checkSaslSettings(config, endpointsOf(brokerListeners(config)));
   // A single node works even if nobody can authenticate on its controller listener.
   const named = ['controller.quorum.voters', 'controller.quorum.bootstrap.servers'] as const;

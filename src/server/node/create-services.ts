@@ -99,7 +99,7 @@ export function createServices(
     rolesOf: listenerRoles(context.staticConfig),
     accessControl: new AccessControl(
       context.staticConfig,
-      loggingAs('kafka.authorizer.logger', { clock, logger, image: () => imageForLogins(quorum) }),
+      loggingAs('kafka.authorizer.logger', { clock, logger, image: () => imageForAuthentication(quorum) }),
     ),
     clientQuotas: new ClientQuotas(context.staticConfig, { clock, image }),
     clientMetrics: new ClientMetrics({ clock, random, config, image, memory: stateLimits.clientMetrics }),
@@ -191,7 +191,7 @@ function createRequestHandlers(
 }
 
 /** Until the metadata is complete, only controller listeners are open. */
-function imageForLogins(quorum: MetadataQuorum): MetadataImage {
+function imageForAuthentication(quorum: MetadataQuorum): MetadataImage {
   if (quorum.isComplete || quorum.provisionalSecurity === undefined) return quorum.image();
   return { ...quorum.image(), security: quorum.provisionalSecurity() };
 }
@@ -209,7 +209,7 @@ function createSaslAuthenticator(
       logger,
       auditLog,
       fileSystem,
-      image: () => imageForLogins(quorum),
+      image: () => imageForAuthentication(quorum),
       isComplete: () => quorum.isComplete,
     },
   );

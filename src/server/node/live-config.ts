@@ -14,7 +14,7 @@ import type { BrokerConfig, DynamicValues } from '../config/broker-config.ts';
 import { ofMissingListeners } from '../config/broker-rules.ts';
 import { hasReference } from '../config/config-providers.ts';
 import { interBrokerListener, parseListeners, usesSasl, usesTls } from '../config/listeners.ts';
-import { checkListenerLogins } from './check-start.ts';
+import { checkListenerAuthentication } from './check-start.ts';
 
 type Dependencies = Omit<OutgoingSecurityDependencies, 'tokenSources'> & { readonly logger: Logger };
 
@@ -173,7 +173,7 @@ export class LiveConfig {
           `${unresolved}: refers to a config provider, but providers work only in the config file`,
         );
       }
-      checkListenerLogins(config);
+      checkListenerAuthentication(config);
       for (const endpoint of endpointsOf(parseListeners(config))) {
         if (usesTls(endpoint.protocol)) listenerTls(config, endpoint, fileSystem);
       }

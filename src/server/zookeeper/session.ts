@@ -15,7 +15,7 @@ import type { Random } from '../../common/base/random.ts';
 import type { Transport } from '../../common/network/transport.ts';
 import { type EnsembleAddress, isPath, parseConnectString } from './connect-string.ts';
 import { Connection } from './connection.ts';
-import { type DigestUser, digestResponse } from './digest-login.ts';
+import { type DigestUser, digestResponse } from './digest-md5.ts';
 import { failedWith, reasonOf, ZooKeeperError, type ZooKeeperReason } from './errors.ts';
 import { type JuteReader, JuteWriter, MalformedJute } from './jute.ts';
 import { fetchLatestZxid } from './latest-zxid.ts';
@@ -440,18 +440,18 @@ class Session implements ZooKeeper {
     this.#password = password;
     this.#timeoutMs = timeoutMs;
     const { login } = this.#options;
-    if (login === undefined) this.#onLoggedIn();
-    else this.#logIn(login);
+    if (login === undefined) this.#onAuthenticated();
+    else this.#authenticate(login);
   }
 
   /** No other request is sent until this completes, because the server would treat it as unauthenticated. */
-  #logIn(user: DigestUser): void {
+  #authenticate(user: DigestUser): void {
     this.#sendSasl(Buffer.alloc(0), (challenge) => {
       const step = digestResponse(challenge, user, this.#dependencies.random.bytes(NONCE_BYTES).toString('hex'));
       if (step === undefined) this.#end('refused');
       else
         this.#sendSasl(step.response, (proof) =>
-          proof.equals(step.proof) ? this.#onLoggedIn() : this.#end('refused'),
+          proof.equals(step.proof) ? this.#onAuthenticated() : this.#end('refused'),
         );
     });
   }
@@ -471,7 +471,7 @@ class Session implements ZooKeeper {
     this.#inFlight.push(request);
   }
 
-  #onLoggedIn(): void {
+  #onAuthenticated(): void {
     this.#failures = 0;
     const connection = this.#connection!;
     const { auth } = this.#options;

@@ -178,7 +178,7 @@ export class BrokerPair {
     timeoutMs = RESPONSE_TIMEOUT_MS,
   ): Promise<Responses> {
     const send = async (broker: BrokerClient): Promise<RequestResult> => {
-      await logIn(broker);
+      await authenticate(broker);
       const requestBody = typeof body === 'function' ? body(broker) : body;
       const response = await broker.connection.send(api, version, requestBody, timeoutMs);
       if (response.kind === 'response') recordTopicIds(response.body, broker.topicIds);
@@ -276,7 +276,7 @@ function createClient(name: BrokerClient['name'], port: number): BrokerClient {
   return { name, connection: new TestConnection(port), normaliser: new Normaliser(port, topicIds), topicIds };
 }
 
-async function logIn({ connection, credentials }: BrokerClient): Promise<void> {
+async function authenticate({ connection, credentials }: BrokerClient): Promise<void> {
   if (credentials === undefined || connection.isOpen) return;
   const { username, password } = credentials;
   await connection.request(saslHandshake, 1, { mechanism: 'PLAIN' });

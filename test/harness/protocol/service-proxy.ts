@@ -6,11 +6,11 @@ import { advertise, onFrames } from './service-gate.ts';
 
 const HOST = '127.0.0.1';
 /** As the small brokers of Amazon MSK. */
-const LOGINS_PER_SECOND = 4;
+const AUTHENTICATIONS_PER_SECOND = 4;
 
 export async function startServiceProxy(brokerAddress: string) {
   const brokerPort = Number(brokerAddress.split(':')[1]);
-  const service = new HostedService(Date.now, LOGINS_PER_SECOND);
+  const service = new HostedService(Date.now, AUTHENTICATIONS_PER_SECOND);
   const sockets = new Set<Socket>();
   const server = createServer({ noDelay: true }, (near) => {
     const far = connect({ port: brokerPort, host: HOST, noDelay: true });

@@ -15,7 +15,7 @@ import { Client } from '../../../src/client/public/client.ts';
 import { isAboutMirrors, METRICS } from '../../../src/server/node/http/metrics/catalogue.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { startBroker } from '../../../src/testing/embedded.ts';
-import { readSource } from '../../../src/tools/cli/commands/mirrors/source-login.ts';
+import { readSource } from '../../../src/tools/cli/commands/mirrors/source-credentials.ts';
 import { blocksOf, commandsOf, findBlocks } from '../../harness/manual/blocks.ts';
 import { assertShape } from '../../harness/manual/shape.ts';
 import { builtPath } from '../../harness/system/paths.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { inspect } from 'node:util';
-import { withClusterLogin } from '../../../src/client/schemas/cluster-login.ts';
+import { withClusterCredentials } from '../../../src/client/schemas/cluster-credentials.ts';
 import { RegistryClient } from '../../../src/client/schemas/registry-client.ts';
 import { until } from '../../../src/common/base/until.test-support.ts';
 import { avro, buffer, Client, type Deserializer, jsonSchema, protobuf, startBroker } from '../../../src/index.ts';
@@ -285,8 +285,8 @@ test('the HTTP client tries all URLs, sends each only its own credentials, and r
 
 test('the SASL password is not sent to a remote registry over plain HTTP', () => {
   const sasl = { mechanism: 'SCRAM-SHA-256', username: 'me', password: 'secret' } as const;
-  assert.throws(() => withClusterLogin('http://registry.example', { sasl }), { code: 'REGISTRY_ACCESS_DENIED' });
+  assert.throws(() => withClusterCredentials('http://registry.example', { sasl }), { code: 'REGISTRY_ACCESS_DENIED' });
   for (const own of ['https://registry.example', 'http://[::1]:8081']) {
-    assert.deepEqual(withClusterLogin(own, { sasl }).auth, { username: 'me', password: 'secret' });
+    assert.deepEqual(withClusterCredentials(own, { sasl }).auth, { username: 'me', password: 'secret' });
   }
 });

@@ -18,7 +18,7 @@ import { limitSocket } from './limited-service.ts';
 import type { ServiceLimit } from './program.ts';
 
 /** So few that one consumer meets the limit. */
-const LOGINS_PER_SECOND = 1;
+const AUTHENTICATIONS_PER_SECOND = 1;
 
 export class ClientProcess extends SimulatedProcess {
   /** Pending timers of the client. */
@@ -38,7 +38,7 @@ export class ClientProcess extends SimulatedProcess {
     super(name, world.clock);
     this.#world = world;
     this.#usesTokens = usesTokens;
-    this.service = new HostedService(() => world.clock.wallMs(), LOGINS_PER_SECOND);
+    this.service = new HostedService(() => world.clock.wallMs(), AUTHENTICATIONS_PER_SECOND);
     const network = { clock: this.#countingClock(), transport: this.#countingTransport() };
     this.#dependencies = { ...network, random: world.randomFor(name), connect: connectorOf(network) };
   }

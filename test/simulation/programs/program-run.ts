@@ -13,9 +13,9 @@ import type { MemberContext } from './handler.ts';
 import { KafkaJSMember, kafkaJSSender } from './kafkajs-program.ts';
 import { DEAD_LETTER_TOPIC, NAMES, NativeMember, nativeSender } from './native-program.ts';
 import {
+  AUTHENTICATION_CONDITIONS,
   type Condition,
   isKafkaJS,
-  LOGIN_CONDITIONS,
   MAX_RECORD_BYTES,
   type Program,
   recordsOf,
@@ -82,7 +82,7 @@ export class ProgramRun {
 
   constructor(program: Program, print?: (line: string) => void) {
     const { seed, brokers, events } = program;
-    const security = events.some(({ kind }) => LOGIN_CONDITIONS.some((each) => each === kind))
+    const security = events.some(({ kind }) => AUTHENTICATION_CONDITIONS.some((each) => each === kind))
       ? 'secured'
       : PLAIN_LAYOUT.security;
     const layout = { ...PLAIN_LAYOUT, nodes: brokers === 1 ? 'single' : 'one-voter', security } as const;

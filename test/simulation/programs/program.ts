@@ -97,7 +97,7 @@ export type ProgramEvent =
   | { readonly kind: 'close'; readonly member: number }
   | { readonly kind: Condition; readonly member: number; readonly forMs: number };
 
-export const LOGIN_CONDITIONS = ['failLogins', 'failTokens', 'cutLogins', 'limitLogins'] as const;
+export const AUTHENTICATION_CONDITIONS = ['failLogins', 'failTokens', 'cutLogins', 'limitLogins'] as const;
 /** What the surroundings do to a program. */
 export const CONDITIONS = [
   'die',
@@ -108,7 +108,7 @@ export const CONDITIONS = [
   'growTopic',
   'recreateTopic',
   'dropConnections',
-  ...LOGIN_CONDITIONS,
+  ...AUTHENTICATION_CONDITIONS,
   'failFetches',
   'failPartition',
   'failAfterAppend',

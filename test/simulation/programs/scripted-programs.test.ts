@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withServiceLimit } from './limited-service.ts';
 import { PLAIN, sendsOf } from './plain-program.ts';
-import { APIS, LOGIN_CONDITIONS, SERVICE_LIMITS } from './program.ts';
+import { APIS, AUTHENTICATION_CONDITIONS, SERVICE_LIMITS } from './program.ts';
 import { simulateProgram } from './simulate-program.ts';
 
 for (const protocol of ['consumer', 'eager'] as const) {
@@ -28,7 +28,7 @@ test('a record awaiting a retry is processed once after a backward seek', async 
   assert.ifError(failure);
 });
 
-for (const kind of [...LOGIN_CONDITIONS, 'failFetches'] as const) {
+for (const kind of [...AUTHENTICATION_CONDITIONS, 'failFetches'] as const) {
   test(`group members survive an application-side fault: ${kind}`, async () => {
     for (const api of ['records', 'process', 'worker', 'eachMessage'] as const) {
       const { failure } = await simulateProgram({

@@ -14,7 +14,10 @@ function auditLog() {
 test('a flood of failed authentications is counted per user and does not crowd out changes', () => {
   const { lines, clock, log } = auditLog();
   for (let count = 0; count < 5000; count++) {
-    log.recordFailedLogin(actor(count < 1500 ? 'eve' : `user-${count}`), { method: 'PLAIN', reason: 'wrong password' });
+    log.recordAuthenticationFailure(actor(count < 1500 ? 'eve' : `user-${count}`), {
+      method: 'PLAIN',
+      reason: 'wrong password',
+    });
   }
   log.record(actor('User:admin'), { action: 'DeleteTopics', outcome: 'done' });
   assert.equal(lines.length, 1001);
@@ -22,7 +25,7 @@ test('a flood of failed authentications is counted per user and does not crowd o
   clock.advance(10_000);
   const counts = lines.at(-1)!['linesLeftOut'] as Record<string, number>;
   assert.deepEqual([counts['eve'], counts['(others)'], Object.keys(counts).length], [500, 3481, 21]);
-  log.recordFailedLogin(actor('eve'), { method: 'PLAIN', reason: 'wrong password' });
+  log.recordAuthenticationFailure(actor('eve'), { method: 'PLAIN', reason: 'wrong password' });
   assert.equal(lines.at(-1)!['user'], 'eve');
 });
 

@@ -52,7 +52,7 @@ export class AuditLog {
   readonly #output: AuditOutput | undefined;
   /** By action and outcome. */
   readonly #allowances = new Map<string, Allowance>();
-  readonly #failedLogins = new Map<string, number>();
+  readonly #authenticationFailures = new Map<string, number>();
   #summaryTimer: Timer | undefined;
 
   /** Without an output, nothing is recorded. */
@@ -77,18 +77,21 @@ export class AuditLog {
   }
 
   /** `actor.user` is the name that the client claimed. */
-  recordFailedLogin(actor: Actor, { method, reason }: { readonly method: string; readonly reason: string }): void {
-    this.countFailedLogin(actor.listener);
+  recordAuthenticationFailure(
+    actor: Actor,
+    { method, reason }: { readonly method: string; readonly reason: string },
+  ): void {
+    this.countAuthenticationFailure(actor.listener);
     this.record(actor, { action: 'Login', outcome: 'denied', error: reason, details: () => ({ method }) });
   }
 
-  countFailedLogin(listener: string): void {
-    this.#failedLogins.set(listener, (this.#failedLogins.get(listener) ?? 0) + 1);
+  countAuthenticationFailure(listener: string): void {
+    this.#authenticationFailures.set(listener, (this.#authenticationFailures.get(listener) ?? 0) + 1);
   }
 
   /** By listener name. They are counted even without an output. */
-  get failedLogins(): ReadonlyMap<string, number> {
-    return this.#failedLogins;
+  get authenticationFailures(): ReadonlyMap<string, number> {
+    return this.#authenticationFailures;
   }
 
   close(): void {

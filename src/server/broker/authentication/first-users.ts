@@ -14,7 +14,7 @@ import {
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { interBrokerListener } from '../../config/listeners.ts';
 import { type ScramCredential, scramKey } from '../../metadata/security-image.ts';
-import { scramLoginAt } from './outgoing-security.ts';
+import { scramCredentialsAt } from './outgoing-security.ts';
 
 export interface FirstUser {
   readonly name: string;
@@ -37,7 +37,7 @@ const BASE64 = /^[A-Za-z0-9+/]+={0,2}$/;
 export function firstCredentials(config: BrokerConfig, random: Random): ScramCredential[] {
   const listeners = [...config.get('controller.listener.names').slice(0, 1), interBrokerListener(config)];
   const own = listeners.flatMap((listener): FirstUser[] => {
-    const login = scramLoginAt(config, listener.toUpperCase());
+    const login = scramCredentialsAt(config, listener.toUpperCase());
     if (login === undefined) return [];
     const { username: name, password: secret, mechanism } = login;
     return [{ name, mechanism, iterations: MIN_ITERATIONS, salt: undefined, secret }];

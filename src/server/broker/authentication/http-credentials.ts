@@ -18,7 +18,7 @@ import { scramKey } from '../../metadata/security-image.ts';
 import type { SaslAuthenticator } from './sasl-authenticator.ts';
 import { type SaslSettings, saslSettings } from './sasl-settings.ts';
 
-export interface HttpLogin {
+export interface HttpAuthentication {
   readonly principal: Principal;
   /** False once the password has changed, the user has been deleted or the token has expired. Cheap to call. */
   isCurrent(): boolean;
@@ -52,7 +52,7 @@ export class HttpCredentials {
   }
 
   /** Rejects with SaslFailure. Keys are derived in Node's thread pool. */
-  async verify(authorization: string): Promise<HttpLogin> {
+  async verify(authorization: string): Promise<HttpAuthentication> {
     const [, scheme = '', value = ''] = /^(\w+) +(\S+)$/.exec(authorization) ?? [];
     const settings = saslSettings(this.#dependencies.config(), this.#listener);
     if (scheme.toLowerCase() === 'bearer' && settings.tokens !== undefined) return this.#verifyToken(value, settings);
@@ -64,7 +64,7 @@ export class HttpCredentials {
     return login;
   }
 
-  async #verifyToken(token: string, { tokens }: SaslSettings): Promise<HttpLogin> {
+  async #verifyToken(token: string, { tokens }: SaslSettings): Promise<HttpAuthentication> {
     const { authenticator, clock } = this.#dependencies;
     try {
       const { user, expiresAtMs } = await authenticator.tokenVerifier(this.#listener, tokens!)(token);
@@ -76,7 +76,11 @@ export class HttpCredentials {
     }
   }
 
-  async #verifyPassword(user: string, password: string, settings: SaslSettings): Promise<HttpLogin | undefined> {
+  async #verifyPassword(
+    user: string,
+    password: string,
+    settings: SaslSettings,
+  ): Promise<HttpAuthentication | undefined> {
     const { config } = this.#dependencies;
     const plain = settings.plainUsers.get(user);
     if (isSameSecret(password, plain ?? '') && plain !== undefined) {
@@ -92,7 +96,11 @@ export class HttpCredentials {
   }
 
   /** Derives the key for an unknown user too, so that the response time does not show whether it exists. */
-  async #verifyScram(name: string, password: string, mechanism: ScramMechanism): Promise<HttpLogin | undefined> {
+  async #verifyScram(
+    name: string,
+    password: string,
+    mechanism: ScramMechanism,
+  ): Promise<HttpAuthentication | undefined> {
     const key = scramKey({ name, mechanism: scramCode(mechanism) });
     const stored = () => this.#dependencies.image().security.scramCredentials.get(key);
     const { salt, iterations } = stored() ?? UNKNOWN_USER;
@@ -101,7 +109,7 @@ export class HttpCredentials {
     return { principal: userPrincipal(name), isCurrent: () => stored()?.storedKey.equals(storedKey) === true };
   }
 
-  #verifyDelegationToken(id: string, password: string): HttpLogin | undefined {
+  #verifyDelegationToken(id: string, password: string): HttpAuthentication | undefined {
     const { config, image, clock } = this.#dependencies;
     const secretKey = config().get('delegation.token.secret.key');
     if (!secretKey || !isSameSecret(password, tokenHmac(secretKey, id).toString('base64'))) return undefined;

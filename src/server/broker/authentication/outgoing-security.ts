@@ -43,7 +43,7 @@ export function outgoingSecurity(
 }
 
 /** The credentials with which this node authenticates to `listener` on other nodes. Undefined unless it uses SCRAM. */
-export function scramLoginAt(
+export function scramCredentialsAt(
   config: BrokerConfig,
   listener: string,
 ): { readonly mechanism: ScramMechanism; readonly username: string; readonly password: string } | undefined {

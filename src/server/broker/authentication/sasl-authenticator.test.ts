@@ -43,7 +43,7 @@ function withToken({ isComplete }: { readonly isComplete: boolean }) {
       clock,
       random,
       logger: silentLogger,
-      auditLog: { recordFailedLogin: () => undefined } as unknown as AuditLog,
+      auditLog: { recordAuthenticationFailure: () => undefined } as unknown as AuditLog,
       fileSystem: disk,
       image: () => ({ ...empty, security: { ...empty.security, delegationTokens: metadata.delegationTokens } }),
       isComplete: () => metadata.isComplete,

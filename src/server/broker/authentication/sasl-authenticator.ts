@@ -42,7 +42,7 @@ import type { MetadataImage } from '../../metadata/image.ts';
 import { scramKey } from '../../metadata/security-image.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import { principalOf, setPrincipal } from '../requests/connection-principal.ts';
-import { scramLoginAt } from './outgoing-security.ts';
+import { scramCredentialsAt } from './outgoing-security.ts';
 import { ProviderKeys } from './provider-keys.ts';
 import { type SaslSettings, saslSettings } from './sasl-settings.ts';
 import type { VerificationSettings } from './token-settings.ts';
@@ -128,7 +128,7 @@ export class SaslAuthenticator {
     const previous = connection.state.get(SESSION);
     const changesMechanism = previous !== undefined && connection.authenticated && previous.mechanism !== mechanism;
     if (!mechanisms.includes(mechanism) || changesMechanism) {
-      this.#dependencies.auditLog.countFailedLogin(listener);
+      this.#dependencies.auditLog.countAuthenticationFailure(listener);
       connection.close();
       return { errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms };
     }
@@ -180,7 +180,7 @@ export class SaslAuthenticator {
     if (current === undefined) return false;
     if (current.storedKey.equals(used.storedKey)) return true;
     // In a new cluster, each node generates its own salt for the inter-node user.
-    const own = scramLoginAt(this.#options.config(), listener);
+    const own = scramCredentialsAt(this.#options.config(), listener);
     if (own?.username !== used.principal.name) return false;
     return [used, current].every(({ salt, iterations, storedKey }) => {
       const salted = saltPasswordSync(mechanism, { password: own.password, salt, iterations });
@@ -270,7 +270,7 @@ export class SaslAuthenticator {
     const { mechanism } = session;
     const { user, reason } = failure;
     session.refusal = failure;
-    this.#dependencies.auditLog.recordFailedLogin(
+    this.#dependencies.auditLog.recordAuthenticationFailure(
       { user: user ?? null, host, listener },
       { method: mechanism, reason },
     );

@@ -11,7 +11,7 @@ import { WILDCARD } from '../../../common/security/acl-types.ts';
 import { creationProblem } from '../../../common/security/acl-validation.ts';
 import { listedGroups } from '../cluster/all-groups.ts';
 import { readAuthorizerOptions } from '../cluster/authorizer-options.ts';
-import { aclsAfter, type Login, lockoutWarnings, missingAlterPermission } from './cluster-access.ts';
+import { aclsAfter, type Credential, lockoutWarnings, missingAlterPermission } from './cluster-access.ts';
 import { idsOf } from './data-loss.ts';
 import { whoLosesPermissions } from './lost-permissions.ts';
 import type { Plan } from './plan.ts';
@@ -51,7 +51,7 @@ export async function planAclChange(cluster: Cluster, { created = [], deleted = 
 
 async function accessWarnings(
   cluster: Cluster,
-  { acls, users }: { readonly acls: readonly Acl[]; readonly users: readonly Login[] },
+  { acls, users }: { readonly acls: readonly Acl[]; readonly users: readonly Credential[] },
   { created, deleted }: Required<AclChange>,
 ): Promise<string[]> {
   const covers = (type: Acl['resourceType']) => [...created, ...deleted].some((acl) => acl.resourceType === type);
@@ -101,7 +101,7 @@ function starWarnings({ resourceType, resourceName: name }: Acl): string[] {
 /**
  * Users who authenticate with certificates or tokens cannot be listed, so warn only about names that look like typos.
  */
-function unknownUserWarnings(name: string, users: readonly Login[]): string[] {
+function unknownUserWarnings(name: string, users: readonly Credential[]): string[] {
   const known = users.map((user) => user.name);
   if (name === WILDCARD || known.includes(name)) return [];
   const nearest = name === name.trim() ? nearestName(name, known) : undefined;

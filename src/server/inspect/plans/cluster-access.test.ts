@@ -30,13 +30,13 @@ test('warns of a lockout from a deleted ACL, a deny ACL, or the first ACL on an 
 test('there is no warning for a super user, or if another ACL or password remains', () => {
   assert.equal(said({ createdAcls: [DENY_ALL] }, { own: ROOT }), '');
   assert.equal(said({ createdAcls: [{ ...ALLOW, operation: 'all' }], deletedAcls: [ALLOW] }), '');
-  assert.equal(said({ deletedLogins: [ROOT] }), '');
-  assert.equal(said({ deletedLogins: [ANN] }, { stored: [ANN], own: { ...ANN, mechanism: 'PLAIN' } }), '');
+  assert.equal(said({ deletedCredentials: [ROOT] }), '');
+  assert.equal(said({ deletedCredentials: [ANN] }, { stored: [ANN], own: { ...ANN, mechanism: 'PLAIN' } }), '');
 });
 
 test('a super user without a password does not count as a remaining administrator', () => {
   assert.match(said({ deletedAcls: [ALLOW] }, { stored: [ANN] }), /last administrator, ann/);
-  assert.match(said({ deletedLogins: [ROOT] }, { acls: [], own: undefined }), /last administrator, root/);
+  assert.match(said({ deletedCredentials: [ROOT] }, { acls: [], own: undefined }), /last administrator, root/);
 });
 
 test('a lockout warning is qualified if the address, the super users or the current user are unknown', () => {

@@ -14,7 +14,7 @@ import { userPrincipal } from '../../../common/security/principal.ts';
 import { allowedClusterOperations } from '../cluster/allowed-operations.ts';
 import { DEFAULT_AUTHORIZER_OPTIONS, readAuthorizerOptions } from '../cluster/authorizer-options.ts';
 
-export interface Login {
+export interface Credential {
   readonly name: string;
   readonly mechanism: string;
 }
@@ -22,7 +22,7 @@ export interface Login {
 export interface AccessChange {
   readonly createdAcls?: readonly Acl[];
   readonly deletedAcls?: readonly Acl[];
-  readonly deletedLogins?: readonly Login[];
+  readonly deletedCredentials?: readonly Credential[];
 }
 
 const WAY_BACK = 'To regain access, see "If you are locked out" in docs/security.md.';
@@ -34,32 +34,32 @@ export async function missingAlterPermission(cluster: Cluster): Promise<string |
 }
 
 /** The current user. Undefined for certificate or token authentication, where only the brokers know the principal. */
-export function ownLogin(cluster: Cluster): Login | undefined {
-  const login = cluster.options.credentials();
-  if (login === undefined || !('username' in login) || login.delegationToken === true) return undefined;
-  return { name: login.username, mechanism: login.mechanism.toUpperCase() };
+export function currentCredential(cluster: Cluster): Credential | undefined {
+  const credential = cluster.options.credentials();
+  if (credential === undefined || !('username' in credential) || credential.delegationToken === true) return undefined;
+  return { name: credential.username, mechanism: credential.mechanism.toUpperCase() };
 }
 
-export function hasLogin(logins: readonly Login[], login: Login | undefined): boolean {
-  return logins.some(({ name, mechanism }) => name === login?.name && mechanism === login.mechanism);
+export function hasCredential(credentials: readonly Credential[], credential: Credential | undefined): boolean {
+  return credentials.some(({ name, mechanism }) => name === credential?.name && mechanism === credential.mechanism);
 }
 
 /** `stored` lists the SCRAM users. Missing read permissions make the warnings less certain but are not an error. */
 export async function lockoutWarnings(
   cluster: Cluster,
-  stored: readonly Login[],
+  stored: readonly Credential[],
   change: AccessChange,
 ): Promise<string[]> {
-  const { createdAcls = [], deletedAcls = [], deletedLogins = [] } = change;
+  const { createdAcls = [], deletedAcls = [], deletedCredentials = [] } = change;
   const changesPermissions = [...createdAcls, ...deletedAcls].some(({ resourceType }) => resourceType === 'cluster');
-  if (!changesPermissions && deletedLogins.length === 0) return [];
-  const own = ownLogin(cluster);
+  if (!changesPermissions && deletedCredentials.length === 0) return [];
+  const own = currentCredential(cluster);
   const [acls, options] = await Promise.all([
     new Admin(cluster).describeAcls({ resourceType: 'cluster' }).catch(recoverWith(undefined)),
     readAuthorizerOptions(cluster).catch(recoverWith(undefined)),
   ]);
   const warnings = acls === undefined ? [] : lostAdministrators({ acls, options, stored, own }, change);
-  if (hasLogin(deletedLogins, own))
+  if (hasCredential(deletedCredentials, own))
     warnings.unshift(`You are authenticated as ${own!.name} with this password, so you lock yourself out.`);
   return warnings;
 }
@@ -68,12 +68,12 @@ export interface ClusterAccess {
   readonly acls: readonly Acl[];
   /** Undefined if the authorizer options cannot be read. */
   readonly options: AclAuthorizerOptions | undefined;
-  readonly stored: readonly Login[];
-  readonly own: Login | undefined;
+  readonly stored: readonly Credential[];
+  readonly own: Credential | undefined;
 }
 
 export function lostAdministrators({ acls, options, stored, own }: ClusterAccess, change: AccessChange): string[] {
-  const { createdAcls = [], deletedLogins = [] } = change;
+  const { createdAcls = [], deletedCredentials = [] } = change;
   const all = [...acls, ...createdAcls];
   // A client does not know which source address the brokers see. The wildcard represents every address that no ACL
   // names.
@@ -98,9 +98,14 @@ export function lostAdministrators({ acls, options, stored, own }: ClusterAccess
       `You are authenticated as ${own.name} and will lose permission to manage users and ACLs, so you lock yourself out${where}${unlessSuper}.`,
     );
   }
-  const logins = own === undefined ? stored : [...stored, own];
-  const last = [...new Set(logins.map(({ name }) => name))].filter((name) => before(name).length > 0);
-  if (last.length > 0 && logins.every((login) => hasLogin(deletedLogins, login) || after(login.name).length === 0)) {
+  const credentials = own === undefined ? stored : [...stored, own];
+  const last = [...new Set(credentials.map(({ name }) => name))].filter((name) => before(name).length > 0);
+  if (
+    last.length > 0 &&
+    credentials.every(
+      (credential) => hasCredential(deletedCredentials, credential) || after(credential.name).length === 0,
+    )
+  ) {
     const who = last.length === 1 ? `administrator, ${last[0]}` : `${last.length} administrators`;
     const others = options === undefined ? 'super users, and users' : 'users';
     warnings.push(

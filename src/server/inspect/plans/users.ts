@@ -4,7 +4,13 @@ import { Admin } from '../../../client/public/admin/admin.ts';
 import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { SCRAM_MECHANISMS } from '../../../common/security/sasl/scram-keys.ts';
-import { hasLogin, type Login, lockoutWarnings, missingAlterPermission, ownLogin } from './cluster-access.ts';
+import {
+  type Credential,
+  currentCredential,
+  hasCredential,
+  lockoutWarnings,
+  missingAlterPermission,
+} from './cluster-access.ts';
 import type { Plan } from './plan.ts';
 
 export interface PasswordPlan extends Plan {
@@ -13,17 +19,17 @@ export interface PasswordPlan extends Plan {
 }
 
 /** Creates a user, or changes its password. */
-export async function planPassword(cluster: Cluster, login: Login): Promise<PasswordPlan> {
-  const { name, mechanism } = login;
+export async function planPassword(cluster: Cluster, credential: Credential): Promise<PasswordPlan> {
+  const { name, mechanism } = credential;
   const users = await new Admin(cluster).listUsers().catch(recoverWith(undefined));
   const existing = users?.filter((user) => user.name === name);
-  const replaces = hasLogin(existing ?? [], login);
+  const replaces = hasCredential(existing ?? [], credential);
   const warnings = existing?.map(({ mechanism: each }) =>
     each === mechanism
       ? `The user ${name} exists, so this replaces its password for ${each}. Applications that use another password can no longer authenticate.`
       : `The password of ${name} for ${each} does not change, and still works.`,
   ) ?? [`It is unknown whether the user ${name} exists. If it does, this replaces its password.`];
-  if (hasLogin([login], ownLogin(cluster)))
+  if (hasCredential([credential], currentCredential(cluster)))
     warnings.push(
       `You are authenticated as ${name} with the old password. Keep the new one, or you lock yourself out.`,
     );
@@ -44,26 +50,26 @@ export async function planUserDeletion(cluster: Cluster, name: string, mechanism
   const admin = new Admin(cluster);
   const users = await admin.listUsers().catch(recoverWith(undefined));
   const existing = SCRAM_MECHANISMS.map((mechanism) => ({ name, mechanism })).filter(
-    (login) => users === undefined || hasLogin(users, login),
+    (credential) => users === undefined || hasCredential(users, credential),
   );
-  const deletedLogins = existing.filter(({ mechanism }) => mechanisms.includes(mechanism));
-  if (deletedLogins.length === 0) {
+  const deletedCredentials = existing.filter(({ mechanism }) => mechanisms.includes(mechanism));
+  if (deletedCredentials.length === 0) {
     throw new SluiceError('RESOURCE_NOT_FOUND', `user ${name} has no such password`, {
       remedy: 'Run sluice users list to see the users and their mechanisms.',
     });
   }
-  const kept = existing.find((login) => !deletedLogins.includes(login));
-  const warnings = await lockoutWarnings(cluster, users ?? [], { deletedLogins });
+  const kept = existing.find((credential) => !deletedCredentials.includes(credential));
+  const warnings = await lockoutWarnings(cluster, users ?? [], { deletedCredentials });
   const acls = kept === undefined ? await admin.describeAcls({ principal: `User:${name}` }).catch(recoverWith([])) : [];
   if (acls.length > 0)
     warnings.push(
       `This leaves ${formatCounted(acls.length, 'ACL')} for ${name} in place, which a new user with the same name would inherit.`,
     );
   return {
-    action: `delete ${formatCounted(deletedLogins.length, 'password')} of user ${name}`,
-    targets: deletedLogins,
+    action: `delete ${formatCounted(deletedCredentials.length, 'password')} of user ${name}`,
+    targets: deletedCredentials,
     consequences: [
-      `Applications can no longer authenticate as ${name} with ${deletedLogins.map(({ mechanism }) => mechanism).join(' or ')}.`,
+      `Applications can no longer authenticate as ${name} with ${deletedCredentials.map(({ mechanism }) => mechanism).join(' or ')}.`,
       ...(kept === undefined || users === undefined ? [] : [`The password for ${kept.mechanism} still works.`]),
     ],
     warnings,

@@ -56,7 +56,7 @@ const ERROR_CODES = new Map<string, ErrorCode>([
   ['INVALID_UPDATE_VERSION', ErrorCode.COORDINATOR_NOT_AVAILABLE],
 ]);
 
-const NO_LOGIN_REMEDY =
+const NO_CREDENTIALS_REMEDY =
   'Check the address. If the source requires TLS or authentication, pass the settings with --from-config.';
 
 const refused = (why: string): SluiceError => new SluiceError('POLICY_VIOLATION', why);
@@ -65,13 +65,13 @@ export class Commands {
   readonly #control: Control;
   readonly #coordinator: Coordinator;
   /** Notes that are added to the plan of a mirror that has credentials. */
-  readonly #loginNotes: readonly string[];
+  readonly #credentialNotes: readonly string[];
   #jobs = 0;
 
-  constructor(control: Control, coordinator: Coordinator, loginNotes: readonly string[]) {
+  constructor(control: Control, coordinator: Coordinator, credentialNotes: readonly string[]) {
     this.#control = control;
     this.#coordinator = coordinator;
-    this.#loginNotes = loginNotes;
+    this.#credentialNotes = credentialNotes;
   }
 
   async respond({ action, body }: SluiceMirrorsRequest): Promise<SluiceMirrorsResponse> {
@@ -185,7 +185,7 @@ export class Commands {
           throw new SluiceError(
             'INVALID_REQUEST',
             `broker ${this.#control.brokerId} cannot read from the source cluster: ${failureOf(error).message}`,
-            { remedy: (login.tls ?? login.sasl) ? failureOf(error).remedy : NO_LOGIN_REMEDY },
+            { remedy: (login.tls ?? login.sasl) ? failureOf(error).remedy : NO_CREDENTIALS_REMEDY },
           );
         });
       if (!clusterId) throw refused(`${mirror.from} did not report a cluster ID`);
@@ -208,7 +208,7 @@ export class Commands {
     return this.#withJob({ ...draft, sourceClusterId }, login, async (job) => {
       const plan = await following.plan(job);
       const back = draft.reverse ? await planWayBack(job, wanted) : { tails: [], conflicts: [], notes: [] };
-      const notes = [...plan.notes, ...back.notes, ...(hasSecret(login) ? this.#loginNotes : [])];
+      const notes = [...plan.notes, ...back.notes, ...(hasSecret(login) ? this.#credentialNotes : [])];
       const conflicts = [...plan.conflicts, ...back.conflicts];
       return { ...plan, sourceClusterId, tails: back.tails, conflicts, notes, leftBehind: await findLeftBehind(job) };
     });

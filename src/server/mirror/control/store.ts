@@ -45,7 +45,7 @@ type Values = Partial<Record<Parameters<typeof mirrorKey>[1], string | null>>;
 const POLL_MS = 5;
 const MAX_IMAGE_WAIT_MS = 15_000;
 const MAX_TOPICS_PER_REQUEST = 100;
-const NO_LOGIN: MirrorLogin = {};
+const NO_CREDENTIALS: MirrorLogin = {};
 const NO_HASHES: ReadonlySet<string> = new Set();
 
 export function fenceOf({ name, id, revision }: MirrorDefinition) {
@@ -77,7 +77,7 @@ export class Store implements MirrorStore {
   }
 
   login(name: string): MirrorLogin {
-    return this.#read(mirrorKey(name, 'secret'), parseStored<MirrorLogin>) ?? NO_LOGIN;
+    return this.#read(mirrorKey(name, 'secret'), parseStored<MirrorLogin>) ?? NO_CREDENTIALS;
   }
 
   list({ name }: MirrorDefinition, list: MirrorList): ReadonlySet<string> {

@@ -5,7 +5,7 @@ import { isLoopback } from '../../../common/base/ip-address.ts';
 import { listenerTls } from '../../broker/authentication/tls-settings.ts';
 import type { BrokerServices } from '../../broker/services.ts';
 import { type Endpoint, usesTls } from '../../config/listeners.ts';
-import { needsLogin, registrySecurityListener } from '../../config/schema-registry.ts';
+import { registrySecurityListener, requiresAuthentication } from '../../config/schema-registry.ts';
 import { type Address, type Exchange, openHttpServer } from '../../http/listener.ts';
 import { httpSettings } from '../../http/settings.ts';
 import { RegistryCode, RegistryError } from '../../registry/errors.ts';
@@ -54,7 +54,7 @@ export async function openRegistryListener(
     responses: requests.responses,
   };
   logger.info('Schema registry started', { url });
-  if (!isLoopback(address.host) && !needsLogin(staticConfig, endpoint)) {
+  if (!isLoopback(address.host) && !requiresAuthentication(staticConfig, endpoint)) {
     logger.warn('Other machines can use the schema registry without authentication', {
       address: formatEndpoint({ host: address.host, port }),
       remedy: 'Let only trusted machines reach this port, or secure it as docs/security.md describes.',
@@ -67,7 +67,7 @@ class RegistryRequests {
   readonly #registry: Registry;
   readonly #services: BrokerServices;
   readonly #users: RegistryUsers;
-  readonly #needsLogin: boolean;
+  readonly #requiresAuthentication: boolean;
   readonly #advertisedHost: string | undefined;
 
   constructor(registry: Registry, endpoint: Endpoint, node: NodeContext, services: BrokerServices) {
@@ -75,7 +75,7 @@ class RegistryRequests {
     this.#registry = registry;
     this.#services = services;
     this.#users = new RegistryUsers(endpoint, services, node);
-    this.#needsLogin = needsLogin(node.staticConfig, endpoint);
+    this.#requiresAuthentication = requiresAuthentication(node.staticConfig, endpoint);
     this.#advertisedHost = advertised === null ? undefined : new URL(advertised).hostname;
   }
 
@@ -122,7 +122,7 @@ class RegistryRequests {
   #refusePages({ request: { headers }, isLocalListener }: Exchange): void {
     if (headers.origin !== undefined || (headers['sec-fetch-site'] ?? 'none') !== 'none')
       throw new RegistryError(RegistryCode.forbidden, 'Web pages cannot use the schema registry.');
-    if (!isLocalListener || this.#needsLogin) return;
+    if (!isLocalListener || this.#requiresAuthentication) return;
     const host = headers.host?.replace(/:\d+$/, '').toLowerCase() ?? '';
     if (host === 'localhost' || host === '127.0.0.1' || host === this.#advertisedHost || isLoopback(host)) return;
     throw new RegistryError(

@@ -11,7 +11,7 @@ import type { Access } from '../../../common/security/access.ts';
 import { ANONYMOUS, type Principal, userPrincipal } from '../../../common/security/principal.ts';
 import { SaslFailure } from '../../../common/security/sasl/exchange.ts';
 import { mapPrincipal, parseMappingRules } from '../../../common/security/tls/principal-mapping.ts';
-import { HttpCredentials, type HttpLogin } from '../../broker/authentication/http-credentials.ts';
+import { type HttpAuthentication, HttpCredentials } from '../../broker/authentication/http-credentials.ts';
 import { clientAddressOf, setPrincipal } from '../../broker/requests/connection-principal.ts';
 import type { BrokerServices } from '../../broker/services.ts';
 import { clientAuthOf, type Endpoint, usesSasl } from '../../config/listeners.ts';
@@ -19,7 +19,7 @@ import { SessionSlots } from '../../connections/session-slots.ts';
 import type { Exchange } from '../../http/listener.ts';
 import { RegistryCode, RegistryError } from '../../registry/errors.ts';
 import type { NodeContext } from '../node-context.ts';
-import { LoginCache } from './login-cache.ts';
+import { AuthenticationCache } from './authentication-cache.ts';
 
 export interface RegistryUser {
   readonly principal: Principal;
@@ -38,7 +38,7 @@ export class RegistryUsers {
   readonly #services: BrokerServices;
   readonly #logger: Logger;
   readonly #credentials: HttpCredentials;
-  readonly #logins: LoginCache;
+  readonly #authentications: AuthenticationCache;
   readonly #certificateUsers = new WeakMap<Socket, Principal>();
   /** Access control caches its decisions in these sessions. */
   readonly #sessions = new WeakMap<Principal, SessionSlots>();
@@ -53,7 +53,10 @@ export class RegistryUsers {
       image: () => services.quorum.image(),
       authenticator: services.saslAuthenticator,
     });
-    this.#logins = new LoginCache((authorization) => this.#credentials.verify(authorization), random.bytes(32));
+    this.#authentications = new AuthenticationCache(
+      (authorization) => this.#credentials.verify(authorization),
+      random.bytes(32),
+    );
   }
 
   /** Rejects with a RegistryError. */
@@ -61,18 +64,21 @@ export class RegistryUsers {
     const { request, sender } = exchange;
     const remoteAddress = sender.address ?? sender.peer;
     const byCertificate = this.#certificateUser(request.socket, remoteAddress);
-    const principal = usesSasl(this.#endpoint.protocol) ? (await this.#logIn(exchange)).principal : byCertificate;
+    const principal = usesSasl(this.#endpoint.protocol)
+      ? (await this.#authenticate(exchange)).principal
+      : byCertificate;
     const ticket = request.headers[TICKET_HEADER];
     const state = ticket === undefined ? this.#sessionOf(principal) : await this.#redeem(String(ticket), principal);
     const client = { state, remoteAddress };
     return { principal, host: clientAddressOf(client), access: this.#services.accessControl.accessOf(client) };
   }
 
-  async #logIn({ request, response, sender }: Exchange): Promise<HttpLogin> {
+  async #authenticate({ request, response, sender }: Exchange): Promise<HttpAuthentication> {
     const { authorization } = request.headers;
     let message = 'Authenticate as a cluster user.';
     try {
-      if (authorization !== undefined) return await this.#logins.get(authorization, sender.address ?? sender.peer);
+      if (authorization !== undefined)
+        return await this.#authentications.get(authorization, sender.address ?? sender.peer);
     } catch (error) {
       if (!(error instanceof SaslFailure)) throw error;
       this.#report(sender.address ?? sender.peer, /^bearer /i.test(authorization!) ? 'Bearer' : 'Basic', error);
@@ -131,7 +137,7 @@ export class RegistryUsers {
 
   #report(host: string, method: string, { user, reason }: SaslFailure): void {
     const listener = REGISTRY_LISTENER;
-    this.#services.auditLog.recordFailedLogin({ user: user ?? null, host, listener }, { method, reason });
+    this.#services.auditLog.recordAuthenticationFailure({ user: user ?? null, host, listener }, { method, reason });
     this.#logger.warn('Authentication failed', { user: user && clipText(user), peer: host, listener, method, reason });
   }
 }

@@ -15,7 +15,7 @@ import { entryInFile } from '../../../server/config/jaas-sections.ts';
 import { disk } from '../../../server/system/files/disk.ts';
 import { type ClientProperties, checkedSettings, conflict, invalidSetting } from './client-settings.ts';
 import { readPem, tlsOptionsOf } from './client-tls.ts';
-import { AWS_MSK_IAM, iamTokenSource, withIamMechanism } from './iam-login.ts';
+import { AWS_MSK_IAM, iamTokenSource, withIamMechanism } from './iam-authentication.ts';
 
 export type Security = Pick<ClusterOptions, 'tls' | 'sasl'>;
 

@@ -54,12 +54,12 @@ export async function otherRegistry(
   options: RegistryFlags,
   signal?: AbortSignal,
 ): Promise<RegistryClient> {
-  const login = await registryLogin(prefix);
+  const login = await registryCredentials(prefix);
   return new RegistryClient({ url, ...login, operationTimeoutMs: timeoutOf(options) }, { signal, failsFast: true });
 }
 
 /** Reads credentials and TLS files from the environment variables that begin with `prefix`. */
-export async function registryLogin(prefix: string): Promise<Pick<RegistryOptions, 'auth' | 'tls'>> {
+export async function registryCredentials(prefix: string): Promise<Pick<RegistryOptions, 'auth' | 'tls'>> {
   const tls: Record<string, string> = {};
   for (const name of ['ca', 'cert', 'key']) {
     const variable = `${prefix}_${name.toUpperCase()}`;

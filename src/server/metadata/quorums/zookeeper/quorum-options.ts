@@ -2,8 +2,8 @@
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { BrokerId } from '../../../../common/base/units.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
-import { zooKeeperLogin } from '../../../config/jaas-sections.ts';
-import type { DigestUser } from '../../../zookeeper/digest-login.ts';
+import { zooKeeperCredentials } from '../../../config/jaas-sections.ts';
+import type { DigestUser } from '../../../zookeeper/digest-md5.ts';
 import type { SessionOptions } from '../../../zookeeper/session.ts';
 import type { MetadataRecord } from '../../records.ts';
 import { aclOf } from './secret-znodes.ts';
@@ -49,7 +49,7 @@ export function zooKeeperOptions(
     maxInFlight: config.get('zookeeper.max.in.flight.requests'),
     setAcl: config.get('zookeeper.set.acl'),
     credentials,
-    login: credentials === undefined && jaasFile !== undefined ? zooKeeperLogin(jaasFile) : undefined,
+    login: credentials === undefined && jaasFile !== undefined ? zooKeeperCredentials(jaasFile) : undefined,
     takeOver: config.get('sluice.zookeeper.take.over') ?? undefined,
     mayMove: config.get('zookeeper.metadata.migration.enable'),
   };

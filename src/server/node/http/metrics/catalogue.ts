@@ -245,7 +245,7 @@ export const METRICS = {
     'Number of partitions, queues and other resources for which a broker feature is failing. Run `sluice doctor` to list them.',
     ['level'],
   ),
-  failedLogins: counter(
+  authenticationFailures: counter(
     'kafka_server_socket_server_metrics_failed_authentication_total',
     'Failed SASL authentications and TLS handshakes. Failed web console logins are reported with the label `listener=console`.',
     ['listener'],

@@ -144,12 +144,15 @@ class MetricsCollector {
 
   #listenerFamilies(): Family[] {
     const connections = this.#status.connections();
-    const { failedLogins } = this.#services.auditLog;
+    const { authenticationFailures } = this.#services.auditLog;
     // Prometheus misses a counter's first increase unless it has seen the counter at 0.
-    const listeners = new Set([...connections.keys(), ...failedLogins.keys()]);
+    const listeners = new Set([...connections.keys(), ...authenticationFailures.keys()]);
     return [
       family(METRICS.connections, connections, ([listener, count]) => [[listener], count]),
-      family(METRICS.failedLogins, listeners, (listener) => [[listener], failedLogins.get(listener) ?? 0]),
+      family(METRICS.authenticationFailures, listeners, (listener) => [
+        [listener],
+        authenticationFailures.get(listener) ?? 0,
+      ]),
       family(METRICS.certificateExpiry, this.#status.certificateExpiries(), ([name, ms]) => [[name], ms / 1000]),
     ];
   }

@@ -6,7 +6,7 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import type { SchemaSources } from '../../../console/api/schemas/user-schemas.ts';
 import type { TopicFiles } from '../../../console/api/schemas/worker-messages.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
-import { namedUrl, registryLogin } from '../../connection/open-registry.ts';
+import { namedUrl, registryCredentials } from '../../connection/open-registry.ts';
 import { invalidArgument } from '../../input/arguments.ts';
 import { readSchemaFiles } from '../../input/schema-files.ts';
 
@@ -19,7 +19,7 @@ export interface SchemaSourceOptions extends RegistryFlags {
 /** Reads and validates the files up front, so that errors surface at startup instead of at the first record. */
 export async function readSchemaSources(options: SchemaSourceOptions): Promise<SchemaSources> {
   const url = namedUrl(options);
-  const registry = url === undefined ? undefined : { url, ...(await registryLogin('SLUICE_REGISTRY')) };
+  const registry = url === undefined ? undefined : { url, ...(await registryCredentials('SLUICE_REGISTRY')) };
   const addresses = registry === undefined ? [] : registryAddresses(registry);
   if (options.registryLogin && (addresses.length !== 1 || addresses[0]!.auth !== undefined)) {
     throw new SluiceError(

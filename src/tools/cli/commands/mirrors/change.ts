@@ -14,7 +14,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { type Asking, approve, type SafetyOptions } from '../../input/approve.ts';
 import { byteCount, configAssignment } from '../../input/arguments.ts';
 import { printJson, printMessage, printWarning } from '../../output/output.ts';
-import { readSource, type SourceFlags } from './source-login.ts';
+import { readSource, type SourceFlags } from './source-credentials.ts';
 
 type ChangeOptions = ClientOptions & SafetyOptions;
 

@@ -12,7 +12,7 @@ import { confirm } from '../../input/approve.ts';
 import { byteCount, configAssignment, wholeNumber } from '../../input/arguments.ts';
 import { dryRunMessage, formatTable, printJson, printLine, printMessage } from '../../output/output.ts';
 import { printLeftBehind, printProblems, printRanges } from './display.ts';
-import { readSource, type SourceFlags } from './source-login.ts';
+import { readSource, type SourceFlags } from './source-credentials.ts';
 
 interface CreateOptions extends ClientOptions, SourceFlags {
   readonly topic: readonly string[];

@@ -5,12 +5,12 @@
 import type { MirrorLogin } from '../../../../client/admin/mirror-types.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { type ClientProperties, invalidSetting } from '../../connection/client-settings.ts';
-import { registryLogin } from '../../connection/open-registry.ts';
+import { registryCredentials } from '../../connection/open-registry.ts';
 
 const URL_SETTING = 'schema.registry.url';
 const USER_INFO = 'basic.auth.user.info';
 const SOURCE = 'basic.auth.credentials.source';
-const OTHER_LOGIN = /^(?:schema\.registry\.)?bearer\.auth\./;
+const OTHER_AUTHENTICATION = /^(?:schema\.registry\.)?bearer\.auth\./;
 const ONLY_PASSWORDS = 'a mirror authenticates to a registry only with a user name and a password';
 
 export const REGISTRY_SETTINGS = [URL_SETTING, USER_INFO, `schema.registry.${USER_INFO}`];
@@ -27,7 +27,7 @@ export async function registryOf(
   if (url === undefined) return undefined;
   if (flag === undefined && !url.split(',').every((each) => URL.canParse(each)))
     throw invalidSetting(origin, URL_SETTING, 'is not a URL; correct or remove it');
-  const { auth, tls } = await registryLogin('SLUICE_SOURCE_REGISTRY');
+  const { auth, tls } = await registryCredentials('SLUICE_SOURCE_REGISTRY');
   if (Object.keys(tls ?? {}).length > 0 || (auth !== undefined && !('username' in auth))) {
     throw new SluiceError('INVALID_ARGUMENT', ONLY_PASSWORDS, {
       remedy: 'Set only SLUICE_SOURCE_REGISTRY_USERNAME and SLUICE_SOURCE_REGISTRY_PASSWORD.',
@@ -38,7 +38,7 @@ export async function registryOf(
 }
 
 function userIn(properties: ClientProperties, origin: string, sasl: MirrorLogin['sasl']) {
-  const other = [...properties.keys()].find((name) => OTHER_LOGIN.test(name));
+  const other = [...properties.keys()].find((name) => OTHER_AUTHENTICATION.test(name));
   if (other !== undefined) throw invalidSetting(origin, other, ONLY_PASSWORDS);
   const setting = (name: string) => properties.get(`schema.registry.${name}`) || properties.get(name);
   if (setting(SOURCE) === 'SASL_INHERIT' && sasl !== undefined && 'username' in sasl)

@@ -90,7 +90,7 @@ export class BrokerConsole implements NodeConsole {
     void this.#openHistory();
     const onFailedLogin = ({ method, user, sender, reason }: FailedLogin): void => {
       const actor = { user: user ?? null, host: sender.address ?? sender.peer, listener: 'console' };
-      status.services?.auditLog.recordFailedLogin(actor, { method, reason });
+      status.services?.auditLog.recordAuthenticationFailure(actor, { method, reason });
     };
     return createConsole(
       (dependencies) => brokerAccess(status, dependencies),

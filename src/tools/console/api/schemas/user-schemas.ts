@@ -4,7 +4,7 @@
  */
 
 import { tlsOf } from '../../../../client/base/options.ts';
-import { withClusterLogin } from '../../../../client/schemas/cluster-login.ts';
+import { withClusterCredentials } from '../../../../client/schemas/cluster-credentials.ts';
 import { findSchemaRegistry } from '../../../../client/schemas/find-registry.ts';
 import type { FileSchema } from '../../../../client/schemas/record-decoder.ts';
 import { RegistryClient } from '../../../../client/schemas/registry-client.ts';
@@ -178,10 +178,11 @@ export class UserSchemas {
     const { target, guard } = this.#connection;
     const login = { sasl: target.options.sasl, tls: target.currentTls?.() ?? tlsOf(target.options) };
     if (registry !== undefined) {
-      return sharesLogin ? { ...registry, auth: withClusterLogin(String(registry.url), login).auth } : registry;
+      return sharesLogin ? { ...registry, auth: withClusterCredentials(String(registry.url), login).auth } : registry;
     }
     const url = await this.#clusterRegistry();
-    if (url !== undefined) return { ...withClusterLogin(url, login), headers: () => guard?.proofHeaders(ended) ?? {} };
+    if (url !== undefined)
+      return { ...withClusterCredentials(url, login), headers: () => guard?.proofHeaders(ended) ?? {} };
     throw new SluiceError('NO_REGISTRY', 'No schema registry is configured for this console.', {
       remedy: 'Set sluice.schema.registry.enable=true on the brokers, or start sluice console with --registry.',
     });

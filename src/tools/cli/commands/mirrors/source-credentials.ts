@@ -9,7 +9,7 @@ import { brokersIn, readClientProperties } from '../../connection/client-file.ts
 import { clientSecurity, jaasEntry, tokenOptionsOf } from '../../connection/client-properties.ts';
 import { type ClientProperties, checkedSettings, invalidSetting } from '../../connection/client-settings.ts';
 import { tlsOptionsOf } from '../../connection/client-tls.ts';
-import { AWS_MSK_IAM, iamSettings, withIamMechanism } from '../../connection/iam-login.ts';
+import { AWS_MSK_IAM, iamSettings, withIamMechanism } from '../../connection/iam-authentication.ts';
 import { REGISTRY_SETTINGS, registryOf } from './source-registry.ts';
 
 export interface SourceFlags {
@@ -52,13 +52,13 @@ export async function readSource(
       'INVALID_ARGUMENT',
       'the source must be HOST:PORT; pass its credentials with --from-config FILE',
     );
-  const login = loginOf(properties, path, from);
+  const login = credentialsOf(properties, path, from);
   const registry = hasRegistry && (await registryOf(fromRegistry, properties, path, login.sasl));
   return { from, login: { ...login, ...(registry && { registry }) } };
 }
 
 /** Ignores the JAAS file in KAFKA_OPTS, which holds the credentials for the destination cluster. */
-export function loginOf(written: ClientProperties, origin: string, from: string): MirrorLogin {
+export function credentialsOf(written: ClientProperties, origin: string, from: string): MirrorLogin {
   for (const [name, value] of written)
     if (NOT_CARRIED.some((pattern) => pattern.test(`${name}=${value}`)))
       throw invalidSetting(origin, name, UNSUPPORTED);

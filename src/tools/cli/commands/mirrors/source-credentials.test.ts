@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loginOf } from './source-login.ts';
+import { credentialsOf } from './source-credentials.ts';
 
 const IAM_MODULE = 'software.amazon.msk.auth.iam.IAMLoginModule required';
 const IAM = {
@@ -10,7 +10,7 @@ const IAM = {
 const PLAIN = { 'sasl.mechanisms': 'plain', 'sasl.username': 'a', 'sasl.password': 'b' };
 
 function read(properties: Readonly<Record<string, string>>, from = '127.0.0.1:9092') {
-  return loginOf(new Map(Object.entries({ 'security.protocol': 'SASL_SSL', ...properties })), 'file', from);
+  return credentialsOf(new Map(Object.entries({ 'security.protocol': 'SASL_SSL', ...properties })), 'file', from);
 }
 
 test('converts passwords and identity provider settings into mirror credentials', () => {

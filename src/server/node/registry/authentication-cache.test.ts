@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { userPrincipal } from '../../../common/security/principal.ts';
-import { LoginCache, MAX_CACHED_LOGINS, MAX_WAITING_CHECKS_PER_ADDRESS } from './login-cache.ts';
+import {
+  AuthenticationCache,
+  MAX_CACHED_AUTHENTICATIONS,
+  MAX_WAITING_CHECKS_PER_ADDRESS,
+} from './authentication-cache.ts';
 
 function createCache() {
   const checks = { count: 0, running: 0, mostAtOnce: 0 };
@@ -13,7 +17,7 @@ function createCache() {
     if (header === 'wrong') throw new Error('refused');
     return { principal: userPrincipal(header), isCurrent: () => true };
   };
-  return { checks, cache: new LoginCache(verify, Buffer.from('secret')) };
+  return { checks, cache: new AuthenticationCache(verify, Buffer.from('secret')) };
 }
 
 test('requests with the same password share one check, and failures are not cached', async () => {
@@ -38,6 +42,6 @@ test('passwords are checked one at a time, and one address cannot fill the queue
 
 test('the oldest cached authentication is evicted when the cache is full', async () => {
   const { cache } = createCache();
-  for (let index = 0; index <= MAX_CACHED_LOGINS; index++) await cache.get(String(index), 'a');
+  for (let index = 0; index <= MAX_CACHED_AUTHENTICATIONS; index++) await cache.get(String(index), 'a');
   assert.deepEqual([cache.get('1', 'a') instanceof Promise, cache.get('0', 'a') instanceof Promise], [false, true]);
 });

@@ -9,7 +9,10 @@ import type { RegistryAuth, RegistryOptions } from './registry-options.ts';
  * `url` must come from the cluster. Throws REGISTRY_ACCESS_DENIED if plain HTTP would expose a secret that the broker
  * connections protect with TLS or SCRAM.
  */
-export function withClusterLogin(url: string, { sasl, tls }: Pick<ClusterOptions, 'sasl' | 'tls'>): RegistryOptions {
+export function withClusterCredentials(
+  url: string,
+  { sasl, tls }: Pick<ClusterOptions, 'sasl' | 'tls'>,
+): RegistryOptions {
   const options = { url, ...(typeof tls === 'object' && { tls }) };
   if (sasl === undefined) return options;
   const { protocol, hostname } = new URL(url);

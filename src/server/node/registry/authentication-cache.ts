@@ -5,38 +5,38 @@
 import { createHmac } from 'node:crypto';
 import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
 import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
-import type { HttpLogin } from '../../broker/authentication/http-credentials.ts';
+import type { HttpAuthentication } from '../../broker/authentication/http-credentials.ts';
 import { RegistryCode, RegistryError } from '../../registry/errors.ts';
 
-export const MAX_CACHED_LOGINS = 10_000;
+export const MAX_CACHED_AUTHENTICATIONS = 10_000;
 const MAX_WAITING_CHECKS = 256;
 /** One address must not fill the queue. */
 export const MAX_WAITING_CHECKS_PER_ADDRESS = 32;
 
-export class LoginCache {
-  readonly #verify: (authorization: string) => Promise<HttpLogin>;
+export class AuthenticationCache {
+  readonly #verify: (authorization: string) => Promise<HttpAuthentication>;
   readonly #secret: Buffer;
   /** By a hash of the header, so that no password stays in memory. The oldest comes first. */
-  readonly #logins = new BoundedMap<string, HttpLogin>(MAX_CACHED_LOGINS);
-  readonly #checks = new Map<string, Promise<HttpLogin>>();
+  readonly #authentications = new BoundedMap<string, HttpAuthentication>(MAX_CACHED_AUTHENTICATIONS);
+  readonly #checks = new Map<string, Promise<HttpAuthentication>>();
   readonly #checksByAddress = new Map<string, number>();
   readonly #passwordChecks = new Semaphore(1);
 
-  constructor(verify: (authorization: string) => Promise<HttpLogin>, secret: Buffer) {
+  constructor(verify: (authorization: string) => Promise<HttpAuthentication>, secret: Buffer) {
     this.#verify = verify;
     this.#secret = secret;
   }
 
   /** Rejects like `verify`. Throws a RegistryError if too many checks wait. */
-  get(authorization: string, address: string): HttpLogin | Promise<HttpLogin> {
+  get(authorization: string, address: string): HttpAuthentication | Promise<HttpAuthentication> {
     const key = createHmac('sha256', this.#secret).update(authorization).digest('base64');
-    const known = this.#logins.get(key);
+    const known = this.#authentications.get(key);
     if (known?.isCurrent() === true) return known;
-    this.#logins.delete(key);
+    this.#authentications.delete(key);
     return this.#checks.get(key) ?? this.#check(key, authorization, address);
   }
 
-  #check(key: string, authorization: string, address: string): Promise<HttpLogin> {
+  #check(key: string, authorization: string, address: string): Promise<HttpAuthentication> {
     const waiting = this.#checksByAddress.get(address) ?? 0;
     if (waiting >= MAX_WAITING_CHECKS_PER_ADDRESS || this.#checks.size >= MAX_WAITING_CHECKS)
       throw new RegistryError(RegistryCode.busy, 'Too many authentication attempts are in progress. Try again.');
@@ -44,16 +44,16 @@ export class LoginCache {
     const isQueued = !/^bearer /i.test(authorization);
     const verify = async () => this.#verify(authorization);
     const check = (isQueued ? this.#passwordChecks.run(verify) : verify())
-      .then((login) => this.#remember(key, login))
+      .then((authentication) => this.#remember(key, authentication))
       .finally(() => this.#leave(key, address));
     this.#checks.set(key, check);
     this.#checksByAddress.set(address, waiting + 1);
     return check;
   }
 
-  #remember(key: string, login: HttpLogin): HttpLogin {
-    this.#logins.set(key, login);
-    return login;
+  #remember(key: string, authentication: HttpAuthentication): HttpAuthentication {
+    this.#authentications.set(key, authentication);
+    return authentication;
   }
 
   #leave(key: string, address: string): void {

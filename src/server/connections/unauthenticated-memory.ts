@@ -4,16 +4,16 @@
  * limit, the connections that have held some the longest are closed. A legitimate client holds it only briefly.
  */
 
-export interface LoggingIn {
+export interface UnauthenticatedConnection {
   readonly authenticated: boolean;
   /** Closes the connection at once. */
   evict(): void;
 }
 
-export class LoginMemory {
+export class UnauthenticatedMemory {
   readonly #limitBytes: number;
   /** In the order in which they began to hold memory. */
-  readonly #heldBytes = new Map<LoggingIn, number>();
+  readonly #heldBytes = new Map<UnauthenticatedConnection, number>();
   #usedBytes = 0;
 
   constructor(limitBytes: number) {
@@ -21,7 +21,7 @@ export class LoginMemory {
   }
 
   /** `bytes` is negative to release memory. */
-  add(holder: LoggingIn, bytes: number): void {
+  add(holder: UnauthenticatedConnection, bytes: number): void {
     const before = this.#heldBytes.get(holder) ?? 0;
     // A connection that was evicted releases its memory later.
     const after = Math.max(0, before + bytes);
