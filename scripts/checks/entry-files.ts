@@ -102,7 +102,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     leader/busy-followers leader/isr-proposals reads/fetch-partitions reads/load-batches reads/offset-lookup
     reads/partition-fetch reads/replica-selector routing/leaders routing/topic-follower stream/leader-stream`,
   'server/state': `config-policies marked-configs own-state topic-policy earlier-releases/plain-queues
-    earlier-releases/refused-directories`,
+    earlier-releases/rejected-directories`,
   'server/storage': `cleaner/cleaning-engine cleaner/log-cleaner cleaner/removal-limits cleaner/worker-engine
     directories/checkpoint-file directories/log-directory directories/log-directory-errors directories/log-manager
     directories/log-manager-options directories/meta-properties directories/process-limits directories/unopened-log

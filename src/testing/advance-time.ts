@@ -119,7 +119,7 @@ function replicasOf({ replicas }: BrokerServices): Partition[] {
 function loadingQueue(broker: BrokerServices): string | undefined {
   const loaded = new Set([...broker.queues.ledgers.loaded()].map(({ source }) => source));
   const loading = replicasOf(broker).find(
-    (each) => each.isLeader && each.log.config.queue && !each.policy.writeRefusal && !loaded.has(each),
+    (each) => each.isLeader && each.log.config.queue && !each.policy.writeRejection && !loaded.has(each),
   );
   return loading && `queue ${partitionName(loading.topic, loading.partition)} is not loaded`;
 }
@@ -172,7 +172,7 @@ async function timedOutTransaction({ transactions }: BrokerServices, nowMs: Time
 
 function lateDelivery(broker: BrokerServices, ends: ReadonlyMap<Partition, number>, nowMs: Timestamp) {
   const late = replicasOf(broker).find((each) => {
-    if (!each.isLeader || !each.log.config.delaysDelivery || each.policy.writeRefusal !== undefined) return false;
+    if (!each.isLeader || !each.log.config.delaysDelivery || each.policy.writeRejection !== undefined) return false;
     const { nextDueMs = Infinity, indexedTo, problem } = broker.queues.delays.waiting(each);
     // With too few replicas or behind an open transaction, the records would not have been delivered in real time
     // either.

@@ -13,7 +13,7 @@ import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { startSecuredNodes } from '../harness/sluice/secured-nodes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
-const REFUSED = { code: /AUTHORIZATION_FAILED/ };
+const REJECTED = { code: /AUTHORIZATION_FAILED/ };
 
 async function assertHasChart(page: ConsoleClient, topic: string): Promise<void> {
   await eventually(async () => {
@@ -106,10 +106,10 @@ test('user permissions can be managed and are enforced on three secured brokers'
       web.queue('emails').process(() => undefined),
       web.admin().deleteTopic('orders'),
     ];
-    await Promise.all(refused.map((each, index) => assert.rejects(each, REFUSED, `attempt ${index}`)));
+    await Promise.all(refused.map((each, index) => assert.rejects(each, REJECTED, `attempt ${index}`)));
 
     await run('acls delete --user web --produce-to ord*');
-    await eventually(() => assert.rejects(send(web, 'orders'), REFUSED));
+    await eventually(() => assert.rejects(send(web, 'orders'), REJECTED));
   });
 
   await context.test('permissions that could grant more than intended are rejected', async () => {

@@ -31,7 +31,7 @@ const run = (line: string, ...more: string[]): void => {
 const PASSWORD = 'store-secret';
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const PROVIDER = 'org.apache.kafka.common.config.provider';
-const REFUSED = '(refused)';
+const REJECTED = '(refused)';
 
 /** The issuer and subject of each client's certificate. */
 const CLIENTS: Readonly<Record<string, readonly [string, string]>> = {
@@ -144,8 +144,8 @@ function send(socket: TLSSocket, api: Api, version: number, body: Body): Promise
       if (received.length < 4 || received.length < 4 + received.readInt32BE(0)) return;
       resolve(decodeResponseFrame(api, version, received.subarray(4)).body as Body);
     });
-    socket.once('close', () => reject(new Error(REFUSED)));
-    if (socket.destroyed) reject(new Error(REFUSED));
+    socket.once('close', () => reject(new Error(REJECTED)));
+    if (socket.destroyed) reject(new Error(REJECTED));
     else socket.write(Buffer.concat(encodeRequestFrame(api, version, { correlationId: 1, clientId: 'test' }, body)));
   });
 }
@@ -161,7 +161,7 @@ async function nameAt(port: number, certificate?: string, login?: string): Promi
     if (login !== undefined) {
       await send(socket, saslHandshake, 1, { mechanism: 'PLAIN' });
       const authBytes = Buffer.from(`\0${login.replace(':', '\0')}`);
-      if ((await send(socket, saslAuthenticate, 1, { authBytes }))['errorCode'] !== ErrorCode.NONE) return REFUSED;
+      if ((await send(socket, saslAuthenticate, 1, { authBytes }))['errorCode'] !== ErrorCode.NONE) return REJECTED;
     }
     const { errorCode, principalName } = await send(socket, createDelegationToken, 2, {
       renewers: [],
@@ -170,8 +170,8 @@ async function nameAt(port: number, certificate?: string, login?: string): Promi
     if (errorCode === ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED) return 'ANONYMOUS';
     return errorCode === ErrorCode.NONE ? String(principalName) : `(error ${errorCode})`;
   } catch (error) {
-    if ((error as Error).message !== REFUSED) throw error;
-    return REFUSED;
+    if ((error as Error).message !== REJECTED) throw error;
+    return REJECTED;
   } finally {
     socket.destroy();
   }
@@ -221,7 +221,7 @@ test('Kafka and Sluice authenticate the same clients, with the same principal na
   assert.deepEqual(names, await namesAt(kafkaPorts));
   const examples = {
     'required mail': '1.2.840.113549.1.9.1=#160f626f62406578616d706c652e636f6d,CN=bob',
-    'required intruder': REFUSED,
+    'required intruder': REJECTED,
     requested: 'ANONYMOUS',
     'short alice': 'services/alice',
     'general ben:of-ben': 'ben',

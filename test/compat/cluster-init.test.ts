@@ -9,7 +9,7 @@ import { it, type TestContext } from 'node:test';
 import { eventually } from '../../src/common/base/until.test-support.ts';
 import { blocksOf, commandsOf, type ShownCommand } from '../harness/manual/blocks.ts';
 import { assertShape } from '../harness/manual/shape.ts';
-import { assertRefusesAnonymous, sendRequest } from '../harness/security/refused-clients.ts';
+import { assertRejectsAnonymous, sendRequest } from '../harness/security/rejected-clients.ts';
 import { runLines } from '../harness/security/security-guide.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
@@ -128,7 +128,7 @@ it('three nodes start from the generated files, admit only authorized clients, a
   const certified = (file: string) => ({ ca, cert: readFileSync(file), key: readFileSync(file) });
   for (const id of ids) {
     for (const offset of [0, 1, 2]) {
-      await assertRefusesAnonymous(address(id, offset), { ca });
+      await assertRejectsAnonymous(address(id, offset), { ca });
       await assert.rejects(sendRequest(address(id, offset), { tls: certified(path('authority', 'client.pem')) }));
     }
     await sendRequest(address(id, 2), { tls: certified(nodes.path(1, 'broker.pem')) });

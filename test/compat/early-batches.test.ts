@@ -9,7 +9,7 @@ import { loadBrokerConfig } from '../../src/server/config/load-broker-config.ts'
 import { startNode } from '../../src/server/node/node.ts';
 import { Partition } from '../../src/server/replication/partition.ts';
 import { LogProducers } from '../../src/server/storage/log/log-producers.ts';
-import { refuseAppend } from '../../src/server/storage/log/prepare-append.ts';
+import { rejectAppend } from '../../src/server/storage/log/prepare-append.ts';
 import { disk } from '../../src/server/system/files/disk.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { runAll } from '../harness/clients/client.ts';
@@ -36,8 +36,8 @@ for (const name of ['java', 'confluent-kafka', 'kcat', 'franz-go', 'kafkajs', 's
       const node = await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger });
       context.after(() => node.close().then(() => disk.removeTree(directory)));
       const appends = context.mock.method(Partition.prototype, 'append').mock;
-      appends.mockImplementationOnce(() => refuseAppend(ErrorCode[error], 'not yet'));
-      context.mock.getter(LogProducers.prototype, 'hasForgottenRefusals', () => error === 'REQUEST_TIMED_OUT');
+      appends.mockImplementationOnce(() => rejectAppend(ErrorCode[error], 'not yet'));
+      context.mock.getter(LogProducers.prototype, 'hasForgottenRejections', () => error === 'REQUEST_TIMED_OUT');
       const checks = context.mock.method(EarlyBatches.prototype, 'wouldOvertake').mock;
       const settings = ['java', 'confluent-kafka', 'kcat'].includes(name) ? { 'batch.size': '16384' } : undefined;
       const address = `127.0.0.1:${node.advertised[0]!.port}`;

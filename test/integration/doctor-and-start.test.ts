@@ -17,7 +17,7 @@ async function used(nodes: NodeProcesses): Promise<void> {
   await nodes.stop(1);
 }
 
-const REFUSED: Readonly<Record<string, Case>> = {
+const REJECTED: Readonly<Record<string, Case>> = {
   'an unknown option': () => ({ 'num.partitionz': '3' }),
   'a damaged key store': (nodes) => {
     writeFileSync(nodes.path(1, 'broker.jks'), Buffer.from('feedfeed0000000200000000', 'hex'));
@@ -83,7 +83,7 @@ async function problemsOf(nodes: NodeProcesses): Promise<string[]> {
     .map(({ message }) => message);
 }
 
-for (const [title, prepare] of Object.entries(REFUSED)) {
+for (const [title, prepare] of Object.entries(REJECTED)) {
   test(`doctor and start both reject ${title}`, async (context) => {
     const nodes = await NodeProcesses.create(context);
     nodes.configure(1);

@@ -18,7 +18,7 @@ interface Producer {
 const TOPIC = 'orders';
 const VERSION_THAT_ADDS_PARTITIONS = 12;
 const CONFIG = { 'transaction.state.log.num.partitions': '1' };
-const REFUSED = [ErrorCode.INVALID_PRODUCER_ID_MAPPING, ErrorCode.INVALID_PRODUCER_ID_MAPPING];
+const REJECTED = [ErrorCode.INVALID_PRODUCER_ID_MAPPING, ErrorCode.INVALID_PRODUCER_ID_MAPPING];
 
 async function initProducer(connection: TestConnection, transactionalId: string): Promise<Producer> {
   let response: Body = {};
@@ -52,7 +52,7 @@ test('a transactional Produce request that mixes producer IDs or epochs is rejec
   await makeTopic(connection, TOPIC, { partitions: 2 });
   const own = await initProducer(connection, 'own');
   for (const other of [{ producerId: own.producerId + 1 }, { producerEpoch: own.producerEpoch + 1 }]) {
-    assert.deepEqual(await write(connection, 'own', { 0: own, 1: { ...own, ...other } }), REFUSED);
+    assert.deepEqual(await write(connection, 'own', { 0: own, 1: { ...own, ...other } }), REJECTED);
   }
   assert.equal((await fetchFrom(connection, { topic: TOPIC, partition: 1 }, 0)).highWatermark, 0);
   assert.deepEqual(await write(connection, 'own', { 0: own, 1: own }), [ErrorCode.NONE, ErrorCode.NONE]);
@@ -65,5 +65,5 @@ test('a request that spans two open transactions is rejected', async () => {
   const [own, other] = [await initProducer(connection, 'own'), await initProducer(connection, 'other')];
   assert.deepEqual(await write(connection, 'own', { 0: own }), [ErrorCode.NONE]);
   assert.deepEqual(await write(connection, 'other', { 1: other }), [ErrorCode.NONE]);
-  assert.deepEqual(await write(connection, 'own', { 0: own, 1: other }, 1), REFUSED);
+  assert.deepEqual(await write(connection, 'own', { 0: own, 1: other }, 1), REJECTED);
 });

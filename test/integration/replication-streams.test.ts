@@ -176,9 +176,9 @@ it('falls back to fetching records that it could not append, and then resumes st
   const cluster = await startLinkedBrokers(context, { 'min.insync.replicas': '3' });
   await until(() => cluster.streamed().length === 2);
   const { log } = cluster.replicas().find(({ isLeader }) => !isLeader)!;
-  const refusal = { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR, message: 'no space' } as const;
+  const rejection = { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR, message: 'no space' } as const;
   const appends = context.mock.method(log.appender, 'appendAsFollower').mock;
-  appends.mockImplementationOnce(() => refusal);
+  appends.mockImplementationOnce(() => rejection);
   await cluster.write();
   assert.equal(appends.callCount(), 2);
   await until(() => cluster.streamed().length === 2);

@@ -190,8 +190,8 @@ test('a record that is too large for the dead-letter topic is not skipped, and t
   await using producer = client.producer({ maxRequestBytes: 5_000_000 });
   await producer.send({ topic: 'large', value: randomBytes(1_500_000) });
   await using consumer = client.consumer({ groupId: 'large', topics: ['large'], until: 'end' });
-  const refusal = { code: 'MESSAGE_TOO_LARGE', remedy: /Raise max.message.bytes of large-failed/ };
-  await assert.rejects(failAll(consumer, 'large-failed'), refusal);
+  const rejection = { code: 'MESSAGE_TOO_LARGE', remedy: /Raise max.message.bytes of large-failed/ };
+  await assert.rejects(failAll(consumer, 'large-failed'), rejection);
   await admin.alterConfigs([{ type: 'topic', name: 'large-failed', set: { 'max.message.bytes': '6000000' } }]);
   await failAll(consumer, 'large-failed');
   assert.equal((await broker.records('large-failed')).length, 1);

@@ -20,7 +20,7 @@ import { newRecord } from '../../src/server/metadata/records.ts';
 import { type RunningNode, startNode } from '../../src/server/node/node.ts';
 import { encodeMetaProperties } from '../../src/server/storage/directories/meta-properties.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
-import { connectTo, sendRequest } from '../harness/security/refused-clients.ts';
+import { connectTo, sendRequest } from '../harness/security/rejected-clients.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPorts } from '../harness/system/ports.ts';

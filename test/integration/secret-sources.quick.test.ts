@@ -59,7 +59,7 @@ test('config providers resolve references in values', () => {
 });
 
 test('an unresolvable reference fails startup, and no message reveals a value', () => {
-  const refusals = {
+  const rejections = {
     '${env:APP_MISSING}': /not set/,
     '${env:OTHER}': /allowlist.pattern does not allow/,
     '${evn:APP_SECRET}': /not listed in config.providers/,
@@ -71,7 +71,7 @@ test('an unresolvable reference fails startup, and no message reveals a value', 
     [`\${dir:${allowed}:../allowed-not}`]: /must not contain a directory/,
     [`\${dir:${allowed}:two}`]: /does not exist/,
   };
-  for (const [reference, reason] of Object.entries(refusals))
+  for (const [reference, reason] of Object.entries(rejections))
     assert.throws(() => load(`ssl.key.password=${reference}`), reason);
   assert.throws(() => load('num.partitions=${env:APP_SECRET}'), /num.partitions=\$\{env:APP_SECRET\}: invalid value/);
 });

@@ -77,9 +77,9 @@ test("the CA in a broker's key store is not trusted, and the log identifies the 
   await using broker = await startWith('clients');
   assert.equal(await getsIn(broker.port, as('alice')), true);
   assert.equal(await getsIn(broker.port, as('intruder')), false);
-  const refusal = () => broker.lines.find(({ fields }) => /client certificate/.test(String(fields['reason'])));
-  await until(() => refusal() !== undefined);
-  assert.match(String(refusal()!.fields['peer']), /^(127\.0\.0\.1|::1)$/);
+  const rejection = () => broker.lines.find(({ fields }) => /client certificate/.test(String(fields['reason'])));
+  await until(() => rejection() !== undefined);
+  assert.match(String(rejection()!.fields['peer']), /^(127\.0\.0\.1|::1)$/);
 });
 
 /** Resolves with `response`, `closed` or the code of the error, and with the last session that the broker offered. */

@@ -8,7 +8,7 @@ import { forEachSeed, isThorough } from '../../src/common/base/random-tests.test
 import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { recordedCopies, runningCopies } from '../../src/server/metadata/balancer-copies.ts';
 import type { Replicas } from '../../src/server/replication/replicas.ts';
-import { refuseAppend } from '../../src/server/storage/log/prepare-append.ts';
+import { rejectAppend } from '../../src/server/storage/log/prepare-append.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { startSimulatedCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';
@@ -162,7 +162,7 @@ test('a stalled reassignment is cancelled, and the other partitions are repaired
           if (topic !== 'bulk' || partition !== 0 || brokerId !== 4) return;
           const log = services!.logs.get({ topic, partition })!;
           log.appender.appendAsFollower = () =>
-            refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'this replica takes nothing');
+            rejectAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'this replica takes nothing');
         },
       });
     }

@@ -131,7 +131,7 @@ export class ClusterRun {
     if (this.#restarting.has(host) || this.#held.has(host)) return;
     if (host.failure !== undefined) {
       this.world.trace.note(host.name, `exited: ${host.failure.message}`);
-      if (!this.#hostsWithDiskFault.has(host) && !isExpectedExit(host.failure) && !refusesDisk(host))
+      if (!this.#hostsWithDiskFault.has(host) && !isExpectedExit(host.failure) && !rejectsDisk(host))
         throw new InvariantViolation(`${host.name} exited: ${host.failure.stack}`);
     }
     this.restartLater(host, 100 + this.#supervision.below(2000));
@@ -560,7 +560,7 @@ export class ClusterRun {
 }
 
 /** A broker must refuse to start with the disk of another broker. */
-function refusesDisk({ failure, hasReplacedDisk }: SimulatedHost): boolean {
+function rejectsDisk({ failure, hasReplacedDisk }: SimulatedHost): boolean {
   return hasReplacedDisk && failure instanceof SluiceError && failure.code === 'FOREIGN_LOG_DIRECTORY';
 }
 

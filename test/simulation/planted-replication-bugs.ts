@@ -136,7 +136,7 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
     expectedMessage: /has sequence \d+ at offset \d+, expected/,
     install: () => [
       replace(ProducerStates.prototype, 'duplicateOf', { value: () => undefined }),
-      replace(ProducerStates.prototype, 'refusalOf', { value: () => undefined }),
+      replace(ProducerStates.prototype, 'rejectionOf', { value: () => undefined }),
     ],
   },
   {

@@ -20,7 +20,7 @@ async function start(context: TestContext, layout: Partial<Layout>): Promise<Clu
   return run;
 }
 
-async function expectRefusal(run: ClusterRun, copy: SimulatedHost): Promise<void> {
+async function expectRejection(run: ClusterRun, copy: SimulatedHost): Promise<void> {
   run.world.copies.push(copy);
   await reaches('node runs already', async () => {
     copy.start();
@@ -85,7 +85,7 @@ test('a single node starts after a kill even though its only log directory is go
 
 test('a clone of the controller on ZooKeeper is rejected', async (context) => {
   const run = await start(context, { nodes: 'zookeeper' });
-  await expectRefusal(run, copyMachine(run.world, run.controller!));
+  await expectRejection(run, copyMachine(run.world, run.controller!));
 });
 
 test("a clone of a voter is rejected even though its log lacks that voter's new address", async (context) => {
@@ -96,5 +96,5 @@ test("a clone of a voter is rejected even though its log lacks that voter's new 
   const copy = copyMachine(world, world.host(1));
   for (const host of world.hosts) run.startNode(host);
   await run.expectRecovery();
-  await expectRefusal(run, copy);
+  await expectRejection(run, copy);
 });

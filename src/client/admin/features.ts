@@ -70,7 +70,8 @@ export function updateFeatures(
     if (response.errorCode !== ErrorCode.NONE) {
       throw brokerError(response.errorCode, 'changing features', response.errorMessage);
     }
-    const refused = response.results.find(({ errorCode }) => errorCode !== ErrorCode.NONE);
-    if (refused !== undefined) throw brokerError(refused.errorCode, `feature ${refused.feature}`, refused.errorMessage);
+    const rejected = response.results.find(({ errorCode }) => errorCode !== ErrorCode.NONE);
+    if (rejected !== undefined)
+      throw brokerError(rejected.errorCode, `feature ${rejected.feature}`, rejected.errorMessage);
   });
 }

@@ -138,10 +138,10 @@ export async function allGroupOffsets(
     const group = takesList ? response.groups[0] : response;
     const code = group?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
     if (group === undefined || code !== ErrorCode.NONE) throw brokerError(code, `group ${groupId}`);
-    const refused = group.topics
+    const rejected = group.topics
       .flatMap(({ partitions }) => partitions)
       .find(({ errorCode }) => errorCode !== ErrorCode.NONE);
-    if (refused !== undefined) throw brokerError(refused.errorCode, `the offsets of group ${groupId}`);
+    if (rejected !== undefined) throw brokerError(rejected.errorCode, `the offsets of group ${groupId}`);
     return group.topics;
   });
   return topics

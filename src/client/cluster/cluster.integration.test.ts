@@ -260,9 +260,9 @@ for (const [greeting, what] of [
 
 test('reconnects after a lost connection and retries the request', () =>
   withBroker(async ({ broker, cluster }) => {
-    let refusals = 2;
+    let rejections = 2;
     broker.serve(describeCluster, () => {
-      if (refusals-- > 0) return 'close';
+      if (rejections-- > 0) return 'close';
       return { errorCode: 0, clusterId: 'scripted', brokers: [], throttleTimeMs: 0 };
     });
     const response = await cluster.call('any', describeCluster, {});

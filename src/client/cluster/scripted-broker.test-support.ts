@@ -11,8 +11,8 @@ import { includesVersion } from '../../common/protocol/versions.ts';
 export const UNRESOLVABLE_HOST = `${'n'.repeat(64)}.invalid`;
 
 /** 'close' closes the connection instead of responding, and 'silence' never responds. */
-export type Refusal = 'close' | 'silence';
-type Reply = EncodableFields<Fields> | Refusal;
+export type Rejection = 'close' | 'silence';
+type Reply = EncodableFields<Fields> | Rejection;
 
 interface Served {
   readonly api: Api;
@@ -74,7 +74,7 @@ export class ScriptedBroker {
     handle: (
       body: DecodedFields<Req>,
       version: number,
-    ) => EncodableFields<Res> | Refusal | Promise<EncodableFields<Res> | Refusal>,
+    ) => EncodableFields<Res> | Rejection | Promise<EncodableFields<Res> | Rejection>,
   ): void {
     this.#served.set(api.key, { api: api as unknown as Api, handle: handle as unknown as Served['handle'] });
   }
@@ -137,7 +137,7 @@ export class ScriptedBroker {
     socket.on('close', () => this.#sockets.delete(socket));
   }
 
-  async #reply(frame: Buffer): Promise<readonly ReplyPart[] | Refusal> {
+  async #reply(frame: Buffer): Promise<readonly ReplyPart[] | Rejection> {
     const header = decodeRequestHeader(frame, (key, version) => {
       const api = this.#served.get(key)?.api;
       return api === undefined ? undefined : includesVersion(api.request.flexible, version);
@@ -151,7 +151,7 @@ export class ScriptedBroker {
     return encodeResponseFrame(served.api, header.apiVersion, header.correlationId, response);
   }
 
-  #write(socket: Socket, reply: readonly ReplyPart[] | Refusal): void {
+  #write(socket: Socket, reply: readonly ReplyPart[] | Rejection): void {
     if (reply === 'close') socket.destroy();
     if (reply === 'close' || reply === 'silence' || socket.destroyed) return;
     if (partsLength(reply) === 0) return;

@@ -201,8 +201,8 @@ export class OffsetManager {
       if (code === ErrorCode.REBALANCE_IN_PROGRESS) {
         throw isJoining ? temporary(brokerError(code, about)) : permanentBrokerError(code, about);
       }
-      const refusal = brokerError(code, about);
-      throw RETRIABLE_FOR_MEMBERS.has(code) && this.#isSameMember(identity.memberId) ? temporary(refusal) : refusal;
+      const rejection = brokerError(code, about);
+      throw RETRIABLE_FOR_MEMBERS.has(code) && this.#isSameMember(identity.memberId) ? temporary(rejection) : rejection;
     }
     for (const each of offsets) {
       const assigned = this.#assigned.get(each);

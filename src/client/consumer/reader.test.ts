@@ -24,7 +24,7 @@ class ScriptedRecords {
   /** Earlier offsets are in an object store that is away. */
   localStart = 0;
   /** Error codes for the next fetches of a partition. */
-  refusals: number[] = [];
+  rejections: number[] = [];
   largestRequest = 0;
 
   constructor(broker: ScriptedBroker, partitions: number, batchesEach: number) {
@@ -91,8 +91,8 @@ class ScriptedRecords {
   #fetch(partitionIndex: number, offset: number, maxBytes: number) {
     const highWatermark = this.end(partitionIndex);
     const about = { partitionIndex, highWatermark, preferredReadReplica: -1, abortedTransactions: null };
-    const refusal = this.refusals.shift();
-    if (refusal !== undefined) return { ...about, errorCode: refusal, records: Buffer.alloc(0) };
+    const rejection = this.rejections.shift();
+    if (rejection !== undefined) return { ...about, errorCode: rejection, records: Buffer.alloc(0) };
     if (offset < this.start || offset > highWatermark) return { ...about, errorCode: 1, records: Buffer.alloc(0) };
     if (offset < this.localStart) return { ...about, errorCode: 0, records: Buffer.alloc(0) };
     const found: Buffer[] = [];
@@ -193,9 +193,9 @@ test('waits for records in an unavailable object store instead of treating them 
 
 test('fails if the broker keeps reporting records as corrupt', () =>
   withRecords(1, 3, async ({ open, records }) => {
-    records.refusals = [ErrorCode.CORRUPT_MESSAGE];
+    records.rejections = [ErrorCode.CORRUPT_MESSAGE];
     assert.deepEqual(await offsetsOf(await open()), range(0, 9));
-    records.refusals = Array(20).fill(ErrorCode.CORRUPT_MESSAGE);
+    records.rejections = Array(20).fill(ErrorCode.CORRUPT_MESSAGE);
     await assert.rejects(offsetsOf(await open()), failsWith('CORRUPT_RECORDS'));
   }));
 
@@ -219,7 +219,7 @@ test('waits for new records', () =>
 
 test('continues after a leader change, a lost connection and an unknown topic id', () =>
   withRecords(1, 30, async ({ open, records, broker }) => {
-    records.refusals = [6, 74, 100, 9];
+    records.rejections = [6, 74, 100, 9];
     const reader = await open({ partitionMaxBytes: 200 });
     setTimeout(() => broker.disconnect(), 5);
     assert.deepEqual(await offsetsOf(reader), range(0, 90));
@@ -248,7 +248,7 @@ test('delivers the batches before a corrupt batch, and then fails', () =>
 
 test('a non-retriable error stops the reader', () =>
   withRecords(1, 5, async ({ open, records }) => {
-    records.refusals = [29];
+    records.rejections = [29];
     await assert.rejects(offsetsOf(await open()), failsWith('TOPIC_AUTHORIZATION_FAILED'));
   }));
 

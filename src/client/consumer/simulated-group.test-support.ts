@@ -132,8 +132,8 @@ export class SimulatedLogs {
       abortedTransactions: null,
     };
     const none = { ...about, records: Buffer.alloc(0), preferredReadReplica: -1 };
-    const refusal = this.refuse(partition, broker, offset);
-    if (refusal !== 0) return { ...none, errorCode: refusal };
+    const rejection = this.refuse(partition, broker, offset);
+    if (rejection !== 0) return { ...none, errorCode: rejection };
     const leader = this.#brokers.topics.find(({ name }) => name === topic)!.partitions[partition]!.leader;
     if (broker === leader && this.preferredReplica >= 0) {
       return { ...none, errorCode: 0, preferredReadReplica: this.preferredReplica };
@@ -212,8 +212,8 @@ export class SimulatedGroup {
     brokers.serve(joinGroup, async ({ memberId, protocols }) => {
       await this.joinHeld;
       if (this.refuseJoin(memberId)) {
-        const refused = { errorCode: ErrorCode.UNKNOWN_MEMBER_ID, memberId };
-        return { ...refused, leader: '', members: [], protocolName: null };
+        const rejected = { errorCode: ErrorCode.UNKNOWN_MEMBER_ID, memberId };
+        return { ...rejected, leader: '', members: [], protocolName: null };
       }
       if (memberId === '') {
         const named = { errorCode: ErrorCode.MEMBER_ID_REQUIRED, memberId: `m${++this.generation}` };

@@ -248,11 +248,11 @@ export class PendingBatch {
     indexes: ReadonlySet<number>,
   ): { readonly refused: PendingBatch; readonly kept: PendingBatch } | undefined {
     const units = this.#unitOfEachRecord();
-    const refusedUnits = new Set([...indexes].map((index) => units[index]));
-    const isRefused = units.map((unit, index) => (unit === undefined ? indexes.has(index) : refusedUnits.has(unit)));
-    if (!isRefused.includes(true) || !isRefused.includes(false)) return undefined;
+    const rejectedUnits = new Set([...indexes].map((index) => units[index]));
+    const isRejected = units.map((unit, index) => (unit === undefined ? indexes.has(index) : rejectedUnits.has(unit)));
+    if (!isRejected.includes(true) || !isRejected.includes(false)) return undefined;
     const [refused, kept] = [this.#newPart(this.bytes), this.#newPart(this.bytes)];
-    this.#distribute(format, [refused, kept], (index) => (isRefused[index] ? refused : kept));
+    this.#distribute(format, [refused, kept], (index) => (isRejected[index] ? refused : kept));
     return { refused, kept };
   }
 

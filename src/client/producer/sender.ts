@@ -463,12 +463,12 @@ export class Sender {
     } else if (code === ErrorCode.MESSAGE_TOO_LARGE && batch.isWorthSplitting) {
       this.#split(entry, brokerError(code, nameOf(queue), errorTextOf(response)));
     } else {
-      this.#onRefused(entry, response);
+      this.#onRejected(entry, response);
     }
   }
 
   /** The broker has written nothing of the batch. If it names the invalid records (KIP-467), the others are sent again. */
-  #onRefused(entry: ProduceEntry, response: PartitionProduceResponse): void {
+  #onRejected(entry: ProduceEntry, response: PartitionProduceResponse): void {
     const { queue, batch } = entry;
     const error = brokerError(response.errorCode, nameOf(queue), errorTextOf(response));
     const indexes = new Set(response.recordErrors.map(({ batchIndex }) => batchIndex));

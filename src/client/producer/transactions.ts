@@ -25,7 +25,11 @@ const RETRIABLE: ReadonlySet<string> = new Set([
  * Errors that mean the coordinator rejected the commit. Any other error leaves the outcome unknown, because an earlier
  * attempt may have succeeded without a response.
  */
-const COMMIT_REFUSALS: ReadonlySet<string> = new Set(['INVALID_TXN_STATE', 'TRANSACTION_ABORTABLE', 'PRODUCER_FENCED']);
+const COMMIT_REJECTIONS: ReadonlySet<string> = new Set([
+  'INVALID_TXN_STATE',
+  'TRANSACTION_ABORTABLE',
+  'PRODUCER_FENCED',
+]);
 
 export interface TransactionsOptions {
   readonly transactionalId: string;
@@ -162,7 +166,7 @@ export class Transactions {
   }
 
   #commitFailure(cause: unknown): unknown {
-    if (cause instanceof SluiceError && COMMIT_REFUSALS.has(cause.code)) return this.#aborted(cause);
+    if (cause instanceof SluiceError && COMMIT_REJECTIONS.has(cause.code)) return this.#aborted(cause);
     const message = 'it is unknown whether the transaction was committed, because its coordinator did not confirm it';
     const remedy =
       'Check whether its records were written before you retry, or commit the input offsets in the transaction.';

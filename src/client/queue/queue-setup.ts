@@ -81,7 +81,7 @@ export class QueueSetup {
     this.#adopting ??= this.#define(this.#definition({ adopts: this.#options.setup !== false })).finally(() => {
       this.#adopting = undefined;
     });
-    await this.#refuse(option, await this.#adopting);
+    await this.#reject(option, await this.#adopting);
   }
 
   /** Sets up everything that workers need. */
@@ -90,7 +90,7 @@ export class QueueSetup {
     const option = this.#options.rateLimit ? 'rateLimit' : topicConfigs(this.#options)[0]?.option;
     const whyNot = await this.#defineWithGroup(this.#options, option !== undefined);
     if (whyNot === null) return;
-    if (option !== undefined) await this.#refuse(option, whyNot);
+    if (option !== undefined) await this.#reject(option, whyNot);
     await this.#plain.group();
     if (!(await this.#plain.isAllSluice())) return;
     this.#cluster.log.warn(
@@ -122,14 +122,14 @@ export class QueueSetup {
    * starts.
    */
   async create(): Promise<void> {
-    await this.#refuse('createQueue', await this.#defineWithGroup(this.#options, true));
+    await this.#reject('createQueue', await this.#defineWithGroup(this.#options, true));
     await startAtEarliest(this.#cluster, this.#groupId, this.#topic, this.#signal, { leavesStartToLeaders: true });
   }
 
   /** Rejects if the brokers cannot make the topic a queue. Changes nothing. */
   async validate(): Promise<void> {
     const definition = { ...this.#definition({ adopts: true }), groupId: this.#groupId };
-    await this.#refuse('createQueue', (await checkQueue(this.#cluster, definition, this.#signal)).whyNot);
+    await this.#reject('createQueue', (await checkQueue(this.#cluster, definition, this.#signal)).whyNot);
   }
 
   async setPaused(isPaused: boolean): Promise<void> {
@@ -150,7 +150,7 @@ export class QueueSetup {
   async #change(option: string, configs: readonly WantedConfig[]): Promise<void> {
     await this.require(option);
     const definition = { topic: this.#topic, groupId: this.#groupId, topicConfigs: [], groupConfigs: onWire(configs) };
-    await this.#refuse(option, await this.#send(definition));
+    await this.#reject(option, await this.#send(definition));
   }
 
   async #defineWithGroup(options: QueueOptions<unknown>, isRequired: boolean): Promise<string | null> {
@@ -207,7 +207,7 @@ export class QueueSetup {
     }
   }
 
-  async #refuse(option: string, whyNot: string | null): Promise<void> {
+  async #reject(option: string, whyNot: string | null): Promise<void> {
     if (whyNot === null) return;
     if (!(await this.#plain.isAllSluice())) throw needsSluice(option, 'job queues');
     throw new SluiceError(

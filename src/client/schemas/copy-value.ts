@@ -9,7 +9,7 @@ import type { SerdeSettings } from './serde-settings.ts';
 const MAX_OBJECTS = 10_000;
 const MAX_NESTED_INSTANCES = 4;
 
-const UNREADABLE = new Proxy({}, { get: refuse, has: refuse, ownKeys: refuse, getPrototypeOf: refuse });
+const UNREADABLE = new Proxy({}, { get: reject, has: reject, ownKeys: reject, getPrototypeOf: reject });
 const schemaWords = new WeakMap<SerdeSettings, Set<string>>();
 
 /** Without `settings`, class instances, such as a signal in an options object, are not copied. */
@@ -143,7 +143,7 @@ function wordsOf(text: string): string[] {
   return text.toLowerCase().replaceAll('_', '').match(/\w+/g) ?? [];
 }
 
-function refuse(): never {
+function reject(): never {
   throw new Error(
     'the value has too many nested class instances to be buffered while its schema is fetched; pass plain objects instead',
   );

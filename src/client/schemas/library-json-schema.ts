@@ -19,7 +19,7 @@ export function jsonSchemaOf(schema: StandardSchema): object {
   const { vendor } = schema['~standard'];
   try {
     const options = vendor === 'zod' ? ZOD_OPTIONS : vendor === 'valibot' ? VALIBOT_OPTIONS : undefined;
-    return JSON.parse(JSON.stringify(convert(schema, options), refuseMissingTypes));
+    return JSON.parse(JSON.stringify(convert(schema, options), rejectMissingTypes));
   } catch (error) {
     throw invalidOption(
       `the ${vendor} schema cannot be converted to JSON Schema: ${messageOf(error).split('\n')[0]}`,
@@ -122,7 +122,7 @@ function adjustZod({ zodSchema, jsonSchema }: { readonly zodSchema: ZodPart; rea
   }
 }
 
-function refuseMissingTypes(name: string, value: unknown): unknown {
+function rejectMissingTypes(name: string, value: unknown): unknown {
   if (name === MISSING_TYPE)
     throw new Error(`JSON has no ${value} type; use z.coerce, or a string with a transformation`);
   return value;

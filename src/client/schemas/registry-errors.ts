@@ -13,14 +13,14 @@ export class RegistryResponseError extends SluiceError {
   /** The registry's error code, such as 40401. Undefined if the response came from something else, such as a proxy. */
   readonly errorCode: number | undefined;
 
-  constructor(code: SluiceErrorCode, message: string, details: SluiceErrorDetails & Refusal) {
+  constructor(code: SluiceErrorCode, message: string, details: SluiceErrorDetails & Rejection) {
     super(code, message, details);
     this.status = details.status;
     this.errorCode = details.errorCode;
   }
 }
 
-interface Refusal {
+interface Rejection {
   readonly status: number;
   readonly errorCode: number | undefined;
 }

@@ -35,7 +35,7 @@ const MAX_WAITING_RECORDS = 500_000;
  * How long a failure is cached, so that an application that retries a rejected record does not send a request each
  * time.
  */
-const REFUSAL_MS = 1000;
+const REJECTION_MS = 1000;
 
 export class SchemaSends {
   readonly key: TopicEncoders | undefined;
@@ -174,7 +174,7 @@ class TopicEncoders implements Serializer<unknown> {
     } catch (thrown) {
       const { code, message, retriable, remedy } = asSluiceError(thrown);
       if (retriable) forget();
-      else this.#cluster.dependencies.clock.after(REFUSAL_MS, forget, { keepsProcessAlive: false });
+      else this.#cluster.dependencies.clock.after(REJECTION_MS, forget, { keepsProcessAlive: false });
       return new SluiceError(code, `cannot resolve the schema for topic ${topic}: ${message}`, {
         retriable,
         remedy,

@@ -85,7 +85,9 @@ export class SerdeSchemas {
     const subject = this.#subjectOf(topic);
     if (schema !== undefined && version === undefined) {
       const encoder = this.#registeredEncoder(subject, schema, this.#own!);
-      return standard === undefined ? encoder : encoder.catch((error) => this.#afterRefusal(subject, standard, error));
+      return standard === undefined
+        ? encoder
+        : encoder.catch((error) => this.#afterRejection(subject, standard, error));
     }
     const found = await this.#registry.version(subject, version ?? 'latest');
     if (found.schemaType !== type)
@@ -104,13 +106,13 @@ export class SerdeSchemas {
   }
 
   /**
-   * Tries other JSON Schemas that describe the same validation library schema. Throws `refusal` if none is accepted.
+   * Tries other JSON Schemas that describe the same validation library schema. Throws `rejection` if none is accepted.
    */
-  async #afterRefusal(subject: string, standard: StandardSchema, refusal: unknown): Promise<PartEncoder> {
+  async #afterRejection(subject: string, standard: StandardSchema, rejection: unknown): Promise<PartEncoder> {
     const unlessRetriable = (error: unknown): undefined => {
       if (asSluiceError(error).retriable) throw error;
     };
-    unlessRetriable(refusal);
+    unlessRetriable(rejection);
     const spellings = [this.#own!];
     // The subject may hold the stricter output of the library's converter, and be read-only or reject a looser schema.
     const text = textOf(unadjustedJsonSchemaOf(standard) ?? this.#settings.schema!);
@@ -120,9 +122,9 @@ export class SerdeSchemas {
       const encoder = await this.#registeredEncoder(subject, text, loaded).catch(unlessRetriable);
       if (encoder !== undefined) return encoder;
     }
-    const isIncompatible = asSluiceError(refusal).code === 'SCHEMA_INCOMPATIBLE';
+    const isIncompatible = asSluiceError(rejection).code === 'SCHEMA_INCOMPATIBLE';
     const encoder = isIncompatible ? await this.#openEncoder(subject, spellings).catch(unlessRetriable) : undefined;
-    if (encoder === undefined) throw refusal;
+    if (encoder === undefined) throw rejection;
     return encoder;
   }
 

@@ -156,7 +156,7 @@ function schemaSerde<T>(
     ...(type === 'JSON' && { checkFormats: flag, longNumbers: oneOf('fail', 'round', 'string') }),
     ...(type === 'PROTOBUF' && { message: text }),
   });
-  if (type !== 'PROTOBUF') refuseLibraryObjects(options);
+  if (type !== 'PROTOBUF') rejectLibraryObjects(options);
   const settings: SerdeSettings = {
     ...options,
     loadCode: () => import('./serde-schemas.ts'),
@@ -177,7 +177,7 @@ function schemaSerde<T>(
 }
 
 /** If it were treated as a JSON Schema, a validation library's schema object would accept every value. */
-function refuseLibraryObjects({ schema, references = [] }: Pick<SchemaOptions, 'schema' | 'references'>): void {
+function rejectLibraryObjects({ schema, references = [] }: Pick<SchemaOptions, 'schema' | 'references'>): void {
   const members = Object(schema);
   if (isLibrarySchema(schema) || ['parse', 'validate', 'Check'].some((name) => typeof members[name] === 'function')) {
     throw invalidOption(
@@ -197,7 +197,7 @@ function refuseLibraryObjects({ schema, references = [] }: Pick<SchemaOptions, '
       if (typeof inner === 'object' && inner !== null) parts.add(inner);
     }
   }
-  for (const each of references) if ('schema' in each) refuseLibraryObjects(each);
+  for (const each of references) if ('schema' in each) rejectLibraryObjects(each);
 }
 
 function registryOptionsOf(registry: SchemaOptions['registry']): RegistryOptions | undefined {

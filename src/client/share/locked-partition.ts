@@ -225,7 +225,7 @@ export class LockedPartition implements SharedPartition, LockOwner {
   }
 
   /** Handles rejected acknowledgements. Returns whether to back off before retrying them. */
-  refuse(acknowledgements: Acknowledgement[], code: number, message: string | null): boolean {
+  reject(acknowledgements: Acknowledgement[], code: number, message: string | null): boolean {
     if (!this.#inFlight.delete(acknowledgements)) return false;
     const error = brokerError(code, partitionName(this.topic, this.partition), message);
     const isAboutRecord = code === ErrorCode.INVALID_RECORD_STATE || code === ErrorCode.INVALID_REQUEST;

@@ -104,7 +104,7 @@ export class ShareMember {
     const { errorCode, errorMessage } = response;
     const reaction = consumerReaction(errorCode, { isMember: this.#epoch !== JOIN });
     if (reaction === 'none') return response;
-    if (reaction === 'fatal') throw refusal(errorCode, groupId, errorMessage);
+    if (reaction === 'fatal') throw rejection(errorCode, groupId, errorMessage);
     if (reaction === 'fenced') this.#epoch = JOIN;
     this.#link.forgetAfter(errorCode);
     return undefined;
@@ -129,7 +129,7 @@ const REMEDIES: ReadonlyMap<number, string> = new Map([
   [ErrorCode.GROUP_MAX_SIZE_REACHED, 'Run fewer workers with higher concurrency, or increase group.share.max.size.'],
 ]);
 
-function refusal(code: number, groupId: string, brokerMessage: string | null): SluiceError {
+function rejection(code: number, groupId: string, brokerMessage: string | null): SluiceError {
   const error = brokerError(code, `group ${groupId}`, brokerMessage);
   return new SluiceError(error.code, error.message, { remedy: REMEDIES.get(code) ?? error.remedy });
 }

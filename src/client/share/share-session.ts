@@ -77,7 +77,7 @@ const OPEN = 0;
 const CLOSE = -1;
 const MAX_EPOCH = 2 ** 31 - 1;
 /** After this many consecutive epoch rejections, the session is reopened, which preserves its locks. */
-const MAX_REFUSED_EPOCHS = 8;
+const MAX_REJECTED_EPOCHS = 8;
 /** How long an acknowledgement can wait behind a fetch on Apache Kafka. */
 const BRIEF_WAIT_MS = 20;
 /** A broker whose response is this late may be hung. */
@@ -114,7 +114,7 @@ export class ShareSession {
   #isOpen = false;
   #isClosed = false;
   #nextEpoch = OPEN;
-  #refusedEpochs = 0;
+  #rejectedEpochs = 0;
   #failures = 0;
 
   constructor(cluster: Cluster, broker: BrokerId, settings: SessionSettings, host: SessionHost) {
@@ -333,7 +333,7 @@ export class ShareSession {
         this.#isFetching = false;
         this.expectedRecords = 0;
       }
-      if (response.errorCode !== ErrorCode.NONE) return this.#onRefused(request, response);
+      if (response.errorCode !== ErrorCode.NONE) return this.#onRejected(request, response);
       if (request.epoch === OPEN) this.#isOpen = !this.#isClosed;
       const pauses = this.#onAccepted(request, response.acquisitionLockTimeoutMs, (partition) => {
         const found = findPartition(response.responses, partition);
@@ -481,7 +481,7 @@ export class ShareSession {
           this.#acknowledgeOverdueAtMs = Infinity;
         },
       );
-      if (response.errorCode !== ErrorCode.NONE) return this.#onRefused(request, response);
+      if (response.errorCode !== ErrorCode.NONE) return this.#onRejected(request, response);
       return this.#onAccepted(request, response.acquisitionLockTimeoutMs, (partition) =>
         findPartition(response.responses, partition),
       );
@@ -490,7 +490,7 @@ export class ShareSession {
 
   /** Returns whether to back off before the next request. */
   #onAccepted(request: Request, lockMs: number, resultOf: (partition: SharedPartition) => Result | undefined): boolean {
-    this.#refusedEpochs = 0;
+    this.#rejectedEpochs = 0;
     // The rejection of an earlier request may have rewound the epoch.
     if (this.#nextEpoch === request.epoch) this.#nextEpoch = after(request.epoch);
     if (lockMs > 0) this.lockMs = lockMs;
@@ -499,7 +499,7 @@ export class ShareSession {
     for (const [partition, acknowledgements] of request.sent) {
       const { errorCode, errorMessage, queue = null } = resultOf(partition) ?? MISSING_RESULT;
       if (errorCode === ErrorCode.NONE) partition.confirm(acknowledgements, renewedUntilMs, queue);
-      else if (partition.refuse(acknowledgements, errorCode, errorMessage)) pauses = true;
+      else if (partition.reject(acknowledgements, errorCode, errorMessage)) pauses = true;
     }
     if (this.#isClosed) this.#lose('the consumer is closed');
     if (!pauses) this.#failures = 0;
@@ -507,10 +507,10 @@ export class ShareSession {
   }
 
   /** Returns whether to back off before the next request. */
-  #onRefused({ epoch, sent, mayOvertake }: Request, { errorCode, errorMessage }: Result): boolean {
+  #onRejected({ epoch, sent, mayOvertake }: Request, { errorCode, errorMessage }: Result): boolean {
     this.#repeat(sent);
     if (errorCode === ErrorCode.INVALID_SHARE_SESSION_EPOCH) {
-      if (mayOvertake && ++this.#refusedEpochs <= MAX_REFUSED_EPOCHS) {
+      if (mayOvertake && ++this.#rejectedEpochs <= MAX_REJECTED_EPOCHS) {
         this.#nextEpoch = Math.min(this.#nextEpoch, epoch);
         return false;
       }

@@ -44,8 +44,8 @@ test('tries the next address immediately after a refused connection, and reports
   const { opened, outcome } = setUp(['::1', '::2', '10.0.0.1']);
   for (const address of ['::1', '10.0.0.1', '::2']) {
     assert.equal([...opened.keys()].at(-1), address);
-    const refusal = Object.assign(new Error(`connect ECONNREFUSED ${address}`), { code: 'ECONNREFUSED' });
-    opened.get(address)!.emit('error', refusal);
+    const rejection = Object.assign(new Error(`connect ECONNREFUSED ${address}`), { code: 'ECONNREFUSED' });
+    opened.get(address)!.emit('error', rejection);
   }
   const [error] = outcome as [Error & { code?: string }];
   assert.equal(outcome.length, 1);

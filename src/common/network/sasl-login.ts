@@ -70,7 +70,7 @@ export async function logIn(channel: RequestChannel, login: SaslLogin): Promise<
   } catch (error) {
     if (!(error instanceof SaslFailure)) throw error;
     const isToken = mechanism === OAUTHBEARER;
-    const reason = isToken ? tokenRefusal(error.message) : error.message;
+    const reason = isToken ? tokenRejection(error.message) : error.message;
     const tokenRemedy = brokerClockIn(reason) === undefined ? CHECK_TOKEN : CHECK_CLOCKS;
     const remedy = isToken ? tokenRemedy : CHECK_CREDENTIALS;
     throw failed(`authentication failed at ${broker}: ${reason}`, { remedy });
@@ -82,7 +82,7 @@ const CHECK_TOKEN = "Check the token's issuer, audience and expiry. The broker l
 const CHECK_CLOCKS = 'Synchronize the clocks of the identity provider and the broker. Get a new token if it is old.';
 
 /** Brokers describe a rejected token in JSON (RFC 7628). */
-function tokenRefusal(message: string): string {
+function tokenRejection(message: string): string {
   try {
     const { status, scope, error_description: description } = JSON.parse(message) as Readonly<Record<string, unknown>>;
     return [status, scope, description].filter((each) => typeof each === 'string').join(': ') || message;

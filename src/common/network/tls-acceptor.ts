@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
 import { nextTick, systemClock, type Timer } from '../base/clock.ts';
-import { deferRefusal, refuseCertificate } from '../base/node-internals/tls-alert.ts';
+import { deferRejection, rejectCertificate } from '../base/node-internals/tls-alert.ts';
 import { acceptedSocket, applyPartialTrust } from '../base/node-internals/tls-server.ts';
 import { certificateSubject } from '../security/tls/distinguished-name.ts';
 import { clientCertificateFailure, HANDSHAKE_TIMEOUT, handshakeFailure } from './tls-failure.ts';
@@ -82,15 +82,15 @@ export class TlsAcceptor {
 
   #createServer(options: TlsOptions): Server {
     const server = createTlsServer(options);
-    server.on('tlsClientError', (error, socket) => this.#refuse(socket, handshakeFailure(error, socket)));
+    server.on('tlsClientError', (error, socket) => this.#reject(socket, handshakeFailure(error, socket)));
     const isRequired = options.requestCert === true && options.rejectUnauthorized !== false;
-    if (isRequired) deferRefusal(server);
+    if (isRequired) deferRejection(server);
     server.on('secureConnection', (socket) => {
       // Even if a client certificate is optional, an invalid one is rejected.
       const isChecked = isRequired || (options.requestCert === true && subjectOf(socket) !== undefined);
       if (isChecked && !socket.authorized) {
         this.#listener.onFailure(this.#accepted(socket), clientCertificateFailure(socket));
-        return refuseCertificate(socket, this.#accepted(socket));
+        return rejectCertificate(socket, this.#accepted(socket));
       }
       this.#end(this.#accepted(socket));
       socket.allowHalfOpen = true;
@@ -99,7 +99,7 @@ export class TlsAcceptor {
     return server;
   }
 
-  #refuse(socket: TLSSocket, reason: string | undefined): void {
+  #reject(socket: TLSSocket, reason: string | undefined): void {
     if (reason !== undefined) this.#listener.onFailure(this.#accepted(socket), reason);
     // After a timeout, Node leaves the connection open.
     socket.destroy();

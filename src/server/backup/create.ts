@@ -117,9 +117,12 @@ function withReport(given: Job, options: CreateOptions) {
     notes.add(text);
   };
   const report = (): Pick<Manifest, 'notes' | 'missing'> => {
-    const refusal = losses.refusal(given, (name) => options.allowIncomplete || options.accept?.includes(name) === true);
-    if (refusal !== undefined) {
-      const { lines, remedy } = refusal;
+    const rejection = losses.rejection(
+      given,
+      (name) => options.allowIncomplete || options.accept?.includes(name) === true,
+    );
+    if (rejection !== undefined) {
+      const { lines, remedy } = rejection;
       throw new SluiceError('BACKUP_FAILED', `no backup was created, because it would be incomplete:${lines}`, {
         remedy,
       });

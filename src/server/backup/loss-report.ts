@@ -23,15 +23,15 @@ export class LossReport<Name extends string> {
   }
 
   /** `lines` has one line per kind of loss, and `remedy` ends with the command that accepts exactly those losses. */
-  refusal(job: ClusterJob, isAccepted: (name: Name) => boolean): { lines: string; remedy: string } | undefined {
-    const refused = this.all.filter(({ name }) => !isAccepted(name));
-    if (refused.length === 0) return undefined;
-    const names = [...new Set(refused.map(({ name }) => name))];
-    const reasonsOf = (name: Name) => refused.filter((loss) => loss.name === name).map(({ reason }) => reason);
+  rejection(job: ClusterJob, isAccepted: (name: Name) => boolean): { lines: string; remedy: string } | undefined {
+    const rejected = this.all.filter(({ name }) => !isAccepted(name));
+    if (rejected.length === 0) return undefined;
+    const names = [...new Set(rejected.map(({ name }) => name))];
+    const reasonsOf = (name: Name) => rejected.filter((loss) => loss.name === name).map(({ reason }) => reason);
     const accept = `To accept ${names.length === 1 ? 'this loss' : 'these losses'}, ${commandWith(job, '--accept', names.join())}`;
     return {
       lines: names.map((name) => `\n  ${name}: ${someOf(reasonsOf(name))}`).join(''),
-      remedy: [...new Set(refused.map(({ remedy }) => remedy)), accept].join('\n'),
+      remedy: [...new Set(rejected.map(({ remedy }) => remedy)), accept].join('\n'),
     };
   }
 }

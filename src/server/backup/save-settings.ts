@@ -43,17 +43,17 @@ export async function saveSettings(
   const { cluster, signal } = job;
   return {
     configs: [
-      ...(await unlessRefused(job, 'Broker configs', () => saveBrokerConfigs(job))),
-      ...(await unlessRefused(job, 'Group configs', () => saveListedConfigs(job, 'group'))),
-      ...(await unlessRefused(job, 'Client metrics configs', () => saveListedConfigs(job, 'client-metrics'))),
+      ...(await unlessRejected(job, 'Broker configs', () => saveBrokerConfigs(job))),
+      ...(await unlessRejected(job, 'Group configs', () => saveListedConfigs(job, 'group'))),
+      ...(await unlessRejected(job, 'Client metrics configs', () => saveListedConfigs(job, 'client-metrics'))),
     ],
-    quotas: await unlessRefused(job, 'Quotas', () => describeQuotas(cluster, undefined, { signal })),
-    credentials: credentials ?? (await unlessRefused(job, 'Users', () => saveCredentials(job, last))),
-    acls: await unlessRefused(job, 'ACLs', () => describeAcls(cluster, {}, { signal })),
+    quotas: await unlessRejected(job, 'Quotas', () => describeQuotas(cluster, undefined, { signal })),
+    credentials: credentials ?? (await unlessRejected(job, 'Users', () => saveCredentials(job, last))),
+    acls: await unlessRejected(job, 'ACLs', () => describeAcls(cluster, {}, { signal })),
   };
 }
 
-async function unlessRefused<T>(job: SavingJob, what: string, read: () => Promise<T[]>): Promise<T[]> {
+async function unlessRejected<T>(job: SavingJob, what: string, read: () => Promise<T[]>): Promise<T[]> {
   try {
     return await read();
   } catch (error) {
@@ -206,7 +206,7 @@ export async function saveGroups(job: SavingJob, earlier: readonly SavedGroup[])
   const ids = new Set([...listed, ...earlier].map(({ id }) => id));
   for (const { id } of [...shareGroups, ...groups]) ids.delete(id);
   await inParallel([...ids], { limit: MAX_PARALLEL_GROUPS, signal: job.signal }, async (id, signal) => {
-    const found = await unlessRefused(job, `The offsets of group ${id}`, () =>
+    const found = await unlessRejected(job, `The offsets of group ${id}`, () =>
       groupOffsets(job.cluster, id, { signal }),
     );
     const offsets = found.map(({ topic, partition, offset, metadata }) => ({

@@ -151,7 +151,7 @@ function listenerSettings(
   { listener, protocol }: Endpoint,
   auditLog: AuditLog | undefined,
 ): Omit<ListenOptions, 'host' | 'port' | 'handler'> {
-  const onRefusal = (host: string, reason: string, subject?: string): void =>
+  const onRejection = (host: string, reason: string, subject?: string): void =>
     auditLog?.recordAuthenticationFailure({ user: subject ?? null, host, listener }, { method: 'TLS', reason });
   return {
     name: listener,
@@ -159,8 +159,8 @@ function listenerSettings(
     authenticated: !usesSasl(protocol),
     sendBufferBytes: sendBufferBytes(config, listener),
     clientSocketBuffers: clientSocketBuffers(config, listener, usesTls(protocol)),
-    onOpen: protocol === 'SSL' ? identifyByCertificate(config, listener, onRefusal) : undefined,
-    onHandshakeError: onRefusal,
+    onOpen: protocol === 'SSL' ? identifyByCertificate(config, listener, onRejection) : undefined,
+    onHandshakeError: onRejection,
     limits: connectionLimits(config, listener),
   };
 }

@@ -15,7 +15,7 @@ function changes(result: AlterResult): Record<string, string | null> {
   return Object.fromEntries(result.changes.map(({ name, value }) => [name, value]));
 }
 
-function refusal(result: AlterResult): string {
+function rejection(result: AlterResult): string {
   assert.ok(!result.ok);
   return `${result.error}: ${result.message}`;
 }
@@ -57,7 +57,7 @@ test('one invalid value rejects all changes of a resource', () => {
     { name: 'segment.ms', operation: SET, value: '5' },
     { name: 'retention.ms', operation: SET, value: 'x' },
   ];
-  assert.match(refusal(alterIncrementally(topic, new Map(), operations)), /^INVALID_CONFIG: retention.ms=x/);
+  assert.match(rejection(alterIncrementally(topic, new Map(), operations)), /^INVALID_CONFIG: retention.ms=x/);
 });
 
 test('malformed requests and invalid values have different error codes', () => {
@@ -65,15 +65,15 @@ test('malformed requests and invalid values have different error codes', () => {
     { name: 'segment.ms', operation: SET, value: '5' },
     { name: 'segment.ms', operation: SET, value: '6' },
   ];
-  assert.match(refusal(alterIncrementally(topic, new Map(), twice)), /^INVALID_REQUEST: segment.ms appears twice/);
+  assert.match(rejection(alterIncrementally(topic, new Map(), twice)), /^INVALID_REQUEST: segment.ms appears twice/);
   const absent = [{ name: 'segment.ms', operation: SET, value: null }];
-  assert.match(refusal(alterIncrementally(topic, new Map(), absent)), /^INVALID_REQUEST: no value for: segment.ms/);
+  assert.match(rejection(alterIncrementally(topic, new Map(), absent)), /^INVALID_REQUEST: no value for: segment.ms/);
   const unknown = [{ name: 'segment.ms', operation: 9, value: '1' }];
-  assert.match(refusal(alterIncrementally(topic, new Map(), unknown)), /^INVALID_REQUEST/);
+  assert.match(rejection(alterIncrementally(topic, new Map(), unknown)), /^INVALID_REQUEST/);
   const noList = [{ name: 'segment.ms', operation: APPEND, value: '1' }];
-  assert.match(refusal(alterIncrementally(topic, new Map(), noList)), /^INVALID_CONFIG: segment.ms: is not a list/);
+  assert.match(rejection(alterIncrementally(topic, new Map(), noList)), /^INVALID_CONFIG: segment.ms: is not a list/);
   const long = [{ name: 'leader.replication.throttled.replicas', operation: SET, value: '1:1,'.repeat(9000) }];
-  assert.match(refusal(alterIncrementally(topic, new Map(), long)), /longer than 32767/);
+  assert.match(rejection(alterIncrementally(topic, new Map(), long)), /longer than 32767/);
 });
 
 test('AlterConfigs removes the values that it does not contain', () => {
@@ -91,14 +91,14 @@ test('a broker config is rejected if it requires a restart, or is per-broker but
   const one = (id: number | undefined, name: string, value: string) =>
     alterIncrementally({ kind: 'broker', id, broker }, new Map(), [{ name, operation: SET, value }]);
   assert.match(
-    refusal(one(1, 'num.partitions', '2')),
+    rejection(one(1, 'num.partitions', '2')),
     /^INVALID_REQUEST: num.partitions: cannot be updated dynamically and requires a broker restart/,
   );
-  assert.match(refusal(one(undefined, 'cordoned.log.dirs', '/a')), /per broker, not cluster-wide/);
-  assert.match(refusal(one(1, 'ssl.client.auth', 'none')), /for one listener/);
-  assert.match(refusal(one(1, 'message.max.bytes', '-1')), /at least 0/);
-  assert.match(refusal(one(1, 'log.retention.ms', '0')), /-1 or at least 1/);
-  assert.match(refusal(one(1, 'mesage.max.bytes', '1')), /^INVALID_CONFIG: .*did you mean message.max.bytes/);
+  assert.match(rejection(one(undefined, 'cordoned.log.dirs', '/a')), /per broker, not cluster-wide/);
+  assert.match(rejection(one(1, 'ssl.client.auth', 'none')), /for one listener/);
+  assert.match(rejection(one(1, 'message.max.bytes', '-1')), /at least 0/);
+  assert.match(rejection(one(1, 'log.retention.ms', '0')), /-1 or at least 1/);
+  assert.match(rejection(one(1, 'mesage.max.bytes', '1')), /^INVALID_CONFIG: .*did you mean message.max.bytes/);
   assert.deepEqual(changes(one(undefined, 'message.max.bytes', '5')), { 'message.max.bytes': '5' });
   assert.deepEqual(changes(one(1, 'listener.name.plaintext.ssl.client.auth', 'required')), {
     'listener.name.plaintext.ssl.client.auth': 'required',
@@ -110,7 +110,7 @@ test('the configs of a new topic must be known, valid and unique', () => {
     'retention.ms': '1',
   });
   assert.match(
-    refusal(checkNewTopicConfigs(broker, [{ name: 'retention.ms', value: null }], topic.policyProblem)),
+    rejection(checkNewTopicConfigs(broker, [{ name: 'retention.ms', value: null }], topic.policyProblem)),
     /^INVALID_CONFIG/,
   );
 });

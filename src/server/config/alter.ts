@@ -97,11 +97,11 @@ export function checkNewTopicConfigs(
 ): AlterResult {
   const values = [...new Map(given.map((change) => [change.name, change])).values()];
   const absent = values.filter(({ value }) => value === null).map(({ name }) => name);
-  if (absent.length > 0) return refused('INVALID_CONFIG', `no value for: ${absent.join(', ')}`);
+  if (absent.length > 0) return rejected('INVALID_CONFIG', `no value for: ${absent.join(', ')}`);
   return validateChanges({ kind: 'topic', broker, policyProblem }, undefined, values);
 }
 
-function refused(error: AlterError, message: string): AlterResult & { ok: false } {
+function rejected(error: AlterError, message: string): AlterResult & { ok: false } {
   return { ok: false, error, message };
 }
 
@@ -111,11 +111,11 @@ function malformedNames(
 ): (AlterResult & { ok: false }) | undefined {
   const seen = new Set<string>();
   for (const { name } of all) {
-    if (seen.has(name)) return refused('INVALID_REQUEST', `${name} appears twice`);
+    if (seen.has(name)) return rejected('INVALID_REQUEST', `${name} appears twice`);
     seen.add(name);
   }
   const absent = needValue.filter(({ value }) => value === null).map(({ name }) => name);
-  return absent.length === 0 ? undefined : refused('INVALID_REQUEST', `no value for: ${absent.join(', ')}`);
+  return absent.length === 0 ? undefined : rejected('INVALID_REQUEST', `no value for: ${absent.join(', ')}`);
 }
 
 /** Returns the new value, null if it is removed, or the error. */
@@ -133,7 +133,7 @@ function applyOperation(
     case ALTER_OPERATION.SUBTRACT: {
       const option = listOption(target, name);
       if (option?.type !== 'list') {
-        return refused('INVALID_CONFIG', `${name}: is not a list, so values cannot be added or removed`);
+        return rejected('INVALID_CONFIG', `${name}: is not a list, so values cannot be added or removed`);
       }
       const items = splitList(current ?? option.default ?? '');
       const asked = new Set(splitList(value ?? ''));
@@ -141,7 +141,7 @@ function applyOperation(
       return items.filter((item) => !asked.has(item)).join(',');
     }
     default:
-      return refused('INVALID_REQUEST', `${name}: no such operation: ${operation}`);
+      return rejected('INVALID_REQUEST', `${name}: no such operation: ${operation}`);
   }
 }
 
@@ -161,16 +161,16 @@ function validateChanges(
     // The response must not reveal whether a guessed secret is correct.
     const isChanged = name.startsWith(MIRROR_KEY_PREFIX) || value !== (current?.get(name) ?? null);
     if (current !== undefined && isMirrorConfig(name) && isChanged) {
-      return refused('INVALID_CONFIG', `${name}: can only be changed with sluice mirrors`);
+      return rejected('INVALID_CONFIG', `${name}: can only be changed with sluice mirrors`);
     }
     if (value === null) next.delete(name);
     else if (value.length > MAX_VALUE_LENGTH) {
-      return refused('INVALID_CONFIG', `${name}: the value is longer than ${MAX_VALUE_LENGTH} characters`);
+      return rejected('INVALID_CONFIG', `${name}: the value is longer than ${MAX_VALUE_LENGTH} characters`);
     } else next.set(name, value);
   }
   if (target.kind === 'client metrics') {
     const problem = clientMetricsProblem(next);
-    if (problem !== undefined) return refused(problem.error, problem.message);
+    if (problem !== undefined) return rejected(problem.error, problem.message);
   } else if (target.kind !== 'broker') {
     const problem =
       target.kind === 'topic'
@@ -178,7 +178,7 @@ function validateChanges(
           validateTopicConfigs(target.broker, next) ??
           validateTopicChange(current ?? new Map(), next))
         : validateGroupConfigs(target.broker, next);
-    if (problem !== undefined) return refused('INVALID_CONFIG', problem);
+    if (problem !== undefined) return rejected('INVALID_CONFIG', problem);
   }
   if (target.kind !== 'broker') {
     return { ok: true, changes: changes.filter(({ name, value }) => (current?.get(name) ?? null) !== value) };
@@ -196,24 +196,25 @@ function brokerProblem(
   for (const { name, value } of changes) {
     if (value === null) continue;
     const option = findBrokerOption(name);
-    if (option === undefined) return refused('INVALID_CONFIG', `${name}: ${explainUnknownOption(name)}`);
+    if (option === undefined) return rejected('INVALID_CONFIG', `${name}: ${explainUnknownOption(name)}`);
     if (option.mode === 'read-only') {
-      return refused('INVALID_REQUEST', `${name}: cannot be updated dynamically and requires a broker restart`);
+      return rejected('INVALID_REQUEST', `${name}: cannot be updated dynamically and requires a broker restart`);
     }
     if (target.id === undefined && option.mode === 'per-broker') {
-      return refused('INVALID_REQUEST', `${name}: can only be set per broker, not cluster-wide`);
+      return rejected('INVALID_REQUEST', `${name}: can only be set per broker, not cluster-wide`);
     }
     if (isBrokerOption(name) && name.startsWith('ssl.')) {
-      return refused(
+      return rejected(
         'INVALID_REQUEST',
         `${name}: can only be changed for one listener, as listener.name.LISTENER.${name}`,
       );
     }
     const shown = shownValue(name, value);
     const parsed = parseValue(option, value);
-    if (!parsed.ok) return refused('INVALID_REQUEST', `${name}=${shown}: invalid value; allowed: ${parsed.allowed}`);
-    const refusal = refusalOf(option.effect, value) ?? listenerValueProblem(name) ?? liveReferenceProblem(name, value);
-    if (refusal !== undefined) return refused('INVALID_REQUEST', `${name}=${shown}: ${refusal}`);
+    if (!parsed.ok) return rejected('INVALID_REQUEST', `${name}=${shown}: invalid value; allowed: ${parsed.allowed}`);
+    const rejection =
+      refusalOf(option.effect, value) ?? listenerValueProblem(name) ?? liveReferenceProblem(name, value);
+    if (rejection !== undefined) return rejected('INVALID_REQUEST', `${name}=${shown}: ${rejection}`);
   }
   return ruleProblem(target, next);
 }
@@ -227,5 +228,5 @@ function ruleProblem(
   const { perBroker, clusterDefault } = broker.dynamic;
   const overlay = id === undefined ? { perBroker, clusterDefault: next } : { perBroker: next, clusterDefault };
   const violation = brokerRuleViolations(broker.withDynamic(overlay))[0];
-  return violation === undefined ? undefined : refused('INVALID_REQUEST', violation);
+  return violation === undefined ? undefined : rejected('INVALID_REQUEST', violation);
 }

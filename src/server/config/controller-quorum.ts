@@ -46,19 +46,19 @@ function choiceByVoters(config: BrokerConfig, voters: readonly string[]): Contro
   if (voters.length > 1) return quorumOfVoters(config, voters, shown);
   const [, id, hostAndPort = ''] = VOTER.exec(voters[0]!) ?? [];
   const address = addressIn(hostAndPort);
-  if (id === undefined || address === undefined) return refused(`${shown}: allowed: id@host:port`);
+  if (id === undefined || address === undefined) return rejected(`${shown}: allowed: id@host:port`);
   const nodeId = config.get('node.id');
   const role = controllerRole(config);
   if (Number(id) === nodeId) {
     // With a controller listener, Apache Kafka nodes can follow this node.
     if (role !== 'no' && hasControllerListener(config)) return quorumOfVoters(config, voters, shown);
     if (role !== 'no') return { ok: true, choice: { kind: 'self' } };
-    return refused(
+    return rejected(
       `process.roles=broker: contradicts ${shown}, which names this node (node.id=${nodeId}). Set process.roles=broker,controller, or the id of the controller.`,
     );
   }
   if (role !== 'yes') return { ok: true, choice: { kind: 'other', id: Number(id), address } };
-  return refused(
+  return rejected(
     `process.roles=broker,controller: refused because ${shown} names another node as the only controller (this one has node.id=${nodeId}). Set process.roles=broker.`,
   );
 }
@@ -68,14 +68,14 @@ function choiceByAddress(config: BrokerConfig): ControllerResult {
   const role = controllerRole(config);
   if (servers.length === 0) {
     if (role !== 'no') return { ok: true, choice: { kind: 'self' } };
-    return refused(
+    return rejected(
       'process.roles=broker: needs a controller. Name it in controller.quorum.voters or controller.quorum.bootstrap.servers, or set process.roles=broker,controller.',
     );
   }
   const shown = `controller.quorum.bootstrap.servers=${servers.join(',')}`;
   if (servers.length > 1) return quorumAt(config, servers, shown);
   const address = addressIn(servers[0]!);
-  if (address === undefined) return refused(`${shown}: allowed: host:port`);
+  if (address === undefined) return rejected(`${shown}: allowed: host:port`);
   if (role === 'no') return { ok: true, choice: { kind: 'other', id: undefined, address } };
   return { ok: true, choice: { kind: 'self', named: address } };
 }
@@ -86,20 +86,20 @@ function quorumOfVoters(config: BrokerConfig, entries: readonly string[], shown:
     const [, id, hostAndPort = ''] = VOTER.exec(entry) ?? [];
     const address = addressIn(hostAndPort);
     if (id === undefined || address === undefined)
-      return refused(`${shown}: allowed: id@host:port, separated by commas`);
-    if (voters.some((voter) => voter.id === Number(id))) return refused(`${shown}: ${id} appears twice`);
+      return rejected(`${shown}: allowed: id@host:port, separated by commas`);
+    if (voters.some((voter) => voter.id === Number(id))) return rejected(`${shown}: ${id} appears twice`);
     voters.push({ id: Number(id), ...address });
   }
   const nodeId = config.get('node.id');
   const isVoter = voters.some(({ id }) => id === nodeId);
   const role = controllerRole(config);
   if (isVoter && role === 'no') {
-    return refused(
+    return rejected(
       `process.roles=broker: contradicts ${shown}, which names this node (node.id=${nodeId}). Set process.roles=broker,controller.`,
     );
   }
   if (!isVoter && role === 'yes') {
-    return refused(
+    return rejected(
       `process.roles=${config.text('process.roles')}: refused because ${shown} does not name this node (node.id=${nodeId}). Add it, or set process.roles=broker.`,
     );
   }
@@ -108,10 +108,10 @@ function quorumOfVoters(config: BrokerConfig, entries: readonly string[], shown:
 
 function quorumAt(config: BrokerConfig, entries: readonly string[], shown: string): ControllerResult {
   const servers = entries.map(addressIn);
-  if (servers.includes(undefined)) return refused(`${shown}: allowed: host:port, separated by commas`);
+  if (servers.includes(undefined)) return rejected(`${shown}: allowed: host:port, separated by commas`);
   const role = controllerRole(config);
   if (role === 'default') {
-    return refused(
+    return rejected(
       `${shown}: needs process.roles, because these addresses do not say whether this node is a controller`,
     );
   }
@@ -122,7 +122,7 @@ function quorumAt(config: BrokerConfig, entries: readonly string[], shown: strin
 /** Other controllers must be able to reach this one before it serves clients, so it needs a controller listener. */
 function withListener(config: BrokerConfig, choice: ControllerChoice & { readonly kind: 'quorum' }): ControllerResult {
   if (!choice.isController || hasControllerListener(config)) return { ok: true, choice };
-  return refused(
+  return rejected(
     'controller.listener.names: needs a name in listeners, for example controller.listener.names=CONTROLLER and listeners=PLAINTEXT://:9092,CONTROLLER://:9093',
   );
 }
@@ -169,7 +169,7 @@ function controllerRole(config: BrokerConfig): 'yes' | 'no' | 'default' {
   return config.get('process.roles').includes('controller') ? 'yes' : 'no';
 }
 
-function refused(error: string): ControllerResult {
+function rejected(error: string): ControllerResult {
   return { ok: false, error };
 }
 

@@ -37,7 +37,7 @@ export interface BrokerConfigSources {
  */
 export function loadBrokerConfig(sources: BrokerConfigSources = {}): BrokerConfig {
   const config = readBrokerConfig(sources);
-  refuseIfAny(brokerRuleViolations(config));
+  rejectIfAny(brokerRuleViolations(config));
   return config;
 }
 
@@ -71,7 +71,7 @@ export function readBrokerConfig(sources: BrokerConfigSources): BrokerConfig {
   const { given, ignoredOptions } = checkedValues(written, sources, problems);
   linkNodeIds(given, problems);
   implyTieredStorage(given);
-  refuseIfAny(problems);
+  rejectIfAny(problems);
   const jaasFile = jaasFileOf(sources.environment ?? {});
   const variables = ignoredVariables.filter((name) => name !== 'KAFKA_OPTS' || jaasFile === undefined).sort();
   return createBrokerConfig(given, { variables, options: ignoredOptions }, jaasFile);
@@ -122,7 +122,7 @@ function isOfUnusedTier(name: string, written: ReadonlyMap<string, GivenValue>):
   return /^(false)?$/i.test(textOf(enable)) && textOf('sluice.remote.storage.url') === '';
 }
 
-function refuseIfAny(problems: readonly string[]): void {
+function rejectIfAny(problems: readonly string[]): void {
   if (problems.length === 0) return;
   throw new SluiceError('INVALID_CONFIG', problems.join('\n'), { remedy: 'Correct the options named above.' });
 }
@@ -139,8 +139,8 @@ export function optionProblem(
   const shown = shownValue(name, written);
   const parsed = parseValue(option, value.text);
   if (!parsed.ok) return `${name}=${shown}: invalid value; allowed: ${parsed.allowed} (${value.origin})`;
-  const refusal = refusalOf(option.effect, value.text) ?? listenerValueProblem(name);
-  return refusal === undefined ? undefined : `${name}=${shown}: ${refusal} (${value.origin})`;
+  const rejection = refusalOf(option.effect, value.text) ?? listenerValueProblem(name);
+  return rejection === undefined ? undefined : `${name}=${shown}: ${rejection} (${value.origin})`;
 }
 
 /** A storage URL implies Kafka's option, which is the one that tools query. */

@@ -81,8 +81,8 @@ export function validateTopicConfig(name: string, value: string): string | undef
   if (option === undefined) return unknownTopicOptionError(name);
   const parsed = parseValue(option, value);
   if (!parsed.ok) return `${name}=${value}: invalid value; allowed: ${parsed.allowed}`;
-  const refusal = refusalOf(option.effect, value);
-  return refusal === undefined ? undefined : `${name}=${value}: ${refusal}`;
+  const rejection = refusalOf(option.effect, value);
+  return rejection === undefined ? undefined : `${name}=${value}: ${rejection}`;
 }
 
 /**
@@ -117,13 +117,13 @@ export function validateTopicConfigs(broker: BrokerConfig, values: ReadonlyMap<s
 }
 
 function tieredTopicProblem(broker: BrokerConfig, config: TopicConfig): string | undefined {
-  const refuse = (why: string): string => `remote.storage.enable=true: ${why}`;
+  const reject = (why: string): string => `remote.storage.enable=true: ${why}`;
   if (!isTieredStorageEnabled(broker)) {
-    return refuse('the cluster has no tiered storage. Set sluice.remote.storage.url on all brokers and controllers.');
+    return reject('the cluster has no tiered storage. Set sluice.remote.storage.url on all brokers and controllers.');
   }
-  if (config.get('cleanup.policy').includes('compact')) return refuse('not allowed with cleanup.policy=compact');
+  if (config.get('cleanup.policy').includes('compact')) return reject('not allowed with cleanup.policy=compact');
   if (config.get('sluice.delayed.delivery.enable')) {
-    return refuse(
+    return reject(
       'not allowed with sluice.delayed.delivery.enable, because waiting records must stay on local disks. A queue can set that to false',
     );
   }

@@ -17,7 +17,7 @@ function start(config: Partial<ConnectionQuotaConfig>, maxWaiting = 2) {
       accept: () => {
         outcomes[name] = 'accepted';
       },
-      refuse: (reason, afterMs) => {
+      reject: (reason, afterMs) => {
         outcomes[name] = afterMs === undefined ? reason : `${reason}, after ${afterMs} ms`;
       },
     });
@@ -104,7 +104,7 @@ test('if an accepted connection closes immediately, the next one is accepted', (
       accepted.push(index);
       quotas.release(connection.address, connection.listener);
     };
-    quotas.admit({ ...connection, accept, refuse: assert.fail });
+    quotas.admit({ ...connection, accept, reject: assert.fail });
   }
   quotas.configure({ maxConnections: 1 });
   assert.deepEqual(accepted, [1, 2, 3]);

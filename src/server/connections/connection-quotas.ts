@@ -45,7 +45,7 @@ export interface NewConnection {
    * Closes the connection after `afterMs`. As in Kafka, the delay keeps clients above `connection_creation_rate` from
    * reconnecting at once.
    */
-  refuse(reason: string, afterMs?: number): void;
+  reject(reason: string, afterMs?: number): void;
 }
 
 const UNLIMITED = 2_147_483_647;
@@ -104,11 +104,11 @@ export class ConnectionQuotas {
   admit(connection: NewConnection): string | undefined {
     const reached = this.#reachedLimit(connection.listener);
     if (reached === undefined) {
-      this.#acceptOrRefuse(connection);
+      this.#acceptOrReject(connection);
       return undefined;
     }
     if (this.#countWaiting(connection.listener) >= connection.maxWaiting) {
-      connection.refuse(`${reached}, and ${connection.maxWaiting} more connections are already waiting`);
+      connection.reject(`${reached}, and ${connection.maxWaiting} more connections are already waiting`);
       return undefined;
     }
     this.#waiting.add(connection);
@@ -154,29 +154,29 @@ export class ConnectionQuotas {
   }
 
   /**
-   * `accept` and `refuse` may close a connection at once and so call this again: each iteration checks the limits
+   * `accept` and `reject` may close a connection at once and so call this again: each iteration checks the limits
    * again.
    */
   #acceptWaiting(): void {
     for (const connection of this.#waiting) {
       if (this.#reachedLimit(connection.listener) !== undefined) continue;
       this.#waiting.delete(connection);
-      this.#acceptOrRefuse(connection);
+      this.#acceptOrReject(connection);
     }
   }
 
-  #acceptOrRefuse(connection: NewConnection): void {
+  #acceptOrReject(connection: NewConnection): void {
     const { address, listener } = connection;
     const perSecond = this.#config.creationsPerAddress.get(address) ?? this.#config.creationsPerOtherAddress;
     const throttleMs = perSecond >= UNLIMITED ? 0 : this.#countCreation(address, perSecond);
     if (throttleMs > 0) {
-      connection.refuse(`its address has exceeded connection_creation_rate=${perSecond}`, throttleMs);
+      connection.reject(`its address has exceeded connection_creation_rate=${perSecond}`, throttleMs);
       return;
     }
     const fromAddress = this.#perAddress.get(address) ?? 0;
     const maxFromAddress = this.#config.overrides.get(address) ?? this.#config.maxPerAddress;
     if (fromAddress >= maxFromAddress) {
-      connection.refuse(`its address has reached max.connections.per.ip=${maxFromAddress}`);
+      connection.reject(`its address has reached max.connections.per.ip=${maxFromAddress}`);
       return;
     }
     this.#perAddress.set(address, fromAddress + 1);

@@ -516,7 +516,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
       }
     } catch (error) {
       if (!(error instanceof FrameRejected)) throw error;
-      this.#refuse(error);
+      this.#reject(error);
     } finally {
       this.#pulling = false;
     }
@@ -640,7 +640,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
         this.#reader.reserve();
       } catch (error) {
         if (!(error instanceof FrameRejected)) throw error;
-        this.#refuse(error);
+        this.#reject(error);
         return;
       }
     }
@@ -699,7 +699,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
   }
 
   /** The rest of the stream cannot be read. Earlier requests still get their responses. */
-  #refuse(rejected: FrameRejected): void {
+  #reject(rejected: FrameRejected): void {
     if (this.#replies.length === 0 && this.#writer.idle) {
       this.#fail(rejected.message);
       return;

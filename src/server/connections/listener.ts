@@ -105,7 +105,7 @@ const AUTHENTICATION_GRACE_MS = 500;
 const MAX_SWEEP_MS = 1000;
 const MIN_SWEEP_MS = 10;
 /** Interval at which the same warning can be logged. */
-const REFUSAL_LOG_MS = 10_000;
+const REJECTION_LOG_MS = 10_000;
 
 let lastConnectionId = 0;
 
@@ -138,14 +138,14 @@ class SocketAcceptor implements Listener {
   readonly #deps: ConnectionDependencies;
   readonly #open = new Set<ServedConnection>();
   readonly #unauthenticated: UnauthenticatedConnections;
-  readonly #refusals: RateLimitedLog;
+  readonly #rejectionLog: RateLimitedLog;
   readonly #waits: RateLimitedLog;
   readonly #acceptErrors: RateLimitedLog;
   readonly #handshakeErrors: RateLimitedLog;
   #server: TransportServer | undefined;
   #sweeper: Timer | undefined;
   /** The number of connections waiting to be rejected after a delay. */
-  #refusedLater = 0;
+  #rejectedLater = 0;
   #closing: Promise<void> | undefined;
   #whenEmpty: (() => void) | undefined;
 
@@ -176,7 +176,7 @@ class SocketAcceptor implements Listener {
       handler: options.handler,
     };
     this.#unauthenticated = new UnauthenticatedConnections(this.#deps.limits.maxUnauthenticatedPerAddress);
-    this.#refusals = new RateLimitedLog(deps.clock, deps.logger, 'Connection refused');
+    this.#rejectionLog = new RateLimitedLog(deps.clock, deps.logger, 'Connection refused');
     this.#waits = new RateLimitedLog(deps.clock, deps.logger, 'New connections are waiting for a free connection slot');
     this.#acceptErrors = new RateLimitedLog(deps.clock, deps.logger, 'Accepting a connection failed');
     this.#handshakeErrors = new RateLimitedLog(deps.clock, deps.logger, 'TLS handshake failed');
@@ -338,14 +338,14 @@ class SocketAcceptor implements Listener {
 
   #reportNoPlace({ remoteAddress }: PlaceHolder): void {
     const reason = `the open file limit and heap size allow at most ${this.#places?.maxClients} client connections`;
-    this.#reportLimit(this.#refusals, remoteAddress, reason);
+    this.#reportLimit(this.#rejectionLog, remoteAddress, reason);
   }
 
   #admitsUnauthenticated(peer: Pick<Connection, 'remoteAddress' | 'authenticated'>): boolean {
     if (this.#unauthenticated.admits(peer)) return true;
     const { maxUnauthenticatedPerAddress: count } = this.#deps.limits;
     const reason = `${count} connections from this address have not authenticated yet`;
-    this.#reportLimit(this.#refusals, peer.remoteAddress, reason);
+    this.#reportLimit(this.#rejectionLog, peer.remoteAddress, reason);
     return false;
   }
 
@@ -362,22 +362,22 @@ class SocketAcceptor implements Listener {
       listener: this.name,
       maxWaiting: this.#backlog,
       accept: () => decide(true),
-      refuse: (reason, afterMs = 0) => {
-        this.#reportLimit(this.#refusals, address, reason);
-        if (afterMs > 0 && this.#refusedLater < this.#backlog) this.#refuseLater(afterMs, decide);
+      reject: (reason, afterMs = 0) => {
+        this.#reportLimit(this.#rejectionLog, address, reason);
+        if (afterMs > 0 && this.#rejectedLater < this.#backlog) this.#rejectLater(afterMs, decide);
         else decide(false);
       },
     });
     if (waitsFor !== undefined) this.#reportLimit(this.#waits, address, waitsFor);
   }
 
-  #refuseLater(delayMs: number, decide: (isAdmitted: boolean) => void): void {
-    this.#refusedLater++;
-    const refuse = (): void => {
-      this.#refusedLater--;
+  #rejectLater(delayMs: number, decide: (isAdmitted: boolean) => void): void {
+    this.#rejectedLater++;
+    const reject = (): void => {
+      this.#rejectedLater--;
       decide(false);
     };
-    this.#deps.clock.after(delayMs, refuse, { keepsProcessAlive: false });
+    this.#deps.clock.after(delayMs, reject, { keepsProcessAlive: false });
   }
 
   #sweep(): void {
@@ -408,7 +408,7 @@ class RateLimitedLog {
 
   line(fields: LogFields): void {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#lastMs < REFUSAL_LOG_MS) {
+    if (nowMs - this.#lastMs < REJECTION_LOG_MS) {
       this.#leftOut++;
       return;
     }

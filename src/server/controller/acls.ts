@@ -59,13 +59,13 @@ function contentOf(entry: AccessControlEntry): string {
 }
 
 export function deleteAcls({ security }: MetadataImage, { filters }: DeleteAclsRequest): Decision<DeleteAclsResponse> {
-  const refuse = (errorMessage: string): Decision<DeleteAclsResponse> => ({
+  const reject = (errorMessage: string): Decision<DeleteAclsResponse> => ({
     records: [],
     result: deleteAclsErrorResponse({ filters }, { errorCode: ErrorCode.INVALID_REQUEST, errorMessage }),
   });
   // Each filter is compared with all ACLs, and the response repeats an ACL for each filter that matches it.
   if (filters.length > MAX_RECORDS)
-    return refuse(`Cannot apply more than ${MAX_RECORDS} filters in a single delete operation.`);
+    return reject(`Cannot apply more than ${MAX_RECORDS} filters in a single delete operation.`);
   const all = [...security.acls.values()];
   let matches = 0;
   const deleted = new Set<string>();
@@ -83,7 +83,7 @@ export function deleteAcls({ security }: MetadataImage, { filters }: DeleteAclsR
     return { errorCode: ErrorCode.NONE, errorMessage: null, matchingAcls };
   });
   if (deleted.size > MAX_RECORDS || matches > MAX_MATCHES) {
-    return refuse(`Cannot remove more than ${MAX_RECORDS} ACLs in a single delete operation.`);
+    return reject(`Cannot remove more than ${MAX_RECORDS} ACLs in a single delete operation.`);
   }
   const records = [...deleted].map((id) => newRecord('removeAccessControlEntry', { id }));
   return { records, result: { filterResults } };

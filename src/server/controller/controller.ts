@@ -540,8 +540,8 @@ export class Controller {
     const broker = { brokerId: request.brokerId, brokerEpoch: request.brokerEpoch };
     const config = this.#config();
     const wasServing = this.#quorum.image().brokers.get(broker.brokerId)?.fenced === false;
-    const refusal = request.wantShutDown ? await this.#confirmMajorityFor(broker.brokerId) : undefined;
-    if (refusal !== undefined) return { errorCode: refusal.errorCode, shouldShutDown: false };
+    const rejection = request.wantShutDown ? await this.#confirmMajorityFor(broker.brokerId) : undefined;
+    if (rejection !== undefined) return { errorCode: rejection.errorCode, shouldShutDown: false };
     const outcome = await this.#respond<HeartbeatOutcome | ApiError>(
       (image) => this.#handleHeartbeat(image, broker, request, config),
       (error) => error,

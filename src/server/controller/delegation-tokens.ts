@@ -91,9 +91,9 @@ export function renewDelegationToken(
 ): Decision<TokenExpiry> {
   const { config, nowMs } = context;
   const token = findToken(image, hmac, context);
-  if (typeof token === 'number') return refused(token);
-  if (hasExpired(token, nowMs)) return refused(ErrorCode.DELEGATION_TOKEN_EXPIRED);
-  if (!mayRenew(token, context)) return refused(ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH);
+  if (typeof token === 'number') return rejected(token);
+  if (hasExpired(token, nowMs)) return rejected(ErrorCode.DELEGATION_TOKEN_EXPIRED);
+  if (!mayRenew(token, context)) return rejected(ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH);
   return expireAt(token, later(nowMs, periodOf(renewPeriodMs, config.get('delegation.token.expiry.time.ms'))));
 }
 
@@ -105,13 +105,13 @@ export function expireDelegationToken(
 ): Decision<TokenExpiry> {
   const { nowMs } = context;
   const token = findToken(image, hmac, context);
-  if (typeof token === 'number') return refused(token);
-  if (!mayRenew(token, context)) return refused(ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH);
+  if (typeof token === 'number') return rejected(token);
+  if (!mayRenew(token, context)) return rejected(ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH);
   if (expiryTimePeriodMs < 0) {
     const records = [newRecord('removeDelegationToken', { tokenId: token.tokenId })];
     return { records, result: { errorCode: ErrorCode.NONE, expiryTimestampMs: nowMs } };
   }
-  if (hasExpired(token, nowMs)) return refused(ErrorCode.DELEGATION_TOKEN_EXPIRED);
+  if (hasExpired(token, nowMs)) return rejected(ErrorCode.DELEGATION_TOKEN_EXPIRED);
   return expireAt(token, later(nowMs, expiryTimePeriodMs));
 }
 
@@ -124,7 +124,7 @@ export function deleteExpiredTokens({ security }: MetadataImage, nowMs: number):
   return { records: ids.map((tokenId) => newRecord('removeDelegationToken', { tokenId })), result: ids };
 }
 
-function refused(errorCode: ErrorCode): Decision<TokenExpiry> {
+function rejected(errorCode: ErrorCode): Decision<TokenExpiry> {
   return { records: [], result: { errorCode, expiryTimestampMs: 0 } };
 }
 

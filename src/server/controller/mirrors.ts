@@ -33,12 +33,12 @@ export function alterMirror(image: MetadataImage, request: SluiceAlterMirrorRequ
     const mark = { resourceType: RESOURCE_TYPE.BROKER, resourceName: '', name: PRIVATE_LOG_KEY, value: 'true' };
     return { records: [newRecord('config', mark)], result: undefined };
   }
-  const refusal =
+  const rejection =
     checkRevision(image, request) ??
     checkKeys(image, request) ??
     checkSizes(image, request) ??
     checkTopics(image, request);
-  if (refusal !== undefined) return { records: [], result: refusal };
+  if (rejection !== undefined) return { records: [], result: rejection };
   const records: MetadataRecord[] = request.keys.map(({ name, value }) =>
     newRecord('config', { resourceType: RESOURCE_TYPE.BROKER, resourceName: '', name, value }),
   );
@@ -110,10 +110,10 @@ function checkTopics(image: MetadataImage, { mirrorId, topics }: SluiceAlterMirr
       return apiError(ErrorCode.INVALID_UPDATE_VERSION, `the topic ${topic?.name ?? topicId} has changed`);
     }
     if (current?.mirrorId === mirrorId || (current === undefined && state === null)) continue;
-    const { writeRefusal, isOfOneCluster } = topicPolicy(topic.name, topicConfigsOf(image, topic.name));
+    const { writeRejection, isOfOneCluster } = topicPolicy(topic.name, topicConfigsOf(image, topic.name));
     const why = isOfOneCluster
       ? 'its contents are specific to this cluster'
-      : (writeRefusal?.message ?? whyNotMirrored(image, topic.partitions.length));
+      : (writeRejection?.message ?? whyNotMirrored(image, topic.partitions.length));
     if (why !== undefined) return apiError(ErrorCode.POLICY_VIOLATION, `${topic.name} cannot be mirrored: ${why}`);
   }
   return undefined;
@@ -149,17 +149,17 @@ export function checkMirroredTopic(
 ): ApiError | undefined {
   const config = configs.find(({ name }) => name === MIRROR_CONFIG);
   if (config === undefined) return undefined;
-  const refuse = (why: string): ApiError => apiError(ErrorCode.INVALID_CONFIG, `${MIRROR_CONFIG}: ${why}`);
+  const reject = (why: string): ApiError => apiError(ErrorCode.INVALID_CONFIG, `${MIRROR_CONFIG}: ${why}`);
   const state = parseStored<MirroredTopic>(config.value);
   const mirror = typeof state?.mirror === 'string' ? mirrorOf(image, state.mirror) : undefined;
   if (mirror === undefined || mirror.id !== state?.mirrorId || mirror.isFinished || state.phase !== 'mirroring') {
-    return refuse('only a running mirror can set this config');
+    return reject('only a running mirror can set this config');
   }
   // The set of topics must not change once a failover or cutover is past draining.
   if (isRunning(mirror.switch) && mirror.switch?.step !== 'draining')
-    return refuse(`the mirror ${mirror.name} has a failover or cutover in progress`);
+    return reject(`the mirror ${mirror.name} has a failover or cutover in progress`);
   const why = whyNotMirrored(image, partitions);
-  return why === undefined ? undefined : refuse(why);
+  return why === undefined ? undefined : reject(why);
 }
 
 export function checkServesMirrors(image: MetadataImage, { features = [] }: BrokerRegistration): ApiError | undefined {

@@ -16,16 +16,16 @@ export function allocateProducerIds(
   firstProducerId: ProducerId = 0,
 ): Decision<AllocateProducerIdsResponse> {
   const stale = checkBrokerEpoch(image, brokerId, brokerEpoch);
-  if (stale !== undefined) return refused(stale.errorCode);
+  if (stale !== undefined) return rejected(stale.errorCode);
   const first = Math.max(image.producerIds.next, firstProducerId);
   if (!Number.isSafeInteger(first + BLOCK_SIZE)) {
-    return refused(ErrorCode.UNKNOWN_SERVER_ERROR);
+    return rejected(ErrorCode.UNKNOWN_SERVER_ERROR);
   }
   const record = newRecord('producerIds', { brokerId, brokerEpoch, nextProducerId: first + BLOCK_SIZE });
   const result = { errorCode: ErrorCode.NONE, producerIdStart: first, producerIdLen: BLOCK_SIZE };
   return { records: [record], result };
 }
 
-function refused(errorCode: ErrorCode): Decision<AllocateProducerIdsResponse> {
+function rejected(errorCode: ErrorCode): Decision<AllocateProducerIdsResponse> {
   return { records: [], result: { errorCode, producerIdStart: 0, producerIdLen: 0 } };
 }

@@ -85,7 +85,7 @@ function whyNoQueue(image: MetadataImage, request: Request, { config, access }: 
   const prefix = config.get(PREFIX_OPTION);
   // The name prefix counts too, because a dead-letter worker may start before the queue that feeds it.
   if (takesDeadLetters(own) || (prefix && topic.startsWith(prefix))) return 'it is reserved for dead letters';
-  if (SYSTEM_TOPICS.has(topic) || topicPolicy(topic, own).writeRefusal) return 'clients cannot write to it';
+  if (SYSTEM_TOPICS.has(topic) || topicPolicy(topic, own).writeRejection) return 'clients cannot write to it';
   if (resolveTopicConfig(config, own).get('cleanup.policy').includes('compact')) return 'it is compacted';
   const ofBrokers = whyNoQueues(image);
   if (ofBrokers !== undefined) return ofBrokers;

@@ -287,18 +287,18 @@ export function unregisterController(
   controllerId: BrokerId,
   { isActive }: { readonly isActive: boolean },
 ): Decision<ApiError | { readonly errorCode: number; readonly errorMessage: null }> {
-  const refuse = (errorCode: ErrorCode, why: string) => ({ records: [], result: apiError(errorCode, why) });
+  const reject = (errorCode: ErrorCode, why: string) => ({ records: [], result: apiError(errorCode, why) });
   if (isActive) {
-    return refuse(ErrorCode.INVALID_REQUEST, 'Controller cannot unregister itself while it is active.');
+    return reject(ErrorCode.INVALID_REQUEST, 'Controller cannot unregister itself while it is active.');
   }
   if (!supports(image, 'controllerUnregistration')) {
-    return refuse(
+    return reject(
       ErrorCode.UNSUPPORTED_VERSION,
       'The current MetadataVersion is too old to support controller unregistration.',
     );
   }
   if (!image.controllers.has(controllerId)) {
-    return refuse(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, `Controller ID ${controllerId} is not currently registered.`);
+    return reject(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, `Controller ID ${controllerId} is not currently registered.`);
   }
   const records = [newRecord('unregisterController', { controllerId })];
   return { records, result: { errorCode: ErrorCode.NONE, errorMessage: null } };

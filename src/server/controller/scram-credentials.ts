@@ -78,18 +78,18 @@ export function importScramCredentials(
   image: MetadataImage,
   { credentials }: SluiceImportUsersRequest,
 ): Decision<SluiceImportUsersResponse> {
-  const refuse = (error: ApiError) => ({ records: [], result: { ...error, keptUsers: [] } });
-  if (!supports(image, 'scram')) return refuse(levelTooLow('SCRAM', 'scram'));
+  const reject = (error: ApiError) => ({ records: [], result: { ...error, keptUsers: [] } });
+  if (!supports(image, 'scram')) return reject(levelTooLow('SCRAM', 'scram'));
   if (credentials.length > MAX_CHANGES) {
     const errorMessage = `A request cannot import more than ${MAX_CHANGES} credentials.`;
-    return refuse({ errorCode: ErrorCode.POLICY_VIOLATION, errorMessage });
+    return reject({ errorCode: ErrorCode.POLICY_VIOLATION, errorMessage });
   }
-  if (new Set(credentials.map(scramKey)).size < credentials.length) return refuse(DUPLICATE);
+  if (new Set(credentials.map(scramKey)).size < credentials.length) return reject(DUPLICATE);
   const records: MetadataRecord[] = [];
   const keptUsers = new Set<string>();
   for (const credential of credentials) {
     const problem = problemOf(credential) ?? iterationsProblem(credential) ?? keysProblem(credential);
-    if (problem !== undefined) return refuse(problem);
+    if (problem !== undefined) return reject(problem);
     const existing = image.security.scramCredentials.get(scramKey(credential));
     if (existing === undefined) records.push(newRecord('userScramCredential', credential));
     else if (!credential.storedKey.equals(existing.storedKey)) keptUsers.add(credential.name);

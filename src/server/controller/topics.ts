@@ -120,8 +120,8 @@ function createTopic(
   { config, random, unreadableTopics, quota, mayAttach }: TopicPolicies,
   granted: AddedTopics,
 ): Decision<CreateResult> | ApiError {
-  const nameRefusal = checkName(image, topic.name, granted) ?? checkUnreadable(topic.name, unreadableTopics);
-  if (nameRefusal !== undefined) return nameRefusal;
+  const nameRejection = checkName(image, topic.name, granted) ?? checkUnreadable(topic.name, unreadableTopics);
+  if (nameRejection !== undefined) return nameRejection;
   const attachment = topic.configs.findLast(({ name }) => name === ATTACHMENT_CONFIG);
   const guarded = topic.configs.find(({ name }) => needsClusterPermission(name));
   if (guarded !== undefined && mayAttach !== true) {
@@ -137,10 +137,10 @@ function createTopic(
   if (attachment !== undefined && parseAttachment(attachment.value!)?.partitions.length !== assignments.length) {
     return apiError(ErrorCode.INVALID_PARTITIONS, `The partition count does not match ${ATTACHMENT_CONFIG}.`);
   }
-  const refusal =
+  const rejection =
     checkMirroredTopic(image, configs.changes, assignments.length) ??
     checkReplicaLimit(image, assignments, granted.replicas, config.get('sluice.partitions.per.broker.max'));
-  if (refusal !== undefined) return refusal;
+  if (rejection !== undefined) return rejection;
   const excess = checkPartitionQuota(quota, assignments.length);
   if (excess !== undefined) return excess;
   granted.names.push(topic.name);
@@ -288,14 +288,14 @@ export function deleteTopics(
   const rank = ({ name }: TopicImage): number => Number(SYSTEM_TOPICS.has(name));
   for (const { id: topicId, name, partitions } of [...found].sort((left, right) => rank(left) - rank(right))) {
     const problem = deletionProblem(name, remaining, (topic) => topicConfigsOf(image, topic));
-    const refusal = problem
+    const rejection = problem
       ? apiError(ErrorCode.POLICY_VIOLATION, problem)
       : checkPartitionQuota(options.quota, partitions.length);
-    if (refusal === undefined) {
+    if (rejection === undefined) {
       records.push(newRecord('removeTopic', { topicId }));
       deleted.add(name);
     }
-    responses.push({ name, topicId, ...(refusal ?? { errorCode: ErrorCode.NONE, errorMessage: null }) });
+    responses.push({ name, topicId, ...(rejection ?? { errorCode: ErrorCode.NONE, errorMessage: null }) });
   }
   return { records, result: { responses } };
 }

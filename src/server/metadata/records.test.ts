@@ -20,7 +20,7 @@ test('records are encoded and decoded unchanged, and missing fields have default
 });
 
 test('unknown and damaged records are rejected and never skipped', () => {
-  const refusal = (hex: string): string => {
+  const rejection = (hex: string): string => {
     try {
       decodeRecord(Buffer.from(hex, 'hex'));
     } catch (error) {
@@ -29,12 +29,12 @@ test('unknown and damaged records are rejected and never skipped', () => {
     }
     return 'none';
   };
-  assert.equal(refusal('017f0000'), 'UNSUPPORTED_METADATA', 'an unknown type');
-  assert.equal(refusal('01020900'), 'UNSUPPORTED_METADATA', 'a later version');
-  assert.equal(refusal('02020000'), 'UNSUPPORTED_METADATA', 'a later frame version');
-  assert.equal(refusal('010200ff'), 'CORRUPT_METADATA', 'a truncated record');
-  assert.equal(refusal(''), 'CORRUPT_METADATA', 'nothing');
-  assert.equal(refusal('0114000000'), 'CORRUPT_METADATA', 'bytes after the record');
+  assert.equal(rejection('017f0000'), 'UNSUPPORTED_METADATA', 'an unknown type');
+  assert.equal(rejection('01020900'), 'UNSUPPORTED_METADATA', 'a later version');
+  assert.equal(rejection('02020000'), 'UNSUPPORTED_METADATA', 'a later frame version');
+  assert.equal(rejection('010200ff'), 'CORRUPT_METADATA', 'a truncated record');
+  assert.equal(rejection(''), 'CORRUPT_METADATA', 'nothing');
+  assert.equal(rejection('0114000000'), 'CORRUPT_METADATA', 'bytes after the record');
 });
 
 test('all new records of a kind have the same field order, because mixed object shapes are slow', () => {

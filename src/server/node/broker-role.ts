@@ -28,8 +28,8 @@ import type { MetadataListener } from '../metadata/quorum.ts';
 import type { Log } from '../storage/log/log.ts';
 import { newIncarnationId } from '../storage/recovery/incarnations.ts';
 import type { CreatedServices } from './create-services.ts';
-import { forgottenProducerIds, refuseOlderMetadata } from './identity/older-metadata.ts';
-import { refuseRunningTwin } from './identity/running-twin.ts';
+import { forgottenProducerIds, rejectOlderMetadata } from './identity/older-metadata.ts';
+import { rejectRunningTwin } from './identity/running-twin.ts';
 import type { NodeContext } from './node-context.ts';
 import type { NodeQuorum } from './quorum/node-quorum.ts';
 
@@ -61,7 +61,7 @@ export class BrokerRole {
   async start(): Promise<void> {
     const { nodeId, lifecycle, logs, mounts } = this.#node;
     mounts.checkRegistration(logs.directories(), this.#services.quorum.image().brokers.get(nodeId));
-    await this.#refuseTwin();
+    await this.#rejectTwin();
     lifecycle.check();
     const listeners = await this.#prepareListeners();
     lifecycle.check();
@@ -70,7 +70,7 @@ export class BrokerRole {
     lifecycle.onCancel(() => logs.cancelLoad());
     await logs.load();
     lifecycle.check();
-    this.#refuseOlderMetadata();
+    this.#rejectOlderMetadata();
     const { producerIds } = this.#services.quorum.image();
     for (const feature of this.#services.features) feature.onLogsLoaded?.();
     await this.#register();
@@ -137,20 +137,20 @@ export class BrokerRole {
   }
 
   /** Sole voters are exempt, because a copy of one is a separate cluster that does not involve the original. */
-  async #refuseTwin(): Promise<void> {
+  async #rejectTwin(): Promise<void> {
     const { nodeId, config, logs, nodes } = this.#node;
     const registered = this.#services.quorum.image().brokers.get(nodeId);
     if (registered === undefined || registered.fenced || this.#quorum.isSoleVoter()) return;
     const endpoints = registered.endpoints.filter(({ name }) => name === interBrokerListener(config()));
-    await refuseRunningTwin({ clusterId: logs.clusterId, nodeId }, endpoints, nodes.brokerAddresses);
+    await rejectRunningTwin({ clusterId: logs.clusterId, nodeId }, endpoints, nodes.brokerAddresses);
   }
 
   /** Metadata restored from a backup lacks the newest topics, whose logs would be set aside as strays. */
-  #refuseOlderMetadata(): void {
+  #rejectOlderMetadata(): void {
     const { nodeId, staticConfig, logs } = this.#node;
     if (!this.#quorum.usesHeartbeats()) return;
     const broker = { brokerId: nodeId, logs: logs.all(), newestEpoch: () => logs.newestBrokerEpoch() };
-    refuseOlderMetadata(staticConfig, this.#services.quorum.image(), broker);
+    rejectOlderMetadata(staticConfig, this.#services.quorum.image(), broker);
   }
 
   /** Detects a port conflict before log recovery, which may take minutes. */

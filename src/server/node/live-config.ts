@@ -107,11 +107,11 @@ export class LiveConfig {
       this.#dependencies.logger.warn('Ignoring the dynamic values of these options', { options: ignored, remedy });
     }
     if (this.#problem !== undefined) {
-      throw this.#refusal(this.#problem, [...securityValues(this.#withoutIgnored(this.#stored)).keys()]);
+      throw this.#rejection(this.#problem, [...securityValues(this.#withoutIgnored(this.#stored)).keys()]);
     }
     if (!this.#current.sourceOf(ADDRESS_LIMITS).startsWith('dynamic')) return;
     await connectionQuotaConfig(this.#current).catch((error: unknown) => {
-      throw this.#refusal(error, [ADDRESS_LIMITS]);
+      throw this.#rejection(error, [ADDRESS_LIMITS]);
     });
   }
 
@@ -184,7 +184,7 @@ export class LiveConfig {
     });
   }
 
-  #refusal(cause: unknown, names: readonly string[]): SluiceError {
+  #rejection(cause: unknown, names: readonly string[]): SluiceError {
     const message = `a dynamic config of node ${this.#nodeId} is invalid: ${messageOf(cause)}`;
     const remedy = `${this.#hint(names)} Then correct or delete the stored ones with sluice config alter.`;
     return new SluiceError('INVALID_CONFIG', message, { remedy, cause });

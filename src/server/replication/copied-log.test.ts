@@ -74,8 +74,8 @@ describe('a restore', () => {
     const corrupt = buildRecords({ values: ['a'] });
     corrupt.writeInt32BE(0, 17);
     assert.deepEqual([partition.copy.restore(corrupt, BACKUP).ok, proposals], [false, []]);
-    const refusal = { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR };
-    test.mock.method(partition.log.appender, 'appendAsFollower', () => refusal);
+    const rejection = { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR };
+    test.mock.method(partition.log.appender, 'appendAsFollower', () => rejection);
     assert.equal(restore(partition, 0), ErrorCode.KAFKA_STORAGE_ERROR);
     assert.deepEqual(proposals[0]?.members, [{ brokerId: 2, brokerEpoch: -1 }]);
   });

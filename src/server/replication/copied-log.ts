@@ -3,7 +3,7 @@ import type { Offset } from '../../common/base/units.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { EpochEnd } from '../storage/log/leader-epochs.ts';
 import type { ReadableLog } from '../storage/log/log-roles.ts';
-import { type AppendOutcome, refuseAppend } from '../storage/log/prepare-append.ts';
+import { type AppendOutcome, rejectAppend } from '../storage/log/prepare-append.ts';
 import type { PartitionCommits, Replica } from './leader/partition-commits.ts';
 import type { FetchingFollower, PartitionFetch } from './reads/partition-fetch.ts';
 import { flushRestored, prepareRestored } from './restored-batches.ts';
@@ -37,22 +37,22 @@ export class CopiedLog {
     const { previousEndOffset } = options;
     const { log, leadership, commits } = this.#partition;
     if (leadership === undefined) {
-      return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker is not the leader of the partition');
+      return rejectAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker is not the leader of the partition');
     }
     const isMirror = 'mirrorId' in options;
     if (isMirror && log.config.policy.mirrorId !== options.mirrorId) {
-      return refuseAppend(ErrorCode.POLICY_VIOLATION, 'the topic does not belong to this mirror');
+      return rejectAppend(ErrorCode.POLICY_VIOLATION, 'the topic does not belong to this mirror');
     }
     if (!isMirror && log.config.policy.restoreId !== options.restoreId) {
-      return refuseAppend(ErrorCode.POLICY_VIOLATION, 'the topic is not being restored from this backup');
+      return rejectAppend(ErrorCode.POLICY_VIOLATION, 'the topic is not being restored from this backup');
     }
     if (leadership.inSync.committed.length < commits.effectiveMinIsr) {
-      return refuseAppend(ErrorCode.NOT_ENOUGH_REPLICAS, 'fewer replicas than min.insync.replicas are in sync');
+      return rejectAppend(ErrorCode.NOT_ENOUGH_REPLICAS, 'fewer replicas than min.insync.replicas are in sync');
     }
     const { nextOffset } = log;
     if (nextOffset < previousEndOffset) {
       const message = `the log ends at offset ${nextOffset}, and has lost restored records up to ${previousEndOffset}`;
-      return refuseAppend(ErrorCode.OFFSET_OUT_OF_RANGE, message);
+      return rejectAppend(ErrorCode.OFFSET_OUT_OF_RANGE, message);
     }
     const { leaderEpoch } = leadership.state;
     const missing = prepareRestored(batches, {

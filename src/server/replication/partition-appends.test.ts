@@ -63,12 +63,12 @@ describe('an append', () => {
       ['client', 'coordinator'].map((origin) =>
         errorOf(new TestReplica({ config: { policy } }).stage(marker(7), { origin })),
       );
-    assert.deepEqual(outcomes({ writeRefusal: TEMPORARY }), [NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS]);
-    assert.deepEqual(outcomes({ writeRefusal: TEMPORARY, takesMarkers: true }), [NOT_ENOUGH_REPLICAS, NONE]);
+    assert.deepEqual(outcomes({ writeRejection: TEMPORARY }), [NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS]);
+    assert.deepEqual(outcomes({ writeRejection: TEMPORARY, takesMarkers: true }), [NOT_ENOUGH_REPLICAS, NONE]);
   });
 
   it("cannot overtake a new producer's first batch that was rejected temporarily", () => {
-    const replica = new TestReplica({ config: { policy: { writeRefusal: TEMPORARY } } });
+    const replica = new TestReplica({ config: { policy: { writeRejection: TEMPORARY } } });
     replica.produce(idempotent(0));
     replica.log.setConfig({ ...replica.log.config, policy: {} });
     assert.equal(errorOf(replica.produce(idempotent(1))), OUT_OF_ORDER_SEQUENCE_NUMBER);
@@ -135,8 +135,8 @@ describe('before an append', () => {
 
   it('a transaction cannot include a topic that rejects writes permanently', () => {
     const request = { producerId: 7, producerEpoch: 0, baseSequence: 0, supportsEpochBump: true };
-    const verify = (writeRefusal) =>
-      errorOf(new TestReplica({ config: { policy: { writeRefusal } } }).partition.beginVerification(request));
+    const verify = (writeRejection) =>
+      errorOf(new TestReplica({ config: { policy: { writeRejection } } }).partition.beginVerification(request));
     assert.deepEqual([undefined, TEMPORARY, PERMANENT].map(verify), [NONE, NONE, POLICY_VIOLATION]);
   });
 });

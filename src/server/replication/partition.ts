@@ -18,9 +18,9 @@ import type { TopicPolicy } from '../state/config-policies.ts';
 import type { Log } from '../storage/log/log.ts';
 import {
   type AppendOutcome,
-  type AppendRefused,
+  type AppendRejected,
   type LeaderAppendOptions,
-  refuseAppend,
+  rejectAppend,
 } from '../storage/log/prepare-append.ts';
 import type { VerificationRequest } from '../storage/producers/transaction-verification.ts';
 import type { CostlyBatch } from '../storage/record-work/record-cost.ts';
@@ -294,26 +294,26 @@ export class Partition {
   #append(batches: Buffer, options: AppendOptions, requiredAcks: number): AppendOutcome {
     const leadership = this.#leadership;
     if (leadership === undefined) {
-      return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker is not the leader of the partition');
+      return rejectAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker is not the leader of the partition');
     }
-    const { writeRefusal, isInternal } = this.policy;
-    if (writeRefusal !== undefined && !(this.policy.takesMarkers && options.origin === 'coordinator')) {
-      if (writeRefusal.isTemporary) this.log.producers.expectRetry(batches);
+    const { writeRejection, isInternal } = this.policy;
+    if (writeRejection !== undefined && !(this.policy.takesMarkers && options.origin === 'coordinator')) {
+      if (writeRejection.isTemporary) this.log.producers.expectRetry(batches);
       // A transaction on an earlier topic with this name may end now. Its coordinator would retry the marker forever.
       else if (options.origin === 'coordinator' && isControl(attributes(batches, 0)))
         return this.log.appender.appendAsFollower(NO_BATCHES);
-      return refuseAppend(writeRefusal.errorCode, writeRefusal.message);
+      return rejectAppend(writeRejection.errorCode, writeRejection.message);
     }
     // Produce has checked this, with Kafka's exception for one client id.
     if (isInternal && options.origin === 'client' && options.produceVersion === undefined) {
-      return refuseAppend(ErrorCode.INVALID_TOPIC_EXCEPTION, 'clients cannot write to an internal topic');
+      return rejectAppend(ErrorCode.INVALID_TOPIC_EXCEPTION, 'clients cannot write to an internal topic');
     }
     const { minInSyncReplicas } = this.commits;
     const inSyncCount = leadership.inSync.committed.length;
     if (requiredAcks === -1 && inSyncCount < leadership.effectiveMinIsr(minInSyncReplicas)) {
       this.log.producers.expectRetry(batches);
       // On NOT_ENOUGH_REPLICAS, librdkafka assumes that the batch was never written, and sends it with a new producer epoch.
-      return refuseAppend(
+      return rejectAppend(
         this.log.producers.hasAppended(batches)
           ? ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
           : ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -323,7 +323,7 @@ export class Partition {
     const skipsReplicas = requiredAcks !== -1 && options.origin === 'client' && leadership.followers.length > 0;
     if (skipsReplicas && this.#environment.isDraining?.()) {
       this.log.producers.expectRetry(batches);
-      return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker is shutting down');
+      return rejectAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker is shutting down');
     }
     const { origin, produceVersion, transactionVersion, verification, prepared } = options;
     const { leaderEpoch } = leadership.state;
@@ -345,9 +345,9 @@ export class Partition {
   }
 
   /** Call before a producer begins a transaction (KIP-890), and append with the result. */
-  beginVerification(request: VerificationRequest): Verified | AppendRefused {
-    const { writeRefusal } = this.policy;
-    if (writeRefusal?.isTemporary === false) return refuseAppend(writeRefusal.errorCode, writeRefusal.message);
+  beginVerification(request: VerificationRequest): Verified | AppendRejected {
+    const { writeRejection } = this.policy;
+    if (writeRejection?.isTemporary === false) return rejectAppend(writeRejection.errorCode, writeRejection.message);
     return this.log.producers.beginVerification(request);
   }
 

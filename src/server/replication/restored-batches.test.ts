@@ -103,7 +103,7 @@ const PRODUCERS = [
 test('a restored open transaction counts as abandoned once its topic accepts writes', () => {
   const log = { lastStableOffset: 0, endOffset: 5, producers: { active: () => PRODUCERS } } as never;
   assert.deepEqual(abandonedTransactions({ policy: {}, log }), [PRODUCERS[0]]);
-  assert.deepEqual(abandonedTransactions({ policy: { writeRefusal: {} as never }, log }), []);
+  assert.deepEqual(abandonedTransactions({ policy: { writeRejection: {} as never }, log }), []);
 });
 
 test('open transactions get consecutive abort markers with the time of their last record', () => {

@@ -7,7 +7,7 @@ import { replaceProducerId } from '../../common/records/patch-batch.ts';
 import { buildMarker } from '../../common/records/transaction-marker.ts';
 import type { TopicPolicy } from '../state/config-policies.ts';
 import type { Log } from '../storage/log/log.ts';
-import { type AppendRefused, refuseAppend } from '../storage/log/prepare-append.ts';
+import { type AppendRejected, rejectAppend } from '../storage/log/prepare-append.ts';
 import type { ActiveProducer } from '../storage/producers/producer-state.ts';
 
 /** One write goes to one segment, whose indexes have 32 bits for an offset. */
@@ -29,13 +29,13 @@ export interface RestoreTarget {
  * Returns the batches that the log lacks, with this leader's epoch and new producer ids. Changes `sent` in place. The log
  * compares the checksums.
  */
-export function prepareRestored(sent: Buffer, target: RestoreTarget): Buffer | AppendRefused {
+export function prepareRestored(sent: Buffer, target: RestoreTarget): Buffer | AppendRejected {
   const ended: ProducerId[] = [];
   let from = 0;
   let end = target.nextOffset;
   for (let at = 0; at < sent.length; at += batch.batchBytes(sent, at)) {
     if (wholeBatchBytes(sent, at) <= 0 || batch.magic(sent, at) !== batch.MAGIC_V2) {
-      return refuseAppend(ErrorCode.INVALID_RECORD, `the batch at byte ${at} is corrupt`);
+      return rejectAppend(ErrorCode.INVALID_RECORD, `the batch at byte ${at} is corrupt`);
     }
     const base = batch.baseOffset(sent, at);
     const last = batch.lastOffset(sent, at);
@@ -46,7 +46,7 @@ export function prepareRestored(sent: Buffer, target: RestoreTarget): Buffer | A
     const follows = base === end || (base > end && target.allowsGaps);
     const fits = Number.isSafeInteger(last + 1) && last >= base && last - batch.baseOffset(sent, from) < MAX_OFFSETS;
     if (!follows || !fits) {
-      return refuseAppend(
+      return rejectAppend(
         ErrorCode.INVALID_RECORD,
         `a batch with the offsets ${base} to ${last} cannot follow ${end - 1}`,
       );
@@ -92,7 +92,7 @@ export function abandonedTransactions(partition: {
   readonly log: Pick<Log, 'lastStableOffset' | 'endOffset' | 'producers'>;
 }): ActiveProducer[] {
   const { policy, log } = partition;
-  if (policy.writeRefusal !== undefined || log.lastStableOffset === log.endOffset) return [];
+  if (policy.writeRejection !== undefined || log.lastStableOffset === log.endOffset) return [];
   return log.producers
     .active()
     .filter(

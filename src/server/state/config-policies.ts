@@ -13,15 +13,15 @@ export interface TopicPolicy {
   /**
    * The error for every writer, even inside the broker. Unless it is temporary, no transaction can include the topic.
    */
-  readonly writeRefusal?: { readonly errorCode: ErrorCode; readonly message: string; readonly isTemporary: boolean };
-  /** Markers for open transactions are accepted despite `writeRefusal`. */
+  readonly writeRejection?: { readonly errorCode: ErrorCode; readonly message: string; readonly isTemporary: boolean };
+  /** Markers for open transactions are accepted despite `writeRejection`. */
   readonly takesMarkers?: boolean;
   /** A request that presents this ID may append batches at their original offsets. */
   readonly restoreId?: string;
   /** The same privilege for the mirror with this ID, which runs inside the broker. No request can present it. */
   readonly mirrorId?: string;
   /** DeleteRecords is rejected. The broker component that owns the topic may still trim it. */
-  readonly refusesTrimming?: boolean;
+  readonly rejectsTrimming?: boolean;
   /** What removes records in place of retention, regardless of the configs. */
   readonly cleanup?: 'compaction' | 'owner';
   /** Appends are accepted even on a full disk, because no tiered segment can be deleted locally without them. */
@@ -57,13 +57,13 @@ export function deadLetterPolicy(value: string): TopicPolicy {
 export function restorePolicy(restoreId: string): TopicPolicy {
   // All producers and coordinators retry after this error.
   const errorCode = ErrorCode.NOT_ENOUGH_REPLICAS;
-  const writeRefusal = { errorCode, message: 'the topic is being restored from a backup', isTemporary: true };
-  return { writeRefusal, restoreId, refusesTrimming: true, retentionHolds: ['restore'] };
+  const writeRejection = { errorCode, message: 'the topic is being restored from a backup', isTemporary: true };
+  return { writeRejection, restoreId, rejectsTrimming: true, retentionHolds: ['restore'] };
 }
 
 export function attachedPolicy(): TopicPolicy {
-  const writeRefusal = { errorCode: ErrorCode.POLICY_VIOLATION, message: READ_ONLY_REASON, isTemporary: false };
-  return { writeRefusal, refusesTrimming: true, fixedPartitions: READ_ONLY_REASON };
+  const writeRejection = { errorCode: ErrorCode.POLICY_VIOLATION, message: READ_ONLY_REASON, isTemporary: false };
+  return { writeRejection, rejectsTrimming: true, fixedPartitions: READ_ONLY_REASON };
 }
 
 export function mirroredPolicy(value: string, topic: string): TopicPolicy {
@@ -75,7 +75,7 @@ export function mirroredPolicy(value: string, topic: string): TopicPolicy {
     : `only the mirror ${mirror} writes to the topic. Write to the source cluster instead. To check whether you can cut over to this cluster, run: sluice mirrors promote ${mirror} --topic ${topic} --dry-run`;
   const hasUnsavedRecords = phase === 'saving' || phase === 'cutting';
   return {
-    writeRefusal: { errorCode, message, isTemporary },
+    writeRejection: { errorCode, message, isTemporary },
     ...(mirrorId === undefined ? {} : { mirrorId }),
     takesMarkers: phase === 'saving' && cutAt === undefined,
     retentionHolds: hasUnsavedRecords ? ['mirror'] : [],

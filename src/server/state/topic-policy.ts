@@ -41,7 +41,7 @@ function systemPolicy(name: string, configs: Configs): TopicPolicy {
   // Never unprotect the remote segment list: losing it would lose the records of other topics.
   if (is(configs.get(PROTECTION_CONFIG), 'false') && name !== REMOTE_LOG_METADATA_TOPIC) return policy;
   const cleanup = topic.configs['cleanup.policy'] === 'compact' ? 'compaction' : 'owner';
-  return { ...policy, refusesTrimming: true, cleanup, usesDiskReserve: name === REMOTE_LOG_METADATA_TOPIC };
+  return { ...policy, rejectsTrimming: true, cleanup, usesDiskReserve: name === REMOTE_LOG_METADATA_TOPIC };
 }
 
 /**

@@ -9,7 +9,7 @@ import { parseObjectName, partitionPrefix } from '../storage/remote/object-names
 import type { TieredReplica } from './tiered-replica.ts';
 
 /** Resolves only if the log would lose nothing by no longer being tiered. */
-export async function refuseToLeaveTier(replica: TieredReplica, signal: AbortSignal): Promise<void> {
+export async function checkNotLeavingTier(replica: TieredReplica, signal: AbortSignal): Promise<void> {
   if (!(await hasRemoteRecords(replica, signal))) return;
   const alter = `sluice topics alter ${replica.partition.topic}`;
   throw new SluiceError('INVALID_CONFIG', 'the broker is retaining all of its records and uploading none', {

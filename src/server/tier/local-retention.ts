@@ -33,7 +33,7 @@ export async function applyLocalRetention(
     const from = Math.max(log.upkeep.tieredTo, log.localStartOffset);
     if (from >= expiredTo) return;
     const copy = copyAt(replica, from);
-    if (copy === undefined) return refuseGap(replica, from);
+    if (copy === undefined) return rejectGap(replica, from);
     const problem = await problemOfCopy(store, copy.segment, signal);
     if (problem !== undefined) {
       if (!isUnchanged() || log.startOffset >= copy.nextOffset) return;
@@ -56,7 +56,7 @@ export async function applyLocalRetention(
 /**
  * Leaders upload in offset order, so a follower would wait forever for an upload that is missing below the newest one.
  */
-function refuseGap({ partition, catalog }: TieredReplica, offset: Offset): void {
+function rejectGap({ partition, catalog }: TieredReplica, offset: Offset): void {
   if (partition.isLeader || (catalog.highestOffset(lineageOf(partition.log))?.offset ?? -1) < offset) return;
   const message = `no remote segment contains offset ${offset} of ${partition.topic}-${partition.partition}, so the local segments are not deleted`;
   throw new SluiceError('OBJECT_NOT_FOUND', message, { remedy: `If this persists, ${LET_IT_LEAD}.` });

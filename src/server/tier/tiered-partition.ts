@@ -8,7 +8,7 @@ import type { LeaderEpoch } from '../../common/base/units.ts';
 import { partitionName } from '../../common/base/units.ts';
 import type { ArchivedPartition } from '../replication/partition-roles.ts';
 import { type Failure, failureOf, type Problem, type ProblemKind } from '../system/problem.ts';
-import { refuseToLeaveTier } from './assumed-tier.ts';
+import { checkNotLeavingTier } from './assumed-tier.ts';
 import type { PartitionCatalog } from './catalog/catalog.ts';
 import { Copier } from './copier.ts';
 import { findTierCut, findTierStart } from './find-tier-start.ts';
@@ -79,7 +79,7 @@ export class TieredPartition implements TieredReplica {
 
   async #checkAssumption(onUntiered: () => void): Promise<void> {
     if (!this.partition.log.config.tier?.isAssumed) return;
-    await refuseToLeaveTier(this, this.signal);
+    await checkNotLeavingTier(this, this.signal);
     if (this.signal.aborted) return;
     this.partition.log.dropAssumedTier();
     onUntiered();

@@ -16,7 +16,7 @@ import {
   readRequest,
   reply,
   type ServerRequest,
-  writeMultiRefusal,
+  writeMultiRejection,
   writeMultiResults,
   writeResult,
   writeStat,
@@ -275,7 +275,7 @@ export class SimulatedEnsemble {
       if (!(error instanceof Refused)) throw error;
       const { zxid } = this.tree;
       if (!multi) return reply(xid, zxid, codeOfReason(error.reason)).frame();
-      return writeMultiRefusal(reply(xid, zxid), operations.length, error).frame();
+      return writeMultiRejection(reply(xid, zxid), operations.length, error).frame();
     }
   }
 

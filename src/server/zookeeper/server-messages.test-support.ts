@@ -125,9 +125,9 @@ export function writeMultiResults(writer: JuteWriter, results: readonly Operatio
 }
 
 /** Operations before the failed one have error code 0, and those after it were not applied. */
-export function writeMultiRefusal(writer: JuteWriter, count: number, refused: Refused): JuteWriter {
+export function writeMultiRejection(writer: JuteWriter, count: number, rejected: Refused): JuteWriter {
   for (let index = 0; index < count; index++) {
-    const { failedOperation, reason } = refused;
+    const { failedOperation, reason } = rejected;
     let code = 0;
     if (index === failedOperation) code = codeOfReason(reason);
     else if (index > failedOperation) code = codeOfReason('RUNTIME_INCONSISTENCY');

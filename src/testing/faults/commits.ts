@@ -23,7 +23,7 @@ export interface Commit {
   readonly ranges: readonly RecordRange[];
   lose(): Promise<Reply>;
   /** Stores the commit up to this record, or all of it, before the member is removed. Only plain commits have it. */
-  readonly storeAndRefuse?: (firstLost?: RecordPlace) => Promise<Reply>;
+  readonly storeAndReject?: (firstLost?: RecordPlace) => Promise<Reply>;
 }
 
 const ACCEPT = 1;
@@ -45,11 +45,11 @@ export function offsetCommitOf(cluster: RunningCluster, { request, route }: Arri
   // The coordinator takes these steps in order. Waiting for its replicas between them would let a later commit overtake.
   const lose = async () => (await Promise.all([removeMember(found, memberId), route(request)]))[1];
   if (request.handler.api.name === 'TxnOffsetCommit') return { ranges, lose };
-  const storeAndRefuse = async (firstLost?: RecordPlace) => {
+  const storeAndReject = async (firstLost?: RecordPlace) => {
     const stored = firstLost === undefined ? request : withBody(request, cutAt(cluster, body, firstLost));
     return (await Promise.all([route(stored), lose()]))[1];
   };
-  return { ranges, lose, storeAndRefuse };
+  return { ranges, lose, storeAndReject };
 }
 
 /** Describes a ShareAcknowledge or ShareFetch. Unlike a real pause, losing it does not count as a delivery attempt. */

@@ -17,7 +17,7 @@ import { moveLeader } from '../move-leader.ts';
 import { rebalance } from '../rebalance.ts';
 import type { RunningCluster } from '../running-cluster.ts';
 import { acknowledgementOf, type Commit, committedOffsetOf, offsetCommitOf, removeMembers } from './commits.ts';
-import { disconnect, readResponse, refuse } from './fail-request.ts';
+import { disconnect, readResponse, reject } from './fail-request.ts';
 import { type Point, type PointType, placesIn, pointName, type RecordRange, rangeWith } from './point.ts';
 import { acquiredRanges, fetchedRanges, rangesToWrite, writtenRanges } from './record-ranges.ts';
 import { MAX_RECOVERY_MS, Recoveries } from './recoveries.ts';
@@ -153,11 +153,11 @@ export class Disturber implements RequestDisturber {
     // Such a producer accepts that records are lost, but its tests do not expect it.
     if (expectsNoResponse(request)) return route(request);
     // A single broker has no successor, so its clients get the error that they would see during an election.
-    const mayRefuse = !this.#hasSeveralBrokers && !sent.some((each) => this.#failedWrites.has(nameOf(each)));
-    const election = mayRefuse ? this.#hit('change-leader', sent) : undefined;
+    const mayReject = !this.#hasSeveralBrokers && !sent.some((each) => this.#failedWrites.has(nameOf(each)));
+    const election = mayReject ? this.#hit('change-leader', sent) : undefined;
     if (election !== undefined) {
       this.#awaitWrite(election, sent);
-      return refuse(request, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+      return reject(request, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     }
     const { reply, response } = await readResponse(request, await route(request));
     return response === undefined
@@ -215,28 +215,28 @@ export class Disturber implements RequestDisturber {
 
   #onCommit({ request, route }: Arrival, commit: Commit | undefined): Reply | Promise<Reply> {
     const { groupId } = request.body as { readonly groupId: string | null };
-    if (this.plan.hasCrashed?.(groupId ?? '')) return commit?.lose() ?? refuse(request, ErrorCode.UNKNOWN_MEMBER_ID);
+    if (this.plan.hasCrashed?.(groupId ?? '')) return commit?.lose() ?? reject(request, ErrorCode.UNKNOWN_MEMBER_ID);
     if (commit === undefined) return route(request);
-    const { ranges, storeAndRefuse } = commit;
+    const { ranges, storeAndReject } = commit;
     const loss = this.#hit('lose-commit', ranges) ?? this.#hit('crash-before-commit', ranges);
     if (loss !== undefined) return this.#loseCommit(loss, commit, request.connection);
     for (const hit of this.#repeats)
       if (hit.isDeliveredAgain && rangeWith(hit.point, ranges)) this.#repeats.delete(hit);
-    const crash = storeAndRefuse && this.#hit('crash-after-commit', ranges);
+    const crash = storeAndReject && this.#hit('crash-after-commit', ranges);
     if (crash === undefined) return route(request);
     // The error stops a handler that awaits the commit from continuing.
-    const reply = storeAndRefuse!();
+    const reply = storeAndReject!();
     this.#recover(crash, this.plan.crash!(reply));
     return reply;
   }
 
-  #loseCommit(hit: Hit, { ranges, lose, storeAndRefuse }: Commit, connection: Connection): Promise<Reply> {
+  #loseCommit(hit: Hit, { ranges, lose, storeAndReject }: Commit, connection: Connection): Promise<Reply> {
     const { point } = hit;
-    const splits = this.plan.splitsCommits && storeAndRefuse !== undefined;
+    const splits = this.plan.splitsCommits && storeAndReject !== undefined;
     for (const range of splits ? [] : ranges) {
       if (nameOf(range) === nameOf(point)) hit.repeatsFrom = Math.min(hit.repeatsFrom, range.from);
     }
-    const reply = splits ? storeAndRefuse(point) : lose();
+    const reply = splits ? storeAndReject(point) : lose();
     let isClosed = false;
     connection.onClose(() => {
       isClosed = true;

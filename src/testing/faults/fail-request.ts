@@ -92,7 +92,7 @@ export async function replyWith(request: DecodedRequest, errors: Values, reply?:
 }
 
 /** Fails the whole request. */
-export function refuse(request: DecodedRequest, errorCode: ErrorCode, message?: string): Promise<Reply> {
+export function reject(request: DecodedRequest, errorCode: ErrorCode, message?: string): Promise<Reply> {
   const { handler, header, body } = request;
   return replyWith(request, errorResponse(handler.api, header.apiVersion, body as Values, errorCode, { message }));
 }

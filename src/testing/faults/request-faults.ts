@@ -15,7 +15,7 @@ import { NODE_LISTENER } from '../node-config.ts';
 import type { TestNode } from '../test-node.ts';
 import { DEFAULT_WAIT_MS } from '../until.ts';
 import type { Waits } from '../waits.ts';
-import { disconnect, errorsFor, refuse, replyWith, withBody } from './fail-request.ts';
+import { disconnect, errorsFor, reject, replyWith, withBody } from './fail-request.ts';
 import { type AddedFault, checkFault, type RequestFault, requestsOf } from './fault.ts';
 import { describePoint, type Point } from './point.ts';
 import { ShareFetches, withholding } from './share-fetches.ts';
@@ -233,7 +233,7 @@ export class RequestFaults {
       if (isCandidate && name === 'Fetch' && selectsPartitions(fault)) {
         // Only a Fetch without a session names all its partitions. A broker may evict and reject sessions at any time.
         const body = request.body as FetchRequest;
-        if (body.sessionEpoch > 0) return refuse(request, ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
+        if (body.sessionEpoch > 0) return reject(request, ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
         request = withBody(request, { ...body, sessionEpoch: NO_FETCH_SESSION });
       }
       const split = isCandidate ? splitRequest(request.body as Values, fault, this.#topicName) : {};

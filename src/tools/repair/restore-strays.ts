@@ -83,7 +83,7 @@ export function planStrays(node: StoppedNode, options: RestoreOptions, dependenc
   const base = options.rebuildMetadata ? imageToRebuild(node, metadata) : undefined;
   const rebuiltTopics =
     base === undefined ? [] : findLostTopics(logs, base, options, findTieredTopics(logs, fileSystem));
-  if (rebuiltTopics.length > 0 && options.endMirrors !== true) refuseMirrors(node, fileSystem);
+  if (rebuiltTopics.length > 0 && options.endMirrors !== true) rejectMirrors(node, fileSystem);
   const image = base === undefined ? metadata?.image : withTopics(base, rebuiltTopics, node, dependencies);
   const isInPlace = metadata?.path === metadataLogDirectory(node.metadataDirectory);
   const newMetadata =
@@ -119,7 +119,7 @@ function liveStartOffset(log: StoredLog, fileSystem: FileSystem): Offset {
 }
 
 /** The logs do not record which of them were mirrored, so any mirror on the node blocks the rebuild. */
-function refuseMirrors({ directories }: StoppedNode, fileSystem: FileSystem): void {
+function rejectMirrors({ directories }: StoppedNode, fileSystem: FileSystem): void {
   if (!directories.some((directory) => hasMirrorMark(directory, fileSystem))) return;
   throw cannotRepair(
     'this node has had a mirror: rebuilt topics stop following the source, become writable, and abort any open mirrored transactions',

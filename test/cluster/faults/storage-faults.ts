@@ -26,8 +26,8 @@ import {
 const MAX_TORN_TAIL_BYTES = 400;
 /** The longest time that a broker runs with an empty directory. */
 const MAX_EMPTY_DIRECTORY_MS = 4000;
-const REFUSAL_TIMEOUT_MS = 20_000;
-const REFUSAL_POLL_MS = 200;
+const REJECTION_TIMEOUT_MS = 20_000;
+const REJECTION_POLL_MS = 200;
 
 const diskFull = brokerFault({
   name: 'disk full',
@@ -224,7 +224,7 @@ const directoriesSwapped: FaultKind = {
       details: { brokers: victims.map(({ id }) => id) },
       heal: async () => {
         for (const victim of victims) {
-          await expectRefusal(victim, world.topic);
+          await expectRejection(victim, world.topic);
           victim.mayExit = false;
         }
         one.swapData(other);
@@ -239,12 +239,12 @@ const directoriesSwapped: FaultKind = {
  * Waits until the broker has refused to start. Before it looks at its directory it starts Node and asks ZooKeeper for the
  * cluster id, and another fault may stop ZooKeeper for longer than this waits.
  */
-async function expectRefusal(victim: Broker, topic: string): Promise<void> {
-  const until = performance.now() + REFUSAL_TIMEOUT_MS;
+async function expectRejection(victim: Broker, topic: string): Promise<void> {
+  const until = performance.now() + REJECTION_TIMEOUT_MS;
   while (victim.running && performance.now() < until) {
     if ((await viewOf(victim.connect(), topic)) !== undefined)
       throw new Error(`broker ${victim.id} runs with the directory of another broker`);
-    await sleep(REFUSAL_POLL_MS);
+    await sleep(REJECTION_POLL_MS);
   }
   await victim.kill();
 }

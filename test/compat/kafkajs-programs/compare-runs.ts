@@ -20,7 +20,7 @@ const ASPECTS = {
   unhandled: ({ history }, program) => unhandledRecords(program, history).map(({ id }) => `${id}`),
   calls: callsOf,
   committed: ({ committed }) => committed.map((offset, partition) => `${partition} ${offset}`),
-  refused: refusalsOf,
+  refused: rejectionsOf,
   crashes: ({ events }) =>
     numbered(
       events.flatMap(({ name, payload }) => (name === 'CRASH' ? `${payload['error']} ${payload['restart']}` : [])),
@@ -79,7 +79,7 @@ function callsOf({ history }: Run, program: Program): string[] {
 }
 
 /** Both libraries refuse calls while a consumer is stopped, and whether a timer fires before that is a race. */
-function refusalsOf({ history }: Run, _: Program): string[] {
+function rejectionsOf({ history }: Run, _: Program): string[] {
   return history.flatMap((entry, at) => {
     if (entry.type !== 'refused') return [];
     const before = history

@@ -51,13 +51,13 @@ test('a streams group on three secured brokers survives the loss of its coordina
   await using _ = killOnDispose(instances);
 
   // The user may read and write all topics, but create none.
-  const refusal = /may not create word-count-/;
+  const rejection = /may not create word-count-/;
   assert.match(
     await waitFor(
       async () => instances[0]!.output,
-      (output) => refusal.test(output),
+      (output) => rejection.test(output),
     ),
-    refusal,
+    rejection,
   );
   assert.equal((await admin.describeGroup(GROUP)).state, 'NotReady');
   const rule = {

@@ -41,12 +41,12 @@ export class HostedService {
   }
 
   #logIn(request: Buffer): 'pass' | 'cut' | Buffer {
-    const refusal = (errorMessage: string): Buffer =>
+    const rejection = (errorMessage: string): Buffer =>
       responseTo(request, saslAuthenticate, { errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED, errorMessage });
     if (this.faults.has('cutLogins')) return 'cut';
-    if (this.faults.has('failLogins')) return refusal('Invalid username or password');
+    if (this.faults.has('failLogins')) return rejection('Invalid username or password');
     const isAtLimit = (this.#loginsMs.at(-this.#loginsPerSecond) ?? -Infinity) > this.#nowMs() - 1000;
-    if (isAtLimit && this.faults.has('limitLogins')) return refusal('[1]: Too many connects');
+    if (isAtLimit && this.faults.has('limitLogins')) return rejection('[1]: Too many connects');
     this.#loginsMs.push(this.#nowMs());
     return 'pass';
   }

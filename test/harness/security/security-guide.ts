@@ -15,7 +15,7 @@ import { blocksOf, findBlocks } from '../manual/blocks.ts';
 import { NodeProcesses } from '../sluice/node-processes.ts';
 import { SluiceCommand } from '../sluice/sluice-command.ts';
 import { isFree, unusedPorts } from '../system/ports.ts';
-import { assertRefusesAnonymous } from './refused-clients.ts';
+import { assertRejectsAnonymous } from './rejected-clients.ts';
 
 const FIRST_PORT = 9092;
 const PORTS_PER_NODE = 4;
@@ -128,7 +128,7 @@ export class SecurityGuide {
     for (const address of addresses(9092, 9093)) assert.ok(await isFree(Number(address.split(':')[1])), address);
     const ca = readFileSync(join(this.#home, 'certificates', 'ca.pem'));
     for (const address of this.#ids.length > 1 ? addresses(9094, 9095) : addresses(9094))
-      await assertRefusesAnonymous(address, { ca });
+      await assertRejectsAnonymous(address, { ca });
     for (const id of this.#ids) assert.equal((await this.nodes.get(id, '/metrics')).status, 401);
   }
 

@@ -230,6 +230,6 @@ export async function served({ client, broker, logOf }: RunningNode) {
     subjects(),
   ]);
   const topics = ['plain', 'restoring', 'attached', ...MIRRORED];
-  const readOnly = topics.filter((topic) => logOf(topic).config.policy.writeRefusal !== undefined).join();
+  const readOnly = topics.filter((topic) => logOf(topic).config.policy.writeRejection !== undefined).join();
   return { orders, events, finished, waiting, schemas, readOnly };
 }

@@ -147,8 +147,8 @@ describe('suggested remedies', { concurrency: 3 }, () => {
 
   it('rejected producer: the error suggests a dry-run promotion, which leaves the topic read-only', async (context) => {
     const { target, follow, expectHealth } = await startMirror(context);
-    const refusal = await target.write('scratch', ['x']).catch(String);
-    await follow(/sluice mirrors promote m --topic scratch --dry-run/.exec(refusal!)![0]);
+    const rejection = await target.write('scratch', ['x']).catch(String);
+    await follow(/sluice mirrors promote m --topic scratch --dry-run/.exec(rejection!)![0]);
     await assert.rejects(target.write('scratch', ['x']), { code: 'POLICY_VIOLATION' });
     await expectHealth();
   });

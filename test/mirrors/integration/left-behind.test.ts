@@ -164,13 +164,13 @@ describe('cutover', { concurrency: true }, () => {
     await untilNoted('4 here, 2 on the source');
     await target.commit('moved', 'orders', 5);
     await target.refuses('mirrors promote old --yes', /last used on the source.*4 here, 2 on the source/);
-    const refusal = (await target.admin.promoteMirror('old', { dryRun: true })).refusal!;
-    assert.doesNotMatch(refusal, /moved/);
+    const rejection = (await target.admin.promoteMirror('old', { dryRun: true })).refusal!;
+    assert.doesNotMatch(rejection, /moved/);
     for (const advice of [
       /sluice groups reset-offsets tried .*? --execute/,
       /sluice groups reset-offsets right [^;]*? -b [^)]*/,
     ])
-      await followAdvice(target.command, advice.exec(refusal)![0]);
+      await followAdvice(target.command, advice.exec(rejection)![0]);
     assert.match(await target.sluice('mirrors promote old --yes'), /group moved: .*5 here, 2 on the source/);
     const offsets = await Promise.all(groups.map((group) => target.offsets(group)));
     assert.deepEqual(offsets.flat(), ['orders:5', 'orders:4', 'orders:2']);
@@ -207,11 +207,11 @@ describe('cutover', { concurrency: true }, () => {
       await source.commit('flink', 'orders', offset);
       await site.eventually(async () => assert.deepEqual(await target.offsets('flink'), [`orders:${offset}`]));
     }
-    const refusal = assert.rejects(target.admin.promoteMirror('old'), /group flink: .* still committing/);
+    const rejection = assert.rejects(target.admin.promoteMirror('old'), /group flink: .* still committing/);
     // Longer than a promotion watches other groups.
     await setTimeout(5000);
     await source.commit('flink', 'orders', 5);
-    await refusal;
+    await rejection;
   });
 
   test('groups that the source does not list are mirrored when specified by name', async (context) => {

@@ -74,13 +74,13 @@ test('schedules and results respect quotas and ACLs across leader changes', asyn
   assert.deepEqual([errors, new Set(runs).size], [[], runs.length]);
 
   await denyWrite('sluice', 'reports');
-  const areRefused = async () =>
+  const areRejected = async () =>
     (await reports.schedules()).every(({ problem }) => problem?.includes('does not have Write'));
-  await until('the schedules are refused', areRefused);
+  await until('the schedules are refused', areRejected);
   const count = await countReports();
   await killLeader();
   await sleep(3000);
-  assert.deepEqual([await areRefused(), await countReports()], [true, count]);
+  assert.deepEqual([await areRejected(), await countReports()], [true, count]);
   await successor.queue('reports', { setup: false }).schedule('a', { everyMs: 100 }, VALUE);
   await until('the schedule runs for its new user', async () => (await countReports()) > count + 5);
 });

@@ -53,7 +53,7 @@ function batchOf(records: readonly Partial<NewRecord>[], header: BatchHeader = {
 }
 
 /** Returns one line for each refused record. */
-async function refusals(
+async function rejections(
   topic: string,
   records: readonly Partial<NewRecord>[],
   header?: BatchHeader,
@@ -82,8 +82,8 @@ test('a value must refer to a version of its subject, by prefix or header, with 
     byHeader(other.guid),
   ];
   for (const codec of Object.values(CODECS)) {
-    assert.deepEqual(await refusals('orders', good, { codec }), []);
-    assert.deepEqual(await refusals('orders', [...good, ...bad], { codec }), [
+    assert.deepEqual(await rejections('orders', good, { codec }), []);
+    assert.deepEqual(await rejections('orders', [...good, ...bad], { codec }), [
       '3: the topic requires a schema, but the value has no schema id',
       '4: the topic requires a schema, but the value has no schema id',
       `5: the value has schema ${other.id}, which is not registered in the subject orders-value`,
@@ -93,8 +93,8 @@ test('a value must refer to a version of its subject, by prefix or header, with 
   }
   await registry.send('DELETE', '/subjects/orders-value');
   await services.registry.store.catchUp();
-  assert.equal((await refusals('orders', good)).length, 2);
-  assert.equal(services.topicSchemas.refusedBatches.get('orders'), 6);
+  assert.equal((await rejections('orders', good)).length, 2);
+  assert.equal(services.topicSchemas.rejectedBatches.get('orders'), 6);
 });
 
 test('keys have their own configs, and subjects can be named after records', async () => {
@@ -109,10 +109,10 @@ test('keys have their own configs, and subjects can be named after records', asy
     /one of TopicNameStrategy/,
   );
   const records = [id, misnamed.id].map((each) => ({ key: framed(each), value: Buffer.from('text') }));
-  assert.match((await refusals('any', records)).join(), /^1: the key has schema \d+, which is not/);
-  assert.equal((await refusals('own', records)).length, 2);
+  assert.match((await rejections('any', records)).join(), /^1: the key has schema \d+, which is not/);
+  assert.equal((await rejections('own', records)).length, 2);
   await registry.register('own-shop.Item', recordSchema('shop.Item'));
-  assert.equal((await refusals('own', records)).length, 1);
+  assert.equal((await rejections('own', records)).length, 1);
 });
 
 test('payloads must match their schema in all formats, even through references', async () => {
@@ -133,7 +133,7 @@ test('payloads must match their schema in all formats, even through references',
     framed(protobuf.id, '', [7]),
     framed(protobuf.id, ''),
   ];
-  const found = await refusals(
+  const found = await rejections(
     'strict',
     [...good, ...bad].map((value) => ({ value })),
   );
@@ -148,25 +148,25 @@ test('payloads must match their schema in all formats, even through references',
 test('a very large schema can be required by its ID, and a child process checks its payloads', async () => {
   const { id } = await registry.register('large-value', { ...recordSchema('Large'), doc: 'x'.repeat(200_000) });
   await makeTopic(connection, 'large', { configs: BY_ID });
-  assert.deepEqual(await refusals('large', [{ value: framed(id) }]), []);
+  assert.deepEqual(await rejections('large', [{ value: framed(id) }]), []);
   await using client = new Client({ brokers: `127.0.0.1:${broker.port}` });
   await client.admin().alterConfigs([{ type: 'topic', name: 'large', set: BY_PAYLOAD }]);
   for (const codec of Object.values(CODECS)) {
-    const found = await refusals('large', [{ value: framed(id) }, { value: framed(id, '') }, { value: framed(id) }], {
+    const found = await rejections('large', [{ value: framed(id) }, { value: framed(id, '') }, { value: framed(id) }], {
       codec,
     });
     assert.match(found.join('\n'), /^1.*the value does not match schema[^\n]*$/);
-    assert.deepEqual(await refusals('large', [{ value: framed(id) }], { codec }), []);
+    assert.deepEqual(await rejections('large', [{ value: framed(id) }], { codec }), []);
   }
 });
 
 test('a batch that is corrupt or too large when decompressed is rejected, and config changes apply immediately', async () => {
   await makeTopic(connection, 'later');
   const records = [{ value: Buffer.from('text') }];
-  assert.deepEqual(await refusals('later', records), []);
+  assert.deepEqual(await rejections('later', records), []);
   await using client = new Client({ brokers: `127.0.0.1:${broker.port}` });
   await client.admin().alterConfigs([{ type: 'topic', name: 'later', set: BY_ID }]);
-  assert.equal((await refusals('later', Array(500).fill(records[0]))).length, 100);
+  assert.equal((await rejections('later', Array(500).fill(records[0]))).length, 100);
   const send = async (bytes: Buffer | null) =>
     producedOf(await connection.request(produce, VERSION, produceBody({ topic: 'later' }, bytes)));
   assert.equal((await send(batchOf(records).fill(1, 70))).errorCode, ErrorCode.CORRUPT_MESSAGE);
@@ -224,13 +224,13 @@ test('with the registry disabled, validation uses the schemas of another registr
   const to = other.connect();
   await makeTopic(to, 'orders', { configs: BY_ID });
   const records = [{ value: framed(7) }];
-  assert.equal((await refusals('orders', records, {}, to)).length, 1, 'there is no topic _schemas');
+  assert.equal((await rejections('orders', records, {}, to)).length, 1, 'there is no topic _schemas');
   await makeTopic(to, '_schemas', { configs: { 'cleanup.policy': 'compact' } });
   const version = { subject: 'orders-value', version: 1 };
   const key = Buffer.from(JSON.stringify({ keytype: 'SCHEMA', ...version, magic: 1 }));
   const value = Buffer.from(JSON.stringify({ ...version, id: 7, schema: '"int"', deleted: false }));
-  await refusals('_schemas', [{ key, value }], {}, to);
-  assert.deepEqual(await refusals('orders', records, {}, to), []);
+  await rejections('_schemas', [{ key, value }], {}, to);
+  assert.deepEqual(await rejections('orders', records, {}, to), []);
   to.close();
 });
 

@@ -42,7 +42,7 @@ function mayEnd(facts: Facts, member: number, atMs: number, error: string): bool
   return facts.isHarmed(member, atMs) && !(hasWorked && SERVICE_ERROR.test(error));
 }
 
-export function checkRefusals(facts: Facts): void {
+export function checkRejections(facts: Facts): void {
   for (const { member, call, error, atMs } of facts.entries('refused')) {
     const isClosing = facts.entries('closing').some((each) => each.member === member && each.atMs <= atMs);
     if (facts.isHarmed(member, atMs) || (isClosing && call !== 'close')) continue;

@@ -2,7 +2,7 @@
 import { messageOf } from '../../../src/common/base/errors.ts';
 import { replace } from '../planted-bug.ts';
 import { checkIdle, checkNothingLeft, watchMemory } from './bounds-invariants.ts';
-import { checkCrashes, checkFilledTransactions, checkRefusals, checkSends, checkSilence } from './call-invariants.ts';
+import { checkCrashes, checkFilledTransactions, checkRejections, checkSends, checkSilence } from './call-invariants.ts';
 import {
   checkDeadLetters,
   checkLastCommits,
@@ -34,7 +34,7 @@ const ALWAYS = [
   checkCrashes,
   checkOrder,
   checkPauses,
-  checkRefusals,
+  checkRejections,
   checkRepeats,
   checkSends,
   checkProgress,

@@ -68,7 +68,7 @@ class Site {
   }
 
   /** Ends with the remedy that the broker logs. */
-  async expectRefusal(): Promise<void> {
+  async expectRejection(): Promise<void> {
     await this.#deleteRecords();
     const remedy = () => /sluice (tier take-ownership [^\\"]+)/.exec(this.#broker!.log())?.[1];
     await until(() => remedy() !== undefined, 'the broker reports that it has moved');
@@ -114,7 +114,7 @@ for (const change of [
       move('away', 'store');
     }
     await site.start(MAIN, host);
-    await (change === 'in place' ? site.expectRemoval() : site.expectRefusal());
+    await (change === 'in place' ? site.expectRemoval() : site.expectRejection());
   });
 }
 
@@ -123,7 +123,7 @@ test('a clone that starts after take-ownership does not become the owner', async
   await site.fill();
   await new SluiceCommand({ brokers: '127.0.0.1:1' }).output(['tier', 'take-ownership', site.url, '--yes']);
   await site.start(MAIN, 'localhost');
-  await site.expectRefusal();
+  await site.expectRejection();
 });
 
 const skip = process.platform === 'linux' && process.getuid?.() === 0 ? false : 'a loop device needs Linux and root';
@@ -143,6 +143,6 @@ for (const volume of ['original', 'snapshot']) {
     if (volume === 'snapshot') copyFileSync(join(site.root, 'original'), join(site.root, volume));
     mount(volume);
     await site.start();
-    await (volume === 'original' ? site.expectRemoval() : site.expectRefusal());
+    await (volume === 'original' ? site.expectRemoval() : site.expectRejection());
   });
 }

@@ -70,7 +70,7 @@ export class ClassicMember implements GroupMembership {
   #topicCheck: Timer | undefined;
   #failures = 0;
   /** How many times in a row the coordinator told this member to rejoin instead of giving it an assignment. */
-  #refusals = 0;
+  #rejections = 0;
   #running: Promise<void> | undefined;
 
   constructor(cluster: Cluster, link: CoordinatorLink, settings: GroupSettings, host: MembershipHost) {
@@ -145,7 +145,7 @@ export class ClassicMember implements GroupMembership {
     while (this.#isActive()) {
       try {
         // A single rejection is normal, for example when another member joins at the same time.
-        if (this.#refusals > 1) await this.#pause(this.#refusals - 1);
+        if (this.#rejections > 1) await this.#pause(this.#rejections - 1);
         if (!this.#isActive()) return;
         await this.#rebalance();
         this.#failures = 0;
@@ -186,7 +186,7 @@ export class ClassicMember implements GroupMembership {
     this.state = nextState(this.state, 'joined');
     const assigned = await this.#sync(joined);
     if (assigned === undefined || !this.#isActive()) return;
-    this.#refusals = 0;
+    this.#rejections = 0;
     this.state = nextState(this.state, 'assigned');
     this.#scheduleHeartbeat();
     await this.#reconcile(this.#observed(joined, assigned, startMs));
@@ -340,7 +340,7 @@ export class ClassicMember implements GroupMembership {
       this.#link.forgetAfter(code);
       throw brokerError(code, `group ${this.#settings.groupId}`);
     }
-    if (reaction !== 'none' && reaction !== 'useMemberId') this.#refusals++;
+    if (reaction !== 'none' && reaction !== 'useMemberId') this.#rejections++;
     this.#react(reaction, code);
     return reaction === 'none';
   }

@@ -73,7 +73,7 @@ const MAX_GAP = 1000;
 const MAX_CLOCK_SKEW_MS = 3_600_000;
 /** Uses compression, because a record may have fit in its topic only when compressed. */
 const PRODUCER_OPTIONS = { compression: 'gzip', ...allowRecordsUpTo(32 * 2 ** 20), createTopics: false } as const;
-const REFUSED_RECORD: ReadonlySet<string> = new Set([
+const REJECTED_RECORD: ReadonlySet<string> = new Set([
   'MESSAGE_TOO_LARGE',
   'RECORD_TOO_LARGE',
   'RECORD_LIST_TOO_LARGE',
@@ -300,7 +300,7 @@ class Redrive {
         await this.#producer.send({ topic, partition, timestamp, key, value, headers: sent });
         this.#sent++;
       } catch (error) {
-        if (!(error instanceof SluiceError && REFUSED_RECORD.has(error.code))) throw error;
+        if (!(error instanceof SluiceError && REJECTED_RECORD.has(error.code))) throw error;
         problems.set(record.offset, error.message);
       }
     };

@@ -32,12 +32,12 @@ export class DeadLetterWriter {
     this.topic = topic;
     this.#cluster = cluster;
     this.#isRead = isRead;
-    this.#refuseLoop();
+    this.#rejectLoop();
   }
 
   async write<K, V>(record: ReceivedRecord<K, V>, error: unknown): Promise<void> {
     // The subscription may have changed.
-    this.#refuseLoop();
+    this.#rejectLoop();
     const details = {
       topic: record.topic,
       partition: record.partition,
@@ -59,10 +59,10 @@ export class DeadLetterWriter {
     await this.#producer('none')
       .send(letter)
       // The record may have fit in its original topic only when compressed.
-      .catch((refusal: unknown) =>
-        isTooLarge(refusal) ? this.#producer('gzip').send(letter) : Promise.reject(refusal),
+      .catch((rejection: unknown) =>
+        isTooLarge(rejection) ? this.#producer('gzip').send(letter) : Promise.reject(rejection),
       )
-      .catch((refusal: unknown) => Promise.reject(this.#notWritten(record, asSluiceError(refusal))));
+      .catch((rejection: unknown) => Promise.reject(this.#notWritten(record, asSluiceError(rejection))));
   }
 
   async close(options: { readonly timeoutMs?: number }): Promise<void> {
@@ -75,7 +75,7 @@ export class DeadLetterWriter {
     return this.#producers[compression];
   }
 
-  #refuseLoop(): void {
+  #rejectLoop(): void {
     if (!this.#isRead(this.topic)) return;
     throw invalidOption(
       `the consumer reads its own deadLetterTopic ${this.topic}, so a failing record would be copied endlessly`,

@@ -22,7 +22,7 @@ const ALERT = { certificateExpired: 45, certificateUnknown: 46 } as const;
 const FATAL = 2;
 
 /** Closes the connection. Call it from the `secureConnection` event. `accepted` is the socket that `socket` wraps. */
-export function refuseCertificate(socket: TLSSocket, accepted: Socket): void {
+export function rejectCertificate(socket: TLSSocket, accepted: Socket): void {
   socket.on('error', () => socket.destroy());
   if (socket.getProtocol() !== 'TLSv1.3') {
     // Node has not sent the server's ChangeCipherSpec and Finished yet, so the client still expects unencrypted records.
@@ -45,7 +45,7 @@ export function refuseCertificate(socket: TLSSocket, accepted: Socket): void {
  * Makes a server with `rejectUnauthorized` pass clients with an invalid certificate to the `secureConnection` listener,
  * which must reject them. The option stays on so that OpenSSL still rejects clients without a certificate.
  */
-export function deferRefusal(server: Server): void {
+export function deferRejection(server: Server): void {
   // This is the only event that exposes the socket during every handshake.
   server.on('keylog', (_line, socket) => {
     (socket as unknown as SocketInternals)._rejectUnauthorized = false;

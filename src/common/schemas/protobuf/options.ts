@@ -94,7 +94,7 @@ function readOptions(site: OptionSite, type: Message, custom: CustomOptions | un
   if (options.bytes !== undefined) {
     try {
       const extensions = custom?.extensions ?? new Map();
-      options.values = readMessage(type, options.bytes, { extensions, refusesUnknown: custom !== undefined });
+      options.values = readMessage(type, options.bytes, { extensions, rejectsUnknown: custom !== undefined });
       return;
     } catch (error) {
       if (!(error instanceof ValueError)) throw error;

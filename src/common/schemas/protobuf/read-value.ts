@@ -66,7 +66,7 @@ export class ValueReader {
     try {
       // The URL does not identify a version. If this version lacks a field, only the raw bytes preserve the whole
       // value.
-      inner = readMessage(type, bytes, { extensions: symbols.extensions, isExact: true, refusesUnknown: true });
+      inner = readMessage(type, bytes, { extensions: symbols.extensions, isExact: true, rejectsUnknown: true });
     } catch {
       return undefined;
     }

@@ -39,7 +39,7 @@ export interface ReadOptions {
   /** Keeps no values, so that memory does not grow with the payload. */
   readonly checkOnly?: boolean;
   /** Rejects unknown fields instead of skipping them. */
-  readonly refusesUnknown?: boolean;
+  readonly rejectsUnknown?: boolean;
   /**
    * Rejects values that Protobuf lets a reader alter: integers that overflow their type, and proto2 strings that are
    * not UTF-8.
@@ -199,7 +199,7 @@ class MessageReader {
   }
 
   #skip(number: number, wireType: number, depth: number): void {
-    if (this.#options.refusesUnknown) throw new ValueError(`no field or extension has the number ${number}`);
+    if (this.#options.rejectsUnknown) throw new ValueError(`no field or extension has the number ${number}`);
     if (wireType === WireType.varint) this.#reader.bool();
     else if (wireType === WireType.fixed64) this.#reader.skip(8);
     else if (wireType === WireType.fixed32) this.#reader.skip(4);

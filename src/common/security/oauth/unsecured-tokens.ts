@@ -23,24 +23,24 @@ export function unsecuredTokenVerifier(options: JaasOptions, { clock }: Dependen
     if (token === undefined) throw new TokenRefused('it is not a JSON web token');
     const { header, claims, isSigned } = token;
     const shown = shownUser(claims, userClaim);
-    const refuse = (reason: string, details: RefusalDetails = {}): never => {
+    const reject = (reason: string, details: RefusalDetails = {}): never => {
       throw new TokenRefused(reason, { ...shown, ...details });
     };
     if (isSigned || header['alg'] !== 'none') {
-      refuse('the token is signed, but the broker has no keys: sasl.oauthbearer.jwks.endpoint.url is not set');
+      reject('the token is signed, but the broker has no keys: sasl.oauthbearer.jwks.endpoint.url is not set');
     }
     const { [userClaim]: user, exp, iat } = claims;
-    if (typeof user !== 'string' || user === '') return refuse(`the token has no ${userClaim} claim`);
-    if (typeof exp !== 'number') return refuse('the token has no exp claim');
+    if (typeof user !== 'string' || user === '') return reject(`the token has no ${userClaim} claim`);
+    if (typeof exp !== 'number') return reject('the token has no exp claim');
     const nowMs = unmovedClock(clock).wallMs();
-    if (exp * 1000 <= nowMs - skewMs) refuse(outsideValidity('exp', exp, nowMs), { isForClient: true });
+    if (exp * 1000 <= nowMs - skewMs) reject(outsideValidity('exp', exp, nowMs), { isForClient: true });
     if (iat !== undefined) {
-      if (typeof iat !== 'number' || iat >= exp) return refuse('the iat claim is invalid');
-      if (iat * 1000 > nowMs + skewMs) refuse(outsideValidity('iat', iat, nowMs), { isForClient: true });
+      if (typeof iat !== 'number' || iat >= exp) return reject('the iat claim is invalid');
+      if (iat * 1000 > nowMs + skewMs) reject(outsideValidity('iat', iat, nowMs), { isForClient: true });
     }
     const scopes = scopesOf(claims[scopeClaim]) ?? [];
     const missing = requiredScopes.find((scope) => !scopes.includes(scope));
-    if (missing !== undefined) refuse(`the token lacks the scope ${missing}`, { missingScope: missing });
+    if (missing !== undefined) reject(`the token lacks the scope ${missing}`, { missingScope: missing });
     return { user, expiresAtMs: Math.floor(exp * 1000) };
   };
 }

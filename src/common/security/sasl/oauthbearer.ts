@@ -45,7 +45,7 @@ const INVALID_CREDENTIALS = `Authentication failed due to invalid credentials wi
 
 export class OAuthBearerServer implements ServerExchange {
   readonly #verify: TokenVerifier;
-  #refusal: SaslFailure | undefined;
+  #rejection: SaslFailure | undefined;
 
   constructor(verify: TokenVerifier) {
     this.#verify = verify;
@@ -56,7 +56,7 @@ export class OAuthBearerServer implements ServerExchange {
    * the exchange fail.
    */
   async next(message: Buffer): Promise<ServerStep> {
-    if (this.#refusal !== undefined) throw this.#refusal;
+    if (this.#rejection !== undefined) throw this.#rejection;
     const { token, authorizationId } = parseMessage(message);
     try {
       const { user, expiresAtMs } = await this.#verify(token);
@@ -74,8 +74,8 @@ export class OAuthBearerServer implements ServerExchange {
         scope,
         error_description: isForClient ? error.message : undefined,
       });
-      this.#refusal = new SaslFailure(status, user, error.message);
-      return { response: Buffer.from(status), refusal: this.#refusal };
+      this.#rejection = new SaslFailure(status, user, error.message);
+      return { response: Buffer.from(status), refusal: this.#rejection };
     }
   }
 }

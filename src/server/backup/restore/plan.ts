@@ -68,9 +68,9 @@ export async function planRestore(given: ClusterJob, source: Source, options: Re
   const settings = await planSettings(job, scope);
   const newTopics = topics.filter(({ name }) => !continued.has(name)).map(newTopicOf);
   await checkNewTopics(job, newTopics);
-  const refusal = losses.refusal(job, (name) => isAccepted(name, options));
-  if (refusal !== undefined) {
-    const { lines, remedy } = refusal;
+  const rejection = losses.rejection(job, (name) => isAccepted(name, options));
+  if (rejection !== undefined) {
+    const { lines, remedy } = rejection;
     throw new SluiceError('CANNOT_RESTORE', `nothing was changed, because the restore would be incomplete:${lines}`, {
       remedy,
     });

@@ -54,21 +54,21 @@ async function withoutWeaker(job: ClusterJob, saved: SavedConfigs): Promise<Save
 export async function acceptedConfigs(job: PlanningJob, saved: readonly SavedConfigs[]): Promise<SavedConfigs[]> {
   const accepted: SavedConfigs[] = [];
   for (const { type, name, set: all } of saved.filter(({ set }) => Object.keys(set).length > 0)) {
-    const refusalOf = async (set: Configs): Promise<string | undefined> => {
+    const rejectionOf = async (set: Configs): Promise<string | undefined> => {
       const settings = { signal: job.signal, validateOnly: true };
       const outcome = (await alterConfigs(job.cluster, [{ type, name, set }], settings))[0]!;
       if (outcome.ok) return undefined;
       if (outcome.error.code !== 'INVALID_CONFIG' && outcome.error.code !== 'INVALID_REQUEST') throw outcome.error;
       return outcome.error.message;
     };
-    let set = (await refusalOf(all)) === undefined ? all : {};
+    let set = (await rejectionOf(all)) === undefined ? all : {};
     for (const [key, value] of set === all ? [] : Object.entries(all)) {
-      const refusal = await refusalOf({ ...set, [key]: value });
-      if (refusal === undefined) set = { ...set, [key]: value };
+      const rejection = await rejectionOf({ ...set, [key]: value });
+      if (rejection === undefined) set = { ...set, [key]: value };
       else
         job.missing(
           'refused-configs',
-          `config ${key} cannot be restored (${refusal})`,
+          `config ${key} cannot be restored (${rejection})`,
           'Configure the brokers with the same options as the original brokers.',
         );
     }

@@ -6,7 +6,7 @@ import { heapBytesOf } from '../../../common/base/bytes/heap-bytes.ts';
 import type { InitProducerIdRequest } from '../../../common/protocol/apis/init-producer-id.ts';
 import { NO_PRODUCER_ID } from '../../../common/records/batch.ts';
 import type { BrokerServices } from '../services.ts';
-import { PRODUCER_BYTES } from './producer-refusal.ts';
+import { PRODUCER_BYTES } from './producer-rejection.ts';
 
 const TRANSACTION_BYTES = 600;
 

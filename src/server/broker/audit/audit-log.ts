@@ -41,7 +41,7 @@ interface Allowance {
 
 /** Anyone can cause rejections, so they have a lower rate limit than changes. */
 const CHANGE_LIMIT = { burst: 10_000, perSecond: 100 };
-const REFUSAL_LIMIT = { burst: 1000, perSecond: 10 };
+const REJECTION_LIMIT = { burst: 1000, perSecond: 10 };
 const SUMMARY_DELAY_MS = 10_000;
 const MAX_SUMMARY_USERS = 20;
 const OTHER_USERS = '(others)';
@@ -99,7 +99,7 @@ export class AuditLog {
   }
 
   #allowanceOf({ action, outcome }: AuditEvent): Allowance {
-    const { burst, perSecond } = outcome === 'done' ? CHANGE_LIMIT : REFUSAL_LIMIT;
+    const { burst, perSecond } = outcome === 'done' ? CHANGE_LIMIT : REJECTION_LIMIT;
     const nowMs = this.#clock.monotonicMs();
     const key = `${action} ${outcome}`;
     const allowance = this.#allowances.get(key) ?? { lines: burst, updatedMs: nowMs, leftOutByUser: new Map() };

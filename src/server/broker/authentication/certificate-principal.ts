@@ -10,7 +10,7 @@ import { setPrincipal } from '../requests/connection-principal.ts';
 export function identifyByCertificate(
   config: BrokerConfig,
   listener: string,
-  onRefusal: (host: string, reason: string, subject: string) => void,
+  onRejection: (host: string, reason: string, subject: string) => void,
 ): (connection: Connection, subject: string | undefined) => void {
   const text = config.getForListener(listener, 'ssl.principal.mapping.rules');
   const rules = parseMappingRules(text);
@@ -24,7 +24,7 @@ export function identifyByCertificate(
     if (subject === undefined) return;
     const name = mapPrincipal(rules, subject);
     if (name !== undefined) return setPrincipal(connection, userPrincipal(name));
-    onRefusal(connection.remoteAddress, 'no rule in ssl.principal.mapping.rules matches the certificate', subject);
+    onRejection(connection.remoteAddress, 'no rule in ssl.principal.mapping.rules matches the certificate', subject);
     connection.close();
   };
 }

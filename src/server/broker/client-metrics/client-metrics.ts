@@ -122,7 +122,7 @@ export class ClientMetrics {
     const mayRepeat =
       instance.lastError === ErrorCode.UNKNOWN_SUBSCRIPTION_ID ||
       instance.lastError === ErrorCode.UNSUPPORTED_COMPRESSION_TYPE;
-    if (!isDue && !mayRepeat) return refusal(ErrorCode.THROTTLING_QUOTA_EXCEEDED);
+    if (!isDue && !mayRepeat) return rejection(ErrorCode.THROTTLING_QUOTA_EXCEEDED);
     instance.lastError = ErrorCode.NONE;
     const { id: subscriptionId, metrics, intervalMs } = instance.subscription;
     return {
@@ -296,7 +296,7 @@ export class ClientMetrics {
   }
 }
 
-function refusal(errorCode: ErrorCode): GetTelemetrySubscriptionsResponse {
+function rejection(errorCode: ErrorCode): GetTelemetrySubscriptionsResponse {
   return {
     errorCode,
     clientInstanceId: ZERO_UUID,

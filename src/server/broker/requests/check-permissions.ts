@@ -22,22 +22,22 @@ export function checkPermissions(
   for (const permission of permissions) {
     const { items: field, operation } = permission;
     const items = itemsToCheck(permission, remaining, access);
-    const refused = new Map<ResourceType, unknown[]>();
+    const rejected = new Map<ResourceType, unknown[]>();
     const allowed = items.filter((item) => {
       const resource = resourceOf(permission, item, topicName);
       if (resource === undefined || access.allows(operation, resource.type, resource.name)) return true;
-      if (!refused.has(resource.type)) refused.set(resource.type, []);
-      refused.get(resource.type)!.push(item);
+      if (!rejected.has(resource.type)) rejected.set(resource.type, []);
+      rejected.get(resource.type)!.push(item);
       return false;
     });
-    for (const [type, some] of refused) {
+    for (const [type, some] of rejected) {
       const isWhole = field === undefined || permission.all === true;
       const failed = isWhole ? remaining : { ...remaining, [field]: some };
       denied = merge(errorResponse(api, version, failed, deniedError(type), { onlyItems: !isWhole }), denied);
       if (isWhole) return { request: undefined, denied };
     }
-    if (refused.size > 0 && allowed.length === 0) return { request: undefined, denied };
-    if (refused.size > 0) remaining = { ...remaining, [field!]: allowed };
+    if (rejected.size > 0 && allowed.length === 0) return { request: undefined, denied };
+    if (rejected.size > 0) remaining = { ...remaining, [field!]: allowed };
   }
   return { request: remaining, denied };
 }

@@ -28,7 +28,7 @@ export function whyMetadataStaysOpen(services: BrokerServices): string | undefin
   return services.quorum.image().brokers.size > 1 ? `${reason}. ${REMEDY}` : undefined;
 }
 
-export function refusesMetadata(services: BrokerServices, listener: string): boolean {
+export function rejectsMetadata(services: BrokerServices, listener: string): boolean {
   if (!isOpen(services, listener) || !(isMarked(services) || needsMark(services))) return false;
   if (!warned.has(services)) {
     const message =

@@ -86,7 +86,7 @@ export function messageFor(error: ShareError | undefined): string | null {
 }
 
 /** The response to a request that fails as a whole. */
-export function refusal(error: ShareError) {
+export function rejection(error: ShareError) {
   return { errorCode: error.errorCode, errorMessage: messageFor(error), responses: [], nodeEndpoints: [] };
 }
 

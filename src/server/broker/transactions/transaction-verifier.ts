@@ -20,9 +20,9 @@ import type { TransactionCoordinator } from '../../coordinator/transaction/trans
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { Verified } from '../../replication/partition.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
-import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
+import { type AppendRejected, rejectAppend } from '../../storage/log/prepare-append.ts';
 import type { StateLimit } from '../../system/state-limits.ts';
-import { producerRefusal } from '../admission/producer-refusal.ts';
+import { producerRejection } from '../admission/producer-rejection.ts';
 
 /** What the client supports, which depends on the version of its request. */
 export interface ClientProtocol {
@@ -39,7 +39,7 @@ export interface TransactionalWrite extends ProducerEpoch {
 }
 
 /** The `verification` option for an append, or the reason why the producer may not write. */
-export type Verification = Verified | AppendRefused | undefined;
+export type Verification = Verified | AppendRejected | undefined;
 
 export interface TransactionVerifierDependencies {
   readonly clock: Clock;
@@ -79,14 +79,14 @@ export class TransactionVerifier {
     const { addsPartitions } = protocol;
     if (!haveOneProducer(writes)) {
       const message = 'the transactional records of a request must have one producer id and epoch';
-      return writes.map(() => refuseAppend(ErrorCode.INVALID_PRODUCER_ID_MAPPING, message));
+      return writes.map(() => rejectAppend(ErrorCode.INVALID_PRODUCER_ID_MAPPING, message));
     }
     if (this.#isRecovering(writes))
-      return writes.map(() => refusalFor(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, protocol));
+      return writes.map(() => rejectionFor(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, protocol));
     if (!this.#isNeeded(protocol)) return writes.map(() => undefined);
     const verifications: Verification[] = writes.map(
       ({ target, producerId, producerEpoch, baseSequence, records }) =>
-        producerRefusal(this.#dependencies.producerMemory, target, producerId, records) ??
+        producerRejection(this.#dependencies.producerMemory, target, producerId, records) ??
         target.beginVerification({ producerId, producerEpoch, baseSequence, supportsEpochBump: addsPartitions }),
     );
     const isNew = (_: unknown, index: number): boolean => {
@@ -99,7 +99,7 @@ export class TransactionVerifier {
       verifications.map((verification, index) => {
         if (!isNew(verification, index)) return verification;
         const { topic, partition } = writes[index]!.target;
-        return refusalFor(errorOf(topic, partition), protocol) ?? verification;
+        return rejectionFor(errorOf(topic, partition), protocol) ?? verification;
       }),
     );
   }
@@ -202,17 +202,17 @@ function haveOneProducer(writes: readonly TransactionalWrite[]): boolean {
 }
 
 /** Translates a coordinator error into one that the client understands. */
-function refusalFor(errorCode: Code, { addsPartitions, knowsAbortable }: ClientProtocol): AppendRefused | undefined {
+function rejectionFor(errorCode: Code, { addsPartitions, knowsAbortable }: ClientProtocol): AppendRejected | undefined {
   if (errorCode === ErrorCode.NONE) return undefined;
   const isBusy = errorCode === ErrorCode.CONCURRENT_TRANSACTIONS && !addsPartitions;
   if (UNAVAILABLE.has(errorCode) || isBusy) {
     const message = `the transaction coordinator cannot confirm the transaction now: ${errorName(errorCode)}`;
-    return refuseAppend(ErrorCode.NOT_ENOUGH_REPLICAS, message);
+    return rejectAppend(ErrorCode.NOT_ENOUGH_REPLICAS, message);
   }
   if (errorCode === ErrorCode.PRODUCER_FENCED) {
-    return refuseAppend(ErrorCode.INVALID_PRODUCER_EPOCH, 'a newer producer has the same transactional id');
+    return rejectAppend(ErrorCode.INVALID_PRODUCER_EPOCH, 'a newer producer has the same transactional id');
   }
   const message = 'the partition was not added to the transaction';
-  if (errorCode !== ErrorCode.TRANSACTION_ABORTABLE) return refuseAppend(errorCode, errorName(errorCode));
-  return refuseAppend(knowsAbortable ? errorCode : ErrorCode.INVALID_TXN_STATE, message);
+  if (errorCode !== ErrorCode.TRANSACTION_ABORTABLE) return rejectAppend(errorCode, errorName(errorCode));
+  return rejectAppend(knowsAbortable ? errorCode : ErrorCode.INVALID_TXN_STATE, message);
 }

@@ -65,7 +65,7 @@ export function takeBitnamiVariables(settings: ContainerSettings): BitnamiVariab
 /** Adds options that are not set yet. Returns KAFKA_OPTS, with the JAAS file if one is mounted. */
 export function applyBitnami(settings: ContainerSettings, variables: BitnamiVariables): string | undefined {
   const { values } = variables;
-  refuseUnsupported(settings, variables);
+  rejectUnsupported(settings, variables);
   // Strip the trailing directory IDs: in Sluice, a new node generates its own.
   const voters = values.get('KAFKA_INITIAL_CONTROLLERS')?.replace(/(:\d+):[\w-]+/g, '$1');
   settings.setDefault('controller.quorum.voters', voters, 'KAFKA_INITIAL_CONTROLLERS');
@@ -80,7 +80,7 @@ function findFile(settings: ContainerSettings, name: string): string | undefined
   return settings.find(CONFIG_DIRECTORIES.map((directory) => `${directory}/${name}`));
 }
 
-function refuseUnsupported(settings: ContainerSettings, { values }: BitnamiVariables): void {
+function rejectUnsupported(settings: ContainerSettings, { values }: BitnamiVariables): void {
   const { problems } = settings;
   if ((values.get('KAFKA_ZOOKEEPER_PROTOCOL') ?? 'PLAINTEXT') !== 'PLAINTEXT')
     problems.push(

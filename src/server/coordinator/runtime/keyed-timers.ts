@@ -11,7 +11,7 @@ type RunTask<Rec> = (task: ShardTask<Rec>, isRetry: boolean) => TaskOutcome;
 interface Scheduled<Rec> {
   readonly key: string;
   readonly task: ShardTask<Rec>;
-  readonly refusals: number;
+  readonly rejections: number;
   readonly dueMs: number;
   readonly timer: Timer;
 }
@@ -39,37 +39,42 @@ export class KeyedTimers<Rec> implements ShardTimers<Rec> {
     return this.#timers.size;
   }
 
-  schedule(key: string, delayMs: number, task: ShardTask<Rec>, refusals = 0): void {
-    this.#schedule(key, delayMs, task, { refusals, isBackground: delayMs >= MIN_BACKGROUND_DELAY_MS });
+  schedule(key: string, delayMs: number, task: ShardTask<Rec>, rejections = 0): void {
+    this.#schedule(key, delayMs, task, { rejections, isBackground: delayMs >= MIN_BACKGROUND_DELAY_MS });
   }
 
   continueLater(key: string, task: ShardTask<Rec>): void {
-    this.#schedule(key, 0, task, { refusals: 0, isBackground: true });
+    this.#schedule(key, 0, task, { rejections: 0, isBackground: true });
   }
 
   #schedule(
     key: string,
     delayMs: number,
     task: ShardTask<Rec>,
-    { refusals, isBackground }: { readonly refusals: number; readonly isBackground: boolean },
+    { rejections, isBackground }: { readonly rejections: number; readonly isBackground: boolean },
   ): void {
     this.#timers.get(key)?.timer.cancel();
     const timer = this.#clock.after(delayMs, async () => {
       const budget = TurnBudget.of(this.#clock);
       if (isBackground && budget.isSpent()) await budget.next('maintaining a coordinator');
       // The timer may have been replaced since it expired.
-      if (this.#timers.get(key)?.timer === timer) this.runNow(key, task, refusals);
+      if (this.#timers.get(key)?.timer === timer) this.runNow(key, task, rejections);
     });
-    this.#timers.set(key, { key, task, refusals, timer, dueMs: this.#clock.monotonicMs() + delayMs });
+    this.#timers.set(key, { key, task, rejections, timer, dueMs: this.#clock.monotonicMs() + delayMs });
   }
 
-  runNow(key: string, task: ShardTask<Rec>, refusals = 0): void {
+  runNow(key: string, task: ShardTask<Rec>, rejections = 0): void {
     this.#timers.get(key)?.timer.cancel();
     this.#timers.delete(key);
-    const outcome = this.#run(task, refusals > 0);
-    if (outcome === 'postponed') this.schedule(key, POSTPONE_MS, task, refusals);
+    const outcome = this.#run(task, rejections > 0);
+    if (outcome === 'postponed') this.schedule(key, POSTPONE_MS, task, rejections);
     if (outcome === 'refused')
-      this.schedule(key, backoffMs({ firstMs: MIN_RETRY_MS, maxMs: MAX_RETRY_MS }, refusals + 1), task, refusals + 1);
+      this.schedule(
+        key,
+        backoffMs({ firstMs: MIN_RETRY_MS, maxMs: MAX_RETRY_MS }, rejections + 1),
+        task,
+        rejections + 1,
+      );
   }
 
   cancel(key: string): void {
@@ -94,9 +99,9 @@ export class KeyedTimers<Rec> implements ShardTimers<Rec> {
    * timeout.
    */
   restoreCancelled(): void {
-    for (const { key, dueMs, task, refusals } of this.#cancelled ?? []) {
+    for (const { key, dueMs, task, rejections } of this.#cancelled ?? []) {
       if (!this.has(key))
-        this.schedule(key, Math.max(Math.ceil(dueMs - this.#clock.monotonicMs()), MIN_RETRY_MS), task, refusals);
+        this.schedule(key, Math.max(Math.ceil(dueMs - this.#clock.monotonicMs()), MIN_RETRY_MS), task, rejections);
     }
     this.#cancelled = undefined;
   }

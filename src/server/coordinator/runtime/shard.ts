@@ -334,8 +334,8 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     if (result === FAILED) return undefined;
     const writtenTo = this.#writtenTo;
     this.#commit(result, () => undefined);
-    const isRefused = result.records.length > 0 && this.#writtenTo === writtenTo;
-    return isRefused && this.phase === 'active' ? 'refused' : undefined;
+    const isRejected = result.records.length > 0 && this.#writtenTo === writtenTo;
+    return isRejected && this.phase === 'active' ? 'refused' : undefined;
   }
 
   #decide<Result>(operation: (state: State) => Result, state: State): Result | typeof FAILED {

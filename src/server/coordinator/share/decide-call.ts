@@ -37,8 +37,8 @@ const NO_STATE = {
 };
 
 export function decideCall(call: ShareCall, state: ShareState | undefined, context: CallContext): Decision {
-  const refusal = refusalOf(call, state, context.image);
-  if (refusal !== undefined) return { result: refusal };
+  const rejection = rejectionOf(call, state, context.image);
+  if (rejection !== undefined) return { result: rejection };
   switch (call.kind) {
     case 'initialize':
       return {
@@ -59,7 +59,7 @@ export function decideCall(call: ShareCall, state: ShareState | undefined, conte
 }
 
 /** The checks run in Kafka's order, which determines the error of a call that fails several of them. */
-function refusalOf(
+function rejectionOf(
   call: ShareCall,
   state: ShareState | undefined,
   image: MetadataImage,

@@ -49,7 +49,7 @@ export class AddressGuard {
    * Why a connection was rejected since the last `check`. The client itself only reports that the broker is
    * unreachable.
    */
-  refusal: RequestError | undefined;
+  rejection: RequestError | undefined;
 
   constructor(acls: HostAcls, user: string | undefined, { address, peer }: Origin) {
     this.#acls = acls;
@@ -68,11 +68,11 @@ export class AddressGuard {
       // If the browser's address is unknown, `check` decides, and the broker logs show the peer address.
       if ((await this.#acls.prove(channel, this.#address ?? this.#peer)) || this.#address === undefined) return;
       if (this.#acls.applyTo(this.#user)) {
-        this.refusal = cannotJudge(
+        this.rejection = cannotJudge(
           `the broker at ${formatEndpoint(channel)} does not confirm your address`,
           'All brokers must run this version of Sluice, and be able to reach this broker on its inter-broker listener.',
         );
-        throw new SluiceError('CLUSTER_AUTHORIZATION_FAILED', this.refusal.message);
+        throw new SluiceError('CLUSTER_AUTHORIZATION_FAILED', this.rejection.message);
       }
     } catch (error) {
       void channel.close(0);
@@ -91,7 +91,7 @@ export class AddressGuard {
   /** Call this before each browser request, because ACLs can change. Rejects with a RequestError. */
   async check(admin: Admin): Promise<void> {
     const [acls, user, address] = [this.#acls, this.#user, this.#address];
-    this.refusal = undefined;
+    this.rejection = undefined;
     if (acls.kind === 'client') {
       // A local browser is no different from a local client, which would have the console's address too.
       if ((address !== undefined && isLoopback(address)) || !(await acls.applyTo(user, admin))) return;

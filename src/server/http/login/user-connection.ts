@@ -50,7 +50,7 @@ export class UserConnection {
     try {
       return await work();
     } catch (error) {
-      throw this.guard?.refusal ?? error;
+      throw this.guard?.rejection ?? error;
     }
   }
 

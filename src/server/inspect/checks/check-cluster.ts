@@ -60,7 +60,7 @@ export async function checkConnections(
   const endpoints = [...bootstrap, ...(metadata?.brokers ?? [])].filter((endpoint) => !prober.hangs(endpoint));
   await checkCertificates(endpoints, connection, cluster.dependencies.clock.wallMs(), findings);
   if (brokers === undefined) {
-    if (!findings.all.some(({ check }) => check === 'authentication')) await explainRefusal(cluster, findings);
+    if (!findings.all.some(({ check }) => check === 'authentication')) await explainRejection(cluster, findings);
     return undefined;
   }
   checkVersions(brokers, findings);
@@ -71,7 +71,7 @@ export async function checkConnections(
  * A broker that is not serving clients still describes the quorum, which proves that the address and credentials are
  * correct.
  */
-async function explainRefusal(cluster: Cluster, findings: Findings): Promise<void> {
+async function explainRejection(cluster: Cluster, findings: Findings): Promise<void> {
   const report = await describeQuorum(cluster, ['any']);
   if (report.kind === 'unsupported' || (report.kind === 'leaderless' && !report.isReported)) return;
   const remedy =

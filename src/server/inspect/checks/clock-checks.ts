@@ -34,15 +34,15 @@ export function checkClock({ broker, timestamp, sentMs, roundTripMs }: ClockRead
 }
 
 /** The broker's error may take this long to arrive, so a smaller difference does not count as clock skew. */
-const MAX_REFUSAL_MS = 10_000;
+const MAX_REJECTION_MS = 10_000;
 
 /**
  * Returns the remedy for a token that was rejected as expired or not yet valid. `brokerMs` is the time that the broker
  * reported.
  */
-export function remedyForRefusedToken(brokerMs: Timestamp, nowMs: Timestamp): string {
+export function remedyForRejectedToken(brokerMs: Timestamp, nowMs: Timestamp): string {
   const aheadMs = brokerMs - nowMs;
-  if (Math.abs(aheadMs) > MAX_REFUSAL_MS) {
+  if (Math.abs(aheadMs) > MAX_REJECTION_MS) {
     const direction = aheadMs < 0 ? 'behind' : 'ahead of';
     return `The clock of the broker is ${formatTime(Math.abs(aheadMs))} ${direction} the clock of this machine. ${REMEDY}`;
   }

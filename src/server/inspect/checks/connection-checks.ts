@@ -15,7 +15,7 @@ import { metadata } from '../../../common/protocol/apis/metadata.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { brokerClockIn } from '../../../common/security/oauth/token-times.ts';
 import { isWildcard } from '../../config/listeners.ts';
-import { remedyForRefusedToken } from './clock-checks.ts';
+import { remedyForRejectedToken } from './clock-checks.ts';
 import type { Findings } from './findings.ts';
 
 const SLOW_RESPONSE_MS = 500;
@@ -103,10 +103,10 @@ export async function checkBootstrapServers(
       findings.error('bootstrap', message, 'Use bootstrap addresses that all belong to the same cluster.');
       continue;
     }
-    const refusal = refusalIn(result.error);
-    const check = refusal === undefined ? 'bootstrap' : 'authentication';
-    const message = refusal?.message ?? `${address} ${describeFailure(result.error)}`;
-    const remedy = refusal?.remedy ?? remedyFor(result.error, endpoint);
+    const rejection = rejectionIn(result.error);
+    const check = rejection === undefined ? 'bootstrap' : 'authentication';
+    const message = rejection?.message ?? `${address} ${describeFailure(result.error)}`;
+    const remedy = rejection?.remedy ?? remedyFor(result.error, endpoint);
     if (first === undefined) findings.error(check, message, remedy);
     else {
       // Do not suggest `sluice start --port`, which would start a new cluster at the address of the failed broker.
@@ -184,8 +184,8 @@ function checkAdvertisedListener(
   const check = 'advertised-listener';
   const option = `advertised.listeners of broker ${id} (or listeners, if that is not set)`;
   const isLocalOnly = isOnlyLocal(host, context.bootstrapServers);
-  const refusal = result.ok ? undefined : refusalIn(result.error);
-  if (refusal !== undefined) findings.error('authentication', refusal.message, refusal.remedy, id);
+  const rejection = result.ok ? undefined : rejectionIn(result.error);
+  if (rejection !== undefined) findings.error('authentication', rejection.message, rejection.remedy, id);
   else if (!result.ok) {
     const message = `broker ${id} advertises ${address}, which ${describeFailure(result.error)}`;
     const remedy = isTimeout(result.error)
@@ -227,11 +227,11 @@ const FAILURES: Readonly<Record<string, string>> = {
 };
 
 /** Explains a TLS or SASL authentication failure. Returns undefined for other errors. */
-function refusalIn(error: unknown): { readonly message: string; readonly remedy: string } | undefined {
+function rejectionIn(error: unknown): { readonly message: string; readonly remedy: string } | undefined {
   if (!(error instanceof SluiceError) || error.code !== 'AUTHENTICATION_FAILED') return undefined;
   const { message } = error;
   const brokerMs = brokerClockIn(message);
-  if (brokerMs !== undefined) return { message, remedy: remedyForRefusedToken(brokerMs, systemClock.wallMs()) };
+  if (brokerMs !== undefined) return { message, remedy: remedyForRejectedToken(brokerMs, systemClock.wallMs()) };
   return { message, remedy: error.remedy ?? 'Check the credentials and certificates.' };
 }
 

@@ -144,25 +144,25 @@ export async function planSkip(
   { group, topic, partition, offset }: TopicPartition & { readonly group: string; readonly offset?: Offset },
 ): Promise<PlannedSkip> {
   const name = partitionName(topic, partition);
-  const refusal = (reason: string, remedy: string) =>
+  const rejection = (reason: string, remedy: string) =>
     new SluiceError('NOTHING_TO_SKIP', `group ${group} ${reason}`, { remedy });
   const look = "Run sluice groups describe to see the group's offsets.";
   const current = (await groupOffsets(cluster, group)).find(
     (each) => each.topic === topic && each.partition === partition,
   );
-  if (current === undefined) throw refusal(`has no committed offset for ${name}`, look);
+  if (current === undefined) throw rejection(`has no committed offset for ${name}`, look);
   const committed = Number(current.offset);
   const { next, aborted } = await nextRecords(cluster, { topic, partition }, committed);
   const isNextWanted = offset !== undefined && offset === next?.offset;
   const skipped = isNextWanted ? next : (aborted ?? next);
-  if (skipped === undefined) throw refusal(`has read all records of ${name}`, look);
+  if (skipped === undefined) throw rejection(`has read all records of ${name}`, look);
   if (skipped.cause === 'transaction') {
     const remedy =
       'The transaction must end first. To list open transactions, run sluice transactions list --state ongoing.';
-    throw refusal(`is at an open transaction in ${name}`, remedy);
+    throw rejection(`is at an open transaction in ${name}`, remedy);
   }
   if (offset !== undefined && skipped.offset !== offset)
-    throw refusal(`reads offset ${skipped.offset} of ${name} next, not ${offset}`, look);
+    throw rejection(`reads offset ${skipped.offset} of ${name} next, not ${offset}`, look);
   return { group, topic, partition, committed, metadata: current.metadata, skipped };
 }
 

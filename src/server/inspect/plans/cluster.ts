@@ -10,7 +10,7 @@ import { type BrokerId, partitionName, type TopicPartition } from '../../../comm
 import { missingAlterPermission } from './cluster-access.ts';
 import { whoLosesData } from './data-loss.ts';
 import type { Plan } from './plan.ts';
-import { withRejectedParts } from './refusals.ts';
+import { withRejectedParts } from './rejections.ts';
 
 export async function planElection(
   cluster: Cluster,

@@ -28,7 +28,7 @@ import { type DataLoss, whoLosesData } from './data-loss.ts';
 import { whoseWritesFail } from './lost-access.ts';
 import { nameList } from './name-list.ts';
 import type { Plan, Target } from './plan.ts';
-import { refusalOf } from './refusals.ts';
+import { rejectionOf } from './rejections.ts';
 
 interface AffectedTopic {
   readonly topic: string;
@@ -78,7 +78,7 @@ export async function planConfigChange(
   const ofNewTopics = type === 'broker' ? topicEffects({ ...transition, partitions: [], nowMs }) : [];
   const rules = [...topicRules(change, ofNewTopics, topics), ...otherRules(change, transition)];
   if (rules.length === 0) return { action };
-  const refusal = await refusalOf(admin.alterConfigs([change], { validateOnly: true }).then(allOrThrow));
+  const refusal = await rejectionOf(admin.alterConfigs([change], { validateOnly: true }).then(allOrThrow));
   if (refusal !== undefined) return { action, refusal };
 
   const losses = await lossesOf(cluster, topics);

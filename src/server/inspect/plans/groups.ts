@@ -16,7 +16,7 @@ import { readGroup } from '../views/group.ts';
 import { type CommittedOffset, whoSkipsRecords } from './data-loss.ts';
 import { nameList } from './name-list.ts';
 import type { Plan } from './plan.ts';
-import { withRejectedParts } from './refusals.ts';
+import { withRejectedParts } from './rejections.ts';
 
 type Group = Parameters<typeof redriveOwnerOf>[0];
 type GroupWithOffsets = Group & { readonly offsets: readonly CommittedOffset[] };

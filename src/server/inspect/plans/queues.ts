@@ -11,7 +11,7 @@ import type { NamedQueue } from '../job-search.ts';
 import { requireQueue, scheduleNotFound, withQueue } from '../jobs.ts';
 import { formatRateLimit } from '../views/queue.ts';
 import type { Plan } from './plan.ts';
-import { refusalOf } from './refusals.ts';
+import { rejectionOf } from './rejections.ts';
 
 /** The CLI also prints these two notes after the change. */
 export const AFTER_PAUSE = 'Its workers finish the jobs that they have already received.';
@@ -41,7 +41,7 @@ async function whyNoQueue(
     await new QueueSetup(cluster, name, { ...options, setup: true }, cluster.closing).validate();
     if (!exists) await new Admin(cluster).createTopic({ name, partitions, replicationFactor }, { validateOnly: true });
   };
-  return refusalOf(validate());
+  return rejectionOf(validate());
 }
 
 export function planPause(group: string): Plan {

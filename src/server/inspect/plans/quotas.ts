@@ -5,7 +5,7 @@ import type { Admin } from '../../../client/public/admin/admin.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { entityColumns } from '../views/quotas.ts';
 import type { Plan } from './plan.ts';
-import { validated } from './refusals.ts';
+import { validated } from './rejections.ts';
 import { spaceWarnings } from './users.ts';
 
 export function planQuotas(entity: QuotaEntity, quotas: Readonly<Record<string, number>>): Plan {

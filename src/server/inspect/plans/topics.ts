@@ -18,7 +18,7 @@ import { idsOf, readersOf, whoLosesData } from './data-loss.ts';
 import { whoIsCutOff } from './lost-access.ts';
 import { countedNames } from './name-list.ts';
 import type { Plan } from './plan.ts';
-import { withRejectedParts } from './refusals.ts';
+import { withRejectedParts } from './rejections.ts';
 
 const MAX_CHECKED_TOPICS = 100;
 
@@ -127,7 +127,7 @@ export async function planRecordDeletion(cluster: Cluster, deletions: readonly D
   ]);
   const isBeyondEnd = (each: DeleteRecordsRequest): boolean =>
     each.before !== 'latest' && each.before > (rangeOf(each)?.end ?? Number.POSITIVE_INFINITY);
-  const isRefused = (each: DeleteRecordsRequest): boolean => fixed.has(each.topic) || isBeyondEnd(each);
+  const isRejected = (each: DeleteRecordsRequest): boolean => fixed.has(each.topic) || isBeyondEnd(each);
   const beyond = deletions.filter(isBeyondEnd);
   const reasons = [
     ...fixed.values(),
@@ -136,7 +136,7 @@ export async function planRecordDeletion(cluster: Cluster, deletions: readonly D
   const targets = deletions.map(({ topic, partition, before }) => {
     const range = rangeOf({ topic, partition });
     const startOffset = range?.start ?? null;
-    if (isRefused({ topic, partition, before }))
+    if (isRejected({ topic, partition, before }))
       return { topic, partition, startOffset, newStartOffset: startOffset, records: 0 };
     const newStartOffset = before === 'latest' ? (range?.end ?? null) : Number(before);
     const records = range === undefined ? null : Math.max(0, newStartOffset! - range.start);
@@ -162,7 +162,7 @@ export async function planRecordDeletion(cluster: Cluster, deletions: readonly D
     warnings: await whoLosesData(cluster, losses),
     refusal: missing,
   };
-  return withRejectedParts(plan, reasons, { isAll: deletions.every(isRefused) });
+  return withRejectedParts(plan, reasons, { isAll: deletions.every(isRejected) });
 }
 
 /** Maps each topic whose records cannot be deleted to the reason. Omits topics whose configs the user cannot read. */
@@ -176,7 +176,7 @@ async function whyUntrimmable(cluster: Cluster, topics: readonly string[]): Prom
     const { name } = each;
     if (each.ok && !wordsOf(each.entries[0]?.value ?? 'delete').includes('delete'))
       reasons.set(name, `the cleanup.policy of ${name} does not include delete`);
-    else if (configsOf.has(name) && topicPolicy(name, configsOf.get(name)).refusesTrimming)
+    else if (configsOf.has(name) && topicPolicy(name, configsOf.get(name)).rejectsTrimming)
       reasons.set(name, `${name} is internal, read-only or being restored`);
   }
   return reasons;

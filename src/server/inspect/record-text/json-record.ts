@@ -42,7 +42,7 @@ export function parseJsonRecord(line: Buffer, encodingRemedy: string = ENCODING_
   }
   const { topic, partition, timestamp, key, value, headers } = fields;
   // Half of a surrogate pair cannot be encoded as UTF-8. It can only come from an escape.
-  if (text.includes('\\u')) refuseLoneSurrogates(fields);
+  if (text.includes('\\u')) rejectLoneSurrogates(fields);
   const record: { -readonly [Name in keyof InputRecord]: InputRecord[Name] } = {
     key: typeof key === 'string' ? Buffer.from(key) : bytesOf(key, text, 'key'),
     value: typeof value === 'string' ? Buffer.from(value) : bytesOf(value, text, 'value'),
@@ -77,7 +77,7 @@ function binaryKcatRecord(line: Buffer): InputRecord | undefined {
 function kcatRecord(fields: Fields, text: string, encoding: 'utf8' | 'latin1'): InputRecord {
   const unknown = Object.keys(fields).find((name) => !KCAT_FIELDS.has(name));
   if (unknown !== undefined) throw badInput(`unknown field "${unknown}" in a kcat -J record`);
-  if (text.includes('\\u')) refuseLoneSurrogates(fields);
+  if (text.includes('\\u')) rejectLoneSurrogates(fields);
   const { topic, partition, tstype, ts, key, payload, headers } = fields;
   const bytes = (value: unknown, name: string): Buffer | null => {
     if (typeof value === 'string') return Buffer.from(value, encoding);
@@ -147,11 +147,11 @@ export function opensJson(line: string): boolean {
   return /^\s*(?:[[{]\s*)+(?:"[^"]*"\s*:.*[,[{]\s*)?$/.test(line);
 }
 
-function refuseLoneSurrogates(value: unknown): void {
+function rejectLoneSurrogates(value: unknown): void {
   if (typeof value === 'string' && LONE_SURROGATE.test(value)) {
     throw badInput(`half of a surrogate pair is not valid text: ${JSON.stringify(value)}`);
   }
-  if (typeof value === 'object' && value !== null) Object.values(value).forEach(refuseLoneSurrogates);
+  if (typeof value === 'object' && value !== null) Object.values(value).forEach(rejectLoneSurrogates);
 }
 
 function isGiven(value: unknown): boolean {
@@ -238,7 +238,7 @@ export function bytesFromJson(json: Buffer): Buffer | null {
   } catch (error) {
     throw badInput(`a field is not JSON (${messageOf(error)}): ${shownText(json)}`);
   }
-  if (typeof value === 'string') refuseLoneSurrogates(value);
+  if (typeof value === 'string') rejectLoneSurrogates(value);
   return bytesOf(value, text);
 }
 

@@ -127,7 +127,7 @@ class Controller {
 
 function startFollower(controller: Controller) {
   const changes: { readonly image: MetadataImage; readonly delta: MetadataDelta }[] = [];
-  const refusals: boolean[] = [];
+  const rejections: boolean[] = [];
   const follower = new StreamFollower(
     { brokerId: 2, brokerEpoch: () => 7, image: emptyImage('cluster') },
     {
@@ -135,11 +135,11 @@ function startFollower(controller: Controller) {
       logger: silentLogger,
       connect: () => controller.connect(),
       onChange: (image, delta) => changes.push({ image, delta }),
-      onUnreachable: (refused) => refusals.push(refused),
+      onUnreachable: (refused) => rejections.push(refused),
     },
   );
   follower.start();
-  return { follower, changes, refusals };
+  return { follower, changes, rejections };
 }
 
 async function turnUntil(condition: () => boolean, clock?: SimulatedClock): Promise<void> {
@@ -232,11 +232,11 @@ describe('the metadata stream', () => {
   it('reports that the address of the controller refuses connections', async () => {
     const controller = new Controller();
     controller.unreachable = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
-    const { follower, refusals, changes } = startFollower(controller);
-    await turnUntil(() => refusals.length > 1, controller.clock);
-    assert.ok(refusals.every(Boolean));
+    const { follower, rejections, changes } = startFollower(controller);
+    await turnUntil(() => rejections.length > 1, controller.clock);
+    assert.ok(rejections.every(Boolean));
     controller.unreachable = Object.assign(new Error('no route'), { code: 'EHOSTUNREACH' });
-    await turnUntil(() => refusals.at(-1) === false, controller.clock);
+    await turnUntil(() => rejections.at(-1) === false, controller.clock);
     controller.unreachable = undefined;
     await turnUntil(() => changes.length === 1, controller.clock);
     controller.stop();

@@ -31,7 +31,7 @@ import { type Control, type Job, openJob } from './job.ts';
 import { liveSourceNotes } from './live-source.ts';
 import { mirroringBrokers } from './peers.ts';
 import { quietEnds } from './promotion.ts';
-import { byPartition, idsOf, Refusal, silentBroker, topicsOfSwitch, whyNoSwitch } from './switch-topics.ts';
+import { byPartition, idsOf, Rejection, silentBroker, topicsOfSwitch, whyNoSwitch } from './switch-topics.ts';
 import { descriptionOf, summaryOf, switchOf, textOfProblems } from './views.ts';
 
 const DEFAULT_SWITCH_MS = 300_000;
@@ -59,7 +59,7 @@ const ERROR_CODES = new Map<string, ErrorCode>([
 const NO_CREDENTIALS_REMEDY =
   'Check the address. If the source requires TLS or authentication, pass the settings with --from-config.';
 
-const refused = (why: string): SluiceError => new SluiceError('POLICY_VIOLATION', why);
+const rejected = (why: string): SluiceError => new SluiceError('POLICY_VIOLATION', why);
 
 export class Commands {
   readonly #control: Control;
@@ -139,7 +139,7 @@ export class Commands {
 
   #findActive(name: string): MirrorDefinition {
     const mirror = this.#find(name);
-    if (mirror.isFinished) throw refused(`all topics of mirror ${name} have already been promoted or failed over`);
+    if (mirror.isFinished) throw rejected(`all topics of mirror ${name} have already been promoted or failed over`);
     return mirror;
   }
 
@@ -188,9 +188,9 @@ export class Commands {
             { remedy: (login.tls ?? login.sasl) ? failureOf(error).remedy : NO_CREDENTIALS_REMEDY },
           );
         });
-      if (!clusterId) throw refused(`${mirror.from} did not report a cluster ID`);
+      if (!clusterId) throw rejected(`${mirror.from} did not report a cluster ID`);
       if (clusterId === this.#control.image().clusterId)
-        throw refused(`${mirror.from} has the same cluster ID as this cluster`);
+        throw rejected(`${mirror.from} has the same cluster ID as this cluster`);
       return clusterId;
     });
   }
@@ -201,7 +201,7 @@ export class Commands {
     if ((store.definition(name)?.id ?? id) !== id)
       throw new SluiceError('DUPLICATE_RESOURCE', `mirror ${name} already exists`);
     const why = whyNoMirrors(image());
-    if (why !== undefined) throw refused(why);
+    if (why !== undefined) throw rejected(why);
     const draft = draftOf(wanted, id);
     if (hasSecret(login)) await store.keepLogPrivate(draft, { dryRun: true });
     const sourceClusterId = await this.#clusterIdOf(draft, login);
@@ -219,7 +219,7 @@ export class Commands {
     // This is a retry of a request that succeeded, but whose response was lost.
     if (this.#control.store.definition(wanted.name)?.id === wanted.id) return { ...plan, conflicts: [] };
     const problems = [...plan.missingRights, ...plan.conflicts];
-    if (problems.length > 0) throw refused(textOfProblems(problems));
+    if (problems.length > 0) throw rejected(textOfProblems(problems));
     const { sourceClusterId, schemas } = plan;
     await this.#save(draftOf(wanted, wanted.id), { sourceClusterId, schemas }, wanted.login ?? {});
     return plan;
@@ -242,7 +242,7 @@ export class Commands {
     if (from !== mirror.from || !isKept) {
       const clusterId = await this.#clusterIdOf({ ...mirror, from }, login);
       if (clusterId !== mirror.sourceClusterId)
-        throw refused(
+        throw rejected(
           `${from} belongs to a different cluster: its cluster ID is ${clusterId}, but the source's is ${mirror.sourceClusterId}`,
         );
     }
@@ -279,21 +279,21 @@ export class Commands {
     });
     // Failback would truncate the existing topic without asking for confirmation.
     if (mirror.reverse && existing !== undefined)
-      throw refused(
+      throw rejected(
         `topic ${existing} already exists on this cluster. To fail it back, create another mirror: sluice mirrors create NAME --reverse`,
       );
     const exclude = topics.length === 0 ? ['*'] : next.exclude;
     const added = { ...next, revision: 0, topics, exclude, groups, schemas: 'none' as const, acls: false };
     const plan = await this.#withJob(added, login, (job) => job.following.plan(job));
     const problems = [...plan.missingRights, ...plan.conflicts];
-    if (problems.length > 0) throw refused(textOfProblems(problems));
+    if (problems.length > 0) throw rejected(textOfProblems(problems));
   }
 
   async #checkRegistry(mirror: MirrorDefinition, login: MirrorLogin): Promise<void> {
     const onlySchemas = { ...mirror, revision: 0, exclude: ['*'], acls: false };
     const plan = await this.#withJob(onlySchemas, login, (job) => job.following.plan(job));
     const problems = [...plan.missingRights, ...plan.conflicts].filter(({ subject }) => subject === 'schemas');
-    if (problems.length > 0) throw refused(textOfProblems(problems));
+    if (problems.length > 0) throw rejected(textOfProblems(problems));
   }
 
   async #resume(mirror: MirrorDefinition): Promise<void> {
@@ -318,7 +318,7 @@ export class Commands {
     const { store, following } = this.#control;
     const [topic] = store.topicsOf(mirror);
     if (topic !== undefined) {
-      throw refused(
+      throw rejected(
         `some topics, such as ${topic.name}, are still mirrored. Promote them, fail them over, or pause the mirror and delete them`,
       );
     }
@@ -408,7 +408,7 @@ export class Commands {
       );
       return undefined;
     } catch (error) {
-      if (error instanceof Refusal) return error.message;
+      if (error instanceof Rejection) return error.message;
       throw error;
     }
   }
@@ -424,7 +424,7 @@ export class Commands {
 function withoutSwitch(mirror: MirrorDefinition): MirrorDefinition {
   if (!isRunning(mirror.switch)) return mirror;
   const kind = mirror.switch?.kind === 'promote' ? 'promotion' : 'failover';
-  throw refused(`a ${kind} is in progress. To see its status, run: sluice mirrors describe ${mirror.name}`);
+  throw rejected(`a ${kind} is in progress. To see its status, run: sluice mirrors describe ${mirror.name}`);
 }
 
 function draftOf(wanted: NewMirror, id: string): MirrorDefinition {

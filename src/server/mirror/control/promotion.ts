@@ -1,4 +1,4 @@
-/** The checks that ensure a promotion neither loses nor duplicates records. A failed check throws a `Refusal`. */
+/** The checks that ensure a promotion neither loses nor duplicates records. A failed check throws a `Rejection`. */
 
 import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
 import { type Isolation, listOffsetsAt } from '../../../client/cluster/list-offsets.ts';
@@ -23,7 +23,7 @@ import { movedGroups, readSourceCommits, type SourceCommits } from '../follow/so
 import { selectsTopic } from '../follow/source-topics.ts';
 import type { LocalTopic, PartitionReport } from '../parts.ts';
 import type { Job } from './job.ts';
-import { isInSwitch, Refusal, reportsWhen, topicsOfSwitch } from './switch-topics.ts';
+import { isInSwitch, Rejection, reportsWhen, topicsOfSwitch } from './switch-topics.ts';
 import { textOfProblems } from './views.ts';
 
 /** How long the source must go without new records or offset commits. */
@@ -51,7 +51,7 @@ export async function quietEnds(
   { isRehearsal = false } = {},
 ): Promise<FoundOffset[]> {
   const names = new Set(topics.map(({ name }) => name));
-  for (const report of await job.reports()) if (names.has(report.topic)) refuseFailed(report);
+  for (const report of await job.reports()) if (names.has(report.topic)) rejectFailed(report);
   const before = await checkedEnds(job, change, topics);
   const commits = await commitsOf(job, topics);
   const { clock, signal } = job;
@@ -61,8 +61,8 @@ export async function quietEnds(
   for (;;) {
     await sleep(clock, QUIET_MS, { signals: [signal] });
     const ends = await sourceEnds(job, topics, 'read_uncommitted');
-    for (const [at, end] of ends.entries()) await refuseGrowth(job, before[at]!.offset, end);
-    refuseProblems(
+    for (const [at, end] of ends.entries()) await rejectGrowth(job, before[at]!.offset, end);
+    rejectProblems(
       movedGroups(commits, await commitsOf(job, topics)).map((moved) => ({
         subject: titleOf(moved),
         message: `the group has no members, but is still committing offsets for ${nameOf(moved)} on the source`,
@@ -75,7 +75,7 @@ export async function quietEnds(
 
 async function commitsOf(job: Job, topics: readonly LocalTopic[]): Promise<SourceCommits> {
   const { commits, problems } = await readSourceCommits(job, topics);
-  refuseProblems(problems);
+  rejectProblems(problems);
   return commits;
 }
 
@@ -91,7 +91,7 @@ function lastCommitDueMs(job: Job, commits: SourceCommits, ends: readonly FoundO
 export async function confirmPromotion(job: Job, change: Switch, topics: readonly LocalTopic[]): Promise<void> {
   const stoppedReports = () =>
     reportsWhen(job, topics, (report) => {
-      refuseFailed(report);
+      rejectFailed(report);
       return report.isSettled && report.isChecked && report.endOffset !== null;
     });
   await stoppedReports();
@@ -104,9 +104,9 @@ export async function confirmPromotion(job: Job, change: Switch, topics: readonl
   const reports = await stoppedReports();
   for (const end of ends) {
     const { endOffset, openTransactions } = reports.get(nameOf(end))!;
-    await refuseGrowth(job, endOffset!, end);
+    await rejectGrowth(job, endOffset!, end);
     if (openTransactions.length > 0)
-      throw new Refusal(`the mirrored partition ${nameOf(end)} is missing a transaction's commit or abort marker`);
+      throw new Rejection(`the mirrored partition ${nameOf(end)} is missing a transaction's commit or abort marker`);
   }
 }
 
@@ -116,7 +116,7 @@ async function lastRound(job: Job, topics: readonly LocalTopic[]): Promise<void>
       job,
       topics.map(({ name }) => name),
     );
-    if (problems.length === 0 || round === MAX_LAST_ROUNDS) return refuseProblems(problems);
+    if (problems.length === 0 || round === MAX_LAST_ROUNDS) return rejectProblems(problems);
     await sleep(job.clock, LAST_ROUND_PAUSE_MS, { signals: [job.signal] });
   }
 }
@@ -124,7 +124,7 @@ async function lastRound(job: Job, topics: readonly LocalTopic[]): Promise<void>
 async function untilCopied(job: Job, topics: readonly LocalTopic[], ends: readonly FoundOffset[]): Promise<void> {
   const wanted = new Map(ends.map((end) => [nameOf(end), end.offset]));
   await reportsWhen(job, topics, (report) => {
-    refuseFailed(report);
+    rejectFailed(report);
     return (report.endOffset ?? -1) >= wanted.get(nameOf(report))!;
   });
 }
@@ -135,9 +135,9 @@ async function untilCopied(job: Job, topics: readonly LocalTopic[], ends: readon
  */
 async function checkedEnds(job: Job, change: Switch, topics: readonly LocalTopic[]): Promise<FoundOffset[]> {
   const difference = differenceOf(job, change, topics, await sourceTopics(job));
-  if (difference !== undefined) throw new Refusal(difference);
-  refuseProblems(await splitDeadLetters(job, topics));
-  refuseProblems(
+  if (difference !== undefined) throw new Rejection(difference);
+  rejectProblems(await splitDeadLetters(job, topics));
+  rejectProblems(
     await job.following.obstacles(
       job,
       topics.map(({ name }) => name),
@@ -146,7 +146,7 @@ async function checkedEnds(job: Job, change: Switch, topics: readonly LocalTopic
   const ends = await sourceEnds(job, topics, 'read_uncommitted');
   const open = (await sourceEnds(job, topics, 'read_committed')).find(({ offset }, at) => offset < ends[at]!.offset);
   if (open !== undefined)
-    throw new Refusal(
+    throw new Rejection(
       `${nameOf(open)} has an open transaction on the source. Wait for its producer to commit or abort it. If the producer has crashed, the transaction is aborted after its transaction.timeout.ms`,
     );
   return ends;
@@ -182,8 +182,8 @@ async function splitDeadLetters(job: Job, topics: readonly LocalTopic[]): Promis
 async function sourceTopics({ source, signal, mirror }: Job) {
   const { clusterId, topics } = await source
     .retrying({ signal, timeoutMs: SOURCE_TIMEOUT_MS }, () => source.fetchMetadata(undefined))
-    .catch(refuseUnread);
-  if (clusterId !== mirror.sourceClusterId) throw new Refusal(`${mirror.from} now belongs to a different cluster`);
+    .catch(rejectUnread);
+  if (clusterId !== mirror.sourceClusterId) throw new Rejection(`${mirror.from} now belongs to a different cluster`);
   return new Map(topics.map((topic) => [topic.name ?? '', topic]));
 }
 
@@ -223,14 +223,14 @@ function sourceEnds(
     isolation,
     signal,
     timeoutMs: SOURCE_TIMEOUT_MS,
-  }).catch(refuseUnread);
+  }).catch(rejectUnread);
 }
 
-async function refuseGrowth(job: Job, from: Offset, end: FoundOffset): Promise<void> {
+async function rejectGrowth(job: Job, from: Offset, end: FoundOffset): Promise<void> {
   if (end.offset === from) return;
-  if (end.offset < from) throw new Refusal(`the source has lost records from ${nameOf(end)}`);
-  if (await hasOnlyOwnWrites(job, end, from, end.offset).catch(refuseUnread)) return;
-  throw new Refusal(`${nameOf(end)} is still receiving records on the source. Stop its producers first`);
+  if (end.offset < from) throw new Rejection(`the source has lost records from ${nameOf(end)}`);
+  if (await hasOnlyOwnWrites(job, end, from, end.offset).catch(rejectUnread)) return;
+  throw new Rejection(`${nameOf(end)} is still receiving records on the source. Stop its producers first`);
 }
 
 /**
@@ -256,16 +256,16 @@ export async function hasOnlyOwnWrites(
   return true;
 }
 
-function refuseFailed(report: PartitionReport): void {
-  if (report.state === 'failed') throw new Refusal(`mirroring of ${nameOf(report)} has failed: ${report.reason}`);
+function rejectFailed(report: PartitionReport): void {
+  if (report.state === 'failed') throw new Rejection(`mirroring of ${nameOf(report)} has failed: ${report.reason}`);
 }
 
-function refuseProblems(problems: readonly MirrorProblem[]): void {
-  if (problems.length > 0) throw new Refusal(textOfProblems(problems));
+function rejectProblems(problems: readonly MirrorProblem[]): void {
+  if (problems.length > 0) throw new Rejection(textOfProblems(problems));
 }
 
-function refuseUnread(error: unknown): never {
-  throw new Refusal(
+function rejectUnread(error: unknown): never {
+  throw new Rejection(
     `cannot read from the source: ${messageOf(error)}. Retry when the source is reachable. Fail over only if the source is lost`,
   );
 }

@@ -16,7 +16,7 @@ const POLL_MS = 100;
 const POLL_MS_PER_REPORT = 0.1;
 
 /** Rejects a promotion or failover that has not yet reached the `sealing` step. */
-export class Refusal extends Error {}
+export class Rejection extends Error {}
 
 export function isInSwitch({ topics }: Switch, name: string): boolean {
   return topics.length === 0 || matchesAny(topics, name);

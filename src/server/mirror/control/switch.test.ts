@@ -64,7 +64,7 @@ async function mirrored(features = [MIRROR_FEATURE]) {
     store,
     mirror,
     job,
-    refusal: () => topicPolicy(TOPIC, topicConfigsOf(site.image, TOPIC)).writeRefusal,
+    refusal: () => topicPolicy(TOPIC, topicConfigsOf(site.image, TOPIC)).writeRejection,
   };
 }
 

@@ -9,10 +9,10 @@ import type { Switch, TopicOrigin, TopicPhase } from '../../config/mirrors.ts';
 import type { LocalTopic, PartitionReport, TopicChange } from '../parts.ts';
 import type { Job } from './job.ts';
 import { confirmPromotion, drain } from './promotion.ts';
-import { byPartition, pauseAfter, Refusal, silentBroker, topicsOfSwitch, whyNotNow } from './switch-topics.ts';
+import { byPartition, pauseAfter, Rejection, silentBroker, topicsOfSwitch, whyNotNow } from './switch-topics.ts';
 import { outcomeOf } from './views.ts';
 
-const MAX_REFUSAL_LENGTH = 1000;
+const MAX_REJECTION_LENGTH = 1000;
 /** After this timeout, the `sealing` step reports what it is waiting for and restarts. */
 const MAX_SEAL_WAIT_MS = 3000;
 
@@ -23,8 +23,8 @@ export async function runStep(job: Job): Promise<void> {
   try {
     next = { ...change, step: await workOn(job, change) };
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    next = { ...change, step: 'refused', refusal: error.message.slice(0, MAX_REFUSAL_LENGTH) };
+    if (!(error instanceof Rejection)) throw error;
+    next = { ...change, step: 'refused', refusal: error.message.slice(0, MAX_REJECTION_LENGTH) };
   }
   job.signal.throwIfAborted();
   await store.save(mirror, { switch: next, isFinished: next.step === 'done' && store.topicsOf(mirror).length === 0 });
@@ -40,10 +40,10 @@ function workOn(job: Job, change: Switch): Promise<Switch['step']> {
   if (change.step === 'sealing') return seal(job, change);
   if (change.step === 'opening') return open(job);
   const why = whyNotNow(job, job.mirror, change);
-  if (why !== undefined) throw new Refusal(why);
+  if (why !== undefined) throw new Rejection(why);
   if (change.kind === 'failover') return stop(job, change);
   const giveUp = (): never => {
-    throw new Refusal(
+    throw new Rejection(
       `timed out in the ${change.step} step. To check the lag, run: sluice mirrors describe ${job.mirror.name}`,
     );
   };

@@ -60,6 +60,10 @@ export function sealAgain(partition: Partition): boolean {
   return open.length === 0;
 }
 
-function localError({ topic, partition }: Partition, refusal: { errorCode: number; message: string }): Error {
-  return brokerError(refusal.errorCode, `the mirrored partition ${partitionName(topic, partition)}`, refusal.message);
+function localError({ topic, partition }: Partition, rejection: { errorCode: number; message: string }): Error {
+  return brokerError(
+    rejection.errorCode,
+    `the mirrored partition ${partitionName(topic, partition)}`,
+    rejection.message,
+  );
 }

@@ -85,7 +85,7 @@ export class Following {
     const ofTopics = [...scope.topics.values()].flatMap((topic) => partitionDifference(topic, source));
     const ofGroups = await attempt(job, 'groups', async () => [
       ...(await groupObstacles(scope)),
-      ...((await this.#rounds.get(job.mirror.name)?.groups.refusals(scope)) ?? []),
+      ...((await this.#rounds.get(job.mirror.name)?.groups.rejections(scope)) ?? []),
     ]);
     return [...ofTopics, ...ofGroups];
   }

@@ -105,7 +105,7 @@ export function noteIfAhead(scope: GroupScope, group: ListedGroup, positions: Po
 /**
  * Ignores share groups: their offsets advance without workers when records expire, so their last activity is unknown.
  */
-export async function refusalIfAhead(scope: GroupScope, own: ListedGroup, use: LastUse): Promise<MirrorProblem[]> {
+export async function rejectionIfAhead(scope: GroupScope, own: ListedGroup, use: LastUse): Promise<MirrorProblem[]> {
   if (mayHaveMembers(own) || isShareGroup(own)) return [];
   const positions = await readPositions(scope, own);
   const topics = use.atSource(positions.here);

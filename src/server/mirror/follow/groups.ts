@@ -16,7 +16,7 @@ import {
   mayHaveMembers,
   titleOf,
 } from './group-scope.ts';
-import { LastUse, noteIfAhead, readPositions, refusalIfAhead } from './groups-ahead.ts';
+import { LastUse, noteIfAhead, readPositions, rejectionIfAhead } from './groups-ahead.ts';
 import { attemptEach, hasCode, hashOf, isDenied, type Problems } from './problems.ts';
 import { copyGroupConfigs, copyProgress, followDeletedProgress, readProgress } from './share-groups.ts';
 import { CommitRhythm } from './source-commits.ts';
@@ -110,11 +110,11 @@ export class GroupCopier {
   }
 
   /** The groups that are ahead of the source but were last active there. They block promotion. */
-  async refusals(scope: GroupScope): Promise<Problems> {
+  async rejections(scope: GroupScope): Promise<Problems> {
     if (this.#uses.size === 0) return [];
     const { groups } = await groupsOf(scope.job, scope.job.local);
     const watched = [...this.#uses].flatMap(([id, use]) => (groups.has(id) ? [{ id, use }] : []));
-    return attemptEach(scope.job, watched, titleOf, ({ id, use }) => refusalIfAhead(scope, groups.get(id)!, use));
+    return attemptEach(scope.job, watched, titleOf, ({ id, use }) => rejectionIfAhead(scope, groups.get(id)!, use));
   }
 
   nextCommitDueMs(id: string): number {

@@ -57,7 +57,7 @@ export class Planner {
       [...wanted].filter(([, { isUntiered }]) => isUntiered).map(([name]) => name),
     );
     const created = missing.map(({ name }) => name).filter((name) => wanted.has(name));
-    const refused = await attemptEach(job, created, String, async (name) => {
+    const rejected = await attemptEach(job, created, String, async (name) => {
       const topic = newTopic(job, source.get(name)!, wanted.get(name)!, defaultReplicas);
       return failuresOf(await createTopics(job.local, [topic], { signal: job.signal, validateOnly: true }));
     });
@@ -73,7 +73,7 @@ export class Planner {
       schemas: job.mirror.schemas,
       tails: [],
       missingRights: [...this.#missingRights, ...denied],
-      conflicts: [...conflicts, ...failed, ...refused, ...ofSettings, ...ofSchemas, ...ofAcls],
+      conflicts: [...conflicts, ...failed, ...rejected, ...ofSettings, ...ofSchemas, ...ofAcls],
       notes: this.#notes,
     };
   }

@@ -48,8 +48,8 @@ export async function findFork(job: MirrorJob, topic: LocalTopic): Promise<Fork>
   job.source.forgetTopic(name);
   const { id: sourceTopicId, partitions } = await job.source.topic(name, { signal });
   const configs = await configsOf(job.local, name, signal);
-  const refusal = topic.state === undefined ? topicPolicy(name, configs).writeRefusal : undefined;
-  if (refusal !== undefined) throw conflict(refusal.message, `Exclude the topic with --exclude ${name}.`);
+  const rejection = topic.state === undefined ? topicPolicy(name, configs).writeRejection : undefined;
+  if (rejection !== undefined) throw conflict(rejection.message, `Exclude the topic with --exclude ${name}.`);
   if (topic.partitions > Math.min(partitions.length, MAX_MIRRORED_PARTITIONS)) {
     throw conflict(
       `the topic has ${topic.partitions} partitions on this cluster, and ${partitions.length} on the source`,

@@ -56,16 +56,16 @@ export function openSource(
     return open({ mechanism: 'OAUTHBEARER', token: mskTokenSource(region, keys, search) });
   }
   if (accessKeyId || secretAccessKey || sessionToken)
-    throw refusal('an access key requires both an access key ID and a secret access key');
+    throw rejection('an access key requires both an access key ID and a secret access key');
   // A token is valid for any cluster in the region, so a token for the broker's own role must only be sent to AWS.
   if (!tls || tls.ca || tls.checksHostName === false)
-    throw refusal(
+    throw rejection(
       "the brokers' own AWS credentials require TLS with the default CAs (no truststore) and host name verification",
     );
   const token = mskTokenSource(region, undefined, search);
   const cluster: Cluster = open({ mechanism: 'OAUTHBEARER', token }, async (options) => {
     if (mskRegionOf(options.host) === region) return dependencies.connect(options);
-    throw refusal(
+    throw rejection(
       `the brokers' own AWS credentials can only be used with Amazon MSK in ${region}, not with ${options.host}`,
     );
   });
@@ -94,6 +94,6 @@ function tlsOptions({ ca, cert, key, passphrase, checksHostName }: NonNullable<M
   };
 }
 
-function refusal(message: string): SluiceError {
+function rejection(message: string): SluiceError {
   return new SluiceError('INVALID_OPTION', message, { remedy: KEYS_REMEDY });
 }

@@ -7,7 +7,7 @@ import type { BrokerId, LeaderEpoch } from '../../../common/base/units.ts';
 import type { NodeAnswer } from '../../metadata/quorums/raft/ask-node.ts';
 import type { StoredLog } from '../../metadata/quorums/raft/stored-log.ts';
 import { directoryConflict, type MetaProperties } from '../../storage/directories/meta-properties.ts';
-import * as refusals from './refusals.ts';
+import * as startupErrors from './startup-errors.ts';
 
 export interface NodeSettings {
   readonly nodeId: BrokerId;
@@ -71,27 +71,27 @@ export function decideIdentity(
   answers?: readonly Answer[],
 ): Identity {
   const home = directories.find(({ isForMetadata }) => isForMetadata)!;
-  if (home.failure !== undefined) return refuse(refusals.unreadableMetadata(home.path, home.failure));
+  if (home.failure !== undefined) return reject(startupErrors.unreadableMetadata(home.path, home.failure));
   const clusterId = node.zooKeeper?.clusterId ?? clusterIdOf(directories);
   const conflict = directoryConflict(directories, { nodeId: node.nodeId, clusterId });
-  if (conflict !== undefined) return refuse(conflict);
+  if (conflict !== undefined) return reject(conflict);
   const log = home.metadataLog;
   if (log !== undefined && clusterId !== undefined) return continueWith(log, node, clusterId);
-  if (log?.hasRecords === true) return refuse(refusals.unknownCluster(home.path));
+  if (log?.hasRecords === true) return reject(startupErrors.unknownCluster(home.path));
   if (!node.isController) return observe(clusterId, answers);
   const elsewhere = directories.find((each) => each !== home && each.metadataLog?.hasRecords === true);
-  if (elsewhere !== undefined) return refuse(refusals.misplacedMetadata(elsewhere.path, home.path));
+  if (elsewhere !== undefined) return reject(startupErrors.misplacedMetadata(elsewhere.path, home.path));
   const used = directories.find(({ isUsed }) => isUsed);
   const isFormatted = home.isFormatted && home.properties !== undefined && used === undefined;
   if (node.otherController !== undefined && !(isFormatted && node.hasControllerListener)) {
-    return refuse(refusals.notOwnAddress(node.otherController));
+    return reject(startupErrors.notOwnAddress(node.otherController));
   }
   if (isFormatted) return { kind: 'found', clusterId };
   const mayBeNew =
     node.zooKeeper === undefined ? clusterId === undefined && used === undefined : !node.zooKeeper.hasMigrated;
   const failed = directories.find(({ failure }) => failure !== undefined);
   if (failed !== undefined && (clusterId === undefined || isAlone(node))) {
-    return refuse(refusals.unknownContent(failed.path, failed.failure!));
+    return reject(startupErrors.unknownContent(failed.path, failed.failure!));
   }
   if (isAlone(node)) return foundAlone(node, directories, { clusterId, mayBeNew });
   const start = { node, clusterId, mayBeNew, keepsDirectoryId: home.properties?.directoryId !== undefined };
@@ -108,7 +108,7 @@ export function isAlone({ nodeId, voters }: NodeSettings): boolean {
   return voters.length === 1 && voters[0] === nodeId;
 }
 
-function refuse(error: SluiceError): Identity {
+function reject(error: SluiceError): Identity {
   return { kind: 'refuse', error };
 }
 
@@ -121,23 +121,25 @@ function continueWith({ loggedVoters, formerVoters }: StoredLog, node: NodeSetti
     // The migration can happen at any moment. Mistyped voters would then be permanent, and the correct ones rejected.
     const former = formerVoters ?? [];
     const isChanged = former.includes(node.nodeId) && node.voters.length > 0 && !differInOne(former, node.voters);
-    return isChanged ? refuse(refusals.votersChangedBeforeMove(former, node.voters)) : member;
+    return isChanged ? reject(startupErrors.votersChangedBeforeMove(former, node.voters)) : member;
   }
   if (!node.isController) {
     // As an observer, a former voter would store the mistyped voters and then reject the correct ones.
     const former = loggedVoters === undefined ? (formerVoters ?? []) : [];
     const wasVoter = former.length > 1 && former.includes(node.nodeId) && node.voters.length > 0;
-    return wasVoter && !differInOne(former, node.voters) ? refuse(refusals.votersChanged(former, node.voters)) : member;
+    return wasVoter && !differInOne(former, node.voters)
+      ? reject(startupErrors.votersChanged(former, node.voters))
+      : member;
   }
   const known = loggedVoters?.map(({ id }) => id) ?? formerVoters;
   const wasAlone = known === undefined || (known.length === 1 && known[0] === node.nodeId);
   // The last voter of a dynamic quorum may still name the controller that it has replaced.
   const isDynamic = loggedVoters !== undefined && node.hasControllerListener;
   if (node.otherController !== undefined && wasAlone && !isDynamic)
-    return refuse(refusals.notOwnAddress(node.otherController));
+    return reject(startupErrors.notOwnAddress(node.otherController));
   if (known === undefined) return member;
   if (!wasAlone && (!node.hasControllerListener || (isAlone(node) && known.length === 0))) {
-    return refuse(refusals.votersNotNamed(known));
+    return reject(startupErrors.votersNotNamed(known));
   }
   // A broker that has been reconfigured as a controller has the voters in its copy of the log.
   const isMissing = node.voters.includes(node.nodeId) && !known.includes(node.nodeId);
@@ -145,8 +147,9 @@ function continueWith({ loggedVoters, formerVoters }: StoredLog, node: NodeSetti
   if (known.length === 0) return member;
   const onlyVoter = onlyVoterOf(known, node);
   if (onlyVoter !== undefined) return { ...member, onlyVoter, asksToVote: onlyVoter !== node.nodeId };
-  if (node.voters.length === 0) return known.includes(node.nodeId) ? refuse(refusals.votersAreFixed(known)) : member;
-  return differInOne(known, node.voters) ? member : refuse(refusals.votersChanged(known, node.voters));
+  if (node.voters.length === 0)
+    return known.includes(node.nodeId) ? reject(startupErrors.votersAreFixed(known)) : member;
+  return differInOne(known, node.voters) ? member : reject(startupErrors.votersChanged(known, node.voters));
 }
 
 /** The majorities of two sets of voters always overlap only if the sets differ in at most one voter. */
@@ -164,7 +167,7 @@ function onlyVoterOf(known: readonly BrokerId[], node: NodeSettings): BrokerId |
 /** An observer loses nothing if its log is lost. It needs only its cluster ID. */
 function observe(known: string | undefined, answers: readonly Answer[] = []): Identity {
   const ids = known === undefined ? clusterIdsIn(answers) : [known];
-  if (ids.length > 1) return refuse(refusals.differentClusters(ids));
+  if (ids.length > 1) return reject(startupErrors.differentClusters(ids));
   const [clusterId] = ids;
   if (clusterId === undefined) return { kind: 'ask', isEmpty: false, reason: 'no member' };
   return { kind: 'join', clusterId, onlyVoter: undefined, asksToVote: false };
@@ -187,7 +190,7 @@ function foundAlone(
   const hasStoredNothing = node.isBroker && used === undefined && node.zooKeeper === undefined;
   if (!mayBeNew && !hasStoredNothing) {
     const witness = used ?? directories.find(({ properties }) => properties !== undefined) ?? home;
-    return refuse(refusals.missingMetadata(home.path, witness.path));
+    return reject(startupErrors.missingMetadata(home.path, witness.path));
   }
   return { kind: 'found', clusterId };
 }
@@ -210,7 +213,7 @@ function startWithoutLog(start: StartWithoutLog, answers: readonly Answer[] | un
   const wait = (reason: WaitReason): Identity => ({ kind: 'ask', isEmpty: mayBeNew, reason });
   const members = (answers ?? []).filter((answer) => answer.kind === 'member');
   const ids = [...new Set([start.clusterId, ...clusterIdsIn(members)].filter((id) => id !== undefined))];
-  if (ids.length > 1) return refuse(refusals.differentClusters(ids));
+  if (ids.length > 1) return reject(startupErrors.differentClusters(ids));
   if (members.some(({ epoch }) => epoch > 0)) {
     return restore(start, ids[0]!, answers!) ?? wait('lost metadata');
   }

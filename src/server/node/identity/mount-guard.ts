@@ -14,7 +14,7 @@ import { readMetaProperties } from '../../storage/directories/meta-properties.ts
 import { makeDurableDirectory } from '../../system/files/durable-directory.ts';
 import { missingMountPoint, placeInVolume } from '../../system/files/mounts.ts';
 import { nodeDirectories } from './node-directories.ts';
-import { notMounted } from './refusals.ts';
+import { notMounted } from './startup-errors.ts';
 
 /**
  * Followed by a path. Every controller, including Kafka's, stores supported features. The maximum level is the depth
@@ -94,14 +94,14 @@ export class MountGuard {
     }
   }
 
-  #refuse(path: string, evidence: string): void {
+  #reject(path: string, evidence: string): void {
     if (!this.#accepted.includes(path)) throw notMounted(path, evidence);
   }
 
   #checkFstab(path: string): void {
     const mountPoint = missingMountPoint(path, this.#fileSystem);
     if (mountPoint === undefined || UNGUARDED_MOUNT_POINTS.includes(mountPoint)) return;
-    this.#refuse(path, `/etc/fstab has a volume for ${mountPoint}`);
+    this.#reject(path, `/etc/fstab has a volume for ${mountPoint}`);
   }
 
   #checkDepth(path: string, formerDepth: number, { hasSameId }: { readonly hasSameId: boolean }): void {
@@ -111,7 +111,7 @@ export class MountGuard {
     // With the same ID, the directory was either moved here or is the old copy left under the mount point when the data
     // moved to its own disk.
     if (hasSameId) this.#checkFstab(path);
-    else this.#refuse(path, HAD_A_VOLUME);
+    else this.#reject(path, HAD_A_VOLUME);
   }
 
   #guardedDepth(path: string): number | undefined {

@@ -17,7 +17,7 @@ import { parsePartitionDirectory } from '../../storage/log/log-files.ts';
 import { INCARNATIONS_FILE } from '../../storage/recovery/incarnations.ts';
 import { makeDurableDirectory } from '../../system/files/durable-directory.ts';
 import type { DirectoryState } from './identity.ts';
-import { unreadableMetadata } from './refusals.ts';
+import { unreadableMetadata } from './startup-errors.ts';
 
 /** The directory that contains `__cluster_metadata-0`. */
 export function metadataDirectory(config: BrokerConfig): string {

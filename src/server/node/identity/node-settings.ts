@@ -38,7 +38,7 @@ export async function quorumSettings(config: BrokerConfig): Promise<QuorumSettin
   if (!result.ok) throw new SluiceError('INVALID_CONFIG', result.error);
   const { choice } = result;
   if (choice.kind === 'quorum') {
-    refuseForeignAddress(config, choice.voters);
+    rejectForeignAddress(config, choice.voters);
     return settingsOf(config, choice);
   }
   if (choice.kind === 'other') {
@@ -59,7 +59,7 @@ export async function quorumSettings(config: BrokerConfig): Promise<QuorumSettin
  * Rejects a listener address that belongs to another voter, as happens when a config file is copied and only
  * `listeners` is changed.
  */
-function refuseForeignAddress(config: BrokerConfig, voters: readonly ConfiguredVoter[]): void {
+function rejectForeignAddress(config: BrokerConfig, voters: readonly ConfiguredVoter[]): void {
   const nodeId = nodeIdOf(config);
   const own = endpointsOf(controllerListeners(config));
   const voter = voters.find(({ host, port }) => own.some((each) => each.host === host && each.port === port));

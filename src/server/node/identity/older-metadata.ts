@@ -7,7 +7,7 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { Log } from '../../storage/log/log.ts';
-import { olderMetadata } from './refusals.ts';
+import { olderMetadata } from './startup-errors.ts';
 
 /** Ten thousand blocks. IDs further ahead come from a restore or were invented by a client. */
 const MAX_FORGOTTEN_IDS = 10_000_000;
@@ -22,7 +22,7 @@ export interface StoredBroker {
 }
 
 /** Throws SluiceError METADATA_MISSING. */
-export function refuseOlderMetadata(config: BrokerConfig, image: MetadataImage, broker: StoredBroker): void {
+export function rejectOlderMetadata(config: BrokerConfig, image: MetadataImage, broker: StoredBroker): void {
   if (config.get('sluice.older.metadata.accept')) return;
   const strays = [...broker.logs].filter((log) => isStrayLog(log, broker.brokerId, image));
   // The epoch of a registration is its offset in the metadata log.

@@ -19,7 +19,7 @@ const OPTIONS = { timeoutMs: 1000 };
  * Rejects with SluiceError BROKER_ID_IN_USE if this node of this cluster responds at one of the addresses. Call it before the
  * listener with that address opens.
  */
-export async function refuseRunningTwin(
+export async function rejectRunningTwin(
   node: { readonly clusterId: string; readonly nodeId: BrokerId },
   addresses: readonly Address[],
   nodes: Pick<Nodes<Address>, 'connect'>,

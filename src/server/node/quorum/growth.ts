@@ -10,7 +10,7 @@ import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { NodeAnswer } from '../../metadata/quorums/raft/ask-node.ts';
 import { OWN_KRAFT_VERSIONS } from '../../metadata/quorums/raft/leadership.ts';
 import type { RaftQuorum } from '../../metadata/quorums/raft/raft-quorum.ts';
-import { differentClusters } from '../identity/refusals.ts';
+import { differentClusters } from '../identity/startup-errors.ts';
 
 export interface Growth {
   readonly clusterId: string;

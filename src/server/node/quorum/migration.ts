@@ -9,7 +9,7 @@ import { isStartCancelled } from '../lifecycle.ts';
 import type { NodeContext } from '../node-context.ts';
 import { type NodeQuorum, registerThrough } from './node-quorum.ts';
 import { createRaftQuorum, joinRaft } from './raft.ts';
-import { refuseCopy } from './zookeeper.ts';
+import { rejectCopy } from './zookeeper.ts';
 
 export function migratingQuorum(zooKeeper: ZooKeeperQuorum, settings: QuorumSettings, node: NodeContext): NodeQuorum {
   const { staticConfig: config, nodeId, directories } = node;
@@ -27,7 +27,7 @@ export function migratingQuorum(zooKeeper: ZooKeeperQuorum, settings: QuorumSett
   const join = async (listen: () => Promise<void>): Promise<void> => {
     const states = directories.lock({ withMetadata: true });
     const clusterId = await zooKeeper.clusterId(clusterIdOf(states));
-    await refuseCopy(zooKeeper, clusterId, node);
+    await rejectCopy(zooKeeper, clusterId, node);
     const directoryId = directories.assignLogs(clusterId);
     const inZooKeeper = {
       clusterId,

@@ -23,7 +23,7 @@ import type { Voter, VoterSet } from '../../metadata/quorums/raft/voters.ts';
 import { controllerUnreachable, type DecidedIdentity, findIdentity } from '../identity/find-identity.ts';
 import { type DirectoryState, decideIdentity, isAlone } from '../identity/identity.ts';
 import type { QuorumSettings } from '../identity/node-settings.ts';
-import { refuseRunningTwin } from '../identity/running-twin.ts';
+import { rejectRunningTwin } from '../identity/running-twin.ts';
 import type { NodeContext } from '../node-context.ts';
 import { startGrowing } from './growth.ts';
 import { bootstrapRecords, type NodeQuorum, registerThrough } from './node-quorum.ts';
@@ -142,7 +142,7 @@ export async function joinRaft(joining: RaftJoin, node: NodeContext): Promise<vo
     settings.node.isController &&
     (logged ?? settings.voters).some(({ id }) => id !== nodeId)
   ) {
-    await refuseRunningTwin({ clusterId, nodeId }, twinAddresses(settings, logged ?? []), nodes.controllers);
+    await rejectRunningTwin({ clusterId, nodeId }, twinAddresses(settings, logged ?? []), nodes.controllers);
     lifecycle.check();
   }
   const onlyVoter = identity.kind === 'found' ? undefined : identity.onlyVoter;

@@ -5,7 +5,7 @@ import { interBrokerListener } from '../../config/listeners.ts';
 import type { zooKeeperOptions } from '../../metadata/quorums/zookeeper/quorum-options.ts';
 import { ZooKeeperQuorum } from '../../metadata/quorums/zookeeper/zookeeper-quorum.ts';
 import { clusterIdOf } from '../identity/identity.ts';
-import { refuseRunningTwin } from '../identity/running-twin.ts';
+import { rejectRunningTwin } from '../identity/running-twin.ts';
 import type { NodeContext } from '../node-context.ts';
 import { bootstrapRecords, type NodeQuorum } from './node-quorum.ts';
 
@@ -37,10 +37,10 @@ export function createZooKeeperQuorum(
  * A clone has the original's directory IDs, so it would mistake the original's znodes for those of its own previous
  * run.
  */
-export async function refuseCopy(quorum: ZooKeeperQuorum, clusterId: string, node: NodeContext): Promise<void> {
+export async function rejectCopy(quorum: ZooKeeperQuorum, clusterId: string, node: NodeContext): Promise<void> {
   const address = await quorum.registeredAddress();
   if (address !== undefined)
-    await refuseRunningTwin({ clusterId, nodeId: node.nodeId }, [address], node.nodes.brokerAddresses);
+    await rejectRunningTwin({ clusterId, nodeId: node.nodeId }, [address], node.nodes.brokerAddresses);
   node.lifecycle.check();
 }
 
@@ -52,7 +52,7 @@ export function zooKeeperQuorum(quorum: ZooKeeperQuorum, node: NodeContext): Nod
     join: async () => {
       // ZooKeeper has the metadata, so it decides whether the directories belong to its cluster.
       const clusterId = await quorum.clusterId(clusterIdOf(directories.lock({ withMetadata: false })));
-      await refuseCopy(quorum, clusterId, node);
+      await rejectCopy(quorum, clusterId, node);
       await quorum.start(directories.assignLogs(clusterId));
     },
     isController: false,

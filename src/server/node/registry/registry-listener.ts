@@ -96,7 +96,7 @@ class RegistryRequests {
 
   async #serve(exchange: Exchange): Promise<void> {
     const { servingGate, auditLog } = this.#services;
-    this.#refusePages(exchange);
+    this.#rejectPages(exchange);
     // Its users and ACLs may be out of date.
     if (!servingGate.isOpen)
       throw new RegistryError(
@@ -119,7 +119,7 @@ class RegistryRequests {
    * the user's password or certificate. With DNS rebinding, a page can read without these headers, but Host still
    * carries its name.
    */
-  #refusePages({ request: { headers }, isLocalListener }: Exchange): void {
+  #rejectPages({ request: { headers }, isLocalListener }: Exchange): void {
     if (headers.origin !== undefined || (headers['sec-fetch-site'] ?? 'none') !== 'none')
       throw new RegistryError(RegistryCode.forbidden, 'Web pages cannot use the schema registry.');
     if (!isLocalListener || this.#requiresAuthentication) return;

@@ -138,11 +138,11 @@ async function ask(
   stallTimeoutMs = SERVICE_TIMEOUT_MS,
 ): Promise<string> {
   const response = await connections.exchange({ ...request, signal, stallTimeoutMs });
-  if (response.status !== 200) throw refusal(source, response);
+  if (response.status !== 200) throw rejection(source, response);
   return response.text;
 }
 
-function refusal(source: string, { status, text }: HttpResponse): Error {
+function rejection(source: string, { status, text }: HttpResponse): Error {
   const code = textOf(text, 'Code') ?? '';
   const message = clipText(`${source} responded with ${status} ${code} ${textOf(text, 'Message') ?? ''}`.trim());
   if (status >= 500 || status === 429 || /Throttling|IDPCommunicationError/.test(code))

@@ -69,19 +69,19 @@ async function fromProfile(context: CredentialContext, name: string, depth: numb
   const keys = keysOf(`the AWS profile ${name}`, (setting) => profile.get(setting));
   // A source profile's keys take precedence over its role, so a profile can be its own source.
   if (keys !== undefined && depth > 0) return keys;
-  const refuse = (setting: string): Error =>
+  const reject = (setting: string): Error =>
     storeMisconfigured(
       `the AWS profile ${name} uses ${setting}, which is not supported`,
       `Use another profile with: credential_process = aws configure export-credentials --profile ${name}`,
     );
   if (profile.has('role_arn')) {
-    if (profile.has('mfa_serial')) throw refuse('mfa_serial');
+    if (profile.has('mfa_serial')) throw reject('mfa_serial');
     return fromRole(context, name, profile, depth);
   }
   const command = profile.get('credential_process');
   if (keys !== undefined || command !== undefined) return keys ?? processCredentials(context, command!);
   const login = LOGIN_SETTINGS.find((setting) => profile.has(setting));
-  if (login !== undefined) throw refuse(login);
+  if (login !== undefined) throw reject(login);
   return undefined;
 }
 

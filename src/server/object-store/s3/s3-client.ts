@@ -11,7 +11,7 @@ import { type Credentials, signRequest } from '../credentials/sign-request.ts';
 import { HttpConnections, parseHttpUrl, type StoreRequest } from '../http-exchange.ts';
 import { storeMisconfigured } from '../object-store.ts';
 import type { WriteSettings } from './object-headers.ts';
-import { type Action, errorCodeOf, expectedRegion, failureOf, isRegion, refusesCredentials } from './s3-errors.ts';
+import { type Action, errorCodeOf, expectedRegion, failureOf, isRegion, rejectsCredentials } from './s3-errors.ts';
 
 export interface S3Options extends WriteSettings {
   readonly endpoint?: string | undefined;
@@ -123,9 +123,9 @@ export class S3Client {
     if (response.status < 300 && !response.text.includes('<Error>')) return response;
     const rightRegion = session.learnsRegion ? expectedRegion(response, region) : undefined;
     if (rightRegion !== undefined) session.address = { ...session.address, region: rightRegion };
-    const isRefused = refusesCredentials(response);
-    if (isRefused) session.credentials.forget(credentials);
-    if (!isCorrected && (rightRegion !== undefined || isRefused)) return this.sendOnce(request, true);
+    const isRejected = rejectsCredentials(response);
+    if (isRejected) session.credentials.forget(credentials);
+    if (!isCorrected && (rightRegion !== undefined || isRejected)) return this.sendOnce(request, true);
     if (request.accepts?.(response.status, errorCodeOf(response))) return response;
     const subject = `s3://${bucket}/${key ?? query?.prefix ?? ''}`;
     throw failureOf(response, { action, subject, bucket, region, origin: url.origin, nowMs: clock.wallMs() });

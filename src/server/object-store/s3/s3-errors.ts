@@ -43,7 +43,7 @@ export function errorCodeOf({ text }: HttpResponse): string {
  * Whether fresh credentials may help. A credentials file may have changed, and some stores have no specific code for
  * expired credentials.
  */
-export function refusesCredentials(response: HttpResponse): boolean {
+export function rejectsCredentials(response: HttpResponse): boolean {
   return hasExpired(response) || WRONG_KEY.test(response.text);
 }
 

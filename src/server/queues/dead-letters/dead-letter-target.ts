@@ -36,28 +36,28 @@ export function findTarget(
   const prefix = broker.get('errors.deadletterqueue.topic.name.prefix') ?? '';
   if (topic.startsWith('__') || !topic.startsWith(prefix)) {
     const rule = topic.startsWith('__') ? 'must not begin with __' : `must begin with ${prefix}`;
-    return refused(`the topic name ${rule}. Change the group's errors.deadletterqueue.topic.name.`);
+    return rejected(`the topic name ${rule}. Change the group's errors.deadletterqueue.topic.name.`);
   }
   const found = image.topics.byName.get(topic);
   if (found === undefined) {
     if (broker.get('errors.deadletterqueue.auto.create.topics.enable')) return { kind: 'create' };
-    return refused(`the topic does not exist. Create it with ${ENABLE_CONFIG}=true.`);
+    return rejected(`the topic does not exist. Create it with ${ENABLE_CONFIG}=true.`);
   }
   const config = resolveTopicConfig(broker, topicConfigsOf(image, topic));
   if (!config.get(ENABLE_CONFIG))
-    return refused(`the topic is not enabled for dead letters. Set ${ENABLE_CONFIG}=true on the topic.`);
+    return rejected(`the topic is not enabled for dead letters. Set ${ENABLE_CONFIG}=true on the topic.`);
   if (config.get('cleanup.policy').includes('compact')) {
-    return refused('compaction would delete dead letters. Set cleanup.policy=delete for the topic.');
+    return rejected('compaction would delete dead letters. Set cleanup.policy=delete for the topic.');
   }
   if (schemaDemandsOf(config).length > 0) {
-    return refused(
+    return rejected(
       'the topic requires a schema, which dead letters may not match. Disable schema validation on the topic.',
     );
   }
   const partition = sourcePartition % found.partitions.length;
   const { leader } = found.partitions[partition]!;
   if (leader === NO_LEADER)
-    return refused(`partition ${partition} has no leader. Run "sluice doctor" to find out why.`);
+    return rejected(`partition ${partition} has no leader. Run "sluice doctor" to find out why.`);
   return {
     kind: 'partition',
     topic,
@@ -69,6 +69,6 @@ export function findTarget(
   };
 }
 
-function refused(problem: string): TargetDecision {
+function rejected(problem: string): TargetDecision {
   return { kind: 'refused', problem };
 }

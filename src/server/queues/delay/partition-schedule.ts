@@ -198,7 +198,7 @@ export class PartitionSchedule {
    */
   #mayDeliver(nowMs: Timestamp): boolean {
     const { leadership, log } = this.#partition;
-    if (leadership === undefined || log.config.policy.writeRefusal !== undefined || !this.#hasBasis()) return false;
+    if (leadership === undefined || log.config.policy.writeRejection !== undefined || !this.#hasBasis()) return false;
     const { endOffset, progress } = this.#index;
     if (endOffset < leadership.epochStartOffset || endOffset < Math.min(this.#appendedTo, log.nextOffset)) return false;
     return progress.filter(({ dueMs }) => dueMs > nowMs).length < MAX_FUTURE_ROUNDS;

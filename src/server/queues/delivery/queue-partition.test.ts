@@ -8,7 +8,7 @@ import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { withDirectory } from '../../storage/log/log.test-support.ts';
-import { refuseAppend } from '../../storage/log/prepare-append.ts';
+import { rejectAppend } from '../../storage/log/prepare-append.ts';
 import { TestQuota } from '../byte-quota.test-support.ts';
 import { AcknowledgeType } from '../group-partition/acknowledgement-batches.ts';
 import { type Job, LOCK_MS, TestQueue } from '../test-queue.test-support.ts';
@@ -142,8 +142,8 @@ describe('job selection', () => {
         queue.add(['old']);
         queue.add(['new']);
         await queue.settle();
-        const refusal = { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR, message: 'away', isPending } as const;
-        source.reader.readRecords = (offset, options) => (offset === nextOffset ? refusal : read(offset, options));
+        const rejection = { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR, message: 'away', isPending } as const;
+        source.reader.readRecords = (offset, options) => (offset === nextOffset ? rejection : read(offset, options));
         if (isPending) assert.deepEqual(await queue.fetch('w'), []);
         await queue.advance(500);
         assert.deepEqual(valuesOf(await queue.fetch('w', { maxRecords: 1 })), ['new']);
@@ -401,7 +401,7 @@ it('redelivers no jobs while the disk is full, and keeps the ledger open for ret
     queue.add(['a']);
     const jobs = await queue.fetch('m');
     Object.defineProperty(source.log.space, 'isFull', { value: true, configurable: true });
-    const append = t.mock.method(source, 'append', () => refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'full'));
+    const append = t.mock.method(source, 'append', () => rejectAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'full'));
     assert.deepEqual(await queue.acknowledge('m', jobs, accept), [ErrorCode.NOT_LEADER_OR_FOLLOWER]);
     for (let second = 0; second < 3; second++) {
       await queue.advance(1000);

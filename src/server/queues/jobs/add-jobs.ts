@@ -9,7 +9,7 @@ import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import { jobHeadersOf } from '../../../common/records/job-headers.ts';
 import { openRecords, readRecords } from '../../../common/records/reader.ts';
 import { ALL_REPLICAS } from '../../replication/leader/acknowledgements.ts';
-import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
+import { type AppendRejected, rejectAppend } from '../../storage/log/prepare-append.ts';
 import { hashId } from './id-index.ts';
 import type { JobLedger } from './job-ledger.ts';
 import { JobReader } from './job-reader.ts';
@@ -37,17 +37,17 @@ interface SentJob {
 
 /** Unindexed IDs can accumulate, because an open transaction blocks the indexing of later jobs. */
 const MAX_UNINDEXED_IDS = 100_000;
-export const FULL: AppendRefused = refuseAppend(
+export const FULL: AppendRejected = rejectAppend(
   ErrorCode.POLICY_VIOLATION,
   "the queue is full: it has reached sluice.queue.max.jobs or the broker's memory limit",
 );
-export const BEHIND: AppendRefused = refuseAppend(
+export const BEHIND: AppendRejected = rejectAppend(
   ErrorCode.LEADER_NOT_AVAILABLE,
   'the leader is still indexing job IDs',
 );
 
 /** The result is valid only once the ledger has committed. */
-export function addJobs(ledger: JobLedger, { records, probeIds, retryAgeMs }: NewJobs): AddedJob[] | AppendRefused {
+export function addJobs(ledger: JobLedger, { records, probeIds, retryAgeMs }: NewJobs): AddedJob[] | AppendRejected {
   const { source, state, unindexedIds } = ledger;
   // Write pending changes first, so that in every log prefix a job finishes before its ID is reused.
   ledger.writer.writePending();
@@ -134,17 +134,17 @@ function duplicateFinder(
   };
 }
 
-function jobsIn(records: Buffer): SentJob[] | AppendRefused {
+function jobsIn(records: Buffer): SentJob[] | AppendRejected {
   if (
     records.length === 0 ||
     wholeBatchBytes(records, 0) !== records.length ||
     batch.magic(records, 0) !== batch.MAGIC_V2 ||
     !matchesChecksum(records, 0)
   ) {
-    return refuseAppend(ErrorCode.INVALID_RECORD, 'the jobs must be sent as one complete batch with a valid checksum');
+    return rejectAppend(ErrorCode.INVALID_RECORD, 'the jobs must be sent as one complete batch with a valid checksum');
   }
   if (batch.producerId(records, 0) !== batch.NO_PRODUCER_ID || batch.recordCount(records, 0) > MAX_JOBS_PER_REQUEST) {
-    return refuseAppend(
+    return rejectAppend(
       ErrorCode.INVALID_RECORD,
       `the batch must not have a producer ID or contain more than ${MAX_JOBS_PER_REQUEST} jobs`,
     );
@@ -157,7 +157,7 @@ function jobsIn(records: Buffer): SentJob[] | AppendRefused {
     }
   } catch (error) {
     if (!(error instanceof CorruptRecords)) throw error;
-    return refuseAppend(ErrorCode.INVALID_RECORD, `the records cannot be read: ${error.message}`);
+    return rejectAppend(ErrorCode.INVALID_RECORD, `the records cannot be read: ${error.message}`);
   }
   return jobs;
 }

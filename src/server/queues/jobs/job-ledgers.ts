@@ -79,11 +79,11 @@ export class JobLedgers implements Ledgers {
 
   of(source: Partition): JobLedger | Promise<JobLedger | ErrorCode> {
     const entry = this.#update(source, { retries: false });
-    if (entry === undefined) return Promise.resolve(this.#refusal(source)!);
+    if (entry === undefined) return Promise.resolve(this.#rejection(source)!);
     const { ledger, loading } = entry;
     if (isServing(ledger)) return ledger;
     return withTimeout(this.#dependencies.clock, MAX_LOAD_WAIT_MS, loading).then(() =>
-      isServing(ledger) ? ledger : (this.#refusal(source) ?? ErrorCode.LEADER_NOT_AVAILABLE),
+      isServing(ledger) ? ledger : (this.#rejection(source) ?? ErrorCode.LEADER_NOT_AVAILABLE),
     );
   }
 
@@ -100,16 +100,16 @@ export class JobLedgers implements Ledgers {
     this.#entries.delete(source);
   }
 
-  #refusal(source: Partition): ErrorCode | undefined {
+  #rejection(source: Partition): ErrorCode | undefined {
     if (this.#isClosed || !source.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     if (source.log.config.queue === undefined) return ErrorCode.INVALID_TOPIC_EXCEPTION;
-    const { writeRefusal } = source.policy;
-    return writeRefusal?.isTemporary ? ErrorCode.LEADER_NOT_AVAILABLE : writeRefusal?.errorCode;
+    const { writeRejection } = source.policy;
+    return writeRejection?.isTemporary ? ErrorCode.LEADER_NOT_AVAILABLE : writeRejection?.errorCode;
   }
 
   /** A failed ledger is reloaded only if `retries` is set. */
   #update(source: Partition, { retries }: { readonly retries: boolean }): Entry | undefined {
-    if (this.#refusal(source) !== undefined) {
+    if (this.#rejection(source) !== undefined) {
       this.onPartitionRemoved(source);
       return undefined;
     }

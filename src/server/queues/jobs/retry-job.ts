@@ -10,7 +10,7 @@ import { JOB_ADDED_HEADER, jobHeadersOf, retriedHeaders } from '../../../common/
 import { viewRecord } from '../../../common/records/reader.ts';
 import type { RecordCursor } from '../../../common/records/record-cursor.ts';
 import { ALL_REPLICAS } from '../../replication/leader/acknowledgements.ts';
-import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
+import { type AppendRejected, rejectAppend } from '../../storage/log/prepare-append.ts';
 import { BEHIND, FULL } from './add-jobs.ts';
 import type { JobLedger } from './job-ledger.ts';
 import type { JobQueries } from './job-queries.ts';
@@ -24,7 +24,7 @@ export interface Retried {
 }
 
 const NOT_RETRIED: Retried = { count: 0, bytes: 0 };
-const DELETED = refuseAppend(
+const DELETED = rejectAppend(
   ErrorCode.INVALID_REQUEST,
   `retention has deleted the job's record. Redrive its dead letter with "sluice queues redrive"`,
 );
@@ -35,7 +35,7 @@ export async function retryJob(
   queries: JobQueries,
   id: string,
   offset: Offset,
-): Promise<Retried | AppendRefused> {
+): Promise<Retried | AppendRejected> {
   const { source, state, clock, writer, unindexedIds } = ledger;
   const found = queries.findRetriable(id, offset);
   if (found === undefined) return NOT_RETRIED;

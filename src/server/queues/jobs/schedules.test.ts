@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { SCHEDULED_SEQUENCE } from '../../../common/records/delivery-time.ts';
-import { refuseAppend } from '../../storage/log/prepare-append.ts';
+import { rejectAppend } from '../../storage/log/prepare-append.ts';
 import { type Declaration, scheduledTimesIn } from './schedules.ts';
 import { type TestLedger, withLedger } from './test-ledger.test-support.ts';
 
@@ -86,7 +86,7 @@ it('rejects invalid schedules, and client batches that pose as scheduled jobs', 
 it('retries one schedule per second while the partition rejects appends', (t) =>
   withLedger({}, async (queue) => {
     for (const name of 'abc') declare(queue, { name, everyMs: MINUTE });
-    const append = t.mock.method(queue.source, 'append', () => refuseAppend(ErrorCode.NOT_ENOUGH_REPLICAS, 'too few'));
+    const append = t.mock.method(queue.source, 'append', () => rejectAppend(ErrorCode.NOT_ENOUGH_REPLICAS, 'too few'));
     await queue.pass(MINUTE);
     assert.equal(append.mock.callCount(), 1);
     append.mock.restore();

@@ -62,7 +62,7 @@ export class IdleGroups {
         const topic = image().topics.byId.get(topicId);
         if (topic === undefined) continue;
         const configs = topicConfigsOf(image(), topic.name);
-        if (isQueue(configs) && !topicPolicy(topic.name, configs).writeRefusal)
+        if (isQueue(configs) && !topicPolicy(topic.name, configs).writeRejection)
           await this.#begin(groupId, topic, partitions);
       }
     }

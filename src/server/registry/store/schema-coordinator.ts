@@ -67,9 +67,9 @@ const COMMIT_TIMEOUT_MS = 5000;
 const MAX_ANNOUNCE_MS = 2000;
 const ANNOUNCE_PAUSE_MS = 10;
 const NO_RESULT = Buffer.alloc(0);
-const NOT_LEADER = refusal(ErrorCode.NOT_COORDINATOR, 'the leader of _schemas is changing');
-const REPLICAS_LAG = refusal(ErrorCode.NOT_ENOUGH_REPLICAS, 'the replicas of _schemas are lagging');
-const TOO_LATE = refusal(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'the leader of _schemas has too many pending changes');
+const NOT_LEADER = rejection(ErrorCode.NOT_COORDINATOR, 'the leader of _schemas is changing');
+const REPLICAS_LAG = rejection(ErrorCode.NOT_ENOUGH_REPLICAS, 'the replicas of _schemas are lagging');
+const TOO_LATE = rejection(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'the leader of _schemas has too many pending changes');
 
 export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, EncodedRecord> {
   readonly leader: SchemasLeader;
@@ -150,13 +150,13 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     try {
       return await (queueKey === null ? task() : this.#inTurn(queueKey, task));
     } catch (error) {
-      if (error instanceof SluiceError && error.retriable) return refusal(ErrorCode.COORDINATOR_NOT_AVAILABLE, null);
+      if (error instanceof SluiceError && error.retriable) return rejection(ErrorCode.COORDINATOR_NOT_AVAILABLE, null);
       const stack = error instanceof Error ? error.stack : undefined;
       this.#logger.error('Unexpected error while executing a schema registry command', {
         reason: messageOf(error),
         stack,
       });
-      return refusal(ErrorCode.UNKNOWN_SERVER_ERROR, null);
+      return rejection(ErrorCode.UNKNOWN_SERVER_ERROR, null);
     } finally {
       this.#commands--;
     }
@@ -174,8 +174,8 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
       if (decision === 'stale') continue;
       // No commit is needed, so a client can get a known schema's ID even while too few replicas are in sync.
       if (decision.changes.length === 0) return this.#obstacle(run) ?? success(decision.result);
-      const { writeRefusal } = topicPolicy(SCHEMAS_TOPIC, topicConfigsOf(this.context.image(), SCHEMAS_TOPIC));
-      if (writeRefusal !== undefined) return refusal(writeRefusal.errorCode, writeRefusal.message);
+      const { writeRejection } = topicPolicy(SCHEMAS_TOPIC, topicConfigsOf(this.context.image(), SCHEMAS_TOPIC));
+      if (writeRejection !== undefined) return rejection(writeRejection.errorCode, writeRejection.message);
       const appended = await this.#inTurn(null, () => this.#decideAtEnd(decide, run));
       if (appended === 'stale') continue;
       if (appended.hasRemoved) await this.#announceRemoval(run.term);
@@ -240,12 +240,12 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     const errorCode = await committed;
     if (errorCode === ErrorCode.NONE) return reply;
     if (endOffset > startOffset)
-      return refusal(ErrorCode.REQUEST_TIMED_OUT, 'the replicas of _schemas did not acknowledge the write');
+      return rejection(ErrorCode.REQUEST_TIMED_OUT, 'the replicas of _schemas did not acknowledge the write');
     if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
-      return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, '_schemas has fewer in-sync replicas than min.insync.replicas');
+      return rejection(ErrorCode.NOT_ENOUGH_REPLICAS, '_schemas has fewer in-sync replicas than min.insync.replicas');
     }
     // The coordinator runtime returns this code when the log rejects a batch as too large.
-    return errorCode === ErrorCode.UNKNOWN_SERVER_ERROR ? refusal(ErrorCode.MESSAGE_TOO_LARGE, null) : NOT_LEADER;
+    return errorCode === ErrorCode.UNKNOWN_SERVER_ERROR ? rejection(ErrorCode.MESSAGE_TOO_LARGE, null) : NOT_LEADER;
   }
 
   /**
@@ -325,6 +325,6 @@ function success(result: string): Response {
   return { errorCode: ErrorCode.NONE, errorMessage: null, result: Buffer.from(result) };
 }
 
-function refusal(errorCode: ErrorCode, errorMessage: string | null): Response {
+function rejection(errorCode: ErrorCode, errorMessage: string | null): Response {
   return { errorCode, errorMessage, result: NO_RESULT };
 }

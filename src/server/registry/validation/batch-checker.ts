@@ -11,7 +11,7 @@ import type { RecordCursor } from '../../../common/records/record-cursor.ts';
 import type { RecordError } from '../../../common/records/validate.ts';
 import { type Frame, payloadOf, readFrame, SCHEMA_ID_HEADERS } from '../../../common/schemas/framing.ts';
 import type { FieldDemand } from '../../config/schema-demand.ts';
-import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
+import { type AppendRejected, rejectAppend } from '../../storage/log/prepare-append.ts';
 import { ifSmall, type RecordThreads } from '../../storage/record-work/record-threads.ts';
 import type { RegistryState, SchemaVersion } from '../store/registry-state.ts';
 import { DEFAULT_CONTEXT } from '../store/subjects.ts';
@@ -24,7 +24,7 @@ export interface TopicDemand {
 }
 
 /** Undefined if the batch is accepted. With `hasUnknownSchema`, it may be accepted once the cache catches up. */
-export type BatchVerdict = (AppendRefused & { readonly hasUnknownSchema?: boolean }) | undefined;
+export type BatchVerdict = (AppendRejected & { readonly hasUnknownSchema?: boolean }) | undefined;
 
 /**
  * A check yields to wait for the next event loop turn, to signal that it needs the worker, or to await the worker's
@@ -88,7 +88,7 @@ export class BatchChecker {
     if (!isIntact(records)) return undefined;
     if (records.length > demand.maxMessageBytes) {
       const message = `the batch is ${records.length} bytes, which exceeds max.message.bytes (${demand.maxMessageBytes})`;
-      return refuseAppend(ErrorCode.MESSAGE_TOO_LARGE, message);
+      return rejectAppend(ErrorCode.MESSAGE_TOO_LARGE, message);
     }
     const progress: Progress = { index: 0, slowPayloads: [], slowBytes: 0, errors: new Map() };
     const { errors } = progress;
@@ -115,12 +115,12 @@ export class BatchChecker {
       if (progress.slowPayloads.length > 0) yield this.#checkSlowPayloads(progress);
     } catch (error) {
       if (error instanceof WorkerUnavailable)
-        return refuseAppend(
+        return rejectAppend(
           ErrorCode.REQUEST_TIMED_OUT,
           'the topic requires a schema, but schema validation is temporarily unavailable',
         );
       if (!(error instanceof CorruptRecords)) throw error;
-      return refuseAppend(ErrorCode.INVALID_RECORD, `the records cannot be read: ${error.message}`);
+      return rejectAppend(ErrorCode.INVALID_RECORD, `the records cannot be read: ${error.message}`);
     }
     if (errors.size === 0) return undefined;
     const recordErrors = [...errors]

@@ -111,11 +111,11 @@ test('a worker checks patterns and large payloads, and the errors keep the order
   register(2, '{"pattern":"^a"}', 'JSON');
   register(3, '{"type":"string"}', 'JSON');
   const large = JSON.stringify(Array(5000).fill(1));
-  const [refusal] = await schemas.check([
+  const [rejection] = await schemas.check([
     withPayloads(write(1), [2, '"a"'], [3, large], [2, '"b"'], [3, '1'], [3, '""']),
   ]);
   assert.deepEqual(
-    refusal?.recordErrors?.map(({ index }) => index),
+    rejection?.recordErrors?.map(({ index }) => index),
     [1, 2, 3],
   );
   assert.deepEqual(jobs, [2, 1]);
@@ -163,12 +163,12 @@ test('a busy worker does not delay other batches, and producers retry if it fail
 test('a batch that is decompressed in a thread is checked to its last record, and rejected if it is too large', async () => {
   const { schemas, register, write } = setUp(async () => undefined);
   register(2, '{"type":"string"}', 'JSON');
-  const refusalOf = async (...payloads: [number, string][]) => {
+  const rejectionOf = async (...payloads: [number, string][]) => {
     const plain = withPayloads(write(1), ...payloads);
     return (await schemas.check([{ ...plain, records: recompress(plain.records, 0, CODECS.zstd) }]))[0];
   };
   const texts = Array<[number, string]>(600).fill([2, JSON.stringify('x'.repeat(1000))]);
-  assert.equal(await refusalOf(...texts), undefined);
-  assert.equal((await refusalOf(...texts, [2, '1']))?.recordErrors?.[0]?.index, 600);
-  assert.match((await refusalOf([2, ' '.repeat(17 * 2 ** 20)]))!.message, /exceeds 16777216 bytes/);
+  assert.equal(await rejectionOf(...texts), undefined);
+  assert.equal((await rejectionOf(...texts, [2, '1']))?.recordErrors?.[0]?.index, 600);
+  assert.match((await rejectionOf([2, ' '.repeat(17 * 2 ** 20)]))!.message, /exceeds 16777216 bytes/);
 });

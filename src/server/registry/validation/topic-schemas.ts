@@ -11,7 +11,7 @@ import { schemaDemandsOf } from '../../config/schema-demand.ts';
 import { resolveTopicConfig } from '../../config/topic-config.ts';
 import { type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
-import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
+import { type AppendRejected, rejectAppend } from '../../storage/log/prepare-append.ts';
 import { RecordThreads } from '../../storage/record-work/record-threads.ts';
 import { SLICE_MS, TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { SchemaStore } from '../store/schema-store.ts';
@@ -33,7 +33,7 @@ export interface TopicSchemasDependencies {
 }
 
 /** Undefined if the batch may be appended. */
-type Refusal = AppendRefused | undefined;
+type Rejection = AppendRejected | undefined;
 
 type Queue = 'loop' | 'worker';
 
@@ -44,7 +44,7 @@ const UNREADABLE = 'the topic requires a schema, but the topic _schemas cannot b
 
 export class TopicSchemas {
   /** The number of rejected batches per topic. */
-  readonly refusedBatches = new Map<string, number>();
+  readonly rejectedBatches = new Map<string, number>();
   readonly #dependencies: TopicSchemasDependencies;
   /** A cache for existing topics, which is cleared when the configs change. */
   readonly #demands = new Map<string, TopicDemand | null>();
@@ -84,41 +84,41 @@ export class TopicSchemas {
     this.#configs = image.configs;
     this.#config = config;
     this.#demands.clear();
-    for (const topic of this.refusedBatches.keys())
-      if (!image.topics.byName.has(topic)) this.refusedBatches.delete(topic);
+    for (const topic of this.rejectedBatches.keys())
+      if (!image.topics.byName.has(topic)) this.rejectedBatches.delete(topic);
   }
 
   /** Returns one result per write. The records must not be modified until the results are available. */
-  check(writes: readonly DemandedWrite[]): Refusal[] | Promise<Refusal[]> {
+  check(writes: readonly DemandedWrite[]): Rejection[] | Promise<Rejection[]> {
     const { clock } = this.#dependencies;
-    const refusals: Refusal[] = [];
+    const rejections: Rejection[] = [];
     const deadlineMs = clock.monotonicMs() + SLICE_MS;
     const isLate = (): boolean => clock.monotonicMs() > deadlineMs;
     for (const write of writes) {
       const step = isLate() ? undefined : this.#checker?.check(write.records, write.demand, isLate).next();
       if (step?.done !== true || step.value?.hasUnknownSchema === true)
-        return this.#checkLater(writes, refusals, step?.value === 'worker' ? write.demand : undefined);
-      refusals.push(this.#count(write, step.value));
+        return this.#checkLater(writes, rejections, step?.value === 'worker' ? write.demand : undefined);
+      rejections.push(this.#count(write, step.value));
     }
-    return refusals;
+    return rejections;
   }
 
   /**
-   * Continues after the writes that already have `refusals`. One catch-up covers all of them, because it starts after
+   * Continues after the writes that already have `rejections`. One catch-up covers all of them, because it starts after
    * they arrived.
    */
   async #checkLater(
     writes: readonly DemandedWrite[],
-    refusals: Refusal[],
+    rejections: Rejection[],
     workerDemand: TopicDemand | undefined,
-  ): Promise<Refusal[]> {
+  ): Promise<Rejection[]> {
     if (this.#checker === undefined) {
       const { BatchChecker } = await import('./batch-checker.ts');
       const { store, checkInWorker, clock } = this.#dependencies;
       this.#checker ??= new BatchChecker(() => store().state, checkInWorker, RecordThreads.of(clock));
     }
     let isCaughtUp: boolean | undefined;
-    for (const write of writes.slice(refusals.length)) {
+    for (const write of writes.slice(rejections.length)) {
       // The topic's other batches probably need the worker too, and each attempt has to decompress the batch.
       const queue = write.demand === workerDemand ? 'worker' : 'loop';
       let verdict = await this.#checkInSlices(write, queue);
@@ -127,13 +127,13 @@ export class TopicSchemas {
         verdict = await this.#checkInSlices(write, queue);
       }
       const isUndecided = verdict?.hasUnknownSchema === true && isCaughtUp === false;
-      if (isUndecided) verdict = refuseAppend(ErrorCode.REQUEST_TIMED_OUT, UNREADABLE);
+      if (isUndecided) verdict = rejectAppend(ErrorCode.REQUEST_TIMED_OUT, UNREADABLE);
       // Every producer retries this error, and none takes it to mean that an earlier attempt was not written.
       const isRetried = verdict?.errorCode === ErrorCode.REQUEST_TIMED_OUT;
       if (isRetried) write.target.log.producers.expectRetry(write.records);
-      refusals.push(isRetried ? verdict : this.#count(write, verdict));
+      rejections.push(isRetried ? verdict : this.#count(write, verdict));
     }
-    return refusals;
+    return rejections;
   }
 
   /** Checks one batch at a time per queue, so that at most two stay decompressed between event loop turns. */
@@ -177,8 +177,8 @@ export class TopicSchemas {
     return this.#nextCatchUp;
   }
 
-  #count({ demand: { topic } }: DemandedWrite, verdict: BatchVerdict): Refusal {
-    if (verdict !== undefined) this.refusedBatches.set(topic, (this.refusedBatches.get(topic) ?? 0) + 1);
+  #count({ demand: { topic } }: DemandedWrite, verdict: BatchVerdict): Rejection {
+    if (verdict !== undefined) this.rejectedBatches.set(topic, (this.rejectedBatches.get(topic) ?? 0) + 1);
     return verdict;
   }
 }

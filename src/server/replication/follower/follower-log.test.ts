@@ -9,7 +9,7 @@ import { buildBatch } from '../../../common/records/builder.ts';
 import { Log } from '../../storage/log/log.ts';
 import { defaultLogConfig } from '../../storage/log/log-config.ts';
 import { createLog } from '../../storage/log/open-log.ts';
-import { refuseAppend } from '../../storage/log/prepare-append.ts';
+import { rejectAppend } from '../../storage/log/prepare-append.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
 import { appendFetched, resetToLeader, truncateDiverged } from './follower-log.ts';
 
@@ -129,8 +129,8 @@ describe('a follower', () => {
 
   it('with an empty log keeps its offsets if it cannot write a batch that spans its log start offset', (t) => {
     const log = emptyLogAt(7);
-    const refusal = refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'the disk is full');
-    t.mock.method(Log.partsOf(log).writes, 'add', () => refusal, { times: 1 });
+    const rejection = rejectAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'the disk is full');
+    t.mock.method(Log.partsOf(log).writes, 'add', () => rejection, { times: 1 });
     assert.equal(appendFetched(log, batchAt(5, 1, 4), 1).ok, false);
     assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [7, 7, 7]);
     assert.equal(appendFetched(log, batchAt(5, 1, 4), 1).ok, true);

@@ -161,10 +161,10 @@ export class EndChecks implements EndChecker {
         ? await this.#propose(check, longest, recovered.partitionEpoch)
         : recovered;
     // Kafka's controller rejects this, and so does Sluice's if the replica is in an outdated copy of its directory.
-    const isRefused = errorCode === ErrorCode.INVALID_REQUEST || errorCode === ErrorCode.INELIGIBLE_REPLICA;
-    if (isRefused) check.followers.set(longest.brokerId, undefined);
+    const isRejected = errorCode === ErrorCode.INVALID_REQUEST || errorCode === ErrorCode.INELIGIBLE_REPLICA;
+    if (isRejected) check.followers.set(longest.brokerId, undefined);
     // After other errors, a new leader epoch ends the check.
-    if (isRefused || errorCode === ErrorCode.INVALID_UPDATE_VERSION) check.isHandingOver = false;
+    if (isRejected || errorCode === ErrorCode.INVALID_UPDATE_VERSION) check.isHandingOver = false;
   }
 
   /** Never resolves if the check ends meanwhile. */

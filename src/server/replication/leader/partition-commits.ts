@@ -273,8 +273,8 @@ export class PartitionCommits implements WriteListener {
    * is on disk and the followers have deleted the records too.
    */
   async deleteRecords(offset: Offset, timeoutMs: number): Promise<{ errorCode: ErrorCode; lowWatermark: Offset }> {
-    const refusal = this.#advanceStartOffset(offset === -1 ? this.#log.highWatermark : offset);
-    if (refusal !== ErrorCode.NONE) return { errorCode: refusal, lowWatermark: -1 };
+    const rejection = this.#advanceStartOffset(offset === -1 ? this.#log.highWatermark : offset);
+    if (rejection !== ErrorCode.NONE) return { errorCode: rejection, lowWatermark: -1 };
     const { startOffset } = this.#log;
     if (!(await this.#log.upkeep.persistStartOffset()))
       return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, lowWatermark: -1 };

@@ -15,7 +15,7 @@ type MoveListener = (followed: FollowedPartition) => void;
 /** After a problem, one or all partitions stay on Fetch for this long, so that they do not flap. */
 const RETRY_MS = 1000;
 /** Backoff when the leader has disabled streams, or this broker lacks the permission. */
-const REFUSED_RETRY_MS = 60_000;
+const REJECTED_RETRY_MS = 60_000;
 
 export class StreamHandover {
   readonly #leaderId: BrokerId;
@@ -84,7 +84,7 @@ export class StreamHandover {
       const { errorCode } = await channel.request(sluiceReplicate, request, { timeoutMs: silenceMs });
       if (errorCode !== ErrorCode.NONE) {
         reason = errorName(errorCode as Code);
-        retryMs = REFUSED_RETRY_MS;
+        retryMs = REJECTED_RETRY_MS;
       } else if (!this.#isStopped && channel.open) this.#stream = this.#begin(channel, request.replicaEpoch);
     } catch (error) {
       reason = messageOf(error);

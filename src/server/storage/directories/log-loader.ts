@@ -92,7 +92,7 @@ export class LogLoader {
       try {
         const options = { config, cleanShutdown, highWatermark: highWatermarks.get(name) };
         const log = await this.#openLog(directory, { ...partition, ...stored }, options);
-        this.#refuseDuplicate(directory, name);
+        this.#rejectDuplicate(directory, name);
         this.#host.onOpened(directory, log);
       } catch (error) {
         if (error instanceof SluiceError && error.code === 'DUPLICATE_PARTITION') throw error;
@@ -122,7 +122,7 @@ export class LogLoader {
     const { recoveryPoint, startOffset, cleanedTo, abortMarkers } = storedOffsetsOf(name, content);
     const config = configOf(id.topic, startOffset !== undefined);
     if (content.highWatermarks.get(name) !== recoveryPoint || !isPlain(config)) return false;
-    this.#refuseDuplicate(directory, name);
+    this.#rejectDuplicate(directory, name);
     directory.addUnopened(name, {
       topic: id.topic,
       partition: id.partition,
@@ -138,7 +138,7 @@ export class LogLoader {
     return true;
   }
 
-  #refuseDuplicate(directory: LogDirectory, name: string): void {
+  #rejectDuplicate(directory: LogDirectory, name: string): void {
     const other = this.#host.directoryOfOpen(name) ?? this.directoryOfUnopened(name);
     if (other !== undefined) throw duplicatePartition(name, other.path, directory.path);
   }

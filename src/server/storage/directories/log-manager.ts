@@ -13,7 +13,7 @@ import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { newUuid, type Uuid } from '../../../common/base/uuid.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { TIER_MARK } from '../../state/earlier-releases/refused-directories.ts';
+import { TIER_MARK } from '../../state/earlier-releases/rejected-directories.ts';
 import { memoryLimits } from '../../system/process/memory-limits.ts';
 import { InlineEngine } from '../cleaner/cleaning-engine.ts';
 import { firstDirtyOffset } from '../cleaner/dirty-range.ts';

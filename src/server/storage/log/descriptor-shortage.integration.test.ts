@@ -146,13 +146,13 @@ test('without file descriptors, startup reports the limit, and neither startup n
         },
         dependencies,
       );
-      const refusal = await finish(() => manager.open()).catch((error: SluiceError) => error);
-      if (refusal === undefined) {
+      const rejection = await finish(() => manager.open()).catch((error: SluiceError) => error);
+      if (rejection === undefined) {
         const log = manager.getOrCreate(id, 'ckhF3xLEQsqTd6aJf9KTaQ', defaultLogConfig);
         assert.equal(log.endOffset, count);
         if (log.appender.appendAsLeader(batchOf('a'), { leaderEpoch: 0, origin: 'client' }).ok) count++;
         await finish(() => manager.close());
-      } else assert.match(refusal.remedy ?? refusal.stack!, /ulimit -n/);
+      } else assert.match(rejection.remedy ?? rejection.stack!, /ulimit -n/);
       calls = Math.max(calls, state.calls);
       disk.kill();
     }

@@ -8,14 +8,14 @@ import type { LogState } from './log-state.ts';
 import type { WriteTime } from './log-writes.ts';
 import {
   type AppendOutcome,
-  type AppendRefused,
+  type AppendRejected,
   applyCompression,
   applyTimestampType,
   assignOffsets,
   configForAppend,
   type LeaderAppendOptions,
   leaderRules,
-  refuseAppend,
+  rejectAppend,
 } from './prepare-append.ts';
 
 export interface FollowerAppendOptions {
@@ -51,14 +51,14 @@ export class LogAppender {
   appendAsLeader(sent: Buffer, options: LeaderAppendOptions, time: WriteTime = 'now'): AppendOutcome {
     const { writes, health } = this.#log;
     writes.prepare(time);
-    if (!health.isUsable) return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
+    if (!health.isUsable) return rejectAppend(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
     const config = configForAppend(this.#log.config, options);
     const nowMs = this.#log.ioBatch.wallMs();
     const prepared = options.prepared?.config === config ? options.prepared : undefined;
     const valid = prepared?.valid ?? validateBatches(sent, leaderRules(config, options, nowMs));
     if (!valid.ok) return valid;
-    const refusedOrDuplicate = this.#producers.check(sent, options);
-    if (refusedOrDuplicate !== undefined) return refusedOrDuplicate;
+    const rejectedOrDuplicate = this.#producers.check(sent, options);
+    if (rejectedOrDuplicate !== undefined) return rejectedOrDuplicate;
     const stored = prepared?.stored ?? applyCompression(config, sent);
     if (!stored.ok) return stored;
     const { bytes } = stored;
@@ -67,9 +67,9 @@ export class LogAppender {
     const lastOffset = assignOffsets(bytes, firstOffset, options.leaderEpoch);
     const appendTimeMs = config.timestampType === 'LogAppendTime' ? nowMs : batch.NO_TIMESTAMP;
     const maxTimestamp = appendTimeMs === batch.NO_TIMESTAMP ? valid.maxTimestamp : appendTimeMs;
-    const refused = writes.add(bytes, lastOffset, maxTimestamp, time);
-    if (refused !== undefined) this.#producers.expectRetry(bytes);
-    return this.#appended(refused, firstOffset, lastOffset, appendTimeMs);
+    const rejected = writes.add(bytes, lastOffset, maxTimestamp, time);
+    if (rejected !== undefined) this.#producers.expectRetry(bytes);
+    return this.#appended(rejected, firstOffset, lastOffset, appendTimeMs);
   }
 
   /**
@@ -79,7 +79,7 @@ export class LogAppender {
   appendAsFollower(fetched: Buffer, options: FollowerAppendOptions = {}, time: WriteTime = 'now'): AppendOutcome {
     const { writes, health } = this.#log;
     writes.prepare(time);
-    if (!health.isUsable) return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
+    if (!health.isUsable) return rejectAppend(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
     const { config } = this.#log;
     const valid = validateBatches(fetched, {
       origin: 'replica',
@@ -97,11 +97,11 @@ export class LogAppender {
     const { firstOffset, lastOffset, maxTimestamp } = valid;
     if (firstOffset < writes.end) {
       const message = `the fetched batches begin at offset ${firstOffset}, below the log's end at ${writes.end}`;
-      return refuseAppend(ErrorCode.OFFSET_OUT_OF_RANGE, message);
+      return rejectAppend(ErrorCode.OFFSET_OUT_OF_RANGE, message);
     }
     const bytes = valid.bytes === fetched.length ? fetched : fetched.subarray(0, valid.bytes);
-    const refused = writes.add(bytes, lastOffset, maxTimestamp, time);
-    const outcome = this.#appended(refused, firstOffset, lastOffset, batch.NO_TIMESTAMP);
+    const rejected = writes.add(bytes, lastOffset, maxTimestamp, time);
+    const outcome = this.#appended(rejected, firstOffset, lastOffset, batch.NO_TIMESTAMP);
     if (!outcome.ok || outcome.durable !== undefined || !writes.isPending) return outcome;
     return { ...outcome, durable: this.#log.durability.afterWrites() };
   }
@@ -120,15 +120,15 @@ export class LogAppender {
   }
 
   #appended(
-    refused: AppendRefused | undefined,
+    rejected: AppendRejected | undefined,
     firstOffset: Offset,
     lastOffset: Offset,
     appendTimeMs: Timestamp,
   ): AppendOutcome {
     const { durability, offsets, writes, config } = this.#log;
-    const durable = refused === undefined ? durability.flushIfDue(config.flushMessages) : undefined;
+    const durable = rejected === undefined ? durability.flushIfDue(config.flushMessages) : undefined;
     writes.report();
     const startOffset = offsets.start;
-    return refused ?? { ok: true, firstOffset, lastOffset, appendTimeMs, startOffset, duplicate: false, durable };
+    return rejected ?? { ok: true, firstOffset, lastOffset, appendTimeMs, startOffset, duplicate: false, durable };
   }
 }

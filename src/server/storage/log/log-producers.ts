@@ -2,10 +2,10 @@ import type { Offset, ProducerId, Timestamp } from '../../../common/base/units.t
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { isInTransaction, NO_OFFSET } from '../producers/producer-entry.ts';
-import type { ActiveProducer, ProducerRefusal, ProducerStates } from '../producers/producer-state.ts';
+import type { ActiveProducer, ProducerRejection, ProducerStates } from '../producers/producer-state.ts';
 import type { VerificationGuard, VerificationRequest } from '../producers/transaction-verification.ts';
 import type { LogState } from './log-state.ts';
-import { type AppendOutcome, type AppendRefused, type LeaderAppendOptions, refuseAppend } from './prepare-append.ts';
+import { type AppendOutcome, type AppendRejected, type LeaderAppendOptions, rejectAppend } from './prepare-append.ts';
 
 const DEFAULT_TRANSACTION_VERSION = 0;
 
@@ -45,24 +45,24 @@ export class LogProducers {
       }
       const unverified = this.#checkVerification(producers, bytes, at, options);
       if (unverified !== undefined) return { ok: false, ...unverified };
-      const refusal = producers.refusalOf(bytes, at, {
+      const rejection = producers.rejectionOf(bytes, at, {
         origin: options.origin,
         transactionVersion: options.transactionVersion ?? DEFAULT_TRANSACTION_VERSION,
       });
-      if (refusal !== undefined) return { ok: false, ...refusal };
-      const early = missedBatches.refusalOf(bytes, at, producers);
+      if (rejection !== undefined) return { ok: false, ...rejection };
+      const early = missedBatches.rejectionOf(bytes, at, producers);
       if (early !== undefined) return { ok: false, ...early };
     }
     return undefined;
   }
 
-  /** Why the batch at `at` may not begin a transaction. `refusalOf` reports an old producer epoch. */
+  /** Why the batch at `at` may not begin a transaction. `rejectionOf` reports an old producer epoch. */
   #checkVerification(
     producers: ProducerStates,
     bytes: Buffer,
     at: number,
     { origin, verification }: LeaderAppendOptions,
-  ): ProducerRefusal | undefined {
+  ): ProducerRejection | undefined {
     const { verifications } = this.#log;
     if (verification === undefined && verifications.isIdle) return undefined;
     const attributes = batch.attributes(bytes, at);
@@ -77,7 +77,7 @@ export class LogProducers {
         return { errorCode: ErrorCode.INVALID_TXN_STATE, message };
       }
     }
-    return origin === 'client' ? verifications.sequenceRefusal(bytes, at, entry) : undefined;
+    return origin === 'client' ? verifications.sequenceRejection(bytes, at, entry) : undefined;
   }
 
   /**
@@ -85,12 +85,12 @@ export class LogProducers {
    * the guard. The guard is undefined if the transaction is open here already. Returns INVALID_PRODUCER_EPOCH if the
    * producer epoch is stale.
    */
-  beginVerification(request: VerificationRequest): { readonly guard: VerificationGuard | undefined } | AppendRefused {
+  beginVerification(request: VerificationRequest): { readonly guard: VerificationGuard | undefined } | AppendRejected {
     const { producerId, producerEpoch } = request;
     const entry = this.#log.staged.producers.statesFor(producerId).entries.get(producerId);
     if (entry !== undefined && producerEpoch < entry.epoch) {
       const message = `epoch ${producerEpoch} of producer ${producerId} is older than ${entry.epoch}`;
-      return refuseAppend(ErrorCode.INVALID_PRODUCER_EPOCH, message);
+      return rejectAppend(ErrorCode.INVALID_PRODUCER_EPOCH, message);
     }
     if (isInTransaction(entry, producerEpoch)) return { guard: undefined };
     return { guard: this.#log.verifications.begin(request, this.#log.clock.wallMs()) };
@@ -110,7 +110,7 @@ export class LogProducers {
     if (batches.length >= batch.BATCH_HEADER_BYTES) this.#log.missedBatches.add(batches, 0);
   }
 
-  get hasForgottenRefusals(): boolean {
+  get hasForgottenRejections(): boolean {
     return this.#log.missedBatches.hasForgotten;
   }
 

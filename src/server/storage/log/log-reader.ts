@@ -53,7 +53,7 @@ export interface Read {
   readonly aborted: readonly AbortedTransaction[] | undefined;
 }
 
-export interface ReadRefused {
+export interface ReadRejected {
   readonly ok: false;
   readonly errorCode: ErrorCode;
   readonly message: string;
@@ -61,7 +61,7 @@ export interface ReadRefused {
   readonly isPending?: boolean;
 }
 
-export type ReadOutcome = Read | ReadRefused;
+export type ReadOutcome = Read | ReadRejected;
 
 /** How much `warm` loads at once. */
 const WARM_BYTES = 4 * 2 ** 20;
@@ -100,9 +100,9 @@ export class LogReader {
   read(offset: Offset, options: ReadOptions): ReadOutcome {
     const log = this.#log;
     const { health, offsets } = log;
-    if (!health.isUsable) return refuse(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
+    if (!health.isUsable) return reject(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
     if (offset < offsets.localStart || offset > offsets.end) {
-      return refuse(ErrorCode.OFFSET_OUT_OF_RANGE, `offset ${offset} is not in ${offsets.localStart}..${offsets.end}`);
+      return reject(ErrorCode.OFFSET_OUT_OF_RANGE, `offset ${offset} is not in ${offsets.localStart}..${offsets.end}`);
     }
     const limit = Math.min(options.upTo, offsets.end);
     if (offset >= limit) {
@@ -113,7 +113,7 @@ export class LogReader {
       return readSegments(log, offset, limit, options);
     } catch (error) {
       const errorCode = isSegmentMissing(error) ? ErrorCode.CORRUPT_MESSAGE : ErrorCode.KAFKA_STORAGE_ERROR;
-      return refuse(errorCode, health.noteError(error, 'read from the log'));
+      return reject(errorCode, health.noteError(error, 'read from the log'));
     }
   }
 
@@ -183,7 +183,7 @@ export class LogReader {
   }
 }
 
-function refuse(errorCode: ErrorCode, message: string): ReadRefused {
+function reject(errorCode: ErrorCode, message: string): ReadRejected {
   return { ok: false, errorCode, message };
 }
 
@@ -210,7 +210,7 @@ function readSegments(log: LogState, offset: Offset, limit: Offset, options: Rea
     if (segment.baseOffset >= limit) break;
     const found = (segment === active ? tail.find(offset) : undefined) ?? segment.search(offset);
     if (found.outcome === 'corrupt') {
-      return refuse(ErrorCode.CORRUPT_MESSAGE, reportCorruptBatch(log, segment, offset, found.position));
+      return reject(ErrorCode.CORRUPT_MESSAGE, reportCorruptBatch(log, segment, offset, found.position));
     }
     if (found.outcome === 'absent') {
       reportMissingRecords(log, index);

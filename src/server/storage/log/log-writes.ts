@@ -9,7 +9,7 @@ import type { MissedBatches } from '../producers/missed-batches.ts';
 import type { TransactionVerifications } from '../producers/transaction-verification.ts';
 import type { RecentWrites } from '../segment/recent-writes.ts';
 import { fullDiskError } from './log-space.ts';
-import { type AppendRefused, refuseAppend } from './prepare-append.ts';
+import { type AppendRejected, rejectAppend } from './prepare-append.ts';
 import type { StagedWrites } from './staged-writes.ts';
 import { type JobOwner, ThreadedWrites, type ThreadParts } from './threaded-writes.ts';
 
@@ -105,14 +105,14 @@ export class LogWrites implements JobOwner {
   }
 
   /** Keeps no reference to `bytes`. If they are rejected, none of them are in the log. Call `report` afterwards. */
-  add(bytes: Buffer, lastOffset: Offset, maxTimestamp: Timestamp, time: WriteTime): AppendRefused | undefined {
+  add(bytes: Buffer, lastOffset: Offset, maxTimestamp: Timestamp, time: WriteTime): AppendRejected | undefined {
     const { diskSpace, space, health, verifications } = this.#log;
     if (!space.allows(bytes)) return storageError(health.noteError(fullDiskError(), 'append to the log'));
     // On a disk that is nearly full, only the write can tell whether the batches fit.
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'batched';
     if (time !== 'now' && (this.thread.isActive || this.blocked !== undefined)) {
       if (this.#isOverflowing)
-        return refuseAppend(ErrorCode.REQUEST_TIMED_OUT, 'too many records are waiting to be written to disk');
+        return rejectAppend(ErrorCode.REQUEST_TIMED_OUT, 'too many records are waiting to be written to disk');
       this.thread.weight = time === 'soon' ? REPLICATION_WEIGHT : 1;
       this.#stage(bytes, lastOffset, maxTimestamp);
     } else if (mayWait && this.#staged.isWorthCoalescing(bytes)) {
@@ -208,7 +208,7 @@ export class LogWrites implements JobOwner {
     if (!health.isUsable) throw health.unusableError();
   }
 
-  #writeStaged(): AppendRefused | undefined {
+  #writeStaged(): AppendRejected | undefined {
     while (this.isPending) {
       const staged = this.#staged.view();
       let length: number;
@@ -236,7 +236,7 @@ export class LogWrites implements JobOwner {
   }
 
   /** Writes to the active segment, or to a new one. An error leaves the log as it was. */
-  #write(bytes: Buffer, lastOffset: Offset, maxTimestamp: Timestamp): AppendRefused | undefined {
+  #write(bytes: Buffer, lastOffset: Offset, maxTimestamp: Timestamp): AppendRejected | undefined {
     try {
       this.#log.roller.prepareWrite(bytes, lastOffset, maxTimestamp);
     } catch (error) {
@@ -245,7 +245,7 @@ export class LogWrites implements JobOwner {
     return this.#writeToActive(bytes);
   }
 
-  #writeToActive(bytes: Buffer): AppendRefused | undefined {
+  #writeToActive(bytes: Buffer): AppendRejected | undefined {
     const { health, durability, segments, writer, clock } = this.#log;
     if (!health.isUsable) return storageError(health.unusableReason);
     assert(!this.hasJob, 'the event loop and the writer thread never write to a log at the same time');
@@ -265,7 +265,7 @@ export class LogWrites implements JobOwner {
     this.#log.health.fail(new Error('a partial write could not be truncated'), 'append');
   };
 
-  onWriteError(error: unknown): AppendRefused {
+  onWriteError(error: unknown): AppendRejected {
     // A partial write may have been truncated: make that durable before the next append.
     this.#log.durability.markTruncated();
     return storageError(this.#log.health.noteError(error, 'append to the log'));
@@ -334,6 +334,6 @@ export class LogWrites implements JobOwner {
   }
 }
 
-function storageError(message: string): AppendRefused {
-  return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, message);
+function storageError(message: string): AppendRejected {
+  return rejectAppend(ErrorCode.KAFKA_STORAGE_ERROR, message);
 }

@@ -221,7 +221,7 @@ describe('appends', () => {
       [retry, data(), Buffer.alloc(5)].map((bytes) => producers.hasAppended(bytes)),
       [true, false, false],
     );
-    assert.deepEqual([produce(log, retry).firstOffset, producers.hasForgottenRefusals], [1, false]);
+    assert.deepEqual([produce(log, retry).firstOffset, producers.hasForgottenRejections], [1, false]);
     log.writes.writeNow();
     assert.deepEqual(
       producers.transactional().map(({ producerId }) => producerId),

@@ -28,9 +28,9 @@ import { skipTieredRecords, type TierStart } from './tier-start.ts';
 import { WriteBackpressure } from './write-backpressure.ts';
 
 export type { AbortedTransaction } from '../producers/transaction-index.ts';
-export type { Read, ReadOptions, ReadOutcome, ReadRefused } from './log-reader.ts';
+export type { Read, ReadOptions, ReadOutcome, ReadRejected } from './log-reader.ts';
 export type { LogDependencies } from './log-state.ts';
-export type { Appended, AppendOutcome, AppendRefused, LeaderAppendOptions } from './prepare-append.ts';
+export type { Appended, AppendOutcome, AppendRejected, LeaderAppendOptions } from './prepare-append.ts';
 
 /** Use `openLog` or `createLog`. */
 export class Log {

@@ -37,7 +37,7 @@ export interface PreparedBatch {
 }
 
 /** As in every step of an append, `ok` alone distinguishes success from rejection. */
-export type StoredBatches = { readonly ok: true; readonly bytes: Buffer } | AppendRefused;
+export type StoredBatches = { readonly ok: true; readonly bytes: Buffer } | AppendRejected;
 
 export interface Appended {
   readonly ok: true;
@@ -56,18 +56,18 @@ export interface Appended {
   readonly durable: Promise<void> | undefined;
 }
 
-export interface AppendRefused {
+export interface AppendRejected {
   readonly ok: false;
   readonly errorCode: ErrorCode;
   readonly message: string;
   readonly recordErrors?: readonly RecordError[];
 }
 
-export type AppendOutcome = Appended | AppendRefused;
+export type AppendOutcome = Appended | AppendRejected;
 
 const unlimitedConfigs = new WeakMap<LogConfig, LogConfig>();
 
-export function refuseAppend(errorCode: ErrorCode, message: string): AppendRefused {
+export function rejectAppend(errorCode: ErrorCode, message: string): AppendRejected {
   return { ok: false, errorCode, message };
 }
 
@@ -143,13 +143,13 @@ export function applyCompression(
         : recompress(sent, at, compression.codec, compression.level, maxUncompressedBytes);
       if (part.length > maxMessageBytes) {
         const message = `the batch has ${part.length} bytes in the topic's codec, more than max.message.bytes=${maxMessageBytes}`;
-        return refuseAppend(ErrorCode.MESSAGE_TOO_LARGE, message);
+        return rejectAppend(ErrorCode.MESSAGE_TOO_LARGE, message);
       }
       parts.push(part);
     }
   } catch (error) {
     if (!(error instanceof CorruptRecords)) throw error;
-    return refuseAppend(ErrorCode.INVALID_RECORD, `the records cannot be decompressed: ${messageOf(error)}`);
+    return rejectAppend(ErrorCode.INVALID_RECORD, `the records cannot be decompressed: ${messageOf(error)}`);
   }
   return { ok: true, bytes: parts.length === 1 ? parts[0]! : Buffer.concat(parts) };
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { MIRROR_MARK, TIER_MARK } from '../../state/earlier-releases/refused-directories.ts';
+import { MIRROR_MARK, TIER_MARK } from '../../state/earlier-releases/rejected-directories.ts';
 import { disk } from '../../system/files/disk.ts';
 import { encodeOffsets, readOffsets } from '../directories/checkpoint-file.ts';
 import {

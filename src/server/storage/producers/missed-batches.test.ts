@@ -10,16 +10,19 @@ function afterMissing(...batches: Batch[]) {
   const written = statesAfter();
   const missed = new MissedBatches(written);
   for (const batch of batches) missed.add(data(batch), 0);
-  const mustWait = (batch: Batch): boolean => missed.refusalOf(data(batch), 0, written) !== undefined;
+  const mustWait = (batch: Batch): boolean => missed.rejectionOf(data(batch), 0, written) !== undefined;
   return { written, missed, mustWait };
 }
 
 test("after a producer's first batch is rejected, only its later batches in that epoch get OUT_OF_ORDER_SEQUENCE_NUMBER", () => {
   const { missed, written, mustWait } = afterMissing({ sequence: 5 });
-  assert.equal(missed.refusalOf(data({ sequence: 6 }), 0, written)?.errorCode, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
+  assert.equal(
+    missed.rejectionOf(data({ sequence: 6 }), 0, written)?.errorCode,
+    ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  );
   const others = [{ sequence: 4 }, { sequence: 5 }, { sequence: 6, epoch: 1 }, { sequence: 6, id: 8 }];
   assert.deepEqual(others.filter(mustWait), []);
-  assert.equal(missed.refusalOf(data({ sequence: 6 }), 0, statesAfter(data({ sequence: 5 }))), undefined);
+  assert.equal(missed.rejectionOf(data({ sequence: 6 }), 0, statesAfter(data({ sequence: 5 }))), undefined);
 });
 
 test('the lowest rejected sequence number of the newest epoch is expected next, regardless of rejection order', () => {
@@ -47,7 +50,7 @@ test('tracks the rejected first batches of at most eight producers, and a copy o
   assert.deepEqual([missed.hasForgotten, mustWait({ id: 8, sequence: 1 })], [true, false]);
   const copy = new MissedBatches(written);
   copy.takeOver(missed);
-  assert.ok(copy.hasForgotten && copy.refusalOf(data({ id: 0, sequence: 6 }), 0, written));
+  assert.ok(copy.hasForgotten && copy.rejectionOf(data({ id: 0, sequence: 6 }), 0, written));
 });
 
 test('a rejected first batch is no longer tracked once its producer has written or the log is truncated', () => {

@@ -6,7 +6,7 @@
 import type { ProducerId } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
-import type { ProducerRefusal, ProducerStates } from './producer-state.ts';
+import type { ProducerRejection, ProducerStates } from './producer-state.ts';
 
 /** Memory limit per log, regardless of client behavior. */
 const MAX_BYTES = 1024;
@@ -36,7 +36,7 @@ export class MissedBatches {
   }
 
   /** Why the batch at `at` must wait for an earlier one, or undefined. `producers` includes the staged batches. */
-  refusalOf(bytes: Buffer, at: number, producers: ProducerStates): ProducerRefusal | undefined {
+  rejectionOf(bytes: Buffer, at: number, producers: ProducerStates): ProducerRejection | undefined {
     if (this.#first === undefined) return undefined;
     const producerId = batch.producerId(bytes, at);
     const missed = this.#first.get(producerId);

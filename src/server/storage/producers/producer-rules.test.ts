@@ -15,7 +15,7 @@ const MAX_SEQUENCE = 2 ** 31 - 1;
 const begin = (id: number, offset: number, epoch = 0) => data({ id, offset, epoch, transactional: true });
 
 function errorOf(states: ProducerStates, bytes: Buffer, origin: AppendOrigin, transactionVersion = 0): string {
-  return errorName(states.refusalOf(bytes, 0, { origin, transactionVersion })?.errorCode ?? ErrorCode.NONE);
+  return errorName(states.rejectionOf(bytes, 0, { origin, transactionVersion })?.errorCode ?? ErrorCode.NONE);
 }
 
 describe('a data batch', () => {
@@ -30,7 +30,7 @@ describe('a data batch', () => {
   it('that is out of order gets an error with the expected sequence number', () => {
     const states = statesAfter(data({ count: 3 }));
     const messageFor = (epoch: number) =>
-      states.refusalOf(data({ epoch, sequence: 9 }), 0, { origin: 'client', transactionVersion: 0 })!.message;
+      states.rejectionOf(data({ epoch, sequence: 9 }), 0, { origin: 'client', transactionVersion: 0 })!.message;
     assert.match(messageFor(0), /follow 2/);
     assert.match(messageFor(1), /sequence 0/);
   });

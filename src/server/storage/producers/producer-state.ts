@@ -1,6 +1,6 @@
 /**
  * The idempotent and transactional producers of one partition, and its open transactions. The log checks a batch before
- * it writes it (`duplicateOf`, `refusalOf`) and calls `apply` after the write, so a failed append changes nothing
+ * it writes it (`duplicateOf`, `rejectionOf`) and calls `apply` after the write, so a failed append changes nothing
  * here. The state is held in memory, and rebuilt at startup from snapshots and batches. Kafka's counterpart is
  * ProducerStateManager.
  */
@@ -25,7 +25,7 @@ import {
 } from './producer-entry.ts';
 
 /** Why a batch may not be appended. */
-export interface ProducerRefusal {
+export interface ProducerRejection {
   readonly errorCode: ErrorCode;
   readonly message: string;
 }
@@ -129,33 +129,33 @@ export class ProducerStates {
    * Why the batch at `at` may not be appended, or undefined. The batch must have a producer id. `transactionVersion` is
    * for markers: the version in the WriteTxnMarkers request.
    */
-  refusalOf(
+  rejectionOf(
     bytes: Buffer,
     at: number,
     rules: { readonly origin: AppendOrigin; readonly transactionVersion: number },
-  ): ProducerRefusal | undefined {
+  ): ProducerRejection | undefined {
     if (rules.origin === 'replica') return undefined;
     const entry = this.entries.get(batch.producerId(bytes, at));
     const attributes = batch.attributes(bytes, at);
-    if (batch.isControl(attributes)) return this.#markerRefusal(bytes, at, entry, rules.transactionVersion);
+    if (batch.isControl(attributes)) return this.#markerRejection(bytes, at, entry, rules.transactionVersion);
     if (entry === undefined) return undefined;
     const epoch = batch.producerEpoch(bytes, at);
     if (epoch < entry.epoch) return oldEpoch(entry, epoch);
     if (rules.origin === 'client') {
-      const refusal = sequenceRefusal(entry, epoch, batch.baseSequence(bytes, at));
-      if (refusal !== undefined) return refusal;
+      const rejection = sequenceRejection(entry, epoch, batch.baseSequence(bytes, at));
+      if (rejection !== undefined) return rejection;
     }
     if (entry.transactionStart === NO_OFFSET || batch.isTransactional(attributes)) return undefined;
     const message = `producer ${entry.producerId} writes outside its open transaction`;
     return { errorCode: ErrorCode.INVALID_TXN_STATE, message };
   }
 
-  #markerRefusal(
+  #markerRejection(
     bytes: Buffer,
     at: number,
     entry: ProducerEntry | undefined,
     transactionVersion: number,
-  ): ProducerRefusal | undefined {
+  ): ProducerRejection | undefined {
     const marker = readMarker(bytes, at);
     if (marker === undefined || entry === undefined) return undefined;
     const epoch = batch.producerEpoch(bytes, at);
@@ -288,7 +288,7 @@ export function isExpired(entry: ProducerEntry, now: Timestamp, expirationMs: nu
   return entry.transactionStart === NO_OFFSET && now - entry.lastTimestamp >= expirationMs;
 }
 
-function oldEpoch(entry: ProducerEntry, epoch: number): ProducerRefusal {
+function oldEpoch(entry: ProducerEntry, epoch: number): ProducerRejection {
   const message = `epoch ${epoch} of producer ${entry.producerId} is older than ${entry.epoch}`;
   return { errorCode: ErrorCode.INVALID_PRODUCER_EPOCH, message };
 }
@@ -300,7 +300,7 @@ function isEpochTooOld(entry: ProducerEntry, epoch: number, transactionVersion: 
 }
 
 /** A producer whose records were all deleted is unknown and may begin with any sequence number (KIP-360). */
-function sequenceRefusal(entry: ProducerEntry, epoch: number, first: number): ProducerRefusal | undefined {
+function sequenceRejection(entry: ProducerEntry, epoch: number, first: number): ProducerRejection | undefined {
   assert(epoch >= entry.epoch, 'the epoch is checked before the sequence number');
   if (entry.epoch === NO_EPOCH) return undefined;
   const expected = epoch === entry.epoch ? entry.lastSequence : -1;

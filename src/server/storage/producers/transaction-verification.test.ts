@@ -14,7 +14,7 @@ function begun(change: Partial<VerificationRequest> = {}) {
   const guard = begin(change);
   /** The highest sequence number with which the transaction may begin. */
   const maxSequence = (entry?: ProducerEntry) =>
-    [9, 5, 2, 0].find((sequence) => verifications.sequenceRefusal(data({ sequence }), 0, entry) === undefined);
+    [9, 5, 2, 0].find((sequence) => verifications.sequenceRejection(data({ sequence }), 0, entry) === undefined);
   return { verifications, begin, guard, maxSequence, isRunning: () => verifications.holds(PRODUCER, guard) };
 }
 
@@ -24,7 +24,7 @@ test('a verification guard and its sequence check apply only to their own produc
   const { verifications, guard, isRunning } = begun();
   assert.deepEqual([isRunning(), verifications.size, verifications.isIdle], [true, 1, false]);
   assert.ok(!verifications.holds(8, guard) && !verifications.holds(8, undefined) && !verifications.holds(PRODUCER, {}));
-  const errorOf = (id: number) => verifications.sequenceRefusal(data({ id, sequence: 6 }), 0, undefined)?.errorCode;
+  const errorOf = (id: number) => verifications.sequenceRejection(data({ id, sequence: 6 }), 0, undefined)?.errorCode;
   assert.deepEqual([PRODUCER, 8].map(errorOf), [ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, undefined]);
 });
 

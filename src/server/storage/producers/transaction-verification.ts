@@ -8,7 +8,7 @@ import type { Offset, ProducerId, Timestamp } from '../../../common/base/units.t
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
 import type { ProducerEntry } from './producer-entry.ts';
-import type { ProducerRefusal } from './producer-state.ts';
+import type { ProducerRejection } from './producer-state.ts';
 
 /** Identifies one verification. Equal only to itself. */
 export type VerificationGuard = object;
@@ -69,7 +69,7 @@ export class TransactionVerifications {
   }
 
   /** Why a producer that is being verified may not begin with the batch at `at`, or undefined. */
-  sequenceRefusal(bytes: Buffer, at: number, entry: ProducerEntry | undefined): ProducerRefusal | undefined {
+  sequenceRejection(bytes: Buffer, at: number, entry: ProducerEntry | undefined): ProducerRejection | undefined {
     const producerId = batch.producerId(bytes, at);
     const verification = this.#running.get(producerId);
     if (verification === undefined) return undefined;

@@ -9,7 +9,7 @@ import { recompress } from '../../../common/records/recompress.ts';
 import { type ValidationResult, type ValidationRules, validateBatches } from '../../../common/records/validate.ts';
 import { memoryLimits } from '../../system/process/memory-limits.ts';
 import type { LogConfig } from '../log/log-config.ts';
-import { type AppendRefused, applyCompression } from '../log/prepare-append.ts';
+import { type AppendRejected, applyCompression } from '../log/prepare-append.ts';
 
 export type RecordJob = PrepareJob | SearchJob | UnpackJob;
 
@@ -47,7 +47,7 @@ export interface JobResult {
   /** The batch header, which validation may have corrected. */
   readonly header?: Uint8Array;
   /** Why a valid batch cannot be stored in the topic's codec. */
-  readonly refusal?: AppendRefused;
+  readonly refusal?: AppendRejected;
   readonly found?: TimestampedOffset;
   readonly threadMs?: number;
 }

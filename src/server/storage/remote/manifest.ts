@@ -98,7 +98,7 @@ export function encodeManifest(segment: RemoteSegment, indexes: SegmentIndexes):
  */
 export function decodeManifest(name: RemoteSegmentName, bytes: Buffer): Manifest {
   const root = new Field(objectName(name, 'rsm-manifest'), '', parseJson(name, bytes));
-  refuseUnsupported(root);
+  rejectUnsupported(root);
   const metadata = root.get('remoteLogSegmentMetadata');
   const ranges = INDEX_KINDS.map((kind) => {
     const range = root.get('segmentIndexes').get(kind);
@@ -146,15 +146,15 @@ function parseJson(name: RemoteSegmentName, bytes: Buffer): unknown {
   }
 }
 
-function refuseUnsupported(root: Field): void {
-  const refuse = (feature: string, option: string): never => {
+function rejectUnsupported(root: Field): void {
+  const reject = (feature: string, option: string): never => {
     const message = `${root.key} was written with ${feature} enabled in Aiven's plugin (${option}), which Sluice does not support`;
     const remedy = `Disable ${option}, and keep this topic on Apache Kafka until these segments have expired.`;
     throw new SluiceError('UNSUPPORTED_REMOTE_SEGMENT', message, { remedy });
   };
   root.get('version').expect('1');
-  if (root.get('encryption').value != null) refuse('encryption', 'rsm.config.encryption.enabled');
-  if (root.get('compression').value === true) refuse('compression', 'rsm.config.compression.enabled');
+  if (root.get('encryption').value != null) reject('encryption', 'rsm.config.encryption.enabled');
+  if (root.get('compression').value === true) reject('compression', 'rsm.config.compression.enabled');
   root.get('compression').expect(false);
   root.get('chunkIndex').get('type').expect('fixed');
 }

@@ -65,13 +65,13 @@ export class RemoteLog {
    */
   read(offset: Offset, options: ReadOptions, { readsAhead = true } = {}): ReadOutcome | Offset {
     const located = this.#locate(offset);
-    if (located instanceof Download) return this.#refuse(located);
+    if (located instanceof Download) return this.#reject(located);
     if ('localOffset' in located) return located.localOffset;
     const { cached } = located;
     const upTo = Math.min(options.upTo, located.endOffset);
     try {
       const aborted = options.collectAborted === true ? this.#abortedIn(cached, offset) : undefined;
-      if (aborted instanceof Download) return this.#refuse(aborted);
+      if (aborted instanceof Download) return this.#reject(aborted);
       const first = findBatch(cached, offset);
       const { length, tooLarge } = readBounds(cached, first, { ...options, upTo });
       const region = length === 0 ? undefined : cached.region(first.position, length);
@@ -84,7 +84,7 @@ export class RemoteLog {
       const startOffset = first.baseOffset;
       return { ok: true, region, copy: undefined, bytes: length, startOffset, tooLarge, reachesEnd: false, aborted };
     } catch (error) {
-      return this.#refuse(this.#discard(cached, error));
+      return this.#reject(this.#discard(cached, error));
     }
   }
 
@@ -301,7 +301,7 @@ export class RemoteLog {
     return this.#downloads.pause();
   }
 
-  #refuse(download: Download): ReadOutcome {
+  #reject(download: Download): ReadOutcome {
     const { damage } = download;
     if (damage !== undefined) return { ok: false, errorCode: ErrorCode.CORRUPT_MESSAGE, message: damage };
     download.listeners.add(this.#onLoaded);

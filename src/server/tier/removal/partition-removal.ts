@@ -46,7 +46,7 @@ import { readDescription, type Survey, surveyPartition } from './survey.ts';
 import { Sweeper } from './sweeper.ts';
 
 /** A few blocked attempts are normal, because followers adopt a new log start offset only with their next fetch. */
-const REFUSALS_BEFORE_REPORT = 10;
+const REJECTIONS_BEFORE_REPORT = 10;
 
 export class PartitionRemoval {
   readonly #partition: ArchivedPartition;
@@ -71,7 +71,7 @@ export class PartitionRemoval {
    */
   #startedInRound = new Map<Uuid, number>();
   /** How many consecutive times `#mayDelete` has blocked deletion. */
-  #refusals = 0;
+  #rejections = 0;
   #isInspected = false;
   #mayHaveEndNotes = false;
   #turnedOffAtMs: Timestamp | undefined;
@@ -378,8 +378,8 @@ export class PartitionRemoval {
    */
   async #mayDelete(startOffset: Offset): Promise<boolean> {
     const obstacle = await this.#findObstacle(startOffset);
-    this.#refusals = obstacle === undefined ? 0 : this.#refusals + 1;
-    if (this.#refusals < REFUSALS_BEFORE_REPORT) return obstacle === undefined && this.isCurrent;
+    this.#rejections = obstacle === undefined ? 0 : this.#rejections + 1;
+    if (this.#rejections < REJECTIONS_BEFORE_REPORT) return obstacle === undefined && this.isCurrent;
     const name = partitionName(this.#partition.topic, this.#partition.partition);
     throw new SluiceError('REPLICA_NOT_AVAILABLE', `cannot delete obsolete objects of ${name} because ${obstacle}`);
   }

@@ -8,7 +8,7 @@ import type { DecodedRequest, Route } from '../../../server/broker/requests/disp
 import type { Connection } from '../../../server/connections/connection.ts';
 import type { Reply } from '../../../server/connections/reply-queue.ts';
 import { removeMembers } from '../../faults/commits.ts';
-import { refuse } from '../../faults/fail-request.ts';
+import { reject } from '../../faults/fail-request.ts';
 import { allGroups } from '../../groups.ts';
 import type { Stage } from './stage.ts';
 
@@ -50,7 +50,7 @@ export class Memberships {
     const { service } = this.#stage;
     await service.silence;
     const hasSurvived = service.hasStopped && this.#isConnected(groupOf(request));
-    return hasSurvived ? route(request) : refuse(request, ErrorCode.UNKNOWN_MEMBER_ID);
+    return hasSurvived ? route(request) : reject(request, ErrorCode.UNKNOWN_MEMBER_ID);
   }
 
   /** Ends the sessions of all members, except those of skipped groups that are still connected. */

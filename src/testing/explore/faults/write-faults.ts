@@ -5,7 +5,7 @@ import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { type DecodedRequest, expectsNoResponse, type Route } from '../../../server/broker/requests/dispatch.ts';
 import type { Reply } from '../../../server/connections/reply-queue.ts';
-import { refuse } from '../../faults/fail-request.ts';
+import { reject } from '../../faults/fail-request.ts';
 import { type PointType, placesIn, type RecordRange } from '../../faults/point.ts';
 import { rangesToWrite } from '../../faults/record-ranges.ts';
 import { leaderOf } from '../../partition-bounds.ts';
@@ -27,7 +27,7 @@ export class WriteFaults {
   readonly #stage: Stage;
   /** The write before which the service will crash. */
   #held: { readonly request: DecodedRequest; readonly sent: readonly RecordRange[] } | undefined;
-  #hasRefused = false;
+  #hasRejected = false;
 
   constructor(stage: Stage) {
     this.#stage = stage;
@@ -45,17 +45,17 @@ export class WriteFaults {
     }
     if (expectsNoResponse(request) || !this.#isChosen('fail-send', sent)) return route(request);
     this.#supervise(request, sent);
-    return refuse(request, FAILURE, 'explore injected a failure into this send');
+    return reject(request, FAILURE, 'explore injected a failure into this send');
   }
 
   /**
    * A dead process needs no response, but a simulated one's `stop` may wait for it, and so does a producer in the test.
    */
   async afterCrash(request: DecodedRequest): Promise<Reply> {
-    this.#hasRefused = true;
+    this.#hasRejected = true;
     await withTimeout(systemClock, MAX_UNANSWERED_MS, this.#stage.service.silence);
     this.#stage.progress.onActivity();
-    return refuse(
+    return reject(
       request,
       FAILURE,
       'explore simulated a service crash here, and rejects writes until the service restarts',
@@ -64,7 +64,7 @@ export class WriteFaults {
 
   /** A KafkaJS producer whose send fails while it disconnects connects again and retries, after `stop` has completed. */
   async outlastRetries(): Promise<void> {
-    if (this.#hasRefused) await this.#stage.progress.untilQuiet(() => LATE_RETRY_MS, RETRY_MS);
+    if (this.#hasRejected) await this.#stage.progress.untilQuiet(() => LATE_RETRY_MS, RETRY_MS);
   }
 
   #isChosen(type: PointType, sent: readonly RecordRange[]): boolean {

@@ -74,13 +74,13 @@ export async function confirm(
   const plan = await makePlan(true);
   if (plan === undefined) return;
   if (!isDryRun) return askFor(plan);
-  failIfRefused(plan);
+  failIfRejected(plan);
   if (options.json && plan.refusal === undefined) printWarnings(plan);
   else printSentences(plan);
 }
 
 /** A dry run has the exit code that the real run would have. */
-function failIfRefused({ refusal, failsInPart }: Plan): void {
+function failIfRejected({ refusal, failsInPart }: Plan): void {
   if (refusal !== undefined || failsInPart === true) process.exitCode = ExitCode.FAILED;
 }
 
@@ -108,7 +108,7 @@ async function askFor(plan: Plan): Promise<void> {
 
 function printPlan(plan: Plan, { json }: SafetyOptions): void {
   const { action, targets, refusal } = plan;
-  failIfRefused(plan);
+  failIfRejected(plan);
   if (json) printJson({ executed: false, action, targets: targets ?? [] });
   else if (targets?.[0] !== undefined) printRows(targets, { json, columns: Object.keys(targets[0]) });
   if (targets?.length === 0 && refusal === undefined) {

@@ -15,7 +15,7 @@ export function planRoutesOf(routes: readonly Route[]): Route[] {
 }
 
 /** Turns a plan's per-target errors into warnings, or rejects the whole plan if no target remains. */
-export function refusedOnError(plan: Plan & { readonly errors: readonly SluiceError[] }): Plan {
+export function rejectedOnError(plan: Plan & { readonly errors: readonly SluiceError[] }): Plan {
   const [error] = plan.errors;
   if (error === undefined) return plan;
   if (plan.targets?.length) {

@@ -1,7 +1,7 @@
 /** Compatibility rules for arrays. */
 import { NEVER, type Range, type SchemaNode } from '../schema-node.ts';
 import type { Comparer } from './comparer.ts';
-import { at, type Finding, refused, tighter } from './findings.ts';
+import { at, type Finding, rejected, tighter } from './findings.ts';
 import { compareCounts } from './scalars.ts';
 import { type ItemRule, itemRulesOf, type Written } from './written.ts';
 
@@ -35,9 +35,9 @@ function* compareItems(reader: ItemRule, rules: ItemRule[], maxItems: number, co
     const step = index < tupleLength ? `[${index}]` : '[]';
     if (schema === NEVER) {
       const rule = index < tupleLength ? 'ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL' : 'ADDITIONAL_ITEMS_REMOVED';
-      yield* at(step, [refused(rule, `an item at index ${index}`)]);
+      yield* at(step, [rejected(rule, `an item at index ${index}`)]);
     } else if (index < reader.prefixItems.length && item.nodes.length === 0) {
-      yield* at(step, [refused('ITEM_ADDED_TO_OPEN_CONTENT_MODEL', `items of any kind at index ${index}`)]);
+      yield* at(step, [rejected('ITEM_ADDED_TO_OPEN_CONTENT_MODEL', `items of any kind at index ${index}`)]);
     } else {
       yield* at(step, findings);
     }

@@ -12,7 +12,7 @@ import { Budget, listValues, TooMuchWork, Validator } from '../validator.ts';
 import { describeKinds, type Kind, kindOf, normalizedJson } from '../values.ts';
 import { compareArrays } from './arrays.ts';
 import type { Comparer } from './comparer.ts';
-import { explain, type Finding, noAlternative, OVERLAP, refused, TOO_COMPLEX, tighter } from './findings.ts';
+import { explain, type Finding, noAlternative, OVERLAP, rejected, TOO_COMPLEX, tighter } from './findings.ts';
 import { compareObjects } from './objects.ts';
 import { SameSchema } from './same-schema.ts';
 import { compareNumbers, compareStrings, isOutOfBounds } from './scalars.ts';
@@ -129,7 +129,7 @@ class Comparison implements Comparer {
     if (values !== undefined) {
       const lost = values.filter((value) => this.accepts(reader, value) === false).map(normalizedJson);
       if (lost.length > 0) {
-        yield refused('ENUM_ARRAY_NARROWED', `the value ${listValues(lost)}`);
+        yield rejected('ENUM_ARRAY_NARROWED', `the value ${listValues(lost)}`);
         return;
       }
     }

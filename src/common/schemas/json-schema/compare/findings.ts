@@ -104,7 +104,7 @@ export function noAlternative(keyword: string, values: string): Finding {
   };
 }
 
-export function refused(rule: string, what: string): Finding {
+export function rejected(rule: string, what: string): Finding {
   return {
     path: '',
     rule,

@@ -4,7 +4,7 @@ import type { Pattern } from '../pattern.ts';
 import { ALWAYS, NEVER, type SchemaNode } from '../schema-node.ts';
 import { propertyStep } from '../values.ts';
 import type { Comparer } from './comparer.ts';
-import { at, CLOSED_OBJECT, type Finding, OPEN_OBJECT, REQUIRED, refused, tighter } from './findings.ts';
+import { at, CLOSED_OBJECT, type Finding, OPEN_OBJECT, REQUIRED, rejected, tighter } from './findings.ts';
 import { compareCounts } from './scalars.ts';
 import { isClosed, OF_KIND, type PropertyRule, propertyRulesOf, schemasOfProperty, type Written } from './written.ts';
 
@@ -68,7 +68,7 @@ function* compareUndeclared(reader: PropertyRule, written: Written, comparer: Co
   if (schema === undefined) return;
   const sources = new Set(reader.patternProperties.map(([pattern]) => pattern.source));
   const findings = compareWithOthers(schema, written, (other) => !sources.has(other.source), comparer);
-  if (findings.length > 0 && schema === NEVER) yield refused('ADDITIONAL_PROPERTIES_REMOVED', 'undeclared properties');
+  if (findings.length > 0 && schema === NEVER) yield rejected('ADDITIONAL_PROPERTIES_REMOVED', 'undeclared properties');
   else yield* at('.*', findings);
 }
 

@@ -11,7 +11,7 @@ import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import type { MetadataQuorum } from '../../../metadata/quorum.ts';
 import type { BrokerServices } from '../../services.ts';
 import type { RequestContext } from '../handler.ts';
-import { refusesMetadata } from '../private-metadata.ts';
+import { rejectsMetadata } from '../private-metadata.ts';
 
 type PartitionResponse = FetchResponse['responses'][number]['partitions'][number];
 
@@ -24,10 +24,10 @@ export async function fetchMetadata(
   request: FetchRequest,
   context: RequestContext,
 ): Promise<FetchResponse> {
-  const isRefused = (): boolean => refusesMetadata(services, context.connection.listenerName);
-  const response = isRefused() ? undefined : await fetchRecords(services, request, context);
+  const isRejected = (): boolean => rejectsMetadata(services, context.connection.listenerName);
+  const response = isRejected() ? undefined : await fetchRecords(services, request, context);
   // Mirror credentials may have been stored while the fetch was waiting.
-  if (response !== undefined && !isRefused()) return response;
+  if (response !== undefined && !isRejected()) return response;
   return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, sessionId: 0, responses: [] };
 }
 

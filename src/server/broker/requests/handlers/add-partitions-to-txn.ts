@@ -122,7 +122,7 @@ async function add({ quorum, transactions }: BrokerServices, request: AddRequest
     );
   }
   const isReadOnly = (topic: string): boolean =>
-    topicPolicy(topic, topicConfigsOf(quorum.image(), topic)).writeRefusal?.isTemporary === false;
+    topicPolicy(topic, topicConfigsOf(quorum.image(), topic)).writeRejection?.isTemporary === false;
   if (topics.some(({ name }) => isReadOnly(name))) {
     return resultsWith((topic) => (isReadOnly(topic) ? ErrorCode.POLICY_VIOLATION : ErrorCode.OPERATION_NOT_ATTEMPTED));
   }

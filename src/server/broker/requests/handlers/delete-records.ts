@@ -24,7 +24,7 @@ export const handleDeleteRecords = (services: BrokerServices) =>
       const deleteFrom = async (topic: string, partitionIndex: number, offset: number): Promise<PartitionResult> => {
         const found = services.replicas.find(topic, partitionIndex);
         if (typeof found === 'number') return { partitionIndex, lowWatermark: -1, errorCode: found };
-        if (found.policy.refusesTrimming) {
+        if (found.policy.rejectsTrimming) {
           return { partitionIndex, lowWatermark: -1, errorCode: ErrorCode.POLICY_VIOLATION };
         }
         const below = offset === -1 ? found.highWatermark : offset;

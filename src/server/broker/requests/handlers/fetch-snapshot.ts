@@ -10,7 +10,7 @@ import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { isForRaftLog } from '../fetch/fetch-metadata.ts';
 import { handler } from '../handler.ts';
-import { refusesMetadata } from '../private-metadata.ts';
+import { rejectsMetadata } from '../private-metadata.ts';
 import { onCluster } from '../required-permissions.ts';
 
 type PartitionRequest = FetchSnapshotRequest['topics'][number]['partitions'][number];
@@ -23,7 +23,7 @@ export const handleFetchSnapshot = (services: BrokerServices) =>
     fetchSnapshot,
     [onCluster(Operation.clusterAction)],
     async (request, { connection }): Promise<FetchSnapshotResponse> => {
-      if (refusesMetadata(services, connection.listenerName))
+      if (rejectsMetadata(services, connection.listenerName))
         return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, topics: [] };
       const { clusterId } = request;
       const peers = isForRaftLog(services, { connection }) ? services.quorum.peers?.() : undefined;

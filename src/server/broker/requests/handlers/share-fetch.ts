@@ -22,7 +22,7 @@ import {
   hasAcknowledgements,
   isError,
   messageFor,
-  refusal,
+  rejection,
   type ShareMember,
   ShareRequest,
 } from '../share-requests.ts';
@@ -41,12 +41,12 @@ export const handleShareFetch = (services: BrokerServices) =>
     'checked by the handler',
     (request, context) => {
       const member = checkMember(services, request, context);
-      if (isError(member)) return refusal(member);
+      if (isError(member)) return rejection(member);
       const session = checkRequest(request) ?? sessionOf(services, member, request, context);
       if (!isError(session)) return serve(services, session, request, context);
       // Delay the error, because clients retry immediately.
       const waits = session.errorCode === ErrorCode.SHARE_SESSION_LIMIT_REACHED;
-      return waits ? waitIdly(services, request, context).then(() => refusal(session)) : refusal(session);
+      return waits ? waitIdly(services, request, context).then(() => rejection(session)) : rejection(session);
     },
     {
       partitionsOf: ({ topics }) =>

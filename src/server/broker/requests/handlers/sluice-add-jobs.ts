@@ -50,18 +50,18 @@ class JobAdder {
   async handle(request: SluiceAddJobsRequest, connection: Connection): Promise<Response> {
     const { topicSchemas } = this.#services;
     const { topic, records } = request;
-    if (request.probeIds.length > MAX_JOBS_PER_REQUEST) return refusal(ErrorCode.INVALID_REQUEST, 'too many ids');
+    if (request.probeIds.length > MAX_JOBS_PER_REQUEST) return rejection(ErrorCode.INVALID_REQUEST, 'too many ids');
     // Avoid an await, so that the jobs join the write of the current I/O batch.
     const found = findLedger(this.#services, request);
     const ledger = found instanceof Promise ? await found : found;
-    if (typeof ledger === 'number') return refusal(ledger);
+    if (typeof ledger === 'number') return rejection(ledger);
     const { source } = ledger;
     if (records !== null) {
       if (!source.log.backpressure.hasCapacity) await source.log.backpressure.untilCapacity(records.length);
       const demand = topicSchemas.demandOf(topic);
       const [invalid] = demand === null ? [] : await topicSchemas.check([{ target: source, demand, records }]);
       if (invalid !== undefined)
-        return refusal(invalid.errorCode, invalid.recordErrors?.[0]?.message ?? invalid.message);
+        return rejection(invalid.errorCode, invalid.recordErrors?.[0]?.message ?? invalid.message);
     }
     return new Promise((respond) => this.#add(ledger, request, connection, respond));
   }
@@ -99,22 +99,22 @@ class JobAdder {
     const { source } = ledger;
     // A probe with the new partition count thereby fences clients that would still add the ID to its old partition.
     if (request.partitionCount !== this.#services.quorum.image().topics.byId.get(source.topicId)?.partitions.length) {
-      respond(refusal(ErrorCode.NOT_LEADER_OR_FOLLOWER, "the queue's partition count has changed"));
+      respond(rejection(ErrorCode.NOT_LEADER_OR_FOLLOWER, "the queue's partition count has changed"));
       return;
     }
     const jobs = addJobs(ledger, request);
     if (!Array.isArray(jobs)) {
-      respond(refusal(jobs.errorCode, jobs.recordErrors?.[0]?.message ?? jobs.message));
+      respond(rejection(jobs.errorCode, jobs.recordErrors?.[0]?.message ?? jobs.message));
       return;
     }
     const pause = source.log.backpressure.pauseAfterAppend();
     if (pause !== undefined) connection.pauseUntil?.(pause);
-    const wait = { deadlineIndex: NO_DEADLINE, expire: () => respond(refusal(ErrorCode.REQUEST_TIMED_OUT)) };
+    const wait = { deadlineIndex: NO_DEADLINE, expire: () => respond(rejection(ErrorCode.REQUEST_TIMED_OUT)) };
     this.#deadlines.addAfter(wait, Math.min(request.timeoutMs, MAX_JOB_WAIT_MS));
     ledger.writer.whenCommitted((errorCode) => {
       if (wait.deadlineIndex === NO_DEADLINE) return;
       this.#deadlines.remove(wait);
-      if (errorCode !== ErrorCode.NONE) respond(refusal(errorCode));
+      if (errorCode !== ErrorCode.NONE) respond(rejection(errorCode));
       else respond(jobs.some(isDuplicate) ? withTimestamps(ledger, jobs) : success(jobs));
     });
   }
@@ -139,6 +139,6 @@ function success(jobs: AddedJob[]): Response {
   return { errorCode: ErrorCode.NONE, errorMessage: null, jobs };
 }
 
-function refusal(errorCode: ErrorCode, errorMessage: string | null = null): Response {
+function rejection(errorCode: ErrorCode, errorMessage: string | null = null): Response {
   return { errorCode, errorMessage, jobs: [] };
 }

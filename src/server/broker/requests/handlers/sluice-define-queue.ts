@@ -26,8 +26,8 @@ export const handleSluiceDefineQueue = (services: BrokerServices) => {
     'checked by the handler',
     (request, context) => {
       const { access } = context;
-      const refusal = isLeaderAskingForCopies(request, access) ? undefined : refusalOf(request, access);
-      if (refusal !== undefined) return refusal;
+      const rejection = isLeaderAskingForCopies(request, access) ? undefined : rejectionOf(request, access);
+      if (rejection !== undefined) return rejection;
       if (isLocal(request)) return respondLocally(services, request, access);
       return withMutationQuota(context, 0, (quota) => services.controller.defineQueue(request, access, quota));
     },
@@ -54,7 +54,7 @@ function respondLocally(
   return apiError(ErrorCode.UNSUPPORTED_VERSION, `A queue cannot change while ${OLD_CONTROLLER}.`);
 }
 
-function refusalOf({ topic, groupId, topicConfigs, groupConfigs }: SluiceDefineQueueRequest, access: Access) {
+function rejectionOf({ topic, groupId, topicConfigs, groupConfigs }: SluiceDefineQueueRequest, access: Access) {
   if (!access.allows(Operation.describe, ResourceType.topic, topic)) {
     return apiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED, `The user lacks Describe permission on the topic ${topic}.`);
   }

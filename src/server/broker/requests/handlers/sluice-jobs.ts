@@ -182,9 +182,9 @@ async function declare(call: Call): Promise<Result> {
   if (schedule === null || partition !== 0)
     return invalid('a schedule is required and must be sent to partition 0 of the queue');
   const demand = topicSchemas.demandOf(topic);
-  const [refused] =
+  const [rejected] =
     demand === null ? [] : await topicSchemas.check([{ target: ledger.source, demand, records: schedule.record }]);
-  if (refused !== undefined) return { errorCode: refused.errorCode, errorMessage: refused.message };
+  if (rejected !== undefined) return { errorCode: rejected.errorCode, errorMessage: rejected.message };
   if (ledger.isClosed) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
   const problem = charged(call, () => ledger.schedules.declare({ ...schedule, owner: scheduleOwnerOf(context) }));
   return problem === undefined

@@ -33,9 +33,9 @@ export const handleSluiceAlterMirror = (services: BrokerServices) =>
     async (request) => {
       const { frame, revision } = request;
       const isPlan = frame !== null && revision === 0;
-      const refusal = isPlan ? undefined : await alterMirror(services, request);
-      if (refusal === undefined && frame !== null) return services.mirrors.respondAsController(frame, revision);
-      return { errorCode: ErrorCode.NONE, ...refusal, body: Buffer.alloc(0) };
+      const rejection = isPlan ? undefined : await alterMirror(services, request);
+      if (rejection === undefined && frame !== null) return services.mirrors.respondAsController(frame, revision);
+      return { errorCode: ErrorCode.NONE, ...rejection, body: Buffer.alloc(0) };
     },
     { interBroker: true, onlyForSluice: true },
   );
@@ -49,8 +49,8 @@ async function alterMirror(services: BrokerServices, request: SluiceAlterMirrorR
   if (key?.name !== PRIVATE_LOG_KEY) {
     // The change may remove the credentials from the image, but not from the log.
     const mark = { ...request, keys: [{ name: PRIVATE_LOG_KEY, value: 'true' }], topics: [] };
-    const refusal = needsMark(services) ? await services.controller.alterMirror(mark) : undefined;
-    return refusal ?? services.controller.alterMirror(request);
+    const rejection = needsMark(services) ? await services.controller.alterMirror(mark) : undefined;
+    return rejection ?? services.controller.alterMirror(request);
   }
   if (!servesMetadataToClients(services)) return undefined;
   const errorMessage = whyMetadataStaysOpen(services);

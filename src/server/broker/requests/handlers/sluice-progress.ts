@@ -46,8 +46,8 @@ export const handleSluiceExportProgress = (services: BrokerServices) =>
     sluiceExportProgress,
     [onGroup(Operation.describe), onTopics(Operation.describe, 'partitions', 'topic', { all: true })],
     async ({ groupId, partitions }) => {
-      const refusal = refusalOf(services, groupId, partitions);
-      if (refusal !== undefined) return { ...errorOf(refusal), progress: [] };
+      const rejection = rejectionOf(services, groupId, partitions);
+      if (rejection !== undefined) return { ...errorOf(rejection), progress: [] };
       const places = partitions.map((each) => placeOf(services, groupId, each));
       const states = await Promise.all(places.map((place) => place && read(services.shareStates, place)));
       const progress = states.flatMap((state, at) => (state?.ok ? [{ ...partitions[at]!, ...state }] : []));
@@ -62,8 +62,8 @@ export const handleSluiceImportProgress = (services: BrokerServices) =>
     sluiceImportProgress,
     [onCluster(Operation.alter), onGroup(Operation.read), onTopics(Operation.read, 'progress', 'topic', { all: true })],
     async ({ groupId, progress }) => {
-      const refusal = refusalOf(services, groupId, progress);
-      if (refusal !== undefined) return errorOf(refusal);
+      const rejection = rejectionOf(services, groupId, progress);
+      if (rejection !== undefined) return errorOf(rejection);
       if (!progress.every(isValid)) return errorOf(failure(ErrorCode.INVALID_REQUEST, 'The ranges are invalid.'));
       const places = progress.flatMap((each) => placeOf(services, groupId, each) ?? []);
       if (places.length < progress.length) return errorOf(failure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
@@ -87,7 +87,7 @@ export const handleSluiceImportProgress = (services: BrokerServices) =>
     { onlyForSluice: true },
   );
 
-function refusalOf(services: BrokerServices, groupId: string, partitions: readonly TopicPartition[]) {
+function rejectionOf(services: BrokerServices, groupId: string, partitions: readonly TopicPartition[]) {
   const disabled = whyNoShareGroups(services);
   if (disabled !== undefined) return failure(ErrorCode.UNSUPPORTED_VERSION, disabled);
   if (groupId === '') return failure(ErrorCode.INVALID_GROUP_ID);

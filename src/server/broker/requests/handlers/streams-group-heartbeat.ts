@@ -31,8 +31,8 @@ export const handleStreamsGroupHeartbeat = (services: BrokerServices) =>
   handler(streamsGroupHeartbeat, [onGroup(Operation.read)], async (request, context): Promise<Response> => {
     const disabled = whyNoStreamsGroups(services);
     if (disabled !== undefined) return errorResponse(ErrorCode.UNSUPPORTED_VERSION, disabled);
-    const refusal = checkTopics(topicsOf(request.topology?.subtopologies ?? []), context.access);
-    if (refusal !== undefined) return refusal;
+    const rejection = checkTopics(topicsOf(request.topology?.subtopologies ?? []), context.access);
+    if (rejection !== undefined) return rejection;
     const reply = await services.groups.streamsGroupHeartbeat(request, groupClientOf(context));
     const { response, missingTopics } = reply;
     const obstacle = missingTopics.length === 0 ? undefined : createMissingTopics(services, reply, context.access);

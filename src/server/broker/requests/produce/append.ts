@@ -7,10 +7,10 @@ import { ErrorCode, errorMessage } from '../../../../common/protocol/error-codes
 import * as batch from '../../../../common/records/batch.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../../config/remote-log-topic.ts';
 import type { ServedPartition } from '../../../replication/served-partition.ts';
-import { type AppendRefused, refuseAppend } from '../../../storage/log/prepare-append.ts';
+import { type AppendRejected, rejectAppend } from '../../../storage/log/prepare-append.ts';
 import { TurnBudget } from '../../../system/scheduling/turn-budget.ts';
 import { areMetadataRecords } from '../../../tier/catalog/check-records.ts';
-import { producerRefusal } from '../../admission/producer-refusal.ts';
+import { producerRejection } from '../../admission/producer-rejection.ts';
 import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
 import type { RequestUsage } from '../../quotas/client-quotas.ts';
 import type { PartitionWrite, ProduceOperation } from './produce-operation.ts';
@@ -64,7 +64,7 @@ function append(operation: ProduceOperation, write: PartitionWrite): void {
   if (response.errorCode === ErrorCode.NONE) return;
   // Whatever prevents the partition from being found, such as a log that cannot be created yet, may resolve at any moment.
   const errorCode = typeof target === 'number' ? ErrorCode.NOT_LEADER_OR_FOLLOWER : response.errorCode;
-  operation.dependencies.earlyBatches.recordRefusal(
+  operation.dependencies.earlyBatches.recordRejection(
     write.topicId ?? write.topic,
     write.partition,
     write.records,
@@ -102,7 +102,7 @@ function checkWrite(
   operation: ProduceOperation,
   write: PartitionWrite,
   target: ServedPartition,
-): AppendRefused | undefined {
+): AppendRejected | undefined {
   const { records } = write;
   const { acks } = operation.request;
   const isNewProducer = records !== null && addsProducer(target, records);
@@ -117,7 +117,7 @@ function checkWrite(
   // The verification of a transaction has already applied the limit on producer state.
   if (!isNewProducer || write.verification !== undefined) return undefined;
   const { producers } = operation.dependencies.services.stateLimits;
-  return producerRefusal(producers, target, batch.producerId(records, 0), records);
+  return producerRejection(producers, target, batch.producerId(records, 0), records);
 }
 
 function addsProducer(target: ServedPartition, records: Buffer): boolean {
@@ -141,6 +141,6 @@ function isSingleBatch(records: Buffer): boolean {
   return batch.magic(records, 0) === batch.MAGIC_V2 && batch.batchBytes(records, 0) === records.length;
 }
 
-function rejection(errorCode: ErrorCode): AppendRefused {
-  return refuseAppend(errorCode, errorMessage(errorCode));
+function rejection(errorCode: ErrorCode): AppendRejected {
+  return rejectAppend(errorCode, errorMessage(errorCode));
 }

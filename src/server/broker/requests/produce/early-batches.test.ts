@@ -15,20 +15,20 @@ import { EarlyBatches } from './early-batches.ts';
 
 const sent = (baseSequence: number, producerEpoch = 0, producerId = 7): Buffer =>
   buildRecords({ values: ['a'], producerId, producerEpoch, baseSequence });
-const target = { log: { producers: { hasForgottenRefusals: false } }, partition: 0, wouldAddProducer: () => true };
+const target = { log: { producers: { hasForgottenRejections: false } }, partition: 0, wouldAddProducer: () => true };
 
 test('a batch that is never retried blocks its producer only temporarily, and not in its next epoch', () => {
   const clock = new SimulatedClock();
   const early = new EarlyBatches(clock, () => false);
-  for (const topic of ['a', 'b']) early.recordRefusal(topic, 0, sent(0), ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  for (const topic of ['a', 'b']) early.recordRejection(topic, 0, sent(0), ErrorCode.NOT_LEADER_OR_FOLLOWER);
   assert.equal(early.wouldOvertake('b', target, sent(1, 1)), false);
   clock.advance(20_000);
   assert.equal(early.wouldOvertake('a', { ...target, wouldAddProducer: () => false }, sent(1)), false);
   assert.equal(early.wouldOvertake('a', target, sent(1)), true);
-  early.recordRefusal('a', 0, sent(1), ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  early.recordRejection('a', 0, sent(1), ErrorCode.NOT_LEADER_OR_FOLLOWER);
   clock.advance(10_000);
   assert.equal(early.wouldOvertake('a', target, sent(1)), true);
-  early.recordRefusal('a', 0, sent(1), ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  early.recordRejection('a', 0, sent(1), ErrorCode.NOT_LEADER_OR_FOLLOWER);
   assert.equal(early.wouldOvertake('a', target, sent(1)), false);
 });
 
@@ -49,7 +49,7 @@ function start({ hasOtherBrokers }: { hasOtherBrokers: boolean }) {
     sequences.filter((sequence) => {
       const records = sent(sequence, 0, producerId);
       if (!early.wouldOvertake('a', partition, records)) return partition.append(records, { origin: 'client' }, 1).ok;
-      early.recordRefusal('a', 0, records, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+      early.recordRejection('a', 0, records, ErrorCode.NOT_LEADER_OR_FOLLOWER);
       return false;
     });
   return { clock, partition, early, send };
@@ -73,14 +73,14 @@ test('a producer whose state has expired resumes from its oldest unacknowledged 
 test("batch order is preserved when a log's limit on tracked rejected producers is exceeded", () => {
   const { partition, send } = start({ hasOtherBrokers: false });
   for (let id = 0; id < 20; id++) partition.log.producers.expectRetry(sent(0, 0, id));
-  assert.ok(partition.log.producers.hasForgottenRefusals);
+  assert.ok(partition.log.producers.hasForgottenRejections);
   for (let id = 0; id < 20; id++) assert.deepEqual(send([1, 0, 1], id), [0, 1]);
 });
 
 test("batch order is preserved when the broker's limit on tracked rejected batches is exceeded", () => {
   const { clock, early, send } = start({ hasOtherBrokers: false });
   const first = sent(0);
-  for (let index = 10_000; index >= 0; index--) early.recordRefusal('a', index, first, ErrorCode.UNKNOWN_TOPIC_ID);
+  for (let index = 10_000; index >= 0; index--) early.recordRejection('a', index, first, ErrorCode.UNKNOWN_TOPIC_ID);
   assert.deepEqual(send([1, 0, 1]), [0, 1]);
   clock.advance(5000);
   assert.deepEqual(send([41, 41], 8), [41]);
@@ -96,11 +96,11 @@ test("an unknown producer's nonzero first sequence number is accepted immediatel
     [41],
   );
   assert.equal(
-    early.wouldOvertake('a', { ...target, log: { producers: { hasForgottenRefusals: true } } }, ofKafkajs, true),
+    early.wouldOvertake('a', { ...target, log: { producers: { hasForgottenRejections: true } } }, ofKafkajs, true),
     false,
   );
   assert.equal(early.wouldOvertake('a', target, ofKafkajs, false), true);
   assert.equal(early.wouldOvertake('a', target, sent(41), true), true);
-  early.recordRefusal('a', 0, sent(40), ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  early.recordRejection('a', 0, sent(40), ErrorCode.NOT_LEADER_OR_FOLLOWER);
   assert.equal(early.wouldOvertake('a', target, ofKafkajs, true), true);
 });

@@ -51,7 +51,7 @@ export class EarlyBatches {
     this.#logger = logger;
   }
 
-  recordRefusal(topic: string, partition: number, records: Buffer | null, errorCode: number): void {
+  recordRejection(topic: string, partition: number, records: Buffer | null, errorCode: number): void {
     if (!EARLY_ERRORS.has(errorCode) || !hasProducer(records) || topic.length > MAX_TOPIC_LENGTH) return;
     const key = keyOf(topic, partition, records);
     if (this.#follows(key, records) || !this.#makeRoom()) return;
@@ -74,7 +74,7 @@ export class EarlyBatches {
     topic: string,
     target: {
       readonly partition: number;
-      readonly log: { readonly producers: { readonly hasForgottenRefusals: boolean } };
+      readonly log: { readonly producers: { readonly hasForgottenRejections: boolean } };
       wouldAddProducer(producerId: ProducerId): boolean;
     },
     records: Buffer | null,
@@ -87,7 +87,7 @@ export class EarlyBatches {
     const sequence = batch.baseSequence(records, 0);
     if (sequence === 0) return false;
     if (early?.epoch === batch.producerEpoch(records, 0)) return early.sequence !== sequence;
-    if (!this.#hasForgotten && !target.log.producers.hasForgottenRefusals && !this.#hasOtherBrokers()) return false;
+    if (!this.#hasForgotten && !target.log.producers.hasForgottenRejections && !this.#hasOtherBrokers()) return false;
     // An unnecessary retry makes KafkaJS lose records. Its batches have leader epoch 0, whereas old Java clients send
     // -1.
     if (!isOldUnnamedClient || batch.leaderEpoch(records, 0) !== 0) return true;

@@ -5,7 +5,7 @@ import * as batch from '../../../../common/records/batch.ts';
 import type { Connection } from '../../../connections/connection.ts';
 import type { Verified } from '../../../replication/partition.ts';
 import type { ServedPartition } from '../../../replication/served-partition.ts';
-import type { AppendRefused } from '../../../storage/log/prepare-append.ts';
+import type { AppendRejected } from '../../../storage/log/prepare-append.ts';
 import type { BatchPreparer, PreparedBatches } from '../../../storage/record-work/batch-preparer.ts';
 import type { RequestHeader } from '../handler.ts';
 import { DelayedProduce, type DelayedProduceDependencies, type PartitionResponse } from './delayed-produce.ts';
@@ -29,7 +29,7 @@ export interface PartitionWrite {
   /** The cache of `partitionOf`. */
   lookup: ServedPartition | ErrorCode | undefined;
   /** A stage sets this to reject the records. The request's other partitions are not affected. */
-  rejection: AppendRefused | undefined;
+  rejection: AppendRejected | undefined;
   verification: Verified | undefined;
 }
 

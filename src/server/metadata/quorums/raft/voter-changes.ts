@@ -36,8 +36,8 @@ type Kind = ChangeVoterReply['kind'];
 /** Returns undefined if the reply follows when the change is committed. */
 export function handleAddVoter(turn: Turn, requestId: number, request: AddVoterRequest): ChangeVoterReply | undefined {
   const { replica, endpoints, waitsForCommit } = request;
-  const refused = refuseChange(turn, 'addVoter');
-  if (refused !== undefined) return refused;
+  const rejected = rejectChange(turn, 'addVoter');
+  if (rejected !== undefined) return rejected;
   if (turn.voters.some(({ id }) => id === replica.id)) {
     return changeReply('addVoter', ErrorCode.DUPLICATE_VOTER, `node ${replica.id} is already a voter`);
   }
@@ -98,8 +98,8 @@ export function handleRemoveVoter(
   requestId: number,
   { replica }: RemoveVoterRequest,
 ): ChangeVoterReply | undefined {
-  const refused = refuseChange(turn, 'removeVoter');
-  if (refused !== undefined) return refused;
+  const rejected = rejectChange(turn, 'removeVoter');
+  if (rejected !== undefined) return rejected;
   const voter = turn.voters.find((known) => isSameReplica(known, replica));
   if (voter === undefined || turn.voters.length === 1) {
     const reason = voter === undefined ? 'is not a voter' : 'is the only voter';
@@ -132,7 +132,7 @@ function isAbsent({ state: { role }, options, now }: Turn, voter: Voter): boolea
 }
 
 /** Returns an error reply if the voters cannot be changed right now. */
-function refuseChange(turn: Turn, kind: Kind): ChangeVoterReply | undefined {
+function rejectChange(turn: Turn, kind: Kind): ChangeVoterReply | undefined {
   const { role, epoch, history } = turn.state;
   if (role.kind !== 'leader') return changeReply(kind, checkLeadership(turn, epoch), 'this node is not the leader');
   if (!canChange(turn, role)) {

@@ -17,7 +17,7 @@ export function aclOf(path: string): readonly Acl[] {
 /** Revokes all `world` permissions from the znodes with secrets, which earlier releases left readable. */
 export async function protectSecretZnodes(zooKeeper: ZooKeeper, logger: Logger): Promise<void> {
   const pending = [...SECRET_ROOTS];
-  const refused: string[] = [];
+  const rejected: string[] = [];
   const visit = async (path: string): Promise<void> => {
     try {
       const { acl, stat } = await zooKeeper.getAcl(path);
@@ -27,15 +27,15 @@ export async function protectSecretZnodes(zooKeeper: ZooKeeper, logger: Logger):
       if (owners.length < acl.length) await zooKeeper.setAcl(path, owners.length > 0 ? owners : CREATOR_ONLY);
     } catch (error) {
       // ZooKeeper masks an ACL's hashes for users who may not change it, and then rejects that ACL as invalid.
-      if (failedWith(error, 'NO_AUTH') || failedWith(error, 'INVALID_ACL')) refused.push(path);
+      if (failedWith(error, 'NO_AUTH') || failedWith(error, 'INVALID_ACL')) rejected.push(path);
       else if (!failedWith(error, 'NO_NODE')) throw error;
     }
   };
   while (pending.length > 0) await Promise.all(pending.splice(-MAX_CONCURRENT_ZNODES).map(visit));
-  if (refused.length === 0) return;
+  if (rejected.length === 0) return;
   logger.warn('Cannot protect znodes with secrets, because they belong to another user', {
-    znodes: refused.length,
-    example: refused[0]!,
+    znodes: rejected.length,
+    example: rejected[0]!,
     remedy: 'Give all brokers the same ZooKeeper credentials.',
   });
 }

@@ -10,16 +10,16 @@ export function schemaFamilies({
   },
   topicSchemas,
 }: BrokerServices): Family[] {
-  const refused = family(METRICS.schemaRefusedBatches, topicSchemas.refusedBatches, ([topic, count]) => [
+  const rejected = family(METRICS.schemaRefusedBatches, topicSchemas.rejectedBatches, ([topic, count]) => [
     [topic],
     count,
   ]);
   // Reading the state would make a broker without a registry load it.
-  if (open === undefined) return [refused];
+  if (open === undefined) return [rejected];
   return [
     family(METRICS.registryResponses, open.responses, ([status, count]) => [[status], count]),
     single(METRICS.registrySubjects, store.state.subjectCount),
     single(METRICS.registryVersions, store.state.versionCount),
-    refused,
+    rejected,
   ];
 }

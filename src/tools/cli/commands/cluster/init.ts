@@ -52,7 +52,7 @@ export async function initCluster(options: InitOptions): Promise<void> {
   const { files, profile } = createFiles(nodes, options);
   const created: string[] = [];
   try {
-    refuseUsedDirectory(directory);
+    rejectUsedDirectory(directory);
     const { current, profiles } = readProfiles();
     if (Object.hasOwn(profiles, name)) {
       const remedy = `Choose another --name, or delete it: sluice profile delete ${name}`;
@@ -139,7 +139,7 @@ function initialUser(password: string): string {
   return `${MECHANISM}=[name=${ADMIN},iterations=${MIN_ITERATIONS},salt="${salt.toString('base64')}",saltedpassword="${salted}"]`;
 }
 
-function refuseUsedDirectory(directory: string): void {
+function rejectUsedDirectory(directory: string): void {
   if (!disk.exists(directory) || disk.list(directory).length === 0) return;
   throw new SluiceError('INVALID_ARGUMENT', `${directory} is not empty`, {
     remedy: 'Choose another --dir. The files of an existing cluster cannot be regenerated.',

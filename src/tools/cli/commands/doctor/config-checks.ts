@@ -28,7 +28,7 @@ import { httpAddress } from '../../../../server/node/http/http-address.ts';
 import { openHttpListener } from '../../../../server/node/http/routes.ts';
 import { metadataDirectory } from '../../../../server/node/identity/node-directories.ts';
 import { nodeIdOf } from '../../../../server/node/identity/node-settings.ts';
-import { refuseOlderMetadata } from '../../../../server/node/identity/older-metadata.ts';
+import { rejectOlderMetadata } from '../../../../server/node/identity/older-metadata.ts';
 import { LiveConfig } from '../../../../server/node/live-config.ts';
 import { readCleanShutdown } from '../../../../server/storage/recovery/clean-shutdown.ts';
 import { newestBrokerEpoch } from '../../../../server/storage/recovery/incarnations.ts';
@@ -110,7 +110,7 @@ function checkAgeOfMetadata(config: BrokerConfig, image: MetadataImage): void {
   const logs = findLogs(paths, { onlyStrays: false }, disk).filter(({ isStray }) => !isStray);
   const stateOf = (path: string) => ({ path, online: true, previousBrokerEpoch: readCleanShutdown(path, disk) ?? -1 });
   const newestEpoch = (): number => newestBrokerEpoch(paths.map(stateOf), disk);
-  refuseOlderMetadata(config, image, { brokerId: nodeIdOf(config), logs, newestEpoch });
+  rejectOlderMetadata(config, image, { brokerId: nodeIdOf(config), logs, newestEpoch });
 }
 
 /** Validates hosts, keystores, principal mapping rules and connection limits. */

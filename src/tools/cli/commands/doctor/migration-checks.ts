@@ -38,17 +38,17 @@ export function checkFeatureLevels(features: readonly Feature[], findings: Findi
     const message = 'the brokers run a version before Apache Kafka 3.9, which has not been tested with Sluice';
     findings.warning('migration-version', message, 'Upgrade to Apache Kafka 3.9 or later first.');
   }
-  let refused = 0;
+  let rejected = 0;
   for (const { name, level } of features) {
     const own = OWN_FEATURES.find((each) => each.name === name);
     if (own === undefined || level <= own.maxSupportedVersion) continue;
     const message = `${name} has level ${level}, but Sluice supports levels up to ${own.maxSupportedVersion}`;
     const remedy = `Wait for a version of Sluice that supports it, or lower it: kafka-features downgrade --feature ${name}=${own.maxSupportedVersion}.`;
-    refused++;
+    rejected++;
     findings.error('migration-version', message, remedy);
   }
   const level = `${METADATA_VERSION_FEATURE} ${metadataVersion.level}`;
-  if (refused === 0) findings.ok('migration-version', `Sluice supports the features (${level})`);
+  if (rejected === 0) findings.ok('migration-version', `Sluice supports the features (${level})`);
 }
 
 /** A later Kafka release may have group types that Sluice does not support. */
@@ -139,8 +139,8 @@ export async function checkTopicConfigs(admin: Admin, topics: readonly string[],
 function topicConfigProblem(name: string, value: string): string | undefined {
   const option = findTopicOption(name);
   if (option === undefined) return `${name}=${value}: ${explainUnknownTopicOption(name)}`;
-  const refusal = refusalOf(option.effect, value);
-  return refusal === undefined ? undefined : `${name}=${value}: ${refusal}`;
+  const rejection = refusalOf(option.effect, value);
+  return rejection === undefined ? undefined : `${name}=${value}: ${rejection}`;
 }
 
 export async function checkRecordFormats(
@@ -177,7 +177,7 @@ export async function checkOptions(admin: Admin, brokers: readonly BrokerId[], f
     }
   }
   const ignored: { name: string; why: string }[] = [];
-  let refused = 0;
+  let rejected = 0;
   for (const { entry, brokers: ids } of found.values()) {
     const { name, value: text } = entry;
     const why = reasonToIgnore(name);
@@ -188,11 +188,11 @@ export async function checkOptions(admin: Admin, brokers: readonly BrokerId[], f
     const origin = ids.length === 1 ? `broker ${ids[0]}` : `brokers ${ids.join(', ')}`;
     const problem = optionProblem(name, { text: text!, origin });
     if (problem === undefined) continue;
-    refused++;
+    rejected++;
     findings.error('migration-options', problem, START_REMEDY, ids.length === 1 ? ids[0] : null);
   }
   noteIgnored(ignored, findings);
-  if (refused === 0) findings.ok('migration-options', `${formatCounted(found.size, 'broker option')} checked`);
+  if (rejected === 0) findings.ok('migration-options', `${formatCounted(found.size, 'broker option')} checked`);
 }
 
 export const START_REMEDY = 'Sluice does not start with this option. Fix the broker configuration first.';

@@ -86,8 +86,8 @@ export async function runDoctor(options: DoctorOptions): Promise<void> {
     await checkCluster(cluster, findings, { reachable, used: options, stuckAfterMs, moreChecks });
   }
   printSummary(findings, options);
-  const isRefused = findings.all.some(({ check }) => check === 'authentication');
-  if (reachable === undefined && !isRefused) process.exitCode = ExitCode.UNREACHABLE;
+  const isRejected = findings.all.some(({ check }) => check === 'authentication');
+  if (reachable === undefined && !isRejected) process.exitCode = ExitCode.UNREACHABLE;
   else if (findings.count('error') > 0) process.exitCode = ExitCode.FAILED;
 }
 

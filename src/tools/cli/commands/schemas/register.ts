@@ -58,16 +58,16 @@ export function registerSchema(subject: string, path: string, options: ProposalO
 export async function checkSchema(subject: string, path: string, options: CheckOptions): Promise<void> {
   const version = options.against === undefined ? undefined : parseVersion(options.against, '--against');
   const result = await withProposal(subject, path, options, async (proposal) => {
-    const refused: string[] = [];
+    const rejected: string[] = [];
     for (const file of proposal.newImports) {
       const { isCompatible, messages, warnings } = await proposal.check(file);
       printWarnings(warnings);
-      if (!isCompatible) refused.push(`${file.path} is not compatible with ${file.subject}`, ...messages);
+      if (!isCompatible) rejected.push(`${file.path} is not compatible with ${file.subject}`, ...messages);
     }
     const { isCompatible, isFirstVersion, messages, warnings } = await proposal.check(proposal.main, version);
     printWarnings(warnings);
-    const compatible = isCompatible && refused.length === 0;
-    return { compatible, firstVersion: isFirstVersion, messages: [...messages, ...refused] };
+    const compatible = isCompatible && rejected.length === 0;
+    return { compatible, firstVersion: isFirstVersion, messages: [...messages, ...rejected] };
   });
   if (!result.compatible) process.exitCode = ExitCode.FAILED;
   if (options.json) return printJson({ subject, ...result });

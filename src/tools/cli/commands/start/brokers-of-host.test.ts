@@ -67,13 +67,13 @@ describe('the brokers of a host', () => {
   });
 
   it('cannot be derived from an unsuitable configuration', () => {
-    const refusal = (options: Readonly<Record<string, string>>, message: RegExp) =>
+    const rejection = (options: Readonly<Record<string, string>>, message: RegExp) =>
       assert.throws(() => brokers(options), { code: 'INVALID_CONFIG', message });
-    refusal({ listeners: 'PLAINTEXT://:0' }, /port 0/);
-    refusal({ 'node.id': '1000' }, /node\.id=1000 is too high/);
-    if (process.platform !== 'win32') refusal({ 'log.dirs': '/dev' }, /a volume is mounted at \/dev/);
+    rejection({ listeners: 'PLAINTEXT://:0' }, /port 0/);
+    rejection({ 'node.id': '1000' }, /node\.id=1000 is too high/);
+    if (process.platform !== 'win32') rejection({ 'log.dirs': '/dev' }, /a volume is mounted at \/dev/);
     mkdirSync(`${data}-2`);
-    refusal({}, /data-2 belongs to a cluster that was started with --brokers and a number/);
+    rejection({}, /data-2 belongs to a cluster that was started with --brokers and a number/);
     rmSync(`${data}-2`, { recursive: true });
   });
 });

@@ -87,22 +87,22 @@ function controllerOptions(config: BrokerConfig): string[] {
 
 /** Rejects a configuration that cannot serve as a template for the other brokers. */
 function check(config: BrokerConfig): void {
-  const refuse = (message: string, remedy: string): never => {
+  const reject = (message: string, remedy: string): never => {
     throw new SluiceError('INVALID_CONFIG', `--brokers auto: ${message}`, { remedy });
   };
   if (!config.get('process.roles').includes('broker')) {
-    refuse('this node is only a controller', 'Start it without --brokers.');
+    reject('this node is only a controller', 'Start it without --brokers.');
   }
   const nodeId = config.get('node.id');
   if (nodeId >= ID_DISTANCE) {
-    refuse(
+    reject(
       `node.id=${nodeId} is too high`,
       `Use an ID below ${ID_DISTANCE}: the brokers get this ID plus 0, 1000, 2000, ...`,
     );
   }
   const listeners = parseListeners(config);
   if (listeners.ok && listeners.endpoints.some(({ port }) => port === 0)) {
-    refuse(
+    reject(
       'port 0 selects a different port at every startup',
       'Choose a fixed port, because the brokers must find each other again.',
     );
@@ -111,7 +111,7 @@ function check(config: BrokerConfig): void {
     const localClusterDirectory = brokerDirectory(directory, nodeId + 1);
     if (disk.exists(localClusterDirectory)) {
       const remedy = 'Start it with the same value of --brokers, or choose another directory.';
-      refuse(`${localClusterDirectory} belongs to a cluster that was started with --brokers and a number`, remedy);
+      reject(`${localClusterDirectory} belongs to a cluster that was started with --brokers and a number`, remedy);
     }
   }
 }

@@ -23,7 +23,7 @@ export async function stopBroker(options: StopOptions): Promise<void> {
   const deadlineMs = systemClock.monotonicMs() + duration('--timeout', options.timeout);
   const directory = logDirectories(loadConfiguration(options))[0]!;
   const processId = backgroundProcessId(directory);
-  if (processId === undefined) refuseOtherOwner(directory);
+  if (processId === undefined) rejectOtherOwner(directory);
   else terminate(processId, directory);
   while (processId !== undefined && backgroundProcessId(directory) === processId) {
     if (systemClock.monotonicMs() >= deadlineMs) {
@@ -41,7 +41,7 @@ export async function stopBroker(options: StopOptions): Promise<void> {
 }
 
 /** The owner may be an application with an embedded broker, or a process managed by a supervisor. */
-function refuseOtherOwner(directory: string): void {
+function rejectOtherOwner(directory: string): void {
   const owner = lockOwner(directory);
   if (owner === undefined) return;
   throw new SluiceError(

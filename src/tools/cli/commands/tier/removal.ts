@@ -56,7 +56,7 @@ export async function takeOwnership(url: string, options: OwnershipOptions): Pro
   const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
   try {
     if ((await listObjects(store, '').next()).done)
-      throw refusal(`${url} has no objects`, 'Specify the value of sluice.remote.storage.url, with its prefix.');
+      throw rejection(`${url} has no objects`, 'Specify the value of sluice.remote.storage.url, with its prefix.');
     if (!(await approve(options, () => planOwnership(url), 'keyboard'))) return;
     await store.put(SOLE_CLUSTER_MARKER, Buffer.alloc(0));
   } finally {
@@ -77,26 +77,26 @@ async function findDeletedTopic(
 ): Promise<TopicName> {
   const named = (await listTopicNames(store, signal)).filter((each) => [each.topic, each.topicId].includes(wanted));
   if (named.length === 0)
-    throw refusal(`${store.location} has no topic ${wanted}`, 'Check the URL and the name with sluice tier list.');
+    throw rejection(`${store.location} has no topic ${wanted}`, 'Check the URL and the name with sluice tier list.');
   const deleted = named.filter(({ topicId }) => !existingIds.has(topicId));
-  if (deleted.length === 0) throw refusal(`the topic ${wanted} exists`, 'Specify a topic that has been deleted.');
+  if (deleted.length === 0) throw rejection(`the topic ${wanted} exists`, 'Specify a topic that has been deleted.');
   if (deleted.length === 1) return deleted[0]!;
   const ids = deleted.map(({ topicId }) => topicId).join(', ');
-  throw refusal(`several deleted topics had the name ${wanted}`, `Pass one of their IDs to --topic: ${ids}.`);
+  throw rejection(`several deleted topics had the name ${wanted}`, `Pass one of their IDs to --topic: ${ids}.`);
 }
 
 async function checkOwner({ cluster, signal }: ClusterJob, store: ObjectStore, topic: TopicName): Promise<void> {
   const { brokers } = await describeTieredStorage(cluster, { topics: [], signal });
   const remedy = "Connect to the cluster that had the topic. If it is gone, use the object store's own tools.";
   if (!brokers.some(({ url }) => isSameStore(url, store.location)))
-    throw refusal(`${store.location} is not the store of this cluster`, remedy);
+    throw rejection(`${store.location} is not the store of this cluster`, remedy);
   if (brokers.some(({ foreignObject }) => foreignObject !== null))
-    throw refusal(`another cluster uses ${store.location} too`, 'Run "sluice tier status".');
+    throw rejection(`another cluster uses ${store.location} too`, 'Run "sluice tier status".');
   const first = await listObjects(store, topicPrefix(topic), signal).next();
   const partition = first.done ? undefined : parseObjectName(first.value.key);
   const owner = partition && (await loadDescription(store, partition, signal))?.clusterId;
   if (owner !== undefined && owner !== cluster.clusterId)
-    throw refusal(`${topic.topic} belongs to the cluster ${owner}`, remedy);
+    throw rejection(`${topic.topic} belongs to the cluster ${owner}`, remedy);
 }
 
 async function checkUnneeded(
@@ -114,9 +114,9 @@ async function checkUnneeded(
     .get(topicId)
     ?.find(({ hasSegments }) => hasSegments)?.name;
   if (neededBy === undefined) return;
-  throw refusal(`${neededBy} needs the objects of ${topic}`, 'If losing these records is acceptable, add --force.');
+  throw rejection(`${neededBy} needs the objects of ${topic}`, 'If losing these records is acceptable, add --force.');
 }
 
-function refusal(message: string, remedy: string): SluiceError {
+function rejection(message: string, remedy: string): SluiceError {
   return new SluiceError('INVALID_REQUEST', message, { remedy });
 }

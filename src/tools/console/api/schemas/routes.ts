@@ -9,7 +9,7 @@ import { inParallel } from '../../../../common/base/scheduling/semaphore.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { checkedBody, choiceParameter, numberParameter } from '../../../../server/http/validation.ts';
 import type { Plan } from '../../../../server/inspect/plans/plan.ts';
-import { validated } from '../../../../server/inspect/plans/refusals.ts';
+import { validated } from '../../../../server/inspect/plans/rejections.ts';
 import {
   planRegistration,
   planSchemaDeletion,
@@ -127,9 +127,9 @@ function readSubject({ schemas, params }: ApiRequest): Promise<SubjectDetails> {
 
 /** Some registries do not support modes and reject the request. */
 async function settingOf(read: (orDefault: boolean) => Promise<string | undefined>): Promise<SubjectSetting | null> {
-  const ifRefused = recoverWith(undefined, 'REGISTRY_REFUSED', 'REGISTRY_ACCESS_DENIED');
-  const own = await read(false).catch(unlessNotFound).catch(ifRefused);
-  const value = own ?? (await read(true).catch(unlessNotFound).catch(ifRefused));
+  const ifRejected = recoverWith(undefined, 'REGISTRY_REFUSED', 'REGISTRY_ACCESS_DENIED');
+  const own = await read(false).catch(unlessNotFound).catch(ifRejected);
+  const value = own ?? (await read(true).catch(unlessNotFound).catch(ifRejected));
   return value === undefined ? null : { value, isInherited: own === undefined };
 }
 

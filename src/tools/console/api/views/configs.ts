@@ -10,7 +10,7 @@ import { whyWithoutEffect } from '../../../../server/config/without-effect.ts';
 import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
 import { planConfigChange } from '../../../../server/inspect/plans/configs.ts';
-import { validated } from '../../../../server/inspect/plans/refusals.ts';
+import { validated } from '../../../../server/inspect/plans/rejections.ts';
 import type { ChangeConfigsRequest, ConfigEntry, ConfigResourceType, Done } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 

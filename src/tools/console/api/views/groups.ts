@@ -37,7 +37,7 @@ import type {
   SkipRecordRequest,
   StuckGroupPartition,
 } from '../api-types.ts';
-import { refusedOnError } from '../plan-routes.ts';
+import { rejectedOnError } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type GroupState, perSnapshot, totalLag } from '../snapshot/cluster-snapshot.ts';
 import { createFindings, problemsOf } from './problems.ts';
@@ -56,7 +56,7 @@ export const groupRoutes: readonly Route[] = [
   {
     method: 'DELETE',
     path: '/api/groups/:id',
-    plan: async ({ cluster, params }) => refusedOnError(await planGroupDeletion(cluster, [params['id']!])),
+    plan: async ({ cluster, params }) => rejectedOnError(await planGroupDeletion(cluster, [params['id']!])),
     handle: deleteGroup,
   },
 ];
@@ -178,7 +178,7 @@ function unlessActive(makePlan: (request: ApiRequest) => Promise<Plan>): typeof 
   return (request) =>
     makePlan(request).catch((error: unknown) => {
       if (!(error instanceof SluiceError) || error.code !== 'NON_EMPTY_GROUP') throw error;
-      return refusedOnError({ action: `change the offsets of group ${request.params['id']}`, errors: [error] });
+      return rejectedOnError({ action: `change the offsets of group ${request.params['id']}`, errors: [error] });
     });
 }
 

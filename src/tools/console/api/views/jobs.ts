@@ -36,7 +36,7 @@ import {
   planSchedule,
   planUnschedule,
 } from '../../../../server/inspect/plans/queues.ts';
-import { validated } from '../../../../server/inspect/plans/refusals.ts';
+import { validated } from '../../../../server/inspect/plans/rejections.ts';
 import type {
   AddJobRequest,
   AddJobResponse,
@@ -52,7 +52,7 @@ import type {
   RateLimit,
   ScheduleRequest,
 } from '../api-types.ts';
-import { refusedOnError } from '../plan-routes.ts';
+import { rejectedOnError } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { TopicDecoder } from '../schemas/topic-decoder.ts';
 
@@ -86,7 +86,7 @@ export const jobRoutes: readonly Route[] = [
   {
     method: 'DELETE',
     path: '/api/queues/:id/jobs/:job',
-    plan: (request) => planCancel(queueOf(request), [request.params['job']!]).then(refusedOnError),
+    plan: (request) => planCancel(queueOf(request), [request.params['job']!]).then(rejectedOnError),
     handle: cancelJob,
   },
   { method: 'GET', path: '/api/queues/:id/counts', handle: countJobs },
@@ -266,7 +266,7 @@ async function changeJobs(
 async function planOfJobs(request: ApiRequest, makePlan: typeof planRetry): Promise<Plan> {
   const { ids, deadAt } = chosenJobsOf(request);
   await checkLeaders(request, ids.length === 1 ? ids[0]! : null);
-  return refusedOnError(await makePlan(queueOf(request), ids, deadAt));
+  return rejectedOnError(await makePlan(queueOf(request), ids, deadAt));
 }
 
 function chosenJobsOf({ body }: ApiRequest): ChangeJobsRequest {

@@ -21,7 +21,7 @@ import { readAuthorizerOptions } from '../../../../server/inspect/cluster/author
 import { type AclChange, planAclChange } from '../../../../server/inspect/plans/acls.ts';
 import type { Plan } from '../../../../server/inspect/plans/plan.ts';
 import { planQuotaRemoval, planQuotas } from '../../../../server/inspect/plans/quotas.ts';
-import { validated } from '../../../../server/inspect/plans/refusals.ts';
+import { validated } from '../../../../server/inspect/plans/rejections.ts';
 import { planPassword, planUserDeletion } from '../../../../server/inspect/plans/users.ts';
 import { DEFAULT_ENTITY, readQuotas } from '../../../../server/inspect/views/quotas.ts';
 import type { Acl, ChangePermissionsRequest, CreateAclRequest, Done, Quota, QuotaEntity, User } from '../api-types.ts';

@@ -15,7 +15,7 @@ import { expiresByTime, reportFutureTimestamps } from '../../../../server/inspec
 import { allOffsets } from '../../../../server/inspect/cluster/all-offsets.ts';
 import { logDirectoriesOf } from '../../../../server/inspect/cluster/replica-sizes.ts';
 import { partitionHealth, readAddingReplicas, silentReplicas } from '../../../../server/inspect/partition-health.ts';
-import { validated } from '../../../../server/inspect/plans/refusals.ts';
+import { validated } from '../../../../server/inspect/plans/rejections.ts';
 import {
   planNewPartitions,
   planRecordDeletion,
@@ -33,7 +33,7 @@ import type {
   TopicSummary,
   TopicTier,
 } from '../api-types.ts';
-import { refusedOnError } from '../plan-routes.ts';
+import { rejectedOnError } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import {
   type ClusterSnapshot,
@@ -66,7 +66,7 @@ export const topicRoutes: readonly Route[] = [
   {
     method: 'DELETE',
     path: '/api/topics/:name',
-    plan: async ({ cluster, params }) => refusedOnError(await planTopicDeletion(cluster, [params['name']!])),
+    plan: async ({ cluster, params }) => rejectedOnError(await planTopicDeletion(cluster, [params['name']!])),
     handle: deleteTopic,
   },
   {

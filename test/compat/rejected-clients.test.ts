@@ -44,7 +44,7 @@ interface Attempt {
 }
 
 /** librdkafka does not say what is wrong with a certificate. The log of the broker does. */
-const CERTIFICATE_REFUSED = /certificate verify failed/;
+const CERTIFICATE_REJECTED = /certificate verify failed/;
 
 /** For a client whose clock is behind, the certificate is not valid yet. */
 const FAULTS = [
@@ -64,7 +64,7 @@ const FAULTS = [
     log: /TLS handshake failed.*EXPIRED.*rejected this listener's certificate.*valid from .* to /,
     java: /NotAfter: /,
     franzGo: /certificate has expired or is not yet valid: current time .* is after/,
-    librdkafka: CERTIFICATE_REFUSED,
+    librdkafka: CERTIFICATE_REJECTED,
     doctor: /has a certificate that has expired/,
   },
   {
@@ -73,7 +73,7 @@ const FAULTS = [
     log: /TLS handshake failed.*EARLY.*rejected this listener's certificate.*valid from .* to /,
     java: /NotBefore: /,
     franzGo: /certificate has expired or is not yet valid: current time .* is before/,
-    librdkafka: CERTIFICATE_REFUSED,
+    librdkafka: CERTIFICATE_REJECTED,
     doctor: /has a certificate that is not valid yet/,
   },
   {
@@ -82,7 +82,7 @@ const FAULTS = [
     log: /TLS handshake failed.*MISNAMED.*rejected this listener's certificate.*for DNS:elsewhere/,
     java: /No subject alternative DNS name matching localhost found/,
     franzGo: /certificate is valid for elsewhere, not localhost/,
-    librdkafka: CERTIFICATE_REFUSED,
+    librdkafka: CERTIFICATE_REJECTED,
     doctor: /certificate that is not valid for localhost \(DNS:elsewhere\)/,
   },
   {

@@ -24,7 +24,7 @@ export async function sendRequest(address: string, security: Pick<ClusterOptions
 }
 
 /** Tries without TLS, and with these options. */
-export async function assertRefusesAnonymous(address: string, tls: ConnectionOptions): Promise<void> {
+export async function assertRejectsAnonymous(address: string, tls: ConnectionOptions): Promise<void> {
   assert.ok(!(await isFree(parseBootstrapServers(address)[0]!.port)), `nothing listens at ${address}`);
   await assert.rejects(sendRequest(address, {}), `${address} without TLS`);
   await assert.rejects(sendRequest(address, { tls }), `${address} with TLS`);

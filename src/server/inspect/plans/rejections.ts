@@ -7,7 +7,7 @@ import type { Plan } from './plan.ts';
  * Returns the reason that `validation` failed, if it did. Outage errors are rethrown because they say nothing about the
  * change.
  */
-export async function refusalOf(validation: Promise<unknown>): Promise<string | undefined> {
+export async function rejectionOf(validation: Promise<unknown>): Promise<string | undefined> {
   try {
     await validation;
     return undefined;
@@ -22,7 +22,7 @@ export async function refusalOf(validation: Promise<unknown>): Promise<string | 
 
 /** Adds the brokers' verdict to a plan. `validate` sends the change with `validateOnly`. */
 export async function validated(plan: Plan, validate: () => Promise<unknown>): Promise<Plan> {
-  return { ...plan, refusal: plan.refusal ?? (await refusalOf(validate())) };
+  return { ...plan, refusal: plan.refusal ?? (await rejectionOf(validate())) };
 }
 
 /** Adds rejections to a plan whose parts the brokers accept or reject independently. */
