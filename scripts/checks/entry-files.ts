@@ -117,7 +117,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     segment/offset-index segment/time-index verify/verify`,
   'server/system': `* file-threads/file-call file-threads/worker-file-threads file-threads/worker-write-thread
     file-threads/write-thread files/* process/* scheduling/* workers/*`,
-  'server/tier': `missing-store tier tier-figures catalog/catalog catalog/check-records
+  'server/tier': `missing-store tier tier-stats catalog/catalog catalog/check-records
     catalog/cluster-metadata-topic catalog/metadata-records catalog/topic-catalog removal/controller-checks
     removal/dependents`,
   'server/zookeeper': `connect-string digest-md5 errors session zookeeper`,

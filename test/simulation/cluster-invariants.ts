@@ -7,9 +7,9 @@ import type { MetadataImage, PartitionImage } from '../../src/server/metadata/im
 import { MigratingQuorum } from '../../src/server/metadata/quorums/migrating-quorum.ts';
 import type { Partition } from '../../src/server/replication/partition.ts';
 import { batchesBetween, type CommittedBatch, CommittedLog } from './committed-log.ts';
-import { findFalseEnd } from './figure-invariants.ts';
 import type { SimulatedHost } from './host.ts';
 import { imageDigest } from './image-digest.ts';
+import { findFalseEnd } from './metric-invariants.ts';
 import { ReadProgress } from './read-progress.ts';
 import { TransactionInvariants } from './transaction-invariants.ts';
 

@@ -9,7 +9,7 @@ import { fetch } from '../../src/common/protocol/apis/fetch.ts';
 import { produce } from '../../src/common/protocol/apis/produce.ts';
 import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { buildBatch } from '../../src/common/records/builder.ts';
-import { replicaFigures } from '../../src/server/node/http/metrics/replica-figures.ts';
+import { replicaStats } from '../../src/server/node/http/metrics/replica-stats.ts';
 import { readBatches } from '../../src/server/storage/cleaner/compaction.test-support.ts';
 import { encodePartitionMetadata } from '../../src/server/storage/log/partition-metadata.ts';
 import type { SimulatedDirectory } from '../../src/server/system/files/simulated-directory.test-support.ts';
@@ -158,9 +158,9 @@ test('an unopened log reports the same offsets, sizes and metrics as when open, 
     for (const at of ['earliest', 'latest'] as const)
       offsets.push(...(await run(admin.listOffsets([{ ...ORDERS, at }]))));
     const [directory] = await run(admin.describeLogDirectories());
-    const { log, highWatermark, isLeader } = replicaFigures(host.services!).find((each) => each.topic === topic)!;
+    const { log, highWatermark, isLeader } = replicaStats(host.services!).find((each) => each.topic === topic)!;
     const replica = directory!.replicas.find((each) => each.topic === topic);
-    return { offsets, replica, figures: [log!.size, log!.startOffset, highWatermark, isLeader] };
+    return { offsets, replica, stats: [log!.size, log!.startOffset, highWatermark, isLeader] };
   };
   await restart();
   const seen = await look();

@@ -133,7 +133,7 @@ export class TierInvariants {
   /** No other cluster writes to the bucket. A broker that believes otherwise removes nothing any more. */
   checkOwnership(): void {
     for (const { name, hasStarted, services } of this.#run.world.brokers) {
-      const key = hasStarted ? services?.tier?.figures().foreignObject : undefined;
+      const key = hasStarted ? services?.tier?.stats().foreignObject : undefined;
       if (typeof key === 'string') throw new InvariantViolation(`${name} takes ${key} for another cluster's object`);
     }
   }

@@ -28,7 +28,7 @@ import type { ServedPartitions } from '../replication/served-partition.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { StateLimits } from '../system/state-limits.ts';
 import type { Tier } from '../tier/tier.ts';
-import type { TierFigures } from '../tier/tier-figures.ts';
+import type { TierStats } from '../tier/tier-stats.ts';
 import type { AccessControl } from './access-control.ts';
 import type { AuditLog } from './audit/audit-log.ts';
 import type { AddressTickets } from './authentication/address-tickets.ts';
@@ -135,7 +135,7 @@ export interface FeatureServices {
   };
   /** Undefined if no object store is configured. */
   readonly tier: Tier | undefined;
-  readonly tierFigures: () => TierFigures | undefined;
+  readonly tierStats: () => TierStats | undefined;
   readonly queues: {
     readonly sessions: ShareSessions;
     readonly partitions: SharePartitions;

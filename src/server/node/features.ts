@@ -102,16 +102,16 @@ function createTiering(node: NodeContext, core: Core) {
   const identity = () => source.current();
   const tier = createTier(node, { ...core, identity, createCatalog: () => createCatalog(node, core) });
   const feature = tier ?? new MissingStore(node.nodeId, node.staticConfig);
-  const tierFigures = () => feature.figures();
+  const tierStats = () => feature.stats();
   const metrics = async () =>
-    (await import('./http/metrics/tier-metrics.ts')).tierFamilies(tierFigures(), node.clock.wallMs());
+    (await import('./http/metrics/tier-metrics.ts')).tierFamilies(tierStats(), node.clock.wallMs());
   const onLogsLoaded = (): void => {
     node.logs.setTierMark(tier !== undefined);
     if (tier !== undefined) source.onLogsLoaded();
   };
   const start = () => source.start();
   const advertised = tier === undefined ? [] : [TIER_FEATURE];
-  return { services: { tier, tierFigures }, features: [{ metrics, onLogsLoaded, start, advertised }, feature] };
+  return { services: { tier, tierStats }, features: [{ metrics, onLogsLoaded, start, advertised }, feature] };
 }
 
 function createQueues(node: NodeContext, core: Core) {

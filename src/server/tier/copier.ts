@@ -16,7 +16,7 @@ import type { TransferThreads } from '../storage/remote/transfer-threads.ts';
 import { type Failure, failureOf } from '../system/problem.ts';
 import { checkStore } from './check-store.ts';
 import { LostCopies } from './lost-copies.ts';
-import type { PartitionFigures } from './tier-figures.ts';
+import type { PartitionStats } from './tier-stats.ts';
 import { copyAt, type TieredReplica } from './tiered-replica.ts';
 
 /** An upload that is recorded in the catalog but has not finished. */
@@ -262,10 +262,7 @@ export class Copier {
       );
   }
 
-  figures(): Pick<
-    PartitionFigures,
-    `waiting${'Bytes' | 'Segments' | 'SinceMs'}` | 'openTransactionOffset' | 'problem'
-  > {
+  stats(): Pick<PartitionStats, `waiting${'Bytes' | 'Segments' | 'SinceMs'}` | 'openTransactionOffset' | 'problem'> {
     const waiting = this.#waiting();
     const { lastStableOffset, highWatermark } = this.#replica.partition.log;
     const isHeld = lastStableOffset < Math.min(highWatermark, waiting[0]?.nextOffset ?? 0);

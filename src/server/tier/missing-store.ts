@@ -9,7 +9,7 @@ import { resolveTopicConfig } from '../config/topic-config.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
 import type { ArchivedPartition } from '../replication/partition-roles.ts';
 import type { Problem, ProblemKind } from '../system/problem.ts';
-import { TierCounters, type TierFigures } from './tier-figures.ts';
+import { TierCounters, type TierStats } from './tier-stats.ts';
 
 const NO_STORE: ProblemKind = {
   check: 'tier-store',
@@ -62,7 +62,7 @@ export class MissingStore {
   }
 
   /** Undefined unless the broker has replicas of tiered topics. */
-  figures(): TierFigures | undefined {
+  stats(): TierStats | undefined {
     const blockedFollowers = [...this.#affected].filter(({ log }) => log.config.tier !== undefined).map(() => FAILURE);
     if (blockedFollowers.length === 0) return undefined;
     const noCache = { cacheBytes: 0, maxCacheBytes: 0, isCacheDiskFull: false };

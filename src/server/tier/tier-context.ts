@@ -13,7 +13,7 @@ import type { TransferThreads } from '../storage/remote/transfer-threads.ts';
 import type { Catalog } from './catalog/catalog.ts';
 import type { CopyLimits } from './copy-limits.ts';
 import type { ControllerChecks } from './removal/controller-checks.ts';
-import type { TierCounters } from './tier-figures.ts';
+import type { TierCounters } from './tier-stats.ts';
 
 export interface TierDependencies {
   readonly brokerId: BrokerId;

@@ -17,7 +17,7 @@ import { KeptObjects } from './removal/kept-objects.ts';
 import { Ownership } from './removal/ownership.ts';
 import { TierRemoval } from './removal/tier-removal.ts';
 import type { TierContext, TierDependencies } from './tier-context.ts';
-import { TierCounters, type TierFigures } from './tier-figures.ts';
+import { TierCounters, type TierStats } from './tier-stats.ts';
 import { TieredPartition } from './tiered-partition.ts';
 import { StoreWatch } from './verify/store-watch.ts';
 
@@ -169,7 +169,7 @@ export class Tier {
     for (const part of [this.#kept, this.#attached, this.#removal, ...this.partitions()]) yield* part?.problems() ?? [];
   }
 
-  figures(): TierFigures {
+  stats(): TierStats {
     // A download can fail after its topic has been deleted.
     this.#forgetDeletedTopics();
     return {
@@ -178,7 +178,7 @@ export class Tier {
       maxCacheBytes: this.context.config().get('sluice.remote.storage.cache.bytes'),
       isCacheDiskFull: this.#partitions.size + this.#attached.count > 0 && this.downloads.cache.isDiskFull,
       counters: this.counters,
-      partitions: [...this.partitions()].flatMap((tiered) => tiered.figures() ?? []),
+      partitions: [...this.partitions()].flatMap((tiered) => tiered.stats() ?? []),
       foreignObject: this.#kept.foreignKey ?? null,
       lostLogs: [...this.#kept.lostLogs].map(({ topic, partition }) => ({ topic, partition })),
       blockedFollowers: [...this.partitions()].flatMap((tiered) => tiered.followerError ?? []),

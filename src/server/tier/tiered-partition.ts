@@ -16,8 +16,8 @@ import { applyLocalRetention } from './local-retention.ts';
 import { untilRemovalsShow } from './removal/turned-on-again.ts';
 import { epochRestorer } from './restore-epochs.ts';
 import type { TierContext } from './tier-context.ts';
-import type { PartitionFigures } from './tier-figures.ts';
 import { ASSUMED, EPOCHS, LOCAL_RETENTION, UPLOADS } from './tier-problems.ts';
+import type { PartitionStats } from './tier-stats.ts';
 import type { TieredReplica } from './tiered-replica.ts';
 
 /** Resolves to true if the task should run again immediately. */
@@ -153,10 +153,10 @@ export class TieredPartition implements TieredReplica {
   }
 
   /** Undefined on a follower. */
-  figures(): PartitionFigures | undefined {
+  stats(): PartitionStats | undefined {
     const { log, topic, partition } = this.partition;
     if (this.#leading === undefined || log.offline) return undefined;
-    const uploads = this.#leading.copier.figures();
+    const uploads = this.#leading.copier.stats();
     const totals = this.catalog.isLoaded ? this.catalog.totals() : { bytes: -1, segments: -1 };
     return {
       topic,

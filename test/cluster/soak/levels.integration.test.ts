@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { judgeLevels } from './levels.ts';
-import type { Figures } from './measure.ts';
+import type { Metrics } from './measure.ts';
 
-const STEADY: Figures = {
+const STEADY: Metrics = {
   heapBytes: 20e6,
   codeBytes: 10e6,
   externalBytes: 10e6,
@@ -16,12 +16,12 @@ const STEADY: Figures = {
 };
 
 /** The figures that are not level in two hours, if `extra` is added to one of them. */
-function growing(figure: keyof Figures, extra: (minute: number) => number): string[] {
-  const samples = Array.from({ length: 120 }, (_, minute) => ({ ...STEADY, [figure]: STEADY[figure] + extra(minute) }));
+function growing(metric: keyof Metrics, extra: (minute: number) => number): string[] {
+  const samples = Array.from({ length: 120 }, (_, minute) => ({ ...STEADY, [metric]: STEADY[metric] + extra(minute) }));
   return judgeLevels(samples).flatMap((level) => (level.isLevel ? [] : level.figure));
 }
 
-for (const [figure, perMinute] of [
+for (const [metric, perMinute] of [
   ['heapBytes', 9000],
   ['codeBytes', 40_000],
   ['externalBytes', 9000],
@@ -31,10 +31,10 @@ for (const [figure, perMinute] of [
   ['files', 0.5],
   ['historyBytes', 6000],
 ] as const) {
-  test(`a leak of ${perMinute} ${figure} per minute is detected`, () => {
+  test(`a leak of ${perMinute} ${metric} per minute is detected`, () => {
     assert.deepEqual(
-      growing(figure, (minute) => minute * perMinute),
-      [figure],
+      growing(metric, (minute) => minute * perMinute),
+      [metric],
     );
   });
 }

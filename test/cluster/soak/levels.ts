@@ -2,7 +2,7 @@
  * The rule for "level": the median of a figure in the last quarter of a run exceeds that in the second quarter by no more than
  * its tolerance. In the first quarter, logs and caches fill.
  */
-import type { Figures } from './measure.ts';
+import type { Metrics } from './measure.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -24,7 +24,7 @@ const TOLERANCES = {
   files: (before) => 0.05 * before,
   // The history grows for two days, and no option shortens that. It may take 8 MiB a day.
   historyBytes: (_before, minutes) => (8 * MIB * minutes) / (24 * 60),
-} satisfies Partial<Record<keyof Figures, (before: number, minutes: number) => number>>;
+} satisfies Partial<Record<keyof Metrics, (before: number, minutes: number) => number>>;
 
 export interface Level {
   readonly figure: keyof typeof TOLERANCES;
@@ -35,7 +35,7 @@ export interface Level {
 }
 
 /** `samples` has one entry for each minute of a process. */
-export function judgeLevels(samples: readonly Figures[]): Level[] {
+export function judgeLevels(samples: readonly Metrics[]): Level[] {
   const quarter = Math.ceil(samples.length / 4);
   return (Object.keys(TOLERANCES) as Level['figure'][]).map((figure) => {
     const values = figure === 'heapBytes' ? heapWithDroppedCode(samples) : samples.map((sample) => sample[figure]);
@@ -50,7 +50,7 @@ export function judgeLevels(samples: readonly Figures[]): Level[] {
  * After an hour or two, V8 drops the code that only the start has used. In that minute a node's heap falls by about 1.7 MiB,
  * which would hide a leak of that size. So this function adds the fall to the later samples.
  */
-function heapWithDroppedCode(samples: readonly Figures[]): number[] {
+function heapWithDroppedCode(samples: readonly Metrics[]): number[] {
   let droppedBytes = 0;
   return samples.map(({ heapBytes, codeBytes }, index) => {
     const previous = samples[index - 1];

@@ -25,7 +25,7 @@ import { endWithThisProcess } from '../../harness/system/program.ts';
 import { insideSandbox, runInSandbox, sandboxPrefix } from '../../harness/system/sandbox.ts';
 import { account, type TimedEvent } from './ledger.ts';
 import { judgeLevels, MIN_MINUTES } from './levels.ts';
-import { type Figures, measure, saveHeap } from './measure.ts';
+import { type Metrics, measure, saveHeap } from './measure.ts';
 import { NODE_SETTINGS } from './settings.ts';
 
 const IDS = [1, 2, 3];
@@ -44,7 +44,7 @@ interface SoakOptions {
 interface Measured {
   readonly name: string;
   readonly directory: string;
-  readonly samples: Figures[];
+  readonly samples: Metrics[];
 }
 
 interface Service {
@@ -141,8 +141,8 @@ async function runRounds(service: Service, processes: readonly Measured[], optio
       const line = JSON.stringify({ minute, timeMs: Date.now(), name, ...samples.at(-1) });
       appendFileSync(join(options.output, 'samples.jsonl'), `${line}\n`);
     }
-    const last = (figure: keyof Figures, unit = 1024): string =>
-      processes.map(({ samples }) => Math.round(samples.at(-1)![figure] / unit)).join('/');
+    const last = (metric: keyof Metrics, unit = 1024): string =>
+      processes.map(({ samples }) => Math.round(samples.at(-1)![metric] / unit)).join('/');
     const { counts, missing, anomalies } = account(service.events);
     log(
       `minute ${minute}: heap ${last('heapBytes')}, external ${last('externalBytes')}, disk ${last('diskBytes')} KiB; ` +

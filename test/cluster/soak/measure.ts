@@ -17,9 +17,9 @@ interface DiskUsage {
   readonly historyBytes: number;
 }
 
-export type Figures = Usage & DiskUsage;
+export type Metrics = Usage & DiskUsage;
 
-export async function measure(directory: string): Promise<Figures> {
+export async function measure(directory: string): Promise<Metrics> {
   const usage = (await json(await ask(directory, '/usage'))) as Usage;
   // The node can delete a file between the listing and the look at it.
   return { ...usage, ...(await eventually(async () => measureDisk(directory))) };
@@ -42,9 +42,9 @@ function measureDisk(directory: string): DiskUsage {
   for (const path of paths) {
     const stats = statSync(join(directory, path));
     if (!stats.isFile()) continue;
-    const figure = FILE_NAMES.some((name) => path.endsWith(name)) ? 'historyBytes' : 'diskBytes';
+    const metric = FILE_NAMES.some((name) => path.endsWith(name)) ? 'historyBytes' : 'diskBytes';
     // A sparse file counts with its blocks.
-    usage[figure] += Math.min(stats.size, stats.blocks * 512);
+    usage[metric] += Math.min(stats.size, stats.blocks * 512);
   }
   return usage;
 }

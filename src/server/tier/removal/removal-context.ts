@@ -9,7 +9,7 @@ import { listFolders, type ObjectStore } from '../../object-store/object-store.t
 import { objectName, topicPrefix } from '../../storage/remote/object-names.ts';
 import { type RemoteSegment, RemoteSegmentState, type TopicIdPartition } from '../../storage/remote/remote-segment.ts';
 import type { Catalog, PartitionCatalog } from '../catalog/catalog.ts';
-import type { TierCounters } from '../tier-figures.ts';
+import type { TierCounters } from '../tier-stats.ts';
 import type { ControllerChecks } from './controller-checks.ts';
 import type { Dependents } from './dependents.ts';
 import type { KeptObjects } from './kept-objects.ts';

@@ -20,7 +20,7 @@ import { descriptionName } from '../../storage/remote/partition-description.ts';
 import { type RemoteSegment, RemoteSegmentState } from '../../storage/remote/remote-segment.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
 import { memoryCatalog } from '../catalog/memory-catalog.test-support.ts';
-import { TierCounters } from '../tier-figures.ts';
+import { TierCounters } from '../tier-stats.ts';
 import { DeletedTopics } from './deleted-topics.ts';
 import { KeptObjects } from './kept-objects.ts';
 import { PartitionRemoval } from './partition-removal.ts';

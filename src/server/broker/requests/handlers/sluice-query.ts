@@ -85,9 +85,7 @@ export const handleSluiceQuery = (services: BrokerServices) =>
         schemaRegistryUrl: request.wantsSchemaRegistry
           ? (services.registry.endpoint.urlFor(connection.listenerName, connection.remoteAddress) ?? null)
           : null,
-        tier: request.wantsTier
-          ? tierReport(services.tierFigures(), request.tierTopics, services.clock.wallMs())
-          : null,
+        tier: request.wantsTier ? tierReport(services.tierStats(), request.tierTopics, services.clock.wallMs()) : null,
         catalogChunk:
           catalogFile && (services.tier?.context.catalog.readFile(catalogFile.partition, catalogFile.position) ?? null),
         ...(tierQuestion && (await services.tier?.watch.verify(tierQuestion))),

@@ -28,7 +28,7 @@ import { METRICS } from './catalogue.ts';
 import { clusterFamilies } from './cluster-metrics.ts';
 import { type GroupLag, GroupLags, type PartitionLag } from './group-lag.ts';
 import { quorumFamilies } from './quorum-metrics.ts';
-import { knownHighWatermark, type ReplicaFigures, replicaFigures } from './replica-figures.ts';
+import { knownHighWatermark, type ReplicaStats, replicaStats } from './replica-stats.ts';
 import { StorageMetrics } from './storage-metrics.ts';
 
 const QUANTILES = [0.5, 0.95, 0.99, 0.999];
@@ -110,7 +110,7 @@ class MetricsCollector {
   async #brokerFamilies(): Promise<Family[]> {
     const { brokerId, quorum, replicas } = this.#services;
     const idle = 1 - this.#eventLoopLoad();
-    const led = replicaFigures(this.#services).filter(({ isLeader }) => isLeader);
+    const led = replicaStats(this.#services).filter(({ isLeader }) => isLeader);
     const healths = await this.#budget.map(SCRAPE, led, (each) => this.#healthOf(each));
     const address = quorum.image().brokers.get(brokerId)?.endpoints[0];
     return [
@@ -134,7 +134,7 @@ class MetricsCollector {
     ];
   }
 
-  #healthOf({ topic, partition, state, commits }: ReplicaFigures): PartitionHealth {
+  #healthOf({ topic, partition, state, commits }: ReplicaStats): PartitionHealth {
     const adding = this.#services.quorum.image().topics.byName.get(topic)?.partitions[partition]?.addingReplicas;
     return partitionHealth(
       { replicas: state.replicas, inSync: state.inSyncReplicas, adding },
@@ -211,12 +211,12 @@ class MetricsCollector {
 
   /** Only the leader reports a partition, so that sums over all brokers are right. Each broker reports the size of its logs. */
   async #partitionFamilies(): Promise<Family[]> {
-    const all = await this.#budget.map(SCRAPE, replicaFigures(this.#services), (partition) => ({
+    const all = await this.#budget.map(SCRAPE, replicaStats(this.#services), (partition) => ({
       partition,
       labels: labelText(METRICS.logSize.labels, [partition.topic, partition.partition]),
     }));
     const led = all.filter(({ partition }) => partition.isLeader);
-    type Read = (partition: ReplicaFigures) => number | undefined;
+    type Read = (partition: ReplicaStats) => number | undefined;
     function* known(partitions: typeof all, read: Read): Generator<Sample> {
       for (const { partition, labels } of partitions) {
         const value = read(partition);
@@ -227,9 +227,9 @@ class MetricsCollector {
       metric,
       samples: known(partitions, read),
     });
-    const flag = (metric: Metric, isSet: (partition: ReplicaFigures) => boolean): Family =>
+    const flag = (metric: Metric, isSet: (partition: ReplicaStats) => boolean): Family =>
       of(metric, led, (partition) => (isSet(partition) ? 1 : 0));
-    const inSync = ({ state }: ReplicaFigures): number => state.inSyncReplicas.length;
+    const inSync = ({ state }: ReplicaStats): number => state.inSyncReplicas.length;
     return [
       of(METRICS.logSize, all, ({ log }) => log?.size),
       flag(METRICS.underMinIsr, (each) => this.#healthOf(each).isUnderMinIsr),
@@ -255,7 +255,7 @@ class MetricsCollector {
   }
 }
 
-function countStreamedReplicas(led: readonly ReplicaFigures[]): number {
+function countStreamedReplicas(led: readonly ReplicaStats[]): number {
   const followers = led.flatMap(({ leadership }) => leadership?.followers ?? []);
   return followers.filter(({ endStream }) => endStream !== undefined).length;
 }

@@ -3,7 +3,7 @@ import { type Family, family } from '../../../http/metrics/exposition.ts';
 import type { PartitionReport } from '../../../mirror/parts.ts';
 import { METRICS } from './catalogue.ts';
 
-interface TopicFigures {
+interface TopicStats {
   readonly labels: readonly string[];
   lagRecords: number;
   lagSeconds: number;
@@ -27,10 +27,10 @@ export function mirrorFamilies(reports: ReadonlyMap<string, readonly PartitionRe
 }
 
 /** A lag is NaN if that of any partition is unknown. */
-function sumByTopic(mirror: string, partitions: readonly PartitionReport[]): TopicFigures[] {
-  const topics = new Map<string, TopicFigures>();
+function sumByTopic(mirror: string, partitions: readonly PartitionReport[]): TopicStats[] {
+  const topics = new Map<string, TopicStats>();
   for (const { topic, lagRecords, lagSeconds, copiedBytes, state } of partitions) {
-    const sum: TopicFigures = topics.get(topic) ?? {
+    const sum: TopicStats = topics.get(topic) ?? {
       labels: [mirror, topic],
       lagRecords: 0,
       lagSeconds: 0,

@@ -1,20 +1,20 @@
 /** Tiered storage. The leader reports a partition, so sums over all brokers are right. */
 import { type Family, family, type Metric, single } from '../../../http/metrics/exposition.ts';
-import type { PartitionFigures, TierFigures } from '../../../tier/tier-figures.ts';
+import type { PartitionStats, TierStats } from '../../../tier/tier-stats.ts';
 import { METRICS } from './catalogue.ts';
 
-export function tierFamilies(figures: TierFigures | undefined, nowMs: number): Family[] {
-  if (figures === undefined) return [];
-  const { counters, partitions } = figures;
+export function tierFamilies(stats: TierStats | undefined, nowMs: number): Family[] {
+  if (stats === undefined) return [];
+  const { counters, partitions } = stats;
   const { copy, fetch, delete: deletion } = counters.activities;
-  const byTopic = (metric: Metric, read: (each: PartitionFigures) => number, join = add): Family => {
+  const byTopic = (metric: Metric, read: (each: PartitionStats) => number, join = add): Family => {
     const values = new Map<string, number>();
     for (const each of partitions) values.set(each.topic, join(values.get(each.topic) ?? 0, read(each)));
     // A sum that lacks a partition would look like a loss of data.
     const known = [...values].filter(([, value]) => !Number.isNaN(value));
     return family(metric, known, ([topic, value]) => [[topic], value]);
   };
-  const waitSeconds = ({ waitingSinceMs }: PartitionFigures): number =>
+  const waitSeconds = ({ waitingSinceMs }: PartitionStats): number =>
     waitingSinceMs < 0 ? 0 : (nowMs - waitingSinceMs) / 1000;
   return [
     byTopic(METRICS.remoteBytes, ({ remoteBytes }) => (remoteBytes < 0 ? Number.NaN : remoteBytes)),
@@ -23,7 +23,7 @@ export function tierFamilies(figures: TierFigures | undefined, nowMs: number): F
     byTopic(METRICS.remoteCopyLagSegments, ({ waitingSegments }) => waitingSegments),
     byTopic(METRICS.tierUploadWait, waitSeconds, Math.max),
     byTopic(METRICS.tierFailingPartitions, ({ problem }) => (problem === undefined ? 0 : 1)),
-    single(METRICS.tierBlockedFollowers, figures.blockedFollowers.length),
+    single(METRICS.tierBlockedFollowers, stats.blockedFollowers.length),
     single(METRICS.remoteCopyBytes, copy.bytes),
     single(METRICS.remoteCopyRequests, copy.requests),
     single(METRICS.remoteCopyErrors, copy.errors),
@@ -33,11 +33,11 @@ export function tierFamilies(figures: TierFigures | undefined, nowMs: number): F
     single(METRICS.remoteDeleteRequests, deletion.requests),
     single(METRICS.remoteDeleteErrors, deletion.errors),
     single(METRICS.tierCorruptReads, counters.corruptReads),
-    single(METRICS.tierShared, Number(figures.foreignObject !== null)),
-    single(METRICS.tierLostLogs, figures.lostLogs.length),
-    single(METRICS.tierCacheBytes, figures.cacheBytes),
-    single(METRICS.tierMaxCacheBytes, figures.maxCacheBytes),
-    single(METRICS.tierCacheDiskFull, Number(figures.isCacheDiskFull)),
+    single(METRICS.tierShared, Number(stats.foreignObject !== null)),
+    single(METRICS.tierLostLogs, stats.lostLogs.length),
+    single(METRICS.tierCacheBytes, stats.cacheBytes),
+    single(METRICS.tierMaxCacheBytes, stats.maxCacheBytes),
+    single(METRICS.tierCacheDiskFull, Number(stats.isCacheDiskFull)),
   ];
 }
 

@@ -63,7 +63,7 @@ export function Toolbar({ children }: { children: ComponentChildren }) {
   return <div class="toolbar">{children}</div>;
 }
 
-export interface Figure {
+export interface Metric {
   readonly label: string;
   readonly value: ComponentChildren;
   readonly note?: ComponentChildren;
@@ -71,10 +71,10 @@ export interface Figure {
 }
 
 /** The few numbers that matter most on a page. */
-export function Figures({ figures }: { figures: readonly Figure[] }) {
+export function Metrics({ metrics }: { metrics: readonly Metric[] }) {
   return (
     <dl class="figures">
-      {figures.map(({ label, value, note, tone = '' }) => (
+      {metrics.map(({ label, value, note, tone = '' }) => (
         <div key={label}>
           <dt>{label}</dt>
           <dd class={`value ${tone}`}>{value}</dd>

@@ -3,7 +3,7 @@ import type { Overview, Problem, Quorum, Voter } from '../../api/api-types.ts';
 import { LIVE_REFRESH_MS, useResource } from '../browser/resource.ts';
 import { HistoryChart, HistoryCharts } from '../components/history-chart.tsx';
 import { Loaded, Message } from '../components/messages.tsx';
-import { Figures, Page, Section } from '../components/page.tsx';
+import { Metrics, Page, Section } from '../components/page.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Badge, Link, Name, type Tone } from '../components/text.tsx';
 import {
@@ -34,7 +34,7 @@ export function OverviewPage() {
       <Loaded resource={overview}>
         {(cluster) => (
           <>
-            <ClusterFigures cluster={cluster} />
+            <ClusterMetrics cluster={cluster} />
             <Problems problems={problems} overview={overview} quorum={quorum.data} />
             <HistoryCharts>
               <HistoryChart title="Records written" series="records" format={formatShortRate} />
@@ -62,11 +62,11 @@ function formatShortRate(value: number | null): string {
   return value === null ? formatShort(value) : `${formatShort(value)}/s`;
 }
 
-function ClusterFigures({ cluster }: { cluster: Overview }) {
+function ClusterMetrics({ cluster }: { cluster: Overview }) {
   const { unavailablePartitions: offline, underReplicatedPartitions: behind } = cluster;
   return (
-    <Figures
-      figures={[
+    <Metrics
+      metrics={[
         {
           label: 'Written',
           value: formatRate(cluster.recordsPerSecond),

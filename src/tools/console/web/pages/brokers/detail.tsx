@@ -1,7 +1,7 @@
 import { formatEndpoint } from '../../../../../common/base/endpoint.ts';
 import type { BrokerDetails, BrokerDisk } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
-import { type Fact, Facts, Figures, Page, Section } from '../../components/page.tsx';
+import { type Fact, Facts, Metrics, Page, Section } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Badge, Name } from '../../components/text.tsx';
@@ -35,8 +35,8 @@ function BrokerOverview({ broker }: { broker: BrokerDetails }) {
   const missing = broker.partitionList.filter(({ isInSync }) => !isInSync).length;
   return (
     <>
-      <Figures
-        figures={[
+      <Metrics
+        metrics={[
           { label: 'Leads', value: formatCount(broker.leaders), note: 'Partitions led by this broker' },
           { label: 'Replicas', value: formatCount(broker.replicas), note: 'Leaders and followers' },
           {

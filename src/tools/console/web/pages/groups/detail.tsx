@@ -3,7 +3,7 @@ import { useResource } from '../../browser/resource.ts';
 import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx';
 import { Message } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
-import { type Fact, Facts, Figures, Page, Section } from '../../components/page.tsx';
+import { type Fact, Facts, Metrics, Page, Section } from '../../components/page.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Link, Name } from '../../components/text.tsx';
 import { formatCount, formatDuration, formatShort, plural } from '../../model/format.ts';
@@ -80,8 +80,8 @@ function GroupOverview({ group }: { group: GroupDetails }) {
           </p>
         </Message>
       )}
-      <Figures
-        figures={[
+      <Metrics
+        metrics={[
           {
             label: 'Lag',
             value: formatCount(lag),

@@ -6,7 +6,7 @@ import { Select } from '../../components/controls.tsx';
 import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx';
 import { Message } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
-import { type Figure, Figures, Page, Section } from '../../components/page.tsx';
+import { type Metric, Metrics, Page, Section } from '../../components/page.tsx';
 import { partitionKey } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
@@ -144,7 +144,7 @@ function QueueOverview({ queue }: { queue: QueueDetails }) {
           <p>{`At most ${formatCount(queue.rateLimit.max)} jobs start within ${queue.rateLimit.perMs / 1000} s.`}</p>
         </Message>
       )}
-      <Figures figures={figuresOf(queue)} />
+      <Metrics metrics={metricsOf(queue)} />
       {queue.notes.map((note) => (
         <Message key={note} tone="quiet">
           <p>{visibleText(note)}</p>
@@ -184,10 +184,10 @@ function QueueOverview({ queue }: { queue: QueueDetails }) {
   );
 }
 
-function figuresOf(queue: QueueDetails): Figure[] {
+function metricsOf(queue: QueueDetails): Metric[] {
   const { blocked, dead, unwritten, failedAttempts, nextDueTimestamp } = queue;
   const link = (state: string, count: number | null) => <CountLink queue={queue.id} state={state} count={count} />;
-  const deadLetters: Figure = {
+  const deadLetters: Metric = {
     label: 'Dead',
     value: link('dead', dead),
     note: unwritten ? `${formatCount(unwritten)} more to be written` : 'Not retried yet',

@@ -3,7 +3,7 @@ import { useResource } from '../../browser/resource.ts';
 import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx';
 import { Empty } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
-import { Facts, Figures, Page } from '../../components/page.tsx';
+import { Facts, Metrics, Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Badge, NameLink } from '../../components/text.tsx';
@@ -51,9 +51,9 @@ function TopicOverview({ topic }: { topic: TopicDetails }) {
   return (
     <>
       <ProblemMessages problems={topic.problems} />
-      <Figures
-        figures={[
-          recordsFigure(topic),
+      <Metrics
+        metrics={[
+          recordsMetric(topic),
           {
             label: 'Size',
             value: formatBytes(topic.bytes),
@@ -95,7 +95,7 @@ function TopicOverview({ topic }: { topic: TopicDetails }) {
 }
 
 /** Brokers only know offsets, not record counts. Compaction leaves gaps, and each transaction marker uses an offset. */
-function recordsFigure({ records, retention }: TopicDetails) {
+function recordsMetric({ records, retention }: TopicDetails) {
   if (retention?.compacts && records !== null && records > 0) {
     return { label: 'Records', value: `≤ ${formatCount(records)}`, note: 'Fewer after compaction' };
   }

@@ -4,7 +4,7 @@ import type { BrokerServices } from '../../../broker/services.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import type { PartitionState } from '../../../replication/partition-state.ts';
 
-export interface ReplicaFigures extends TopicPartition, Pick<Partition, 'isLeader' | 'leadership'> {
+export interface ReplicaStats extends TopicPartition, Pick<Partition, 'isLeader' | 'leadership'> {
   readonly state: PartitionState;
   readonly commits: { readonly effectiveMinIsr: number };
   /** Undefined until an unopened log is checked. */
@@ -14,7 +14,7 @@ export interface ReplicaFigures extends TopicPartition, Pick<Partition, 'isLeade
 
 const SOLE_REPLICA = { effectiveMinIsr: 1 };
 
-export function replicaFigures({ replicas, brokerId }: BrokerServices): ReplicaFigures[] {
+export function replicaStats({ replicas, brokerId }: BrokerServices): ReplicaStats[] {
   const unopened = Array.from(replicas.unopened(), ({ pending: { id, state }, summary }) => ({
     topic: id.topic,
     partition: id.partition,
@@ -29,7 +29,7 @@ export function replicaFigures({ replicas, brokerId }: BrokerServices): ReplicaF
 }
 
 /** A new leader does not know the high watermark until it has reached the start of its epoch. */
-export function knownHighWatermark({ leadership, highWatermark }: ReplicaFigures): Offset | undefined {
+export function knownHighWatermark({ leadership, highWatermark }: ReplicaStats): Offset | undefined {
   return highWatermark !== undefined && highWatermark >= (leadership?.epochStartOffset ?? 0)
     ? highWatermark
     : undefined;

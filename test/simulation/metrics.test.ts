@@ -16,7 +16,7 @@ import { CLUSTER, groupSeries, topicSeries } from '../../src/tools/console/histo
 import { ownBroker } from '../../src/tools/console/history/own-broker.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { ClusterWorld } from './cluster-world.ts';
-import { describedFigures, findFalseFigures, scrapedFigures } from './figure-invariants.ts';
+import { describedMetrics, findFalseMetrics, scrapedMetrics } from './metric-invariants.ts';
 
 const topic = 'orders';
 const LAG_SUM = 'kafka_consumergroup_lag_sum{consumergroup="g",topic="orders"}';
@@ -52,14 +52,14 @@ async function start(
   await world.runFor(100);
   const scrape = async () => {
     const serving = world.brokers.filter(({ hasStarted }) => hasStarted);
-    const all = await run(Promise.all(serving.map(({ services }) => scrapedFigures(services!))));
-    return new Map(all.flatMap((figures) => [...figures]));
+    const all = await run(Promise.all(serving.map(({ services }) => scrapedMetrics(services!))));
+    return new Map(all.flatMap((metrics) => [...metrics]));
   };
   const truth = await scrape();
   assert.equal(truth.get(LAG_SUM), count);
   const watch = async (scrapes: number): Promise<void> => {
     for (let done = 0; done < scrapes; done++) {
-      assert.deepEqual(findFalseFigures(await scrape(), truth), []);
+      assert.deepEqual(findFalseMetrics(await scrape(), truth), []);
       await world.runFor(50);
     }
   };
@@ -77,8 +77,8 @@ test('metrics are correct or absent while logs are waiting to be checked', async
   const { host, restart, run, scrape, truth } = await start(context, 'single', MANY, 1);
   await restart();
   host.disk.fault = (operation, at) => (operation === 'list' && at.includes(topic) ? { code: 'EMFILE' } : undefined);
-  const [described, scraped] = [await run(describedFigures(host.services!)), await scrape()];
-  assert.deepEqual([...findFalseFigures(scraped, truth), ...findFalseFigures(described, truth)], []);
+  const [described, scraped] = [await run(describedMetrics(host.services!)), await scrape()];
+  assert.deepEqual([...findFalseMetrics(scraped, truth), ...findFalseMetrics(described, truth)], []);
   assert.ok(described.size < MANY && !scraped.has(LAG_SUM));
   host.disk.fault = undefined;
   await run(host.services!.logs.checkUnopened());

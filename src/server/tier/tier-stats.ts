@@ -2,7 +2,7 @@
 import type { Failure } from '../system/problem.ts';
 
 /** A tiered partition that this broker leads. Times are in milliseconds since the Unix epoch. */
-export interface PartitionFigures {
+export interface PartitionStats {
   readonly topic: string;
   readonly partition: number;
   readonly logStartOffset: number;
@@ -88,7 +88,7 @@ function topicIdIn(key: string): string {
   return (/ \(attached as .*([\w-]{22})\)$/.exec(key) ?? /([\w-]{22})\//.exec(key))?.[1] ?? '';
 }
 
-export interface TierFigures {
+export interface TierStats {
   /** `sluice.remote.storage.url` */
   readonly url: string;
   readonly cacheBytes: number;
@@ -96,7 +96,7 @@ export interface TierFigures {
   /** If true, remote records cannot be read. */
   readonly isCacheDiskFull: boolean;
   readonly counters: TierCounters;
-  readonly partitions: readonly PartitionFigures[];
+  readonly partitions: readonly PartitionStats[];
   /** The key of an object from another cluster with the same IDs. While there is one, the broker deletes nothing. */
   readonly foreignObject: string | null;
   /** The partitions led by this broker that have records in the store from before a loss of all disks. */
